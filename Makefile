@@ -12,12 +12,14 @@ CONNECTORS := dataflow/kafka dataflow/objects cluster/cmd/flyball-transfer examp
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
-	./dataflow/blob/... ./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why
+	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
+	./dataflow/blob/... ./test/language/calls
 
 # LONG are the packages whose tests run more cases with the flag -long.
 LONG := ./actors ./actors/internal/lead ./actors/snapshot ./actors/snapshot/volume ./actors/internal/task ./cluster/internal/control \
 	./cluster/node ./cluster/replica ./dataflow ./dataflow/transfer ./dataflow/internal/steps/window \
-	./test/system/consistency ./test/system/e2e ./test/system/nexmark ./test/system/why
+	./test/system/consistency ./test/system/e2e ./test/system/nexmark ./test/system/why \
+	./test/language/calls ./test/language/order ./test/language/sources ./test/language/tables
 
 # Tools are run at these versions and stay out of go.mod.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2

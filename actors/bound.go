@@ -27,8 +27,8 @@ type Bound struct {
 	// Buffers is for batches that are being filled: one for each channel, two for each step, and one for each open
 	// split. The last record of a batch may exceed [operator.BatchBytes].
 	Buffers int64
-	// Connectors is for the buffers of sources and sinks; see [operator.Buffered]. Uncovered is what they may need
-	// beyond that, because the memory goal has no space for it.
+	// Connectors is for the buffers of sources and sinks, see [operator.Buffered], and for open calls of services.
+	// Uncovered is what they may need beyond that, because the memory goal has no space for it.
 	Connectors, Uncovered int64
 	// Snapshot is for encoded blocks on their way to the store. State that must be encoded early, because it is
 	// about to change, comes on top: at most the size of one checkpoint. With a memory goal, a task delays changes
@@ -91,6 +91,11 @@ func boundOf(p *plan.Plan, cfg Config) Bound {
 	}
 	for _, n := range connector.Buffers(p, cfg.Goals.Memory) {
 		b.Connectors += n
+	}
+	for _, v := range p.Vertices {
+		for _, i := range v.Steps {
+			b.Connectors += int64(v.Parallelism) * p.Graph.Steps[i].Buffers
+		}
 	}
 	b.Runtime = processBytes + b.liveBytes()
 	b.Total = b.liveBytes() + b.Runtime + b.Store

@@ -48,7 +48,8 @@ func (j *Job) Run(ctx context.Context) error {
 		if o.Err == nil {
 			return j.outgrownError(o.Outgrown)
 		}
-		if o.Kind == message.Lost && ctx.Err() != nil { // without all hosts there is no final checkpoint
+		// Without all hosts, or without the results of all calls, there is no final checkpoint.
+		if (o.Kind == message.Lost || o.Kind == message.Hung) && ctx.Err() != nil {
 			return fmt.Errorf("stop flow %q: %w: %w", j.graph.Flow, ErrUnfinished, o.Err)
 		}
 

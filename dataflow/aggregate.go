@@ -44,6 +44,7 @@ func Aggregate[K comparable, T, A, R any](
 	at := g.add(&plan.Step{
 		Name: name, Kind: fmt.Sprintf("%v %s", w.spec, a.Name),
 		Outputs: []operator.Shape{out, w.late}, Spare: 1, ByEventTime: w.spec.ByEventTime(), HotKeys: hotKeys,
+		Revises: w.spec.Lateness > 0,
 		New: func() operator.Operator {
 			return windowsteps.NewAggregate(w.spec, a, w.keyed.hash, out, w.late)
 		},
@@ -52,6 +53,7 @@ func Aggregate[K comparable, T, A, R any](
 
 	s := Stream[Pane[K, R]]{port{g: g, step: at}, out}
 	markAggregation(s.port, a.Commutative)
+	warnRevised(w.keyed.port, name, a.Name)
 	return s
 }
 

@@ -3,8 +3,6 @@ package dataflow
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -101,7 +99,7 @@ func (g *Graph) warnUnconsumed() {
 func (g *Graph) warnKeyedCopies() {
 	copied := make([]bool, len(g.plan.Steps)) // the output has each record once for each subtask
 	for i, s := range g.plan.Steps {
-		for _, in := range s.Inputs {
+		for _, in := range recordInputs(s) {
 			from := g.plan.Steps[in.From]
 			switch {
 			case in.Partitioning == plan.Broadcast:
@@ -169,11 +167,8 @@ func (g *Graph) checkConnector(s *plan.Step, guarantee Guarantee) {
 	fail := func(format string, args ...any) {
 		g.errs = append(g.errs, &BuildError{s.Name, s.At, fmt.Errorf(format, args...)})
 	}
-	if src := s.Source; src != nil && src.Disorder < 0 {
-		fail("the event times are out of order by up to %v; want 0 or more", src.Disorder)
-	}
-	if src := s.Source; src != nil && src.Idle != 0 && !src.EventTime {
-		g.warn(s.Name, s.At, "option Idle does nothing without EventTime")
+	if s.Source != nil {
+		g.checkReadOptions(s, fail)
 	}
 
 	if s.Sink == nil && s.OnRefused != plan.Fail {
@@ -193,31 +188,23 @@ func (g *Graph) checkConnector(s *plan.Step, guarantee Guarantee) {
 	}
 }
 
-// checkEventTimes records steps that need event times and read from a source without
-// them.
-func (g *Graph) checkEventTimes() {
-	untimed := make([]map[int]bool, len(g.plan.Steps)) // for each step, its upstream sources without event time
-	for i, s := range g.plan.Steps {
-		upstream := map[int]bool{}
-		if s.Source != nil && !s.Source.EventTime {
-			upstream[i] = true
+// checkReadOptions calls fail for the options of a source that do not fit it or each other.
+func (g *Graph) checkReadOptions(s *plan.Step, fail func(format string, args ...any)) {
+	src := s.Source
+	if src.Disorder < 0 {
+		fail("the event times are out of order by up to %v; want 0 or more", src.Disorder)
+	}
+	if src.Idle != 0 && !src.EventTime {
+		g.warn(s.Name, s.At, "option Idle does nothing without EventTime")
+	}
+	if src.MaxBehind != nil && (!src.EventTime || src.StampedBy != "") {
+		fail("option MaxBehind: the source's records have no event times; add dataflow.EventTime, and if they " +
+			"must be parsed first, read them with a function such as file.ReadFunc")
+	}
+	if src.Preload && src.Source != nil && src.Source.Grows() {
+		if c, ok := operator.As[operator.Catcher](src.Source); !ok || !c.CatchesUp() {
+			fail("option Preload: the source grows and does not say when it has caught up, so the other sources " +
+				"would wait forever; preload a source that ends, or make this one an operator.Catcher")
 		}
-		for _, in := range s.Inputs {
-			maps.Copy(upstream, untimed[in.From])
-		}
-
-		untimed[i] = upstream
-		if !s.ByEventTime {
-			continue
-		}
-
-		for _, source := range slices.Sorted(maps.Keys(upstream)) {
-			from := g.plan.Steps[source]
-			g.errs = append(g.errs, &BuildError{s.Name, s.At, fmt.Errorf(
-				"the step needs event times, and the records of source %q (%v) have none; read "+
-					"the source with dataflow.EventTime, and if its records must be parsed first, with a "+
-					"function such as file.ReadFunc", from.Name, from.At)})
-		}
-		untimed[i] = nil // report each source only at the first step
 	}
 }

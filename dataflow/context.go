@@ -33,6 +33,7 @@ func (c *Context[K, U]) Time() time.Time { return c.s.eventTime() }
 func (c *Context[K, U]) Now() time.Time { return c.s.processingTime() }
 
 // Watermark returns the watermark in UTC: records with an earlier event time are late.
+// With [InOrder] it is the time of the record or timer, unless that is late.
 func (c *Context[K, U]) Watermark() time.Time { return c.s.watermarkTime() }
 
 // AtEnd reports whether the input has ended and the remaining timers are firing.

@@ -31,6 +31,8 @@
 // The verbs, by purpose:
 //
 //	each record    Map, Filter, FilterMap, FlatMap, TryMap, Lookup, Branch, Union
+//	services       Call, CallBatch
+//	side inputs    Refresh, Share, Consult
 //	each key       KeyBy, KeepKey, Rolling, Top, Improving, Process, Connect
 //	windows        Window, Combine, Aggregate, Join, CoGroup, Late
 //	unwindowed     Attach (join one to many), Match (join many to many)

@@ -8,6 +8,7 @@ import (
 
 func init() {
 	extend.Add = addExtension
+	extend.Property = func(name, value string) any { return withProperty(name, value) }
 	extend.Groups = func(g any) int { return g.(*Graph).plan.Groups }
 }
 

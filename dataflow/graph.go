@@ -18,6 +18,8 @@ type Graph struct {
 	byName map[string]plan.Position // line of each step, by name
 	dir    string                   // see Flow.In
 	built  bool                     // no more steps can be added
+
+	processors map[int]*processorStep // the steps of Process and Connect, by index
 }
 
 func newGraph(flow string, guarantee Guarantee) *Graph {
@@ -25,7 +27,7 @@ func newGraph(flow string, guarantee Guarantee) *Graph {
 		plan: &plan.Graph{
 			Flow: flow, Guarantee: guarantee.String(), ExactlyOnce: guarantee == ExactlyOnce,
 		},
-		byName: map[string]plan.Position{},
+		byName: map[string]plan.Position{}, processors: map[int]*processorStep{},
 	}
 }
 
@@ -136,6 +138,7 @@ func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 	}
 
 	g.failIf(s.Name, checkHotKeys(s))
+	g.failIf(s.Name, checkSettings(s))
 	if err := checkName(s.Name); err != nil {
 		g.errs = append(g.errs, &BuildError{s.Name, s.At, err})
 	} else if at, taken := g.byName[s.Name]; taken {

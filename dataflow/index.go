@@ -11,29 +11,29 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 )
 
-// index lists the map keys that each key of the stream has in a [MapState]. It is derived
-// from the state's table, which can look up an entry but cannot list the entries of a key.
+// index lists the map keys that each key of the stream has in a [MapState] or [SortedMap]. It is
+// derived from the state's table, which can look up an entry but cannot list the entries of a key.
 type index struct {
 	sets    map[key]*keySet // by key of the stream
 	mapKey  *raw.Type
 	compare func(a, b unsafe.Pointer) int
 	// has reports whether the current key's map has an entry.
-	has func(mapKey unsafe.Pointer) bool
+	has   func(mapKey unsafe.Pointer) bool
+	loops []loop // in progress, the innermost last; all are over the current key's map
 }
 
 func newIndex(mapKeys *subkeys, has func(mapKey unsafe.Pointer) bool) *index {
 	return &index{sets: map[key]*keySet{}, mapKey: mapKeys.Type, compare: orderOf(mapKeys), has: has}
 }
 
-// keySet holds the keys of one map. Changes take constant time: new keys wait without an order,
-// and deleted keys stay, until the set is read. A read then pays only for the new keys and for
-// those that it passes.
+// keySet holds the keys of one map, in a tree of two levels. Changes take constant time: new keys
+// wait without an order, and deleted keys stay, until the set is read. A read then pays only for
+// the new keys and for those that it passes.
 type keySet struct {
 	leaves []raw.Slice // not empty; their keys ascend
 	added  raw.Slice   // keys that were added since the last read; a leaf may have them, too
 	listed int         // number of keys in leaves and added
 	count  int         // number of keys in the map
-	loops  int         // loops in progress; their leaves must not change
 }
 
 const (
@@ -76,45 +76,16 @@ func (x *index) count(of key) int {
 	return 0
 }
 
-// each calls f with the map keys of the current key, in order, until f returns false. It may pass
-// deleted keys, but none that are added meanwhile. Fetch, if not nil, gets the keys ahead of f, the
-// more at a time the further the loop has come.
-func (x *index) each(of key, fetch func(keys raw.Slice), f func(k unsafe.Pointer) bool) {
-	s := x.sets[of]
-	if s == nil {
-		return
-	}
-	x.sort(s)
-
-	passed, leaves := 0, s.leaves
-	s.loops++
-	defer func() {
-		s.loops--
-		if s.loops == 0 && s.count > 0 && s.listed > s.count {
-			x.purge(s, passed)
-		}
-	}()
-	for _, leaf := range leaves {
-		for i, fetched := 0, 0; i < leaf.Len; i++ {
-			if fetch != nil && i == fetched {
-				fetched = min(leaf.Len, i+1+passed)
-				fetch(x.mapKey.Sub(leaf, i, fetched))
-			}
-			passed++
-			if !f(x.mapKey.At(leaf, i)) {
-				return
-			}
-		}
-	}
-}
-
 // sort moves the added keys of the current key's set into its leaves.
 func (x *index) sort(s *keySet) {
 	switch {
 	case s.added.Len == 0:
-	case s.loops > 0 || len(s.leaves) == 0 || s.added.Len > max(8, s.listed/8):
+	case len(s.leaves) == 0 || s.added.Len > max(8, s.listed/8):
 		x.rebuild(s)
 	default:
+		if len(x.loops) > 0 { // the leaves of a loop must not change
+			s.leaves = slices.Clone(s.leaves)
+		}
 		for i := range s.added.Len {
 			x.insert(s, x.mapKey.At(s.added, i))
 		}
@@ -122,15 +93,31 @@ func (x *index) sort(s *keySet) {
 	}
 }
 
+// A place is a position in the leaves of a set: before the key with index i, or at the end of the leaf.
+type place struct{ leaf, i int }
+
+// find returns the place of k among some leaves, which is before the first key that is not less.
+func (x *index) find(leaves []raw.Slice, k unsafe.Pointer) (at place, found bool) {
+	t := x.mapKey
+	at.leaf = sort.Search(len(leaves)-1, func(n int) bool { return x.compare(t.At(leaves[n+1], 0), k) > 0 })
+	leaf := leaves[at.leaf]
+	at.i, found = sort.Find(leaf.Len, func(i int) int { return x.compare(k, t.At(leaf, i)) })
+	return at, found
+}
+
 // insert moves an added key into its leaf.
 func (x *index) insert(s *keySet, k unsafe.Pointer) {
-	t := x.mapKey
-	n := sort.Search(len(s.leaves)-1, func(n int) bool { return x.compare(t.At(s.leaves[n+1], 0), k) > 0 })
-	leaf := &s.leaves[n]
-	i, found := sort.Find(leaf.Len, func(i int) int { return x.compare(k, t.At(*leaf, i)) })
+	at, found := x.find(s.leaves, k)
 	if found {
 		s.listed--
 		return
+	}
+	t, n, i := x.mapKey, at.leaf, at.i
+	leaf := &s.leaves[n]
+	if len(x.loops) > 0 {
+		shared := *leaf
+		*leaf = t.Make(shared.Len + 1)
+		t.AppendAll(leaf, shared)
 	}
 
 	t.Extend(leaf)
@@ -146,37 +133,62 @@ func (x *index) insert(s *keySet, k unsafe.Pointer) {
 	}
 }
 
-// purge removes the deleted keys among the first n keys of the current key's set, so that the next
-// loop does not pass them again. Keys and leaves move towards the end, which touches no others.
-func (x *index) purge(s *keySet, n int) {
-	t, read := x.mapKey, 0
-	for ; n > 0 && read < len(s.leaves); read++ {
-		leaf := &s.leaves[read]
-		first := min(n, leaf.Len)
-		n -= first
-		for i := first - 1; i >= 0; i-- {
-			if k := t.At(*leaf, i); x.has(k) {
-				first--
-				t.Copy(t.At(*leaf, first), k)
-			}
+// purge removes the deleted keys between two places of the current key's set, so that the next
+// loop does not pass them again.
+func (x *index) purge(s *keySet, from, to place) {
+	kept := from.leaf
+	for n := from.leaf; n <= to.leaf; n++ {
+		leaf := s.leaves[n]
+		lo, hi := 0, leaf.Len
+		if n == from.leaf {
+			lo = from.i
 		}
-		s.listed -= first
-		if first == leaf.Len {
-			*leaf = raw.Slice{}
-		} else if first > 0 {
-			*leaf = raw.Slice{Data: t.At(*leaf, first), Len: leaf.Len - first, Cap: leaf.Cap - first}
+		if n == to.leaf {
+			hi = to.i
+		}
+		s.listed -= x.purgeLeaf(&leaf, lo, hi)
+		if leaf.Len > 0 {
+			s.leaves[kept] = leaf
+			kept++
 		}
 	}
 
-	first := read
-	for i := read - 1; i >= 0; i-- {
-		if s.leaves[i].Len > 0 {
-			first--
-			s.leaves[first] = s.leaves[i]
+	// The fewer leaves close the gap, so a queue pays nothing for its length.
+	switch gap := to.leaf + 1 - kept; {
+	case gap == 0:
+	case kept < len(s.leaves)-to.leaf:
+		copy(s.leaves[gap:], s.leaves[:kept])
+		clear(s.leaves[:gap])
+		s.leaves = s.leaves[gap:]
+	default:
+		s.leaves = slices.Delete(s.leaves, kept, kept+gap)
+	}
+}
+
+// purgeLeaf removes the deleted keys among leaf[lo:hi], and returns their number.
+func (x *index) purgeLeaf(leaf *raw.Slice, lo, hi int) (removed int) {
+	t := x.mapKey
+	if lo == 0 && hi < leaf.Len { // moving keys towards the end touches no others
+		removed = hi
+		for i := hi - 1; i >= 0; i-- {
+			if k := t.At(*leaf, i); x.has(k) {
+				removed--
+				t.Copy(t.At(*leaf, removed), k)
+			}
+		}
+		*leaf = raw.Slice{Data: t.At(*leaf, removed), Len: leaf.Len - removed, Cap: leaf.Cap - removed}
+		return removed
+	}
+
+	for i := lo; i < leaf.Len && (i < hi || removed > 0); i++ {
+		if k := t.At(*leaf, i); i < hi && !x.has(k) {
+			removed++
+		} else if removed > 0 {
+			t.Copy(t.At(*leaf, i-removed), k)
 		}
 	}
-	clear(s.leaves[:first])
-	s.leaves = s.leaves[first:]
+	t.Truncate(leaf, leaf.Len-removed)
+	return removed
 }
 
 // rebuild makes new leaves for the current key's set, without deleted keys. The old leaves do not

@@ -16,7 +16,7 @@ import (
 //
 // JoinTables adds three steps: one called name, and before it name/left and name/right,
 // which bring the rows of a key to the same subtask.
-func JoinTables[K comparable, A, B any, U comparable](
+func JoinTables[K comparable, A, B, U any](
 	left Table[K, A], name string, right Table[K, B], f func(k K, a *A, b *B) (U, bool),
 	opts ...Option,
 ) Table[K, U] {
@@ -25,7 +25,7 @@ func JoinTables[K comparable, A, B any, U comparable](
 	g.failIf(name, checkState[U]("row"))
 	pool := operator.NewPool[Update[K, U]]()
 	at := g.add(&plan.Step{
-		Name: name, Kind: "join tables", MakesOrder: true, Outputs: []operator.Shape{pool},
+		Name: name, Kind: "join tables", MakesOrder: true, NeedsRows: true, Outputs: []operator.Shape{pool},
 		New: func() operator.Operator { return tablesteps.NewJoin(pool, f) },
 	}, []port{left.byKey(name + "/left"), right.byKey(name + "/right")}, opts)
 	return Table[K, U]{Stream[Update[K, U]]{port{g: g, step: at}, pool}, left.hash}

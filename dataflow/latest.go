@@ -3,14 +3,19 @@ package dataflow
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A Release is the time at which [Latest] emits the records that it holds back.
-type Release struct{ atEnd bool }
+// A Release is the time at which [Latest] emits the records that it holds back, and
+// [AggregateEarly] the windows that have changed.
+type Release struct {
+	atEnd, timed bool
+	delay        time.Duration
+}
 
 // AtBarrier releases records at every checkpoint and at the end of the input.
 //
@@ -24,8 +29,23 @@ func AtBarrier() Release { return Release{} }
 // only final results. If the flow is stopped before that, the records stay in its state.
 func AtEnd() Release { return Release{atEnd: true} }
 
-// String returns "at barrier" or "at end".
+// Every releases changes d of processing time after the first of them, and at the end of the
+// input. With 0 it releases them after each batch. [AggregateEarly] counts d for each window,
+// and [Latest] for all keys of a subtask together. The output depends on the clock.
+func Every(d time.Duration) Release { return Release{timed: true, delay: d} }
+
+func (r Release) check() error {
+	if r.delay < 0 {
+		return fmt.Errorf("the time between releases is %v; want 0 or more", r.delay)
+	}
+	return nil
+}
+
+// String returns "at barrier", "at end", or a text such as "every 1s".
 func (r Release) String() string {
+	if r.timed {
+		return fmt.Sprintf("every %v", r.delay)
+	}
 	if r.atEnd {
 		return "at end"
 	}
@@ -58,7 +78,7 @@ func Latest[K comparable, T any](
 	if err != nil {
 		err = fmt.Errorf("key: %w", err)
 	}
-	s.g.failIf(name, errors.Join(err, checkState[T]("record")))
+	s.g.failIf(name, errors.Join(err, when.check(), checkState[T]("record")))
 
 	keyed := rekey(s.port, name+"/key",
 		func(pool *operator.KeyedPool[K, T]) operator.Operator {
@@ -67,6 +87,9 @@ func Latest[K comparable, T any](
 
 	latest := step(keyed, name, "latest "+when.String(),
 		func(out *operator.Pool[T]) operator.Operator {
+			if when.timed {
+				return steps.ReleaseEvery(steps.Latest(out, hash, true), when.delay)
+			}
 			return steps.Latest(out, hash, !when.atEnd)
 		}, opts)
 	markAggregation(latest.port, false)

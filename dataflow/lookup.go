@@ -6,6 +6,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
+	"github.com/flyball-stream/flyball/dataflow/internal/steps/share"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -25,7 +26,7 @@ import (
 type Side[K comparable, V any] interface {
 	// Load reads the table. Each subtask calls it when it opens, at the start and after
 	// each restart, and keeps the map. Several subtasks call it concurrently, so each
-	// call must return a new map. An error fails the flow.
+	// call must return a new map. An error fails the flow. [Refresh] changes these rules.
 	Load() (map[K]V, error)
 }
 
@@ -40,7 +41,8 @@ func (f SideFunc[K, V]) Load() (map[K]V, error) { return f() }
 // for the key, f gets a zero row and false. Keys are compared as in [KeyBy].
 //
 // Each subtask reads the table when it opens and keeps it in memory. The table is not
-// part of checkpoints: after a restart, records may see a newer version.
+// part of checkpoints: after a restart, records may see a newer version. For a table
+// that changes while the flow runs, see [Refresh] and [Share].
 func Lookup[T any, K comparable, V, U any](
 	s Stream[T], name string, side Side[K, V], key func(T) K, f func(T, V, bool) (U, bool),
 ) Stream[U] {
@@ -60,11 +62,23 @@ func Lookup[T any, K comparable, V, U any](
 	s.g.failIf(name, err)
 
 	pool := operator.NewPool[U]()
-	at := s.g.add(&plan.Step{
-		Name: name, Kind: "lookup", Outputs: []operator.Shape{pool},
-		New: func() operator.Operator { return steps.Lookup(pool, side.Load, key, f) },
-	}, []port{s.port}, nil)
+	at := addLookup(s.port, &plan.Step{Name: name, Kind: "lookup", Outputs: []operator.Shape{pool}}, side,
+		func() operator.Operator { return steps.Lookup(pool, side.Load, key, f) })
 	return Stream[U]{port{g: s.g, step: at}, pool}
+}
+
+// addLookup adds the step of a lookup in a side, and returns its index.
+func addLookup(in port, s *plan.Step, side any, newLookup func() operator.Operator) int {
+	s.New = newLookup
+	switch side := side.(type) {
+	case interface{ shared() *sharedTable }:
+		return side.shared().addReader(in, s, func(rows *share.Copy) operator.Operator {
+			return steps.LookupIn(newLookup(), rows)
+		}, nil)
+	case refreshed:
+		s.New = func() operator.Operator { return steps.Refresh(newLookup(), side.refreshEvery()) }
+	}
+	return in.g.add(s, []port{in}, nil)
 }
 
 func checkSide(side any) error {

@@ -67,7 +67,7 @@ func (m *mapCell) indexMemory() int64 {
 
 // eachKey calls f with the map keys of the current key, as [index.each] does. It requests their
 // entries ahead if they may be on the disk.
-func (m *mapCell) eachKey(s *scope, f func(k unsafe.Pointer) bool) {
+func (m *mapCell) eachKey(s *scope, r course, f func(k unsafe.Pointer) bool) {
 	var fetch func(raw.Slice)
 	if m.table.HasEvicted() {
 		fetch = func(keys raw.Slice) {
@@ -81,5 +81,5 @@ func (m *mapCell) eachKey(s *scope, f func(k unsafe.Pointer) bool) {
 			}
 		}
 	}
-	m.keyIndex(s).each(s.key, fetch, f)
+	m.keyIndex(s).each(s.key, r, fetch, f)
 }

@@ -56,6 +56,7 @@ func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, 
 //
 // The cost of a loop grows with the entries that it reads, and with those added since
 // the last loop. So a map can serve as a queue: read from the first entry, and break.
+// To start elsewhere or go backward, use a [SortedMap].
 //
 // Entries that are added during the iteration are not included, and deleted ones are
 // skipped. If values contain slices, maps or pointers, do not change the data that they
@@ -63,7 +64,7 @@ func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, 
 // processor's call fails.
 func (m MapState[MK, MV]) All(c Scope) iter.Seq2[MK, MV] {
 	return func(yield func(MK, MV) bool) {
-		m.cell.each(c, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
+		m.cell.each(c, course{}, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
@@ -72,7 +73,7 @@ func (m MapState[MK, MV]) All(c Scope) iter.Seq2[MK, MV] {
 func (m MapState[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c) }
 
 // Clear removes all entries of the key's map.
-func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.clear(c) }
+func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.clear(c, course{}) }
 
 type mapCell struct {
 	handle
@@ -187,6 +188,9 @@ func (m *mapCell) put(c Scope, k, v unsafe.Pointer) error {
 	}
 	e, hash := m.entry(s, k)
 	m.expiry.fetchOne(hash)
+	if m.index != nil && len(m.index.loops) > 0 && m.load(e, hash) == nil {
+		m.index.hide(e)
+	}
 	var isNew bool
 	if index := m.index; index == nil || m.expiry == nil {
 		isNew = m.store(e, hash, v)
@@ -234,14 +238,14 @@ func (m *mapCell) remove(entry unsafe.Pointer, hash uint64) {
 	}
 }
 
-// each calls f for the entries of the key's map, in order, until f returns false.
-func (m *mapCell) each(c Scope, f func(k, v unsafe.Pointer) bool) {
+// each calls f for the entries of the key's map, along a course, until f returns false.
+func (m *mapCell) each(c Scope, r course, f func(k, v unsafe.Pointer) bool) {
 	s, err := m.scopeOf(c)
 	if err != nil {
 		c.scope().fail(err)
 		return
 	}
-	m.eachKey(s, func(k unsafe.Pointer) bool {
+	m.eachKey(s, r, func(k unsafe.Pointer) bool {
 		v := m.get(s, k)
 		return v == nil || f(k, v)
 	})
@@ -255,16 +259,17 @@ func (m *mapCell) len(c Scope) (n int, err error) {
 	if m.expiry == nil {
 		return m.keyIndex(s).count(s.key), nil
 	}
-	m.each(c, func(_, _ unsafe.Pointer) bool { n++; return true })
+	m.each(c, course{}, func(_, _ unsafe.Pointer) bool { n++; return true })
 	return n, nil
 }
 
-func (m *mapCell) clear(c Scope) error {
+// clear deletes the entries along a course.
+func (m *mapCell) clear(c Scope, r course) error {
 	s, err := m.scopeOf(c)
 	if err != nil {
 		return err
 	}
-	m.eachKey(s, func(k unsafe.Pointer) bool {
+	m.eachKey(s, r, func(k unsafe.Pointer) bool {
 		err = m.delete(c, k)
 		return err == nil
 	})

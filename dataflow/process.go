@@ -89,25 +89,28 @@ type ProcessorOpener interface {
 // Process passes every record to a processor. The function new must return a processor
 // with its own handles at each call. It is called once for each subtask, and also while
 // the flow is built, to check the handles.
+//
+// Records come in the order of their arrival, or with [InOrder] in the order of event
+// time. For results of more than one type, see [Output].
 func Process[K comparable, T, U any, P Processor[K, T, U]](
 	k Keyed[K, T], name string, new func() P, opts ...Option,
 ) Stream[U] {
 	timed := k.g.Need(name, "function", new) &&
 		inspect(k.g, name, func() any { return new() }, timerMethods[K, U]()...)
 
-	timing := func(s *plan.Step) { s.ByEventTime, s.NeedsOrder = timed, true }
-	return step(k.port, name, "process", func(out *operator.Pool[U]) operator.Operator {
+	pool := operator.NewPool[U]()
+	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "process", ByEventTime: timed}, pool, func() *processor {
 		p := new()
-		m, c := newProcessor(p, out, k.hash)
+		m, c := newProcessor(p, pool, k.hash)
 		m.addInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
 		return m
-	}, append(opts[:len(opts):len(opts)], timing))
+	}, []port{k.port}, opts), pool}
 }
 
 // Connect passes the records of two streams with the same type of key to a processor.
 // ProcessLeft handles the left stream, ProcessRight the right stream. The order of
-// records of different streams is unspecified. Timers and watermarks follow the slower
-// stream. See [Process].
+// records of different streams is unspecified, unless the step has the option [InOrder].
+// Timers and watermarks follow the slower stream. See [Process].
 func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 	left Keyed[K, A], name string, right Keyed[K, B], new func() P, opts ...Option,
 ) Stream[U] {
@@ -116,17 +119,34 @@ func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 		inspect(g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	at := g.add(&plan.Step{
-		Name: name, Kind: "connect", Outputs: []operator.Shape{pool}, ByEventTime: timed, NeedsOrder: true,
-		New: func() operator.Operator {
-			p := new()
-			m, c := newProcessor(p, pool, left.hash)
-			m.addInput((*operator.Keyed[K, A])(nil),
-				func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
-			m.addInput((*operator.Keyed[K, B])(nil),
-				func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
-			return m
-		},
-	}, []port{left.port, right.port}, opts)
-	return Stream[U]{port{g: g, step: at}, pool}
+	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "connect", ByEventTime: timed}, pool, func() *processor {
+		p := new()
+		m, c := newProcessor(p, pool, left.hash)
+		m.addInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
+		m.addInput((*operator.Keyed[K, B])(nil), func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
+		return m
+	}, []port{left.port, right.port}, opts), pool}
+}
+
+// A processorStep is what a step of [Process] or [Connect] has besides the user's processor.
+type processorStep struct {
+	held    []bool       // by input port: whether records wait for the watermark; see InOrder
+	outputs []sideOutput // see OutputOf
+}
+
+// addProcessor adds the step s, whose results are in batches of pool, and returns its output.
+//
+//go:noinline
+func addProcessor(s *plan.Step, pool operator.Shape, new func() *processor, ins []port, opts []Option) port {
+	g, p := ins[0].g, &processorStep{}
+	s.Outputs, s.NeedsOrder, s.Takes = []operator.Shape{pool}, true, []string{inOrder}
+	s.New = func() operator.Operator {
+		m := new()
+		m.sorter, m.s.outputs = newSorter(p.held), newSideOutlets(p.outputs)
+		return m
+	}
+
+	at := g.add(s, ins, opts)
+	g.processors[at], p.held = p, g.applyInOrder(s, ins)
+	return port{g: g, step: at}
 }

@@ -22,6 +22,7 @@ type processor struct {
 	hash    func(key unsafe.Pointer) uint64
 	scratch []byte
 	handles []cell
+	sorter  *sorter // nil without InOrder
 
 	onTimer, onProcessingTimer func(at time.Time) error
 }
@@ -30,6 +31,9 @@ type processor struct {
 type processorInput struct {
 	operator.View
 	process func(record unsafe.Pointer) error
+	// afterPeers, if not nil, gets each record of a sorted step with one input again, when process has
+	// had all records of the same event time. It does not get late records.
+	afterPeers func(record unsafe.Pointer) error
 }
 
 // firing describes a timer in the text of an error.
@@ -62,11 +66,19 @@ func (m *processor) init(pool operator.Shape) {
 	m.s.eventClock.handled, m.s.processingClock.handled = m.onTimer != nil, m.onProcessingTimer != nil
 }
 
+// handleTimers sets the function for event-time timers, for a verb without a typed processor.
+func (m *processor) handleTimers(f func()) {
+	m.s.eventClock.handled, m.onTimer = true, func(time.Time) error {
+		f()
+		return nil
+	}
+}
+
 // addInput adds the next input port. Its batches have the type of the nil pointer batch.
 //
 //go:noinline
 func (m *processor) addInput(batch operator.Batch, process func(record unsafe.Pointer) error) {
-	m.inputs = append(m.inputs, processorInput{operator.ViewOf(batch), process})
+	m.inputs = append(m.inputs, processorInput{View: operator.ViewOf(batch), process: process})
 }
 
 // OpenState opens the tables of the timers that the processor can set, and binds the
@@ -95,7 +107,7 @@ func (m *processor) OpenState(b *state.Backend) error {
 			return err
 		}
 	}
-	return nil
+	return m.sorter.open(b, m.inputs)
 }
 
 func (m *processor) Open(rt *operator.Runtime) error {
@@ -117,10 +129,13 @@ func (m *processor) Open(rt *operator.Runtime) error {
 	return m.OpenState(rt.State)
 }
 
-// Derives reports whether the processor may have timers, deadlines or the index of a map; see
-// [operator.Derives].
+// Derives reports whether the processor may have timers, deadlines, held records or the index of a
+// map; see [operator.Derives].
 func (m *processor) Derives() bool {
 	derives := func(c *clock) bool { return c.handled || len(c.expiries) > 0 }
+	if m.sorter != nil {
+		return true
+	}
 	isMap := func(h cell) bool {
 		_, ok := h.(*mapCell)
 		return ok
@@ -164,7 +179,13 @@ func (m *processor) callError(err error) error {
 func (m *processor) Process(port int, b operator.Batch, out operator.Outbox) error {
 	m.startCall(out)
 	input := &m.inputs[port]
-	if err := m.apply(input, input.Keyed(b)); err != nil {
+	var err error
+	if m.sorter != nil && m.sorter.inputs[port] != nil {
+		err = m.hold(m.sorter.inputs[port], input.Keyed(b))
+	} else {
+		err = m.apply(input, input.Keyed(b))
+	}
+	if err != nil {
 		return err
 	}
 	b.Release()
@@ -202,12 +223,20 @@ func (m *processor) apply(input *processorInput, in *operator.UntypedKeyed) (err
 }
 
 // Watermark fires the event-time timers that are due at the watermark and removes expired
-// state. At the end of the input, it first fires all processing-time timers.
+// state. Before that it processes the held records that the watermark has passed, and at the end
+// of the input it fires all processing-time timers.
 func (m *processor) Watermark(at operator.Timestamp, out operator.Outbox) error {
 	m.startCall(out)
 	s := m.s
 	if at == operator.MaxTimestamp {
 		s.finalWatermark = s.watermark
+	}
+	if m.sorter != nil {
+		if err := m.release(at); err != nil {
+			return err
+		}
+	}
+	if at == operator.MaxTimestamp {
 		if err := m.fireRemaining(); err != nil {
 			return err
 		}
@@ -218,7 +247,7 @@ func (m *processor) Watermark(at operator.Timestamp, out operator.Outbox) error 
 		return err
 	}
 
-	s.previousWatermark, s.groups = at, s.groups.Later(at)
+	s.watermark, s.previousWatermark, s.groups = at, at, s.groups.Later(at)
 	if at != operator.MaxTimestamp { // at the end of the input nothing reads the state any more
 		s.eventClock.expire(at)
 	}
@@ -240,6 +269,9 @@ func (m *processor) fireEvent(upto operator.Timestamp) error {
 		}
 
 		at := operator.Timestamp(t.At)
+		if m.sorter != nil {
+			m.sorter.enter(s, at, t.Hash)
+		}
 		event.expire(at)
 		s.isFiring, s.firingAt, s.repeats = true, at, event.timers.takeRepeats(t.Order)
 		err := m.fire(t, max(at, s.previousWatermark), m.onTimer)

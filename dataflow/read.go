@@ -39,6 +39,7 @@ type Reading[T any] struct {
 	// deadLetters receives the stream of dead letters. It is nil if the flow does not
 	// read them.
 	deadLetters *Stream[DeadLetter]
+	late        *Stream[T] // likewise for the records that MaxBehind sets aside
 }
 
 // A ReadOption adjusts a source of records of type T. The type parameter keeps the
@@ -52,7 +53,7 @@ type ReadOption[T any] func(*Reading[T]) error
 // An older record is late if the watermark has already passed the end of its window.
 // This depends on speed and parallelism, because the watermark advances with whole
 // batches. One run may count such a record and another run may pass it to [Late]. For
-// reproducible results, choose a disorder that no record exceeds.
+// reproducible results, add [MaxBehind], or choose a disorder that no record exceeds.
 //
 // If a record has no event time, which means a zero time or a year outside 1678 to
 // 2261, it is handled as [OnError] says.
@@ -82,6 +83,27 @@ func MaxAhead[T any](d time.Duration) ReadOption[T] {
 			return fmt.Errorf("option MaxAhead: %v; want more than 0", d)
 		}
 		r.Clock.Ahead = d
+		return nil
+	}
+}
+
+// MaxBehind sets aside each record whose event time is more than d behind the latest earlier
+// record of its split, and counts it in the step's counter "late". If late is not nil, adding
+// the source sets *late to the stream of these records. There they have that latest event
+// time, so that they are not late again.
+//
+// Which records these are depends on the split alone, not on speed, parallelism or failures.
+// If d is at most the disorder of [EventTime], no other record is late for any step, so one
+// input always gives the same results. For windows, d may be longer by their allowed lateness.
+// The exceptions are splits that have been [Idle], and those that a growing source finds
+// behind the watermark. One record far in the future sets aside all that follow it; see
+// [MaxAhead].
+func MaxBehind[T any](d time.Duration, late *Stream[T]) ReadOption[T] {
+	return func(r *Reading[T]) error {
+		if d < 0 {
+			return fmt.Errorf("option MaxBehind: %v; want 0 or more", d)
+		}
+		r.Step.Source.MaxBehind, r.late = &d, late
 		return nil
 	}
 }
@@ -124,6 +146,22 @@ func MaxDrift[T any](d time.Duration) ReadOption[T] {
 	return func(r *Reading[T]) error { r.Step.Source.Drift = d; return nil }
 }
 
+// Preload marks a source of reference data, which all steps must have before they see
+// records of other sources. These wait until the source has been read up to the end that it
+// had at the start, and a checkpoint behind that is durable. So no record meets a table that
+// is half loaded, and none is buffered. A flow that resumes from that checkpoint or a later
+// one does not wait again; one that fails earlier goes on loading.
+//
+// A source that grows is then read on, together with the others. It must be an
+// [operator.Catcher], as topics and followed files are. [MaxDrift] does not apply.
+//
+// The source needs no event time. Without one, it holds no watermark back, and may be an
+// input of [Connect] and of the joins with tables, whose other input determines event time.
+// To give a processor its first state, connect it to a preloaded source.
+func Preload[T any]() ReadOption[T] {
+	return func(r *Reading[T]) error { r.Step.Source.Preload = true; return nil }
+}
+
 // ReadParallelism sets the number of subtasks of a source.
 func ReadParallelism[T any](n int) ReadOption[T] {
 	return func(r *Reading[T]) error { r.Step.Parallelism = n; return nil }
@@ -148,10 +186,19 @@ func Read[T any](g *Graph, name string, src Source[T], opts ...ReadOption[T]) St
 	r := &Reading[T]{Source: src, Step: s, Clock: clock}
 	applyReadOptions(g, r, opts)
 	clock.Required = s.Source.EventTime
+	if s.Source.Preload { // it must not wait for the sources that wait for it
+		s.Source.Drift = -1
+	}
 
 	from := g.add(s, nil, nil)
-	if r.deadLetters != nil {
+	if r.deadLetters != nil || r.late != nil {
 		s.Outputs, s.Spare = append(s.Outputs, operator.DeadLetters()), 1
+	}
+	if r.late != nil {
+		s.Outputs, s.Spare = append(s.Outputs, pool), 2
+		*r.late = Stream[T]{port{g: g, step: from, port: plan.LatePort}, pool}
+	}
+	if r.deadLetters != nil {
 		*r.deadLetters = Stream[DeadLetter]{port{g: g, step: from, port: 1}, operator.DeadLetters()}
 	}
 	return Stream[T]{port{g: g, step: from}, pool}

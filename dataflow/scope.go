@@ -49,6 +49,8 @@ type scope struct {
 	room   int             // number of records that may be appended to batch
 	out    operator.Outbox // of the engine's call in progress
 	outErr error           // first error of out, which ends the call
+
+	outputs []sideOutlet
 }
 
 // setKeys sets the keys of the stream.
@@ -114,6 +116,11 @@ func (s *scope) flush() error {
 		return s.outErr
 	}
 
+	for i := range s.outputs {
+		if err := s.outputs[i].to.Flush(s.out); err != nil {
+			return err
+		}
+	}
 	s.batch, s.room = nil, 0
 	return s.to.Flush(s.out)
 }

@@ -59,5 +59,5 @@ func Rebalance[T any](s Stream[T]) Stream[T] { s.partitioning = plan.Rebalance; 
 // Broadcast sends every record of s to every subtask of the next step. It is not Flink's
 // broadcast state: if the copies meet again, as behind a [KeyBy], a step gets each record
 // once for each subtask. The flow then has a warning. For a table that all subtasks need,
-// see [Lookup].
+// see [Share] and [Consult].
 func Broadcast[T any](s Stream[T]) Stream[T] { s.partitioning = plan.Broadcast; return s }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/table"
@@ -34,6 +35,10 @@ const (
 // and which they take back. Their results must depend only on their arguments. They
 // should not change while their state exists, because a changed function makes different
 // rows from later records.
+//
+// A step that needs all rows, such as [Regroup], [Rank], a join or [Serve], cannot be added
+// behind a table that has rows from an earlier run: it would miss those that never change
+// again. A restore refuses that, unless it may drop state.
 //
 // Every record updates the tables downstream immediately and separately. So a row made
 // from two other rows can be emitted when only one of them has changed. To hide such
@@ -83,4 +88,41 @@ func checkState[T any](what string) error {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
+}
+
+// keyedAt returns the stream of a step that rekey has added.
+func keyedAt[K comparable, T any](p port, hash func(K) uint64) Keyed[K, T] {
+	return Keyed[K, T]{p, p.g.plan.Steps[p.step].Outputs[0].(*operator.KeyedPool[K, T]), hash}
+}
+
+// groupRows adds the step name/part, which gives each update the group of its row as its
+// key; see [tablesteps.NewGroupBy].
+func groupRows[K, G comparable, V any](
+	t Table[K, V], name, part string, by func(K, V) G, marksMoves bool,
+) Keyed[G, Update[K, V]] {
+	hash, err := codec.HashFor[G]()
+	if err != nil && !marksMoves { // a foreign key is the key of a table, which has reported it
+		t.updates.g.Fail(name, fmt.Errorf("group: %w", err))
+	}
+	return keyedAt[G, Update[K, V]](rekey(t.updates.port, name+"/"+part,
+		func(pool *operator.KeyedPool[G, Update[K, V]]) operator.Operator {
+			return tablesteps.NewGroupBy(pool, by, hash, marksMoves)
+		}), hash)
+}
+
+// readsRows returns opts and an option that describes a step that makes a table from all
+// rows of others. It does not take InOrder, because the updates of a row must stay in their
+// order, whatever their times are.
+func readsRows(opts []Option, kind string) []Option {
+	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
+		s.Kind, s.Takes, s.NeedsRows, s.NeedsOrder, s.MakesOrder = kind, nil, true, false, true
+	})
+}
+
+// countUnknown counts an update that changes or deletes a row that the step does not know.
+// The step treats it as an insertion, or ignores it.
+func countUnknown(s *scope, known bool, kind ChangeKind) {
+	if !known && kind != Inserted && kind != tablesteps.MovedIn {
+		s.count(tablesteps.UnknownRows, 1)
+	}
 }

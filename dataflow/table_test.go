@@ -217,7 +217,7 @@ func TestTableMistakes(t *testing.T) {
 	f := dataflow.Define("bad", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		s := dataflowtest.FromSlice(g, "in", []sale{{"a", 1}})
 		table := sums(s, "sums")
-		dataflow.Regroup(table, "greatest", sign, agg.Max(func(v int64) int64 { return v }))
+		dataflow.Regroup(table, "greatest", sign, agg.Max[int64, int64](nil))
 		dataflow.Regroup(table, "empty", sign, agg.Aggregate[int64, int64, int64]{})
 		dataflow.JoinTables(table, "any", table,
 			func(string, *int64, *int64) (any, bool) { return nil, false })
@@ -228,7 +228,7 @@ func TestTableMistakes(t *testing.T) {
 		t.Fatal("a flow full of mistakes was built")
 	}
 	for _, want := range []string{
-		`step "greatest": aggregate "max" has no Subtract`, `step "empty": aggregate ""`,
+		`step "greatest": aggregate "max": its function is nil`, `step "empty": aggregate ""`,
 		`step "any": row:`, `step "by any": key:`,
 	} {
 		if !strings.Contains(err.Error(), want) {

@@ -36,6 +36,13 @@ func Window[K comparable, T any](k Keyed[K, T], spec window.Spec) Windowed[K, T]
 	return Windowed[K, T]{k, spec, &latePort{}, operator.NewPool[T]()}
 }
 
+// WindowAll divides a stream without keys into windows. One subtask aggregates all records,
+// so for a fast stream use [Combine] or [SplitHotKeys]. WindowAll adds a step called name,
+// which gives all records the same key.
+func WindowAll[T any](s Stream[T], name string, spec window.Spec) Windowed[struct{}, T] {
+	return Window(KeyBy(s, name, func(T) struct{} { return struct{}{} }), spec)
+}
+
 // Late returns the records that no window accepted. They arrived after the watermark had
 // passed the end of their window plus its allowed lateness.
 //

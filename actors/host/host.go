@@ -194,6 +194,8 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 		return h.summarize(), nil
 	case message.Propose:
 		return h.propose(m), nil
+	case message.ReadRow:
+		return h.readRow(ctx, m)
 	case message.SetRoster:
 		return message.Done{}, h.setRoster(ctx, m)
 	case message.FetchState:

@@ -21,6 +21,8 @@ type topology struct {
 	inputs  map[uint32]*input       // from other hosts, by number of the channel
 	links   map[link]bool           // all channels of the attempt
 	next    uint32                  // number of the next channel
+
+	assignment *plan.Assignment // in force, or from the next barrier on
 }
 
 // A link identifies a channel by its edge and the numbers of its two tasks.
@@ -49,7 +51,7 @@ type additions struct {
 func (d *deployment) newTopology(before *topology, a *plan.Assignment) (*topology, *additions, error) {
 	t := &topology{
 		tasks: before.tasks, senders: maps.Clone(before.senders), links: maps.Clone(before.links),
-		outputs: maps.Clone(before.outputs), inputs: maps.Clone(before.inputs), next: before.next,
+		outputs: maps.Clone(before.outputs), inputs: maps.Clone(before.inputs), next: before.next, assignment: a,
 	}
 	if before.links == nil {
 		t.senders, t.links = map[link]*channel.Out{}, map[link]bool{}

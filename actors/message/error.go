@@ -28,6 +28,7 @@ const (
 	Unavailable             // a service that the flow reads or writes does not answer
 	Unready                 // a source or sink cannot start
 	Input                   // a piece of input is not a record
+	Hung                    // a stop has given up the calls of a service
 )
 
 // A TaskError is the failure of a task, with its step.

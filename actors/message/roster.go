@@ -47,6 +47,7 @@ type LeaderState struct {
 	Durable, Next uint64   // numbers of the latest checkpoint and of the next one
 	Active        []TaskID // the tasks whose input has not ended
 	Sources       []SourceState
+	Preloading    bool          // sources wait for the preloaded ones
 	Interval      time.Duration // between checkpoints
 	RestoreTime   time.Duration // that the attempt took to restore RestoredBytes
 	RestoredBytes int64
@@ -60,6 +61,7 @@ type SourceState struct {
 	Waiting              operator.Timestamp // up to which the unassigned splits hold other readers back
 	Readers              []ReaderState
 	Requests             []TaskID // the readers that wait for a split, in order
+	Loading              []string // the splits of a preloaded source that have not caught up
 }
 
 // ReaderState is the progress of a task that reads a source.

@@ -19,6 +19,8 @@ type (
 		LastFinished operator.Timestamp
 		// Resumes says that no more splits move between tasks, see PrepareAssignment.
 		Resumes bool
+		// Preloading says that sources are being preloaded. These send [CaughtUp], and the others emit nothing.
+		Preloading bool
 	}
 	// Limit sets the event time to which a source may advance before the other sources have followed.
 	Limit struct{ At operator.Timestamp }
@@ -73,6 +75,11 @@ type (
 		SplitsReceived int                // splits that the task has received so far
 		At             operator.Timestamp // the end of time if the source has nothing to read
 		AtLimit        bool               // the source has reached its Limit
+	}
+	// CaughtUp says that a task has emitted all records that a split of a preloaded source had when it was opened.
+	CaughtUp struct {
+		Task  TaskID
+		Split string
 	}
 	// Ended says that the input of a task has ended.
 	Ended struct{ Task TaskID }

@@ -85,14 +85,14 @@ var formats = sync.OnceValues(func() (map[string]format, error) {
 		add[Assign](all), add[Limit](all), add[Inject](all), add[Drain](all), add[Durable](all), add[Aborted](all),
 		add[Release](all),
 		add[SplitsRequested](all), add[EventTimeReached](all), add[Ended](all), add[Failed](all), add[Acked](all),
-		add[Declined](all),
+		add[Declined](all), add[CaughtUp](all),
 		add[Committed](all), add[BatchRead](all), add[BatchPassed](all),
 		add[Schedule](all), add[StateOverLimit](all), add[SplitsFound](all), add[SplitsGone](all), add[Report](all),
 		add[Deploy](all), add[Deployed](all), add[Start](all), add[Halt](all), add[CheckState](all),
 		add[PrepareAssignment](all), add[AssignmentPrepared](all), add[EndTasks](all), add[SplitsReturned](all),
 		add[Summarize](all), add[Summary](all), add[Propose](all), add[Proposed](all),
 		add[ExpectState](all), add[LoadState](all), add[AssignmentAdopted](all), add[Handover](all), add[Flushed](all),
-		add[SetRoster](all), add[FetchState](all), add[Leadership](all),
+		add[SetRoster](all), add[FetchState](all), add[Leadership](all), add[ReadRow](all), add[Row](all),
 		add[ReadSegment](all), add[SaveManifest](all), add[Retain](all), add[NotifySources](all), add[Done](all))
 })
 

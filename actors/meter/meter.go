@@ -19,6 +19,7 @@ type Meter struct {
 
 	Busy          Span         // handling messages
 	Blocked       Span         // waiting for credit, within Busy
+	Awaiting      Span         // waiting for calls of services, within Busy
 	Aligning      Span         // from the first barrier of a checkpoint to the last
 	PausedByDrift Span         // a source waits because it is ahead of others in event time
 	Limited       Span         // a source waits for its rate or the next micro-batch

@@ -56,6 +56,9 @@ func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
 			return nil, &message.TaskError{Flow: g.Flow, Step: s.Name, Kind: message.State, Err: err}
 		}
 	}
+	if m != nil {
+		c.refuseMissedRows()
+	}
 	return c, nil
 }
 

@@ -71,6 +71,12 @@ type SplitOffset struct {
 	Done      bool   // all records have been read
 	Watermark int64  // event time, in nanoseconds since the Unix epoch
 	Host      string // the only host that can read the split; empty if any host can
+	Preloaded bool   // the source is preloaded, and the checkpoint has all that the others have waited for
+}
+
+// IsPreloaded reports whether the splits of a source say that it has been preloaded.
+func IsPreloaded(splits []SplitOffset) bool {
+	return slices.ContainsFunc(splits, func(s SplitOffset) bool { return s.Preloaded })
 }
 
 // PendingCommit is the prepared output of a transactional sink. The sink commits it once the manifest is published,

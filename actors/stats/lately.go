@@ -1,7 +1,7 @@
 package stats
 
 // Lately tells how a task spent the latest time that was measured, in shares of [Job.Measured]. Working, Saving,
-// Blocked and the idle time add up to 1. The other shares overlap with these.
+// Blocked, Calling.Waited and the idle time add up to 1. The other shares overlap with these.
 type Lately struct {
 	Working       float64 // in operators
 	Saving        float64 // capturing and encoding state
@@ -13,13 +13,14 @@ type Lately struct {
 	// source used. They are negative if unknown.
 	CPUs, Readers   float64
 	Spilling        Spilling
+	Calling         Calling
 	Records         int64       // received or, by a source, read
 	Steps           []float64   // parts of Working, by step of the chain
 	BlockedByOutput [][]float64 // parts of Blocked, by output and channel
 }
 
-// Idle returns the share of the time in which the task neither worked nor waited for credit.
-func (l *Lately) Idle() float64 { return max(0, 1-l.Working-l.Saving-l.Blocked) }
+// Idle returns the share of the time in which the task neither worked nor waited for credit or a service.
+func (l *Lately) Idle() float64 { return max(0, 1-l.Working-l.Saving-l.Blocked-l.Calling.Waited) }
 
 // Dry returns the share of the time in which the task lacked input. It is the idle time without the time in which a
 // source was held back.

@@ -19,6 +19,7 @@ const (
 	CauseReader     Cause = "reader"     // its readers work all or much of the time
 	CauseService    Cause = "service"    // it works all the time
 	CauseSink       Cause = "sink"       // it works all the time, mostly in a sink; or checkpoints wait for a sink
+	CauseCall       Cause = "call"       // it waits for a service that one of its steps calls
 	CauseHotKey     Cause = "hot key"    // it gets far more records than the other subtasks
 	CauseUneven     Cause = "uneven"     // its key groups give it far more work than the other subtasks have
 	CauseCPU        Cause = "processors" // no CPU is idle
@@ -128,7 +129,7 @@ func (s Job) mostBlockedSources() (all []int) {
 
 	isAheadOrIdle := func(i int) bool {
 		l := &s.Tasks[i].Lately
-		hasNoSplit := l.Records == 0 && l.Blocked == 0 // as far as the measurements show
+		hasNoSplit := l.Records == 0 && l.Blocked == 0 && l.Calling.Waited == 0 // as far as the measurements show
 		return l.PausedByDrift > notable || hasNoSplit
 	}
 	for _, name := range names {
@@ -188,7 +189,7 @@ func (s Job) tasksWaitedFor(task int) []int {
 // a lack of input.
 func (s Job) blockedBy(t Task) int {
 	l := &t.Lately
-	if l.Working+l.Saving >= fullTime || l.Blocked <= MinBlocked || l.Blocked < l.Dry() {
+	if l.Working+l.Saving >= fullTime || l.Blocked <= MinBlocked || l.Blocked < l.Dry() || l.waitsForService() {
 		return -1
 	}
 
@@ -226,7 +227,11 @@ func (s Job) explainBottleneck(h *Hop) {
 	t := &s.Tasks[h.Task]
 	l, g := &t.Lately, &t.Governed
 	h.Step, _ = t.busiestStep()
-	if l.Working+l.Saving >= fullTime {
+	if l.waitsForService() {
+		s.explainCalling(h)
+		return
+	}
+	if l.Working+l.Saving+l.Calling.Waited >= fullTime {
 		s.explainBusy(h)
 		return
 	}

@@ -50,6 +50,7 @@ type app struct {
 	rootFlags      rootFlags
 	planFlags      planFlags
 	deleteFlags    deleteFlags
+	dumpFlags      dumpFlags
 	stopFlags      stopFlags
 	savepointFlags savepointFlags
 	tuneFlags      tuneFlags

@@ -35,6 +35,10 @@ func (a *app) checkpointsCommand() *cli.Command {
 				Name: "show", ArgsUsage: "ID", Usage: "show what a checkpoint holds",
 				Flags: a.flags("state"), Action: a.showCheckpoint,
 			}, a.showJobCheckpoint, true),
+			withFlags(&cli.Command{
+				Name: "dump", ArgsUsage: "ID STEP", Usage: "print the state of a step as JSON lines; ID may be latest",
+				Flags: a.flags("state"), Action: a.dumpCheckpoint,
+			}, &a.dumpFlags),
 			{
 				Name: "keep", ArgsUsage: "ID LABEL", Usage: "keep a checkpoint until it is deleted",
 				Flags: a.flags("state"), Action: a.keepCheckpoint,

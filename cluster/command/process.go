@@ -22,6 +22,7 @@ import (
 // listen starts the API server if -http is set. The function that it returns stops the server.
 func (r *runner) listen() (closeServer func(), err error) {
 	if r.settings.HTTP == "" {
+		r.announceTables(nil)
 		return func() {}, nil
 	}
 	l, err := net.Listen("tcp", r.settings.HTTP)
@@ -37,6 +38,7 @@ func (r *runner) listen() (closeServer func(), err error) {
 		}
 	}()
 	r.say("status at http://%s/", l.Addr())
+	r.announceTables(l.Addr())
 	if r.token == "" && !access.IsLoopback(l.Addr().String()) {
 		r.warn(fmt.Sprintf("anyone who reaches %s can stop the flow and read its metrics and keys; give it a token "+
 			"(-token env:NAME), or listen at localhost (-http)", r.settings.HTTP))

@@ -19,7 +19,7 @@ func StateOf(j *nodev1.Job) string { return report.StateOf(j) }
 
 // serve begins to answer clients and other nodes.
 func (n *Node) serve() {
-	b := backend{n, health{n}}
+	b := backend{n, health{n}, tables{n}}
 	hosts := slices.Concat([]string{n.Link.Name, n.Link.Address, n.Cluster.Address}, n.Cluster.Join, n.Hosts)
 	n.server = api.New(api.Config{
 		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.internal,
@@ -49,6 +49,7 @@ func (n *Node) serve() {
 type backend struct {
 	*Node
 	health
+	tables
 }
 
 // Status returns the status of a running job, from its leader.

@@ -7,7 +7,10 @@
 //     R from it. It is a struct of functions. To write your own, set Add, Merge and
 //     Result.
 //   - [Count], [Sum], [Mean], [Min], [Max], [MaxAll], [MinBy], [MaxBy], [First],
-//     [Last], [TopN], [Distinct] and [DistinctValues] are predefined.
+//     [Last], [TopN], [List], [Distinct], [DistinctValues], [Variance], [Quantile],
+//     [Quantiles] and [ApproxDistinct] are predefined.
+//   - [Of1] to [Of4] name the results of several aggregates. [Where], [On] and
+//     [OfLatest] choose what an aggregate sees.
 //   - [Tuple] combines two aggregates. [Partial] aggregates accumulators.
 //
 // An aggregate of your own, for the range of a value:

@@ -178,3 +178,14 @@ func MaxAll[T any, N cmp.Ordered](f func(T) N) Aggregate[T, []T, []T] {
 		Name:   "max with ties",
 	}, f)
 }
+
+// List returns an aggregate for all records, in the order of arrival. The order of parts
+// matters as for [First]. The accumulator holds the records.
+func List[T any]() Aggregate[T, []T, []T] {
+	return Aggregate[T, []T, []T]{
+		Add:    func(all []T, v T) []T { return append(all, v) },
+		Merge:  func(a, b []T) []T { return append(a, b...) },
+		Result: slices.Clone[[]T],
+		Name:   "list",
+	}
+}

@@ -91,7 +91,19 @@ func newHarness(g *plan.Graph, from *stageCheckpoint, how mode) (*harness, error
 	if len(m.outputs) == 0 {
 		return nil, errors.New("the stage expects nothing: pass its streams to Expect")
 	}
-	return m, nil
+	return m, m.replay()
+}
+
+// replay fills the copies of shared tables with the restored rows.
+func (m *harness) replay() error {
+	for _, n := range m.nodes {
+		if r, ok := n.op.(operator.Replayer); ok {
+			if err := n.wrapError(r.Replay(n)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (m *harness) addStep(s *plan.Step, i int, from *stageCheckpoint) (*node, error) {
@@ -101,6 +113,9 @@ func (m *harness) addStep(s *plan.Step, i int, from *stageCheckpoint) (*node, er
 	}
 	for port := range n.inputWatermarks {
 		n.inputWatermarks[port] = operator.MinTimestamp
+	}
+	if s.SharesTable {
+		n.inputWatermarks[1] = operator.MaxTimestamp
 	}
 
 	var stored state.Restore
@@ -226,6 +241,7 @@ func (n *node) passWatermark() error {
 	if n.emittedWatermark == at || at == operator.MaxTimestamp {
 		return nil
 	}
+	at = at.Add(-n.step.Delay)
 	if n.holder != nil {
 		at = min(at, n.holder.Holds())
 	}

@@ -157,6 +157,9 @@ func (r *reader) read(ctx context.Context, in intake) (err error) {
 			err = r.handleScanError(line, err, in)
 		case in.Len() > before:
 			return nil // the next line is not in the buffer, and to fill it may take long
+		case r.hasCaughtUp(in):
+			in.CatchUp()
+			return nil
 		default:
 			err = r.fill(ctx, in)
 		}
@@ -171,6 +174,11 @@ func (r *reader) read(ctx context.Context, in intake) (err error) {
 		isFull = in.Full()
 	}
 	return nil
+}
+
+// hasCaughtUp reports whether a preload need not wait for more lines than the buffer had.
+func (r *reader) hasCaughtUp(in intake) bool {
+	return r.input.tail != nil && in.Loading() && !r.scanner.EOF && r.input.tail.HasCaughtUp()
 }
 
 // handleDecodeError handles a line that the decoder has refused.

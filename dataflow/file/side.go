@@ -70,7 +70,8 @@ func checkStepOptions(src *source, s *plan.Step) error {
 	case src.cfg.follow || src.cfg.splitBytes != wholeFile:
 		return errors.New("options file.Follow and file.Splits do not apply to tables, which are read " +
 			"once, as a whole")
-	case s.Source.EventTime || s.Source.Idle != 0 || s.Parallelism != 0 || s.Source.OnError != plan.Fail:
+	case s.Source.EventTime || s.Source.Idle != 0 || s.Parallelism != 0 || s.Source.OnError != plan.Fail ||
+		s.Source.Preload || s.Source.MaxBehind != nil:
 		return errors.New("options of time, parallelism and errors do not apply to tables")
 	}
 	return nil

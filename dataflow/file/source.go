@@ -50,6 +50,9 @@ func newSource(path string, newDecoder func(*config) decoder, add addFunc) *sour
 // Grows reports whether the source follows its files.
 func (s *source) Grows() bool { return s.cfg.follow && s.path != standard }
 
+// CatchesUp returns true: followed files can be preloaded.
+func (s *source) CatchesUp() bool { return true }
+
 // Reads reports whether the source would read the files of a sink of this package.
 func (s *source) Reads(resource string) bool {
 	if s.path == "" || s.path == standard {

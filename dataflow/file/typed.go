@@ -21,8 +21,15 @@ type intake interface {
 	Len() int
 	Full() bool
 	Refuse(error)
+	follower
+}
+
+// A follower is the part of an intake that only followed files need.
+type follower interface {
 	Wait(func() error) error
 	Trim()
+	Loading() bool
+	CatchUp()
 }
 
 // An addFunc adds the record in a line to an intake, and reports whether the intake is full then. Its

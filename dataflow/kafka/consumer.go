@@ -31,6 +31,7 @@ type consumer struct {
 	goroutines sync.WaitGroup
 	// endsWithAttempt is false if the consumer ends with its last reader.
 	endsWithAttempt bool
+	firstEnds       firstEnds
 
 	heldBytes      atomic.Int64  // memory of the records that readers have not removed
 	waitingReaders atomic.Int64  // readers without records

@@ -14,6 +14,7 @@ type feed struct {
 	consumer  *consumer
 	partition partition
 	arrived   chan struct{} // has an element if there may be new records or an error
+	firstEnd  int64         // at which wait returns errCaughtUp, or 0; only the reader uses it
 
 	mu         sync.Mutex
 	records    []*kgo.Record
@@ -148,12 +149,15 @@ func (f *feed) wait(ctx context.Context) error {
 	for {
 		f.mu.Lock()
 		some, atEnd, err := len(f.records) > 0, f.partition.endsBy(f.gapEnd), f.err
+		hasCaughtUp := f.firstEnd > 0 && f.gapEnd >= f.firstEnd
 		f.mu.Unlock()
 		switch {
 		case some:
 			return nil
 		case atEnd:
 			return errAtEnd
+		case hasCaughtUp:
+			return errCaughtUp
 		case err != nil:
 			return f.explain(ctx, err)
 		}

@@ -27,6 +27,9 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 	if r.isAtEnd() {
 		return io.EOF
 	}
+	if ok, err := r.feed.catchUp(ctx, in); ok || err != nil {
+		return err
+	}
 	records := r.feed.peek(in.Room())
 	for len(records) == 0 {
 		if err := in.Wait(func() error { return r.feed.wait(ctx) }); err != nil {
@@ -84,6 +87,9 @@ func (r *reader[T]) handle(err error) error {
 	if errors.Is(err, errAtEnd) {
 		r.at.offset = r.partition.End
 		return io.EOF
+	}
+	if errors.Is(err, errCaughtUp) {
+		return nil // the next read says so
 	}
 	if gone, ok := errors.AsType[*expiredError](err); ok {
 		return r.skipExpired(gone)

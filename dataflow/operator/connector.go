@@ -87,6 +87,16 @@ func IsEndless(source any) bool {
 var ErrEndless = errors.New("the reader returned io.EOF, but the split has no end; " +
 	"it must wait for input, and wrap the errors of its connection")
 
+// A Catcher is a growing source whose readers know when they have read what their splits
+// had when they were opened. Only such a growing source can be preloaded.
+//
+// While [Intake.Loading] is true, a reader that has come so far calls [Intake.CatchUp]
+// and returns, with or without records. A split that ends has caught up, too.
+type Catcher interface {
+	// CatchesUp reports whether the readers do so.
+	CatchesUp() bool
+}
+
 // A Restorer is a source whose list of splits depends on the splits that have
 // already been read.
 type Restorer interface {

@@ -50,6 +50,8 @@ type Fetch struct {
 	Most int
 	// Now returns the processing time.
 	Now func() Timestamp
+	// Loading asks the reader of a [Catcher] to set CaughtUp when it has caught up.
+	Loading, CaughtUp bool
 }
 
 // Release returns the batches to their pools. It is for a Fetch that will not be
@@ -137,6 +139,13 @@ func (in *intake) Wait(wait func() error) error {
 	}()
 	return wait()
 }
+
+// Loading reports whether the flow waits for the reader to catch up; see [Catcher].
+func (in *intake) Loading() bool { return in.fetch.Loading }
+
+// CatchUp says that the reader has taken all records that its split had when it was opened.
+// The reader must then return without waiting for input.
+func (in *intake) CatchUp() { in.fetch.CaughtUp = true }
 
 // Trim returns the memory of an almost empty batch to the pool and keeps a copy of
 // the right size. Call it at the end of a read, because thousands of readers may

@@ -129,10 +129,13 @@ type Runtime struct {
 	// does not emit anything, for example over timers, must call it.
 	Stopped func() error
 	// Count adds n to one of the step's counters, such as "late". Metrics show it
-	// under the step's name.
+	// under the step's name. Goroutines of Background may call it, too.
 	Count func(name string, n int)
 	// Log is the log of the flow. Its records name the step. It may be nil in tests.
 	Log *slog.Logger
+	// Background runs goroutines for the operator. It is nil in the stages of package
+	// dataflowtest, which have one goroutine. The operator then does such work itself.
+	Background Background
 }
 
 // Func is a function that implements [Operator].

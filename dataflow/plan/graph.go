@@ -75,7 +75,17 @@ type SourceSpec struct {
 	// Drift is how far, in event time, a split may be ahead of the slowest split of all sources of the flow. Negative
 	// values mean any distance.
 	Drift time.Duration
+	// Preload says that the other sources wait until a durable checkpoint has what this one had at first.
+	Preload bool
+	// MaxBehind, if not nil, is how far a record may lie behind the latest earlier one of its split. Others are counted
+	// as late, and emitted on [LatePort] if the step has it.
+	MaxBehind *time.Duration
+	// StampedBy is the name of the [operator.Stamper] that sets the event times, if the source's own records have none.
+	StampedBy string
 }
+
+// LatePort is the output port of a source for the records that [SourceSpec.MaxBehind] sets aside.
+const LatePort = 2
 
 // ReadsAll reports whether each split needs a reader as soon as it is known. A split without an end cannot wait until
 // others end. A split that cannot be opened again at its position cannot pause for others that are behind.
@@ -111,13 +121,34 @@ type Step struct {
 	// is lost, unless AnyOrder says that the author of the flow accepts that. MakesOrder says that the output has an
 	// order whatever the order of the input, such as the updates of a key's row.
 	NeedsOrder, AnyOrder, MakesOrder bool
+	// Revises says that records of the first output may replace earlier ones, as the late results of windows do.
+	Revises bool
 	// Spare is the number of outputs, from the last, that need no consumer, such as late records. The plan has a
 	// warning if another output has none.
 	Spare int
+	// Buffers is the memory in bytes that each subtask of an operator may hold besides batches and state.
+	Buffers int64
+	// SharesTable says that input 1 brings the updates of a table from an [operator.Replayer], and that each subtask
+	// keeps a copy of it. That input has no part in event time, nor in the end of the step's input.
+	SharesTable bool
+	// TakesUntimed says that the step may get records without event times from a preloaded source, although it is
+	// ByEventTime, if another input has event times.
+	TakesUntimed bool
+	// Delay is how far the watermark of the output stays behind that of the input.
+	Delay time.Duration
 	// Grid is the area whose tiles are the key groups of the step's input, nil unless its keys are places.
 	Grid *Grid
 	// HotKeys says whether the step splits hot keys, could do so, or cannot.
 	HotKeys HotKeys
+	// NeedsRows says that the step must get all updates of its tables, from the first one. It cannot be added behind a
+	// table that has rows.
+	NeedsRows bool
+	// Served is nil unless the operator is an [operator.Server].
+	Served operator.RowText
+	// Settings has the options that only some verbs take, by the names of their functions, such as "InOrder". Takes
+	// lists those that the step's verb knows. Any other is a mistake.
+	Settings map[string]any
+	Takes    []string
 
 	// Exactly one of New, Source and Sink is set. New makes the operator of one subtask.
 	New    func() operator.Operator

@@ -21,9 +21,9 @@
 //
 // A row takes one entry of state with its key, its value and its accumulator. Two rows are equal if
 // they are ==. In addition, NaN equals NaN, times are equal if their instants and their offsets
-// from UTC are, and pointers are equal if the values they point to are.
+// from UTC are, and pointers, slices and maps are equal if their contents are.
 //
 // # Not supported
 //
-// Pairs of all records of two streams, windows, and rows that expire.
+// Pairs of all records of two streams, and windows.
 package table

@@ -1,8 +1,8 @@
 // Package window describes windows of event time or processing time, in which keyed streams are aggregated or joined.
 //
-//   - [Spec] says how time is cut. [Tumbling], [Sliding], [Session] and [Global] make one; its methods set an offset of
-//     the bounds and an allowed lateness.
-//   - [Pane] is the result of one key's window.
+//   - [Spec] says how time is cut. [Tumbling], [Sliding], [Cumulative], [Calendar], [Session] and [Global] make one;
+//     its methods set an offset of the bounds and an allowed lateness.
+//   - [Pane] is the result of one key's window, and [Revision] one that may be replaced.
 //
 // Programs use windows with the verbs of package dataflow:
 //

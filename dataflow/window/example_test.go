@@ -139,3 +139,26 @@ func ExampleSpec_Merges() {
 	// sliding 1h0m0s/1m0s true true
 	// session 1m0s true false
 }
+
+// In Honolulu, a day begins at 10:00 UTC.
+func ExampleCalendar() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		daily := dataflow.Window(sales(g, 10, 50, 125), window.Calendar(window.Day, "Pacific/Honolulu"))
+		show(dataflow.Aggregate(daily, "count", agg.Count[int]()))
+	})
+	// Output:
+	// shop 10:00–10:00 2
+	// shop 10:00–10:00 1
+}
+
+// The sales of the hour so far, every 20 minutes.
+func ExampleCumulative() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		soFar := dataflow.Window(sales(g, 10, 50), window.Cumulative(time.Hour, 20*time.Minute))
+		show(dataflow.Aggregate(soFar, "count", agg.Count[int]()))
+	})
+	// Output:
+	// shop 08:00–08:20 1
+	// shop 08:00–08:40 1
+	// shop 08:00–09:00 2
+}

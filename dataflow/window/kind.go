@@ -11,6 +11,8 @@ const (
 	SlidingKind
 	SessionKind
 	GlobalKind
+	CalendarKind
+	CumulativeKind
 )
 
 // A kind holds everything in which one kind of windows differs from the others. To add a kind, add a constant, a row in
@@ -48,6 +50,15 @@ var kinds = [...]kind{
 		check:    func(Spec) error { return nil },
 		endless:  true,
 	},
+	CalendarKind: {
+		describe: func(s Spec) string { return fmt.Sprintf("calendar %v in %s", s.Unit, s.Zone) },
+		check:    checkCalendar,
+	},
+	CumulativeKind: {
+		describe:    func(s Spec) string { return fmt.Sprintf("cumulative %v/%v", s.Size, s.Slide) },
+		check:       checkSlide,
+		overlapping: true,
+	},
 }
 
 var unknownKind = kind{
@@ -68,7 +79,10 @@ func checkSlide(s Spec) error {
 	case s.Size <= 0 || s.Slide <= 0:
 		return fmt.Errorf("window: size %v and slide %v must be positive; make the Spec with window.Tumbling, "+
 			"Sliding, Session or Global", s.Size, s.Slide)
-	case s.Size%s.Slide != 0:
+	case s.Kind == SlidingKind && s.Slide > s.Size:
+		return fmt.Errorf("window: size %v is less than the slide %v, so some records would be in no window; "+
+			"filter them out and use tumbling windows", s.Size, s.Slide)
+	case s.Kind != SlidingKind && s.Size%s.Slide != 0:
 		return fmt.Errorf("window: size %v is not a multiple of the slide %v", s.Size, s.Slide)
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Spec says how a keyed stream is cut into windows. Make one with [Tumbling], [Sliding], [Session] or [Global]; the
+// Spec says how a keyed stream is cut into windows. Make one with a function such as [Tumbling]; the
 // zero Spec is not valid.
 type Spec struct {
 	Kind     Kind
@@ -17,6 +17,8 @@ type Spec struct {
 	Lateness time.Duration // time after its end for which a window still accepts records
 	// Processing windows use the machine's clock instead of the records' event times.
 	Processing bool
+	Unit       Unit   // length of calendar windows
+	Zone       string // name of their time zone
 }
 
 // Tumbling returns windows that follow each other without a gap: [0, size), [size, 2*size) and so on, counted from the
@@ -24,9 +26,17 @@ type Spec struct {
 func Tumbling(size time.Duration) Spec { return Spec{Kind: TumblingKind, Size: size, Slide: size} }
 
 // Sliding returns windows of the given size, one of which begins every slide. A record belongs to size/slide windows
-// but is added to one partial result only. Size must be a multiple of slide.
+// but is added to one partial result only. The slide must not exceed the size. There is a partial result for each
+// greatest common divisor of the two, so a size that is a multiple of the slide costs least.
 func Sliding(size, slide time.Duration) Spec {
 	return Spec{Kind: SlidingKind, Size: size, Slide: slide}
+}
+
+// Cumulative returns windows that grow by step until they have the given size, and then begin anew: [0, step),
+// [0, 2*step) and so on up to [0, size), then [size, size+step). They give early results that do not depend on the
+// clock. Size must be a multiple of step.
+func Cumulative(size, step time.Duration) Spec {
+	return Spec{Kind: CumulativeKind, Size: size, Slide: step}
 }
 
 // Session returns windows that begin with a record and end when no record has come for gap. Two records exactly one gap

@@ -19,7 +19,11 @@ const (
 // ready to use.
 type Intake struct {
 	records, seconds, blocked float64 // sums in which a batch counts for less after each FlightTime
+	most                      int     // see SetLimit
 }
+
+// SetLimit sets the most records in flight; see [Funnel]. A batch then has at most half of them. 0 is no limit.
+func (in *Intake) SetLimit(records int) { in.most = records }
 
 // Observe adds a batch. Blocked is the part of its time in which the task waited for credit.
 func (in *Intake) Observe(records int, took, blocked time.Duration) {
@@ -34,6 +38,9 @@ func (in *Intake) Observe(records int, took, blocked time.Duration) {
 func (in *Intake) Size(first *Calls) int { return in.limit(first.Size(), first) }
 
 func (in *Intake) limit(size int, first *Calls) int {
+	if in.most > 0 {
+		size = min(size, max(1, in.most/2))
+	}
 	allowed := max(CallTime.Seconds(), first.fixed)
 	if float64(size)*in.blocked > allowed*in.records {
 		return max(1, int(allowed*in.records/in.blocked))
@@ -50,6 +57,9 @@ func (in *Intake) Window(first *Calls, channels, maxBatches, maxRecords int) (ba
 		rate := in.records / in.seconds
 		want := min(max(all+spareRecords, minFlight.Seconds()*rate), FlightTime.Seconds()*rate)
 		all = max(all, min(want, float64(size*maxBatches*channels)))
+	}
+	if in.most > 0 {
+		all = min(all, float64(in.most))
 	}
 	each := all / float64(channels)
 	records = max(1, min(size, maxRecords, int(each/2+0.5)))

@@ -5,6 +5,7 @@ package released
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -59,11 +60,40 @@ func keeps(t *testing.T, file, now string) {
 	}
 	present := strings.Split(now, "\n")
 	slices.Sort(present)
+	isPresent := func(line string) bool {
+		_, ok := slices.BinarySearch(present, line)
+		return ok
+	}
 	for line := range strings.Lines(string(old)) {
 		line = strings.TrimSuffix(line, "\n")
-		if _, ok := slices.BinarySearch(present, line); !ok {
+		if !slices.ContainsFunc(loosened(line), isPresent) {
 			t.Errorf("%s: no longer there: %s", file, line)
 		}
+	}
+}
+
+var comparableParameter = regexp.MustCompile(`\$\d+ comparable\b`)
+
+// loosened returns a line and those that differ from it only by type parameters that are any instead of comparable.
+// These accept all type arguments that the line does.
+func loosened(line string) []string {
+	lines := []string{line}
+	for _, parameter := range comparableParameter.FindAllString(line, -1) {
+		for _, l := range lines {
+			lines = append(lines, strings.Replace(l, parameter, strings.Replace(parameter, "comparable", "any", 1), 1))
+		}
+	}
+	return lines
+}
+
+func TestLoosened(t *testing.T) {
+	got := loosened("func F[$0 comparable, $1 any, $2 comparable]()")
+	want := []string{
+		"func F[$0 comparable, $1 any, $2 comparable]()", "func F[$0 any, $1 any, $2 comparable]()",
+		"func F[$0 comparable, $1 any, $2 any]()", "func F[$0 any, $1 any, $2 any]()",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

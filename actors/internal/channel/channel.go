@@ -48,6 +48,7 @@ const (
 	BarrierMark            // barrier of a checkpoint
 	EndMark                // end of the input
 	BatchMark              // end of a micro-batch
+	ReplayMark             // end of the rows of a shared table
 )
 
 // deliveries has deliveries for reuse.

@@ -64,7 +64,7 @@ func (m *Mark) append(dst []byte) []byte {
 }
 
 func parseMark(b []byte) (Mark, error) {
-	if len(b) != markBytes || MarkKind(b[0]) == NoMark || MarkKind(b[0]) > BatchMark ||
+	if len(b) != markBytes || MarkKind(b[0]) == NoMark || MarkKind(b[0]) > ReplayMark ||
 		message.Extent(b[1]) > message.Nothing {
 		return Mark{}, fmt.Errorf("invalid mark % x", b)
 	}

@@ -2,6 +2,7 @@ package lead
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/message"
@@ -151,6 +152,7 @@ func (l *Leader) resign(r Resign) {
 	state := message.LeaderState{
 		Durable: l.durable, Next: c.cfg.Next, Sources: l.splits.export(), Interval: l.planner.interval,
 		RestoreTime: l.planner.restoreTime, RestoredBytes: l.planner.restoredBytes,
+		Preloading: l.splits.isPreloading,
 	}
 	state.Active = slices.DeleteFunc(slices.Clone(l.tasks), func(t message.TaskID) bool { return !l.active[t] })
 	r.Reply <- Resigned{State: state}
@@ -168,6 +170,7 @@ func Continue(cfg Config, state message.LeaderState) *Leader {
 		l.active[t] = true
 	}
 	l.splits.restore(state.Sources)
+	l.splits.isPreloading = state.Preloading
 	return l
 }
 
@@ -176,7 +179,7 @@ func (s *Splits) export() (all []message.SourceState) {
 	for _, src := range s.sources {
 		x := message.SourceState{
 			Unassigned: src.unassigned, Finished: src.finished, LastFinished: src.lastFinished,
-			Start: src.announcedStart,
+			Start: src.announcedStart, Loading: slices.Sorted(maps.Keys(src.loading)),
 		}
 		if src.waiting != nil {
 			x.Waiting = src.waiting.at
@@ -205,6 +208,10 @@ func (s *Splits) restore(all []message.SourceState) {
 		x := all[i]
 		src.unassigned, src.finished, src.lastFinished = x.Unassigned, x.Finished, x.LastFinished
 		src.announced, src.announcedStart = true, x.Start
+		clear(src.loading)
+		for _, id := range x.Loading {
+			src.loading[id] = true
+		}
 		if src.waiting != nil {
 			src.waiting.at = x.Waiting
 		}

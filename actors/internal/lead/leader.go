@@ -66,6 +66,8 @@ type checkpoint struct {
 	alignment  time.Duration                      // the longest of a task
 	disk       stats.PartTime                     // the longest wait
 	reply      chan<- Saved                       // for a savepoint, until it is answered
+
+	isPreloaded bool // its barriers follow all that the preloaded sources had at first
 }
 
 // answer answers the request for the savepoint, if the checkpoint is one.
@@ -107,6 +109,7 @@ func New(cfg Config) *Leader {
 			l.addSource(v, step)
 		}
 	}
+	l.splits.startPreloading(cfg.Deploy.Restored)
 
 	l.coordinator = newCoordinator(cfg.Checkpoints, l.tasks)
 	l.mover = newMover(cfg.Plan, cfg.Deploy.Assignment)
@@ -166,7 +169,7 @@ func (l *Leader) Receive(msg any) {
 		l.receiveMove(msg)
 	case Hold, Release, Resign, backgroundEnded:
 		l.receiveHold(msg)
-	case message.SplitsFound, message.SplitsGone, message.SplitsRequested, message.EventTimeReached:
+	case message.SplitsFound, message.SplitsGone, message.SplitsRequested, message.EventTimeReached, message.CaughtUp:
 		l.splits.Receive(msg)
 	case message.BatchRead:
 		l.release(l.batcher.handleRead(l.mono(), m.Batch, m.Records))
@@ -176,6 +179,7 @@ func (l *Leader) Receive(msg any) {
 		l.handleCheckpoint(msg)
 	}
 
+	l.continuePreload()
 	l.continueHold()
 	if l.phase == closing && (l.notifying == 0 || l.cfg.Clock.Mono() >= l.notifyDeadline) {
 		l.end(Outcome{})
@@ -330,7 +334,7 @@ func (l *Leader) injectBarriers(c inject) {
 	l.cfg.Fault(env.BeforeInject)
 	l.pending = &checkpoint{
 		inject: c, started: l.cfg.Clock.Wall(), parts: map[message.TaskID]snapshot.TaskSnapshot{},
-		unassigned: l.splits.unassigned(),
+		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(),
 	}
 	extent := message.Changed
 	switch {
@@ -384,6 +388,9 @@ func (l *Leader) manifest() *snapshot.Manifest {
 	}
 	for _, t := range l.tasks {
 		m.Tasks = append(m.Tasks, p.parts[t])
+	}
+	if p.isPreloaded {
+		markPreloaded(m, g)
 	}
 	l.listSegments(m)
 	return m
@@ -447,6 +454,10 @@ func (l *Leader) handleSaved(m saved) {
 			l.adaptInterval(c.At, loadOf(l.reports))
 		}
 		p.answer(nil)
+		if p.isPreloaded && l.splits.isPreloading {
+			l.cfg.Log.Info("preloaded; the other sources start", "checkpoint", c.ID)
+			l.splits.endPreloading()
+		}
 		l.notifySources(c.ID)
 		l.cfg.Go(l.collect)
 	}

@@ -19,6 +19,8 @@ type Splits struct {
 
 	isFrozen bool                     // no splits are assigned, because other tasks will read the sources
 	returned []message.SplitsReturned // splits to be assigned then
+
+	isPreloading bool // see preload.go
 }
 
 // A source is a step that reads, or one host's part of it if each host has its own input.
@@ -32,6 +34,7 @@ type source struct {
 	announced      bool               // the readers have received a [message.Assign]
 	announcedStart operator.Timestamp // start of the unassigned splits, as in the latest Assign
 	waiting        *member            // stands for the unassigned splits; nil if the source is not aligned
+	loading        map[string]bool    // IDs of the splits that must catch up before other sources start
 }
 
 // NewSplits returns a Splits without sources. It calls send to send a message to a task.
@@ -40,7 +43,7 @@ func NewSplits(send func(task message.TaskID, msg any)) *Splits { return &Splits
 // Add adds a source, the tasks that read it, and the splits that a checkpoint has of it. Host is the host that has
 // the input if each host has its own, otherwise "".
 func (s *Splits) Add(step *plan.Step, host string, tasks []message.TaskID, restored []snapshot.SplitOffset) {
-	spec, src := step.Source, &source{step: step, host: host}
+	spec, src := step.Source, &source{step: step, host: host, loading: map[string]bool{}}
 	aligned := spec.EventTime && spec.Drift >= 0
 	if aligned {
 		src.waiting = s.alignment.add()
@@ -54,6 +57,7 @@ func (s *Splits) Add(step *plan.Step, host string, tasks []message.TaskID, resto
 	src.assigner = newAssigner(spec.ReadsAll(), spec.EventTime, readers)
 	for _, o := range restored {
 		src.assigner.add(message.SplitOf(o))
+		src.await(message.SplitOf(o))
 	}
 	s.sources = append(s.sources, src)
 }
@@ -69,6 +73,10 @@ func (s *Splits) Receive(msg any) {
 		s.handleRequested(m)
 	case message.EventTimeReached:
 		s.handleReached(m)
+	case message.CaughtUp:
+		if src, _ := s.reader(m.Task); src != nil {
+			delete(src.loading, m.Split)
+		}
 	}
 }
 
@@ -86,6 +94,9 @@ func (s *Splits) reader(task message.TaskID) (*source, *reader) {
 func (s *Splits) handleFound(m message.SplitsFound) {
 	for _, src := range s.sources {
 		if src.step.Name == m.Step && src.host == m.Host {
+			if !src.announced {
+				src.await(m.Splits...)
+			}
 			src.assigner.add(m.Splits...)
 			s.assign(src)
 		}
@@ -143,6 +154,7 @@ func (s *Splits) assign(src *source) {
 	for _, r := range src.readers {
 		s.send(r.task, message.Assign{
 			Splits: assigned[r], Unassigned: start, LastFinished: src.lastFinished, Resumes: src.resumes,
+			Preloading: s.isPreloading,
 		})
 	}
 	s.align(src)

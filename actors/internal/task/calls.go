@@ -43,6 +43,7 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 	}
 
 	size, began := b.Len(), s.workTime()
+	s.received += int64(size)
 	before, outer := s.enter(), s.meter.Calls.Swap(meter.NewCall(s.env.Conditions.Now.Load(), size))
 	if s.sink != nil {
 		err = s.callWrite(b)
@@ -62,14 +63,14 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 	return s.announceWatermark()
 }
 
-// workTime returns the time in nanoseconds in which the task has not waited for credit. A step behind the first that is
-// known to be fast is not worth an exact clock.
+// workTime returns the time in nanoseconds in which the task has waited neither for credit nor for calls in the
+// background. A step behind the first that is known to be fast is not worth an exact clock.
 func (s *stage) workTime() int64 {
 	now := s.env.Conditions.Now.Load()
 	if s.index == 0 || s.isTimed || s.calls.Size() < estimate.MaxCall {
 		now = s.env.Clock.Mono()
 	}
-	return now - s.meter.Blocked.Read(now)
+	return now - s.meter.Blocked.Read(now) - s.meter.Awaiting.Read(now)
 }
 
 // observe adds a call to the model. Slow calls are shown at once, because no control period ends within a batch.

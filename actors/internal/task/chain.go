@@ -112,6 +112,9 @@ func (c *chain) sendMark(m channel.Mark) error {
 
 // endBatch announces the end of a micro-batch. There is only one micro-batch at a time.
 func (c *chain) endBatch(batch uint64) error {
+	if err := c.finishCalls(); err != nil {
+		return err
+	}
 	if err := c.sendMark(channel.Mark{Kind: channel.BatchMark, Batch: batch}); err != nil {
 		return err
 	}
@@ -158,9 +161,14 @@ type stage struct {
 	sink    operator.Writer   // nil unless the step is a sink
 	emitter operator.Emitter  // sink, if it emits records
 	kind    message.Kind      // of the errors of the step
-	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit
+	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit or services
 	isTimed bool              // the latest call was long enough for an exact clock
 	backend
+
+	caller   operator.Caller // op, if it calls a service in the background
+	service  meter.Service
+	funnel   estimate.Funnel
+	received int64 // records since the funnel was told
 
 	copiedBefore int64         // [state.Backend.Copying] of the backends that a move has replaced
 	replaced     []stats.State // their counts
@@ -172,8 +180,9 @@ type stage struct {
 	// A borrowed batch shares memory with other batches. copiers copy the parts of it that the step keeps, by
 	// input; an entry is nil until it is needed. lends says that the output of the step may contain parts of
 	// borrowed batches. That never ends, because the step may emit old records at any time.
-	copiers []operator.Link
-	lends   bool
+	copiers    []operator.Link
+	lends      bool
+	cannotCopy bool // copyWhole has found no codec
 
 	watermark operator.Timestamp   // of the input
 	announced operator.Timestamp   // watermark of the output; lower while the operator holds records back
@@ -210,7 +219,11 @@ func (s *stage) copyKept(port int, b operator.Batch) error {
 	if !ok || !l.Borrowed() {
 		return nil
 	}
-	if s.state != nil {
+	if s.caller != nil || s.step.SharesTable && port == 1 {
+		if err := s.copyWhole(port, b); err != nil {
+			return err
+		}
+	} else if s.state != nil && !s.step.SharesTable {
 		if s.copiers == nil {
 			s.copiers = make([]operator.Link, len(s.shapes))
 		}
@@ -276,7 +289,7 @@ func (s *stage) announceWatermark() error {
 		return nil
 	}
 	held, err := s.firstHeld()
-	at := min(held, s.watermark)
+	at := min(held, s.watermark.Add(-s.step.Delay))
 	if err != nil || at <= s.announced {
 		return err
 	}

@@ -55,9 +55,12 @@ type part struct {
 	stepGroups  [][]snapshot.GroupTime
 	memory      int64      // bytes that the tables would take without a disk
 	result      *persisted // nil until the part is durable
-	capturedAt  int64      // monotonic
-	copyTime    int64      // the task's total copyTime at the capture
-	cost        estimate.Checkpoint
+	// early gets the persister's answer besides the mailbox, where it would wait behind records for a slow service. It
+	// is nil once the task has the answer.
+	early      chan *persisted
+	capturedAt int64 // monotonic
+	copyTime   int64 // the task's total copyTime at the capture
+	cost       estimate.Checkpoint
 }
 
 // A transaction is the output that a sink has prepared for a checkpoint.
@@ -111,7 +114,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	t.recordState()
 	p := &part{
 		id: b.Checkpoint, queue: newBlockQueue(), splits: splits, isStateless: b.Extent == message.Nothing,
-		capturedAt: began, memory: t.size.withoutDisk, copyTime: t.chain.copyTime(),
+		capturedAt: began, memory: t.size.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
@@ -224,7 +227,7 @@ func (c *checkpoints) newPersister(p *part) *persister {
 	w := &persister{
 		env: t.env, subtask: t.subtask, mailbox: t.mailbox, meter: t.Meter, taskName: t.String(), checkpoint: p.id,
 		queue: p.queue, buffers: &c.buffers, transactions: slices.Clone(c.transactions),
-		previous: c.persisterEnd, end: make(chan struct{}),
+		previous: c.persisterEnd, end: make(chan struct{}), early: p.early,
 		bytesPerSecond: c.pace.BytesPerSecond, pacedUntil: p.capturedAt + int64(c.pace.Within),
 	}
 	c.persisterEnd = w.end
@@ -234,9 +237,10 @@ func (c *checkpoints) newPersister(p *part) *persister {
 // acknowledge tells the leader that the persister has made the part durable, or has failed.
 func (c *checkpoints) acknowledge(result *persisted) {
 	p, t := c.part, c.task
-	if p == nil || p.id != result.checkpoint {
+	if p == nil || p.id != result.checkpoint || p.early == nil {
 		return
 	}
+	p.early = nil
 	if result.err != nil {
 		t.env.SendToLeader(message.Declined{Task: t.ID, Checkpoint: p.id, Err: result.err})
 		return
@@ -287,6 +291,7 @@ func (c *checkpoints) describe(p *part) snapshot.TaskSnapshot {
 // commit ends a checkpoint that is durable on all hosts, and commits the transactions of the sinks.
 func (c *checkpoints) commit(checkpoint uint64) error {
 	p, t := c.part, c.task
+	t.serveCheckpoint(checkpoint) // also in a task that has joined at its barrier
 	if checkpoint <= c.durable {
 		return nil
 	}

@@ -67,6 +67,7 @@ type Environment struct {
 	WarnOnce func(message string, args ...any)
 
 	goroutines sync.WaitGroup
+	shared     sync.Map // by step; see [operator.Background]
 }
 
 // Go runs f in a goroutine. Tasks read splits, persist checkpoints and commit transactions in such

@@ -19,17 +19,26 @@ type input struct {
 	held    []*channel.Delivery // items that wait for the barriers of other inputs
 	seenAt  int64               // the task's count of records behind the latest batch of this input; 0 before the first
 	batch   uint64              // latest micro-batch that has ended
+
+	isTable, owesReplay bool // it brings a shared table, and has yet to bring all rows; see shared.go
 }
 
 // AddInput adds an input channel. The task must not have started.
 func (t *Task) AddInput(in *channel.In) {
 	in.Number = len(t.inputs)
-	t.inputs = append(t.inputs, &input{In: in, time: inputTime{watermark: operator.MinTimestamp}})
+	added := &input{In: in, time: inputTime{watermark: operator.MinTimestamp}, isTable: t.isTable(in.Port)}
+	if added.isTable { // event time does not wait for it
+		added.time.watermark = operator.MaxTimestamp
+	}
+	t.inputs = append(t.inputs, added)
 	t.aligner.inputs++
 }
 
-// isBlocked reports whether an input must wait for the barriers of other inputs, or for state that moves to the task.
-func (t *Task) isBlocked(in *input) bool { return t.aligner.isBlocked(in) || t.move.awaited > 0 }
+// isBlocked reports whether an input must wait for the barriers of other inputs, for state that moves to the task, or
+// for the rows of a shared table.
+func (t *Task) isBlocked(in *input) bool {
+	return t.aligner.isBlocked(in) || t.move.awaited > 0 || t.owedReplays > 0 && !in.isTable
+}
 
 // receive processes an item, or holds it back while its input is blocked.
 func (t *Task) receive(d *channel.Delivery) error {
@@ -74,6 +83,9 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 			return nil
 		}
 		return t.chain.endBatch(d.Mark.Batch)
+
+	case channel.ReplayMark:
+		return t.endReplay(in)
 
 	case channel.EndMark:
 		in.time.advance(operator.MaxTimestamp)
@@ -127,6 +139,9 @@ func (t *Task) processRecords(port int, b operator.Batch, arrived operator.Times
 	}
 	took := time.Duration(t.env.Clock.Mono() - began)
 	t.intake.Observe(n, took, time.Duration(t.Meter.Blocked.Read(began)-blocked))
+	if !t.isTable(port) {
+		t.limitIntake(n)
+	}
 	t.sinceGrant += took
 	if head.calls.Size() != size || wasGrowing || t.sinceGrant >= regrantTime {
 		t.regulator.grant()

@@ -22,6 +22,7 @@ type lister struct {
 	host    string          // this host, for a source that each host lists for itself
 	known   map[string]bool // IDs of splits
 	logged  map[string]bool // warnings
+	isWhole bool            // the next listing must leave nothing out, because the source is being preloaded
 }
 
 // A Listing describes a source whose splits [ListSplits] finds.
@@ -35,8 +36,10 @@ type Listing struct {
 // ListSplits finds the splits of a source and reports them to the leader. Watch is nil unless the source grows. It
 // looks for new splits until its context ends.
 func ListSplits(env *Environment, x Listing) (watch func(context.Context), _ *message.TaskError) {
-	l := lister{env, x.Step, x.Readers, x.Host, map[string]bool{}, map[string]bool{}}
+	l := lister{env, x.Step, x.Readers, x.Host, map[string]bool{}, map[string]bool{}, false}
+	l.isWhole = x.Step.Source.Preload && !snapshot.IsPreloaded(x.Restored)
 	splits, err := l.listFirst(message.CommittedOf(x.Restored))
+	l.isWhole = false
 	if err != nil {
 		return nil, l.newError(err)
 	}
@@ -81,7 +84,7 @@ func (l *lister) listNew(ctx context.Context) (splits []message.Split, err error
 	source := l.step.Source.Source
 	all, err := source.Splits(ctx)
 	var unlisted operator.Unlisted
-	if errors.As(err, &unlisted) && source.Grows() { // the missing splits may be found later
+	if errors.As(err, &unlisted) && source.Grows() && !l.isWhole { // the missing splits may be found later
 		l.warn(unlisted)
 	} else if err != nil {
 		return nil, fmt.Errorf("list splits: %w", err)

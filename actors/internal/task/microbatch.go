@@ -38,6 +38,9 @@ func (s *source) mayEmit() bool {
 	if s.env.Conditions.Outgrown.Load() {
 		return false // the state exceeds its limit, and the final barrier will follow
 	}
+	if s.awaitsPreload() {
+		return false
+	}
 	if s.microBatch.isEnabled {
 		if !s.microBatch.isOpen || s.microBatch.left <= 0 {
 			return false

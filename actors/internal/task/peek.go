@@ -21,7 +21,7 @@ const (
 // After a timeout peekAll skips all further splits.
 func (l *lister) peekAll(splits []message.Split) {
 	spec := l.step.Source
-	if !spec.EventTime || spec.Source.Grows() || !spec.Source.Replayable() {
+	if !spec.EventTime || spec.StampedBy != "" || spec.Source.Grows() || !spec.Source.Replayable() {
 		return
 	}
 	var unread []*message.Split

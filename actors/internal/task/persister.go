@@ -21,7 +21,8 @@ import (
 type persister struct {
 	env        *Environment
 	subtask    int
-	mailbox    channel.Mailbox // of the task
+	mailbox    channel.Mailbox   // of the task
+	early      chan<- *persisted // see part.early
 	meter      *meter.Meter
 	taskName   string // name of the task in the store
 	checkpoint uint64
@@ -63,6 +64,7 @@ func (p *persister) run() {
 	r := &persisted{checkpoint: p.checkpoint}
 	r.err = p.persist(r)
 	r.endedAt = p.env.Clock.Mono()
+	p.early <- r
 	p.mailbox.Send(r)
 }
 

@@ -34,6 +34,7 @@ type reader struct {
 	requests     chan *fetched // asks for a batch, with a message to be filled
 	cancel       context.CancelFunc
 	hasDelivered bool
+	isLoading    bool // the leader waits until the split has caught up
 
 	// The cost to open the split where the reader has started, and where it is now.
 	openCost, reopenCost int64
@@ -93,6 +94,7 @@ func reopenCost(in operator.Reader) int64 {
 func (s *source) startReader(split *openSplit) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &reader{requests: make(chan *fetched, 1), cancel: cancel, isSampled: len(s.splits) <= MaxReaders}
+	r.isLoading = s.isPreloading && s.spec.Preload
 	split.reader, split.lastActive = r, s.env.Conditions.Up.Load()
 	r.requests <- &fetched{split: split, reader: r, maxRecords: s.batchSize()}
 	from := split.Split
@@ -146,15 +148,15 @@ func (s *source) read(ctx context.Context, r *reader, from message.Split) {
 	f.openCost = reopenCost(in)
 
 	shape, now := s.step.Outputs[0], s.env.Clock.Now // a method value allocates
-	for {
-		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now}
+	for isLoading := r.isLoading; ; {
+		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now, Loading: isLoading}
 		s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
 		f.reopenCost, f.arrived = reopenCost(in), now()
 		if ctx.Err() != nil {
 			f.Release()
 			return
 		}
-		hasEnded = f.err != nil
+		hasEnded, isLoading = f.err != nil, isLoading && !f.CaughtUp
 		s.mailbox.Send(f)
 		if hasEnded {
 			return

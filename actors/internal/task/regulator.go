@@ -175,8 +175,12 @@ func (r *regulator) grant() {
 		if i < len(r.decision.Grants) {
 			g = r.decision.Grants[i]
 		}
+		intake := t.intake
+		if in.isTable { // its records are not for calls
+			intake.SetLimit(0)
+		}
 		var maxRecords int
-		g.Window.Batches, maxRecords = t.intake.Window(
+		g.Window.Batches, maxRecords = intake.Window(
 			calls, max(1, busy), g.Window.Batches, cmp.Or(r.decision.Batch, operator.BatchSize))
 		in.Grant(g, maxRecords)
 	}

@@ -59,6 +59,7 @@ func (t *Task) Wire(outputs map[*plan.Edge][]*channel.Out, hops int) {
 	if head.step.Source != nil {
 		t.source = newSource(t)
 	}
+	t.limitIntake(0)
 	t.regulator = newRegulator(t, hops)
 	t.publishWiring()
 }
@@ -109,6 +110,7 @@ func (s *stage) newOperator() {
 	s.op = s.step.New()
 	s.holder, _ = s.op.(operator.Holder)
 	s.alarm, _ = s.op.(operator.Alarm)
+	s.caller, _ = s.op.(operator.Caller)
 }
 
 // hasKeyedInputs reports whether the task receives only records of its key groups.
@@ -143,7 +145,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 	err := s.open(&operator.Runtime{
 		Step: s.step.Name, Subtask: t.subtask, Parallelism: t.parallelism(),
 		State: s.state, Watermark: s.watermark, Groups: s.groups, Now: e.Clock.Now,
-		Log: e.Log.With("step", s.step.Name),
+		Log: e.Log.With("step", s.step.Name), Background: background{t, s},
 		Stopped: func() error {
 			select {
 			case <-t.stop:
@@ -167,7 +169,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 				s.step.Name, message.State)
 		}
 	}
-	if len(schemas) == 0 {
+	if len(schemas) == 0 && !s.step.SharesTable { // the backend counts the memory of a copy
 		s.release()
 	}
 	return nil

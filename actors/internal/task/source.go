@@ -46,6 +46,7 @@ type source struct {
 	hasEnded       bool               // the end of the input has been announced
 	isHalted       bool               // the barrier of the final checkpoint has passed: emit nothing more
 	isHeld         bool               // splits move between tasks: announce no event time, and do not end
+	isPreloading   bool               // see [message.Assign]
 
 	watermark operator.Timestamp // as announced to the chain
 	lastTime  operator.Timestamp // latest event time of the finished splits
@@ -112,6 +113,7 @@ func (s *source) addSplits(m message.Assign) {
 		s.splits = append(s.splits, o)
 		s.rank(o)
 	}
+	s.isPreloading = m.Preloading
 	s.isListed, s.unassigned, s.isHeld = true, m.Unassigned, s.isHeld && !m.Resumes
 	s.requested = s.requested && s.unassigned < operator.MaxTimestamp // without splits the leader drops requests
 }
@@ -223,6 +225,7 @@ func (s *source) emit(split *openSplit) error {
 	split.wasEmpty = b.Len() == 0 && refused == nil
 	s.countFull(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
+	hasCaughtUp := f.Loading && (isLast || f.CaughtUp)
 	if !isLast {
 		f.maxRecords = s.batchSize()
 		split.requests <- f // the reader fetches the next batch while the chain processes this one
@@ -241,6 +244,9 @@ func (s *source) emit(split *openSplit) error {
 		b.Release()
 	}
 	s.rank(split)
+	if hasCaughtUp {
+		s.env.SendToLeader(message.CaughtUp{Task: s.taskID, Split: split.ID})
+	}
 	if isLast {
 		s.finishSplit(split)
 	}
@@ -258,7 +264,11 @@ func (s *source) batchSize() int {
 
 func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 	n := b.Len()
-	if s.spec.EventTime {
+	var late operator.Batch
+	if limit := s.spec.MaxBehind; limit != nil {
+		late = operator.TakeBehind(b, split.time.latest, *limit)
+	}
+	if s.spec.EventTime && s.spec.StampedBy == "" {
 		split.time.observe(b.Stamps())
 	}
 	split.recordActivity(s.env.Conditions.Up.Load())
@@ -268,16 +278,41 @@ func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 	s.microBatch.count(n)
 
 	began := s.env.Clock.Mono()
-	blockedBefore := s.meter.Blocked.Read(began)
-	if err := s.chain.head().Emit(0, b); err != nil {
+	blockedBefore, awaitedBefore := s.meter.Blocked.Read(began), s.meter.Awaiting.Read(began)
+	if err := s.emitToChain(b, late); err != nil {
 		return err
 	}
+	if s.spec.StampedBy != "" {
+		split.time.latest = max(split.time.latest, s.takeStamp())
+	}
 	took, blocked := time.Duration(s.env.Clock.Mono()-began), time.Duration(s.meter.Blocked.Read(began)-blockedBefore)
-	s.chain.head().observe(n, took-blocked)
+	s.chain.head().observe(n, took-blocked-time.Duration(s.meter.Awaiting.Read(began)-awaitedBefore))
+	s.chain.task.limitIntake(n)
 	s.chain.task.intake.Observe(n, took, blocked)
 	s.countTimeSlice(took)
 	s.microBatch.extend(s.env.Clock.Now().Add(s.env.Linger)) // the chain may have waited for credit for long
 	return nil
+}
+
+// emitToChain emits the records of a batch that are on time, and the late ones, which may be nil.
+func (s *source) emitToChain(b, late operator.Batch) error {
+	if late != nil {
+		s.env.Counters.Add(s.step.Name, "late", int64(late.Len()))
+		if err := s.chain.head().Emit(plan.LatePort, late); err != nil {
+			return err
+		}
+	}
+	if b.Len() == 0 {
+		b.Release()
+		return nil
+	}
+	return s.chain.head().Emit(0, b)
+}
+
+// takeStamp returns the latest event time that the chain has given to the records of the last batch.
+func (s *source) takeStamp() operator.Timestamp {
+	i := slices.IndexFunc(s.chain.stages, func(x *stage) bool { return x.step.Name == s.spec.StampedBy })
+	return s.chain.stages[i].op.(operator.Stamper).TakeLatest()
 }
 
 // emitRefused applies the error policy of the source to pieces of input that are not records. As dead letters
@@ -332,7 +367,11 @@ func (s *source) removeSplit(split *openSplit) {
 // splits that no task has, because this task may get them. If all splits are idle, they do not hold each
 // other back, and the watermark is the highest one.
 func (s *source) advance() error {
-	if !s.spec.EventTime || s.isHeld {
+	if !s.spec.EventTime {
+		s.isIdle = s.spec.Preload && !s.hasEnded // a join follows the event time of its other input
+		return nil
+	}
+	if s.isHeld || s.awaitsPreload() {
 		return nil
 	}
 	low, highest := s.unassigned, operator.MinTimestamp
@@ -403,6 +442,9 @@ func (s *source) tick() error {
 	s.reportProgress(true)
 	return nil
 }
+
+// awaitsPreload reports whether the source must not emit before other sources are preloaded.
+func (s *source) awaitsPreload() bool { return s.isPreloading && !s.spec.Preload }
 
 // setLimit sets the event time up to which the source may read.
 func (s *source) setLimit(limit operator.Timestamp) error {

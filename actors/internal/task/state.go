@@ -65,6 +65,9 @@ func (t *Task) recordState() {
 		now.memory, now.tables = now.memory+tables+derived, now.tables+tables
 		now.pinned, now.withoutDisk = now.pinned+step.Pinned(), now.withoutDisk+withoutDisk
 		now.index += step.Pinned() - derived
+		if s.step.SharesTable { // a copy grows with its input as a table does, and has the same limit
+			now.tables += derived
+		}
 	}
 	t.Meter.Entries.Store(entries)
 	t.Meter.State.Store(now.memory)

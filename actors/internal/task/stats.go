@@ -52,7 +52,8 @@ func (t *Task) BytesInFlight() (sum int64) {
 func (t *Task) CurrentStep() (step int, ok bool) {
 	_, busy := t.Meter.Busy.Began.Since()
 	_, blocked := t.Meter.Blocked.Began.Since()
-	return int(t.Meter.Step.Load()), busy && !blocked
+	_, awaits := t.Meter.Awaiting.Began.Since()
+	return int(t.Meter.Step.Load()), busy && !blocked && !awaits
 }
 
 // Totals are the meters of a task at one moment. The difference between two Totals is the work in between.
@@ -62,8 +63,29 @@ type Totals struct {
 	cpu, readers                    int64 // nanoseconds of CPU time
 	Records                         int64
 	states                          []stats.State
+	services                        []service // by step
 	Steps                           []int64   // samples in which the step was at work
 	Waits                           [][]int64 // nanoseconds without credit, by output and channel
+}
+
+// A service is the load of a step, with the nanoseconds in which it has waited for its calls.
+type service struct {
+	stats.Calling
+	awaited int64
+}
+
+// callingSince returns the waits for services in a window that began with from.
+func (t *Totals) callingSince(from *Totals, window time.Duration) (c stats.Calling) {
+	var all, longest int64
+	for i, s := range t.services {
+		awaited := s.awaited - from.services[i].awaited
+		all += awaited
+		if awaited > longest {
+			c, longest = s.Calling, awaited
+		}
+	}
+	c.Waited = stats.Share(all, int64(window))
+	return c
 }
 
 // Totals reads the meters. Steps has the number of samples in which each step was at work.
@@ -77,6 +99,11 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 	}
 	if states := m.States.Load(); states != nil {
 		s.states = states.All
+	}
+	for _, stage := range t.chain.stages {
+		load := stage.service.Read()
+		load.Step = stage.step.Name
+		s.services = append(s.services, service{load, stage.service.Awaited.Read(now)})
 	}
 	for _, channels := range t.wiring.Load().outputs {
 		waits := make([]int64, len(channels))
@@ -92,7 +119,8 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 func (t *Totals) Since(from *Totals, window time.Duration) (l stats.Lately) {
 	share := func(to, from int64) float64 { return stats.Share(to-from, int64(window)) }
 	l.Blocked, l.Saving = share(t.Blocked, from.Blocked), share(t.Saving, from.Saving)
-	l.Working = max(0, share(t.Busy, from.Busy)-l.Blocked-l.Saving)
+	l.Calling = t.callingSince(from, window)
+	l.Working = max(0, share(t.Busy, from.Busy)-l.Blocked-l.Saving-l.Calling.Waited)
 	l.Aligning = share(t.Aligning, from.Aligning)
 	l.PausedByDrift, l.Limited = share(t.Ahead, from.Ahead), share(t.limited, from.limited)
 	l.Records, l.Spilling = t.Records-from.Records, stats.SpillingSince(from.states, t.states, window)

@@ -34,7 +34,8 @@ import (
 //     new owner also awaits a [message.Flushed].
 //   - Event time may go back on a channel, because the sender may have got records from a task that was not as far.
 //     So each task continues its inputs from its own watermark, and announces its event time again. Sources announce
-//     none until the leader has assigned the splits that were given back.
+//     none until the leader has assigned the splits that were given back. A task with a forward input, such as that of
+//     a union, has followed only some of the senders, and so starts without a watermark, too.
 //
 // The checkpoint of the switch has each key group once, in the part of its old owner. A manifest lists state by key
 // group, so any assignment can restore it, as it can restore the one before. That is why nothing is ever undone: if
@@ -57,14 +58,15 @@ type NextAssignment struct {
 
 // move is a task's part in a change of the assignment.
 type move struct {
-	next     *NextAssignment // nil if none is prepared
-	joins    bool            // the task joins at the next barrier
-	since    uint64          // the latest durable checkpoint at that barrier
-	hasLeft  bool            // the task only waits for its last output to be committed
-	awaited  int             // handovers and flushes of key groups that must arrive before the task goes on
-	received []message.Handover
-	reopened bool // see [message.AssignmentAdopted]
-	flushed  int  // key groups whose earlier records the sinks of other tasks have written
+	next          *NextAssignment // nil if none is prepared
+	joins         bool            // the task joins at the next barrier
+	since         uint64          // the latest durable checkpoint at that barrier
+	hasLeft       bool            // the task only waits for its last output to be committed
+	awaited       int             // handovers and flushes of key groups that must arrive before the task goes on
+	received      []message.Handover
+	reopened      bool // see [message.AssignmentAdopted]
+	hasNewOutputs bool // since the latest barrier
+	flushed       int  // key groups whose earlier records the sinks of other tasks have written
 }
 
 // isRunning reports whether the task may process records and time.
@@ -105,6 +107,9 @@ func (t *Task) switchAssignment(b message.Barrier) error {
 	members := &t.assignment.Vertices[t.Vertex.ID]
 	t.move.hasLeft, t.move.awaited = members.Index(t.ID.Number) < 0, arriving
 
+	if slices.ContainsFunc(t.Vertex.In, func(e *plan.Edge) bool { return e.Partitioning == plan.Forward }) {
+		t.forgetEventTime()
+	}
 	t.continueInputs()
 	t.continueOutputs(next.Outputs, b)
 	t.publishWiring()
@@ -152,6 +157,7 @@ func (t *Task) continueOutputs(outputs map[*plan.Edge][]*channel.Out, b message.
 			if slices.Contains(o.channels, c) {
 				continue
 			}
+			t.move.hasNewOutputs = true
 			c.SendMark(channel.Mark{Kind: channel.BarrierMark, Barrier: b})
 			if t.chain.hasEnded {
 				c.SendMark(channel.Mark{Kind: channel.EndMark})
@@ -171,9 +177,10 @@ func (t *Task) continueInputs() {
 	})
 	for i, in := range t.inputs {
 		in.Number = i
-		if in.joins {
-			in.joins, in.time.watermark = false, t.merger.watermark
+		if in.joins && !in.isTable {
+			in.time.watermark = t.merger.watermark
 		}
+		in.joins = false
 		in.time.rebase(t.merger.watermark)
 	}
 	t.aligner.inputs = len(t.inputs)
@@ -186,6 +193,12 @@ func (t *Task) adopt() error {
 	t.env.SendToLeader(message.AssignmentAdopted{Task: t.ID, Version: t.assignment.Version, Reopened: t.move.reopened})
 	t.move.reopened = false
 	t.regulator.grant()
+	if t.move.hasNewOutputs {
+		t.move.hasNewOutputs = false
+		if err := t.replay(); err != nil {
+			return err
+		}
+	}
 	return t.announceAgain()
 }
 
@@ -256,6 +269,7 @@ func (s *stage) opensWithGroups() bool {
 func (t *Task) join(b message.Barrier) error {
 	t.move.joins, t.move.awaited = false, len(t.groups)+t.firstFlushes()
 	t.checkpoints.captured, t.checkpoints.durable = b.Checkpoint, b.Checkpoint
+	t.awaitReplays()
 	if err := t.chain.sendMark(channel.Mark{Kind: channel.BarrierMark, Barrier: b}); err != nil {
 		return err
 	}
@@ -360,9 +374,18 @@ func (t *Task) returnSplits(count int) {
 
 	if !s.hasEnded {
 		s.watermark, s.isIdle = operator.MinTimestamp, false
-		for _, stage := range s.chain.stages {
-			stage.watermark, stage.announced, stage.groups = operator.MinTimestamp, operator.MinTimestamp, nil
-		}
+		t.forgetEventTime()
 	}
 	s.env.SendToLeader(message.SplitsReturned{Task: s.taskID, Splits: returned})
+}
+
+// forgetEventTime makes a task start without a watermark, because it may get records that other tasks would have got.
+func (t *Task) forgetEventTime() {
+	if t.chain.hasEnded {
+		return
+	}
+	t.merger.watermark = operator.MinTimestamp
+	for _, s := range t.chain.stages {
+		s.watermark, s.announced, s.groups = operator.MinTimestamp, operator.MinTimestamp, nil
+	}
 }

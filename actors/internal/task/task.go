@@ -45,19 +45,22 @@ type Task struct {
 	mailbox    channel.Mailbox // its own
 	stop       <-chan struct{} // closed to end the task, also while it waits
 
-	inputs     []*input // by channel.In.Number
-	aligner    aligner
-	merger     merger
-	gathered   gathered
-	intake     estimate.Intake
-	sinceGrant time.Duration // for which the task has processed records
-	wake       chan struct{} // has an item when an output channel has credit again
-	source     *source       // nil for a task with inputs
-	move       move
-	wiring     atomic.Pointer[wiring]
+	inputs      []*input // by channel.In.Number
+	aligner     aligner
+	merger      merger
+	gathered    gathered
+	owedReplays int // inputs whose rows of a shared table must arrive before any record
+	intake      estimate.Intake
+	sinceGrant  time.Duration // for which the task has processed records
+	wake        chan struct{} // has an item when an output channel has credit again
+	source      *source       // nil for a task with inputs
+	move        move
+	wiring      atomic.Pointer[wiring]
 
 	chain       chain
 	checkpoints checkpoints
+	goroutines  goroutines
+	served      served
 	regulator   *regulator
 	measured    measuredState
 	size        stateSize // as last published
@@ -178,6 +181,10 @@ func (t *Task) handle(msg any) error {
 	case *persisted:
 		t.checkpoints.acknowledge(m)
 
+	// from the goroutines of its operators
+	case notified:
+		return t.handleNotified()
+
 	// from the host
 	case Start:
 		return t.start()
@@ -186,6 +193,8 @@ func (t *Task) handle(msg any) error {
 		return t.tick(m)
 	case NextAssignment:
 		return t.prepare(m)
+	case ReadRow:
+		return t.readRow(m)
 
 	// from the leader
 	case message.Inject:
@@ -228,6 +237,7 @@ func (t *Task) start() error {
 		return t.prepareToJoin()
 	}
 
+	t.served = served{t.env.Restored.ID(), t.owned}
 	for _, s := range slices.Backward(t.chain.stages) {
 		if err := t.open(s); err != nil {
 			return err
@@ -236,6 +246,7 @@ func (t *Task) start() error {
 			return err
 		}
 	}
+	t.awaitReplays()
 	return t.begin()
 }
 
@@ -252,6 +263,9 @@ func (t *Task) begin() error {
 	}
 	t.regulator.before.at = t.env.Clock.Mono()
 	t.regulator.control()
+	if err := t.replay(); err != nil {
+		return err
+	}
 	return t.chain.head().wake(t.env.Clock.Now())
 }
 
@@ -346,6 +360,7 @@ func (t *Task) fail(err error) {
 
 // Close releases the resources of the task after its last message.
 func (t *Task) Close() {
+	t.goroutines.end()
 	t.checkpoints.close()
 	t.releaseState()
 	if t.source != nil {

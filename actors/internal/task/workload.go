@@ -73,10 +73,10 @@ func TilesOf(p *plan.Plan, v *plan.Vertex) workload.Grid {
 	return workload.Grid{}
 }
 
-// workTime returns the nanoseconds in which the task has worked, without waits for credit and without checkpoints.
+// workTime returns the nanoseconds in which the task has worked, without waits and without checkpoints.
 func (t *Task) workTime(now int64) int64 {
 	m := t.Meter
-	return m.Busy.Read(now) - m.Blocked.Read(now) - m.Capture.Load() - m.Encode.Load()
+	return m.Busy.Read(now) - m.Blocked.Read(now) - m.Awaiting.Read(now) - m.Capture.Load() - m.Encode.Load()
 }
 
 // estimateWorkload ends the current round if its time is over. The task calls it between two messages, so the records

@@ -17,6 +17,7 @@ type Client struct {
 	nodev1connect.DeployServiceClient
 	nodev1connect.StatusServiceClient
 	nodev1connect.TierServiceClient
+	nodev1connect.TableServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -29,6 +30,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewDeployServiceClient(c, url, options...),
 		nodev1connect.NewStatusServiceClient(c, url, options...),
 		nodev1connect.NewTierServiceClient(c, url, options...),
+		nodev1connect.NewTableServiceClient(c, url, options...),
 	}
 }
 

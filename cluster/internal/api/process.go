@@ -13,6 +13,7 @@ import (
 type Process interface {
 	Jobs
 	Controls
+	Tables
 	// Readiness is the answer to /readyz: nil if all jobs are well, and a node may be lost.
 	Readiness() (warning string, err error)
 	// NodeReady is the answer to /readyz/node: nil if this process does its part.

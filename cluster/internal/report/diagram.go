@@ -103,7 +103,7 @@ func busiestLoad(v *nodev1.Plan_Vertex, s *stats.Job) *load {
 		if t.Vertex != v.Name {
 			continue
 		}
-		if busy := int(100 * min(1, t.Lately.Working+t.Lately.Saving)); busy >= busiest.Busy {
+		if busy := int(100 * min(1, t.Lately.Working+t.Lately.Saving+t.Lately.Calling.Waited)); busy >= busiest.Busy {
 			busiest = &load{busy, min(100-busy, int(100*t.Lately.Blocked))}
 		}
 	}

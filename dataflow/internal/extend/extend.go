@@ -21,4 +21,7 @@ var (
 	Add func(s Step) (consumed func(port int) bool)
 	// Groups returns the number of key groups of a *dataflow.Graph.
 	Groups func(graph any) int
+	// Property returns a dataflow.StateOption that is stored with a handle's state. A checkpoint with another value of
+	// the property is refused.
+	Property func(name, value string) any
 )

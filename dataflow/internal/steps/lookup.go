@@ -2,8 +2,10 @@ package steps
 
 import (
 	"fmt"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/steps/share"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -17,69 +19,104 @@ func Lookup[T any, K comparable, V, U any](
 	return &lookup[T, K, V, U]{to: operator.NewOutlet(out, 0), load: load, key: key, f: f}
 }
 
+// LookupIn makes an operator of [Lookup] use the copy of a shared table. It must not be opened.
+func LookupIn(lookup operator.Operator, rows *share.Copy) operator.Operator {
+	lookup.(loader).useRows(rows)
+	return lookup
+}
+
 type lookup[T any, K comparable, V, U any] struct {
 	to   operator.Outlet[U]
 	load func() (map[K]V, error)
 	key  func(T) K
 	f    func(T, V, bool) (U, bool)
-	rows map[K]V
 
+	loaded  loadedRows[K, V]
+	shared  *share.Copy // in place of loaded, if it is not nil
+	scratch []byte
+}
+
+// loadedRows never change, so subtasks can share them.
+type loadedRows[K comparable, V any] struct {
+	rows map[K]V
 	// A Go map cannot find a key that contains a NaN. The rows of these keys are also in
 	// nan, by the encoding of the canonical key.
-	nan       map[string]V
-	canonical func(K) K
-	codec     codec.Codec[K]
-	scratch   []byte
+	nan    map[string]V
+	encode func(dst []byte, key K) []byte // nil if keys contain no floats
 }
 
 // Open loads the table.
-func (l *lookup[T, K, V, U]) Open(*operator.Runtime) (err error) {
-	if l.rows, err = l.load(); err == nil {
-		err = l.indexNaN()
-	}
-	if err != nil {
-		return fmt.Errorf("load the table: %w", err)
-	}
-	return nil
+func (l *lookup[T, K, V, U]) Open(*operator.Runtime) error {
+	rows, err := l.loadRows()
+	l.useRows(rows)
+	return err
 }
 
-// indexNaN fills l.nan. It returns an error if two keys differ only in the bits of
-// a NaN.
-func (l *lookup[T, K, V, U]) indexNaN() (err error) {
-	if l.canonical = codec.CanonicalFor[K](); l.canonical == nil {
-		return nil // keys of this type contain no floats
+func (l *lookup[T, K, V, U]) loadRows() (_ any, err error) {
+	t := new(loadedRows[K, V])
+	if t.rows, err = l.load(); err == nil {
+		err = indexNaN(t)
 	}
-	if l.codec, err = codec.For[K](); err != nil {
+	if err != nil {
+		return nil, fmt.Errorf("load the table: %w", err)
+	}
+	return t, nil
+}
+
+// useRows sets the table: a result of loadRows, a shared one, or none.
+func (l *lookup[T, K, V, U]) useRows(rows any) {
+	l.loaded = loadedRows[K, V]{}
+	if t, ok := rows.(*loadedRows[K, V]); ok {
+		l.loaded = *t
+	}
+	l.shared, _ = rows.(*share.Copy)
+}
+
+// indexNaN fills t.nan. It returns an error if two keys differ only in the bits of
+// a NaN.
+func indexNaN[K comparable, V any](t *loadedRows[K, V]) error {
+	canonical := codec.CanonicalFor[K]()
+	if canonical == nil {
+		return nil
+	}
+	c, err := codec.For[K]()
+	if err != nil {
 		return err
 	}
+	t.encode = func(dst []byte, key K) []byte {
+		dst, _ = c.Append(dst, new(canonical(key)))
+		return dst
+	}
 
-	l.nan = map[string]V{}
-	for key, row := range l.rows {
+	t.nan = map[string]V{}
+	for key, row := range t.rows {
 		if key == key { // no NaN
 			continue
 		}
-		encoded := string(l.encode(key))
-		if other, twice := l.nan[encoded]; twice {
+		encoded := string(t.encode(nil, key))
+		if other, twice := t.nan[encoded]; twice {
 			return fmt.Errorf("duplicate key %s: rows %s and %s; a table has one row per key",
 				operator.Describe(key), operator.Describe(other), operator.Describe(row))
 		}
-		l.nan[encoded] = row
+		t.nan[encoded] = row
 	}
 	return nil
-}
-
-// encode returns the encoding of the canonical key. It is valid until the next call.
-func (l *lookup[T, K, V, U]) encode(key K) []byte {
-	l.scratch, _ = l.codec.Append(l.scratch[:0], new(l.canonical(key)))
-	return l.scratch
 }
 
 // find returns the row of a key.
 func (l *lookup[T, K, V, U]) find(key K) (row V, ok bool) {
-	if row, ok = l.rows[key]; ok || key == key || l.canonical == nil {
+	if l.shared != nil {
+		if p := l.shared.Find(unsafe.Pointer(&key)); p != nil {
+			return *(*V)(p), true
+		}
+		return row, false
+	}
+	t := &l.loaded
+	if row, ok = t.rows[key]; ok || key == key || t.encode == nil {
 		return row, ok
 	}
-	row, ok = l.nan[string(l.encode(key))]
+	l.scratch = t.encode(l.scratch[:0], key)
+	row, ok = t.nan[string(l.scratch)]
 	return row, ok
 }
 

@@ -898,6 +898,7 @@ type RecentStats struct {
 	Steps []float64 `protobuf:"fixed64,11,rep,packed,name=steps,proto3" json:"steps,omitempty"`
 	// Parts of blocked, as in TaskStats.outputs.
 	BlockedByOutput []*RecentStats_Output `protobuf:"bytes,12,rep,name=blocked_by_output,json=blockedByOutput,proto3" json:"blocked_by_output,omitempty"`
+	Calling         *RecentStats_Calling  `protobuf:"bytes,13,opt,name=calling,proto3" json:"calling,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1012,6 +1013,13 @@ func (x *RecentStats) GetSteps() []float64 {
 func (x *RecentStats) GetBlockedByOutput() []*RecentStats_Output {
 	if x != nil {
 		return x.BlockedByOutput
+	}
+	return nil
+}
+
+func (x *RecentStats) GetCalling() *RecentStats_Calling {
+	if x != nil {
+		return x.Calling
 	}
 	return nil
 }
@@ -2406,6 +2414,87 @@ func (x *TaskStats_Backlog) GetUnsent() int64 {
 	return 0
 }
 
+// Calling tells how the task has waited for the services that its steps call.
+type RecentStats_Calling struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Waited float64                `protobuf:"fixed64,1,opt,name=waited,proto3" json:"waited,omitempty"`
+	// The step that has waited longest. The other fields describe it.
+	Step string `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	// Most calls at a time.
+	Concurrency int64 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
+	// Mean of the latest calls; 0 before the first.
+	LatencyNanos int64 `protobuf:"varint,4,opt,name=latency_nanos,json=latencyNanos,proto3" json:"latency_nanos,omitempty"`
+	// Time for which no call has returned, if the step is waiting.
+	SilentNanos   int64 `protobuf:"varint,5,opt,name=silent_nanos,json=silentNanos,proto3" json:"silent_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecentStats_Calling) Reset() {
+	*x = RecentStats_Calling{}
+	mi := &file_node_v1_stats_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecentStats_Calling) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecentStats_Calling) ProtoMessage() {}
+
+func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecentStats_Calling.ProtoReflect.Descriptor instead.
+func (*RecentStats_Calling) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+}
+
+func (x *RecentStats_Calling) GetWaited() float64 {
+	if x != nil {
+		return x.Waited
+	}
+	return 0
+}
+
+func (x *RecentStats_Calling) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *RecentStats_Calling) GetConcurrency() int64 {
+	if x != nil {
+		return x.Concurrency
+	}
+	return 0
+}
+
+func (x *RecentStats_Calling) GetLatencyNanos() int64 {
+	if x != nil {
+		return x.LatencyNanos
+	}
+	return 0
+}
+
+func (x *RecentStats_Calling) GetSilentNanos() int64 {
+	if x != nil {
+		return x.SilentNanos
+	}
+	return 0
+}
+
 // Spilling tells how the task has used the spill file.
 type RecentStats_Spilling struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -2421,7 +2510,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2522,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2446,7 +2535,7 @@ func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats_Spilling.ProtoReflect.Descriptor instead.
 func (*RecentStats_Spilling) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
 }
 
 func (x *RecentStats_Spilling) GetWaited() float64 {
@@ -2493,7 +2582,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2594,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2607,7 @@ func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats_Output.ProtoReflect.Descriptor instead.
 func (*RecentStats_Output) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
 }
 
 func (x *RecentStats_Output) GetShares() []float64 {
@@ -2549,7 +2638,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2650,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2733,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2745,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2705,7 +2794,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2806,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +2888,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +2900,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2882,7 +2971,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +2983,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3036,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3048,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3126,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3138,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,7 +3189,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3112,7 +3201,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3184,7 +3273,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3285,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3263,7 +3352,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3275,7 +3364,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3476,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3399,7 +3488,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3479,7 +3568,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3580,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3552,7 +3641,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3653,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +3736,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3659,7 +3748,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3741,7 +3830,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3753,7 +3842,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +3935,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3858,7 +3947,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4034,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3957,7 +4046,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4022,7 +4111,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4034,7 +4123,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4207,7 +4296,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\arecords\x18\x02 \x01(\x03R\arecords\x12#\n" +
 	"\rcalling_nanos\x18\x03 \x01(\x03R\fcallingNanos\x12\x16\n" +
 	"\x06called\x18\x04 \x01(\x03R\x06called\x12\x16\n" +
-	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xc7\x04\n" +
+	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xa1\x06\n" +
 	"\vRecentStats\x12\x18\n" +
 	"\aworking\x18\x01 \x01(\x01R\aworking\x12\x16\n" +
 	"\x06saving\x18\x02 \x01(\x01R\x06saving\x12\x18\n" +
@@ -4222,7 +4311,14 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\arecords\x18\n" +
 	" \x01(\x03R\arecords\x12\x14\n" +
 	"\x05steps\x18\v \x03(\x01R\x05steps\x12G\n" +
-	"\x11blocked_by_output\x18\f \x03(\v2\x1b.node.v1.RecentStats.OutputR\x0fblockedByOutput\x1a\x82\x01\n" +
+	"\x11blocked_by_output\x18\f \x03(\v2\x1b.node.v1.RecentStats.OutputR\x0fblockedByOutput\x126\n" +
+	"\acalling\x18\r \x01(\v2\x1c.node.v1.RecentStats.CallingR\acalling\x1a\x9f\x01\n" +
+	"\aCalling\x12\x16\n" +
+	"\x06waited\x18\x01 \x01(\x01R\x06waited\x12\x12\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\x12 \n" +
+	"\vconcurrency\x18\x03 \x01(\x03R\vconcurrency\x12#\n" +
+	"\rlatency_nanos\x18\x04 \x01(\x03R\flatencyNanos\x12!\n" +
+	"\fsilent_nanos\x18\x05 \x01(\x03R\vsilentNanos\x1a\x82\x01\n" +
 	"\bSpilling\x12\x16\n" +
 	"\x06waited\x18\x01 \x01(\x01R\x06waited\x12\x16\n" +
 	"\x06misses\x18\x02 \x01(\x03R\x06misses\x12\x1c\n" +
@@ -4506,7 +4602,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -4532,32 +4628,33 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*TaskStats_Output)(nil),          // 21: node.v1.TaskStats.Output
 	(*TaskStats_Cost)(nil),            // 22: node.v1.TaskStats.Cost
 	(*TaskStats_Backlog)(nil),         // 23: node.v1.TaskStats.Backlog
-	(*RecentStats_Spilling)(nil),      // 24: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 25: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 26: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 27: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 28: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 29: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 30: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 31: node.v1.WorkloadStats.Partition
-	nil,                               // 32: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 33: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 34: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 35: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Bucket)(nil),    // 36: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 37: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 38: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 39: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 40: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 41: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 42: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 43: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 44: node.v1.TunerStatus.Rejection
-	nil,                               // 45: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 46: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 47: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 48: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 49: google.protobuf.Timestamp
+	(*RecentStats_Calling)(nil),       // 24: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 25: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 26: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 27: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 28: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 29: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 30: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 31: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 32: node.v1.WorkloadStats.Partition
+	nil,                               // 33: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 34: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 35: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 36: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Bucket)(nil),    // 37: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 38: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 39: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 40: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 41: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 42: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 43: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 44: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 45: node.v1.TunerStatus.Rejection
+	nil,                               // 46: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 47: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 48: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 49: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 50: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	5,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
@@ -4580,51 +4677,52 @@ var file_node_v1_stats_proto_depIdxs = []int32{
 	21, // 17: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
 	22, // 18: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
 	23, // 19: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	24, // 20: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	25, // 21: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	26, // 22: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	27, // 23: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	28, // 24: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	29, // 25: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	28, // 26: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	28, // 27: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	30, // 28: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	31, // 29: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	32, // 30: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	37, // 31: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	38, // 32: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	36, // 33: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	39, // 34: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	40, // 35: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	41, // 36: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	43, // 37: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	44, // 38: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	4,  // 39: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	1,  // 40: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 41: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	49, // 42: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	0,  // 43: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 44: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 45: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	33, // 46: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	34, // 47: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	35, // 48: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	49, // 49: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	38, // 50: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	49, // 51: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	45, // 52: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	46, // 53: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	42, // 54: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	42, // 55: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	49, // 56: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	49, // 57: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	47, // 58: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	48, // 59: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	25, // 20: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	26, // 21: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	24, // 22: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	27, // 23: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	28, // 24: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	29, // 25: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	30, // 26: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	29, // 27: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	29, // 28: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	31, // 29: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	32, // 30: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	33, // 31: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	38, // 32: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	39, // 33: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	37, // 34: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	40, // 35: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	41, // 36: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	42, // 37: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	44, // 38: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	45, // 39: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	4,  // 40: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	1,  // 41: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 42: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	50, // 43: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	0,  // 44: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 45: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 46: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	34, // 47: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	35, // 48: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	36, // 49: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	50, // 50: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	39, // 51: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	50, // 52: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	46, // 53: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	47, // 54: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	43, // 55: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	43, // 56: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	50, // 57: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	50, // 58: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	48, // 59: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	49, // 60: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	61, // [61:61] is the sub-list for method output_type
+	61, // [61:61] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -4638,7 +4736,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

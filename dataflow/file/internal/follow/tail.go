@@ -40,12 +40,13 @@ type Tail struct {
 	descriptors *descriptorLimit
 	phase       phase
 
-	file     *os.File    // the file of the piece; nil if it is closed or gone
-	counted  bool        // file is counted by descriptors
-	copy     text.File   // a copy of the file, or the file itself if it was compressed
-	sample               // of the text up to the next read
-	restored fingerprint // instead of the sample, until the file of a restored position is found
-	size     int64       // largest known size of the text
+	file      *os.File    // the file of the piece; nil if it is closed or gone
+	counted   bool        // file is counted by descriptors
+	copy      text.File   // a copy of the file, or the file itself if it was compressed
+	sample                // of the text up to the next read
+	restored  fingerprint // instead of the sample, until the file of a restored position is found
+	size      int64       // largest known size of the text
+	firstSize int64       // of the text when the Tail first read the file; -1 until then
 
 	grewAt       time.Time // when the file last grew
 	movedAt      time.Time // when the file was first seen to be gone from its path; zero if it is there
@@ -84,7 +85,7 @@ const sleepAfter = 5 * time.Minute
 // start prepares the first read, at a position.
 func (t *Tail) start(at split.Position) {
 	t.restored, t.pos = fingerprintAt(at), at.Pos
-	t.size = max(at.Pos, at.Size)
+	t.size, t.firstSize = max(at.Pos, at.Size), -1
 	t.grewAt, t.phase = t.notifier.Now(), opening
 	if t.piece.CopyOf != "" {
 		t.phase = ended
@@ -121,6 +122,12 @@ func (t *Tail) ReadContext(ctx context.Context, p []byte) (n int, err error) {
 
 func (t *Tail) hasAhead() bool { return len(t.ahead) > 0 || t.aheadErr != nil }
 
+// HasCaughtUp reports whether the Tail has returned all text that the file had at first, or that is left of it.
+func (t *Tail) HasCaughtUp() bool {
+	isEmptied := t.phase == restarting || t.phase == sleeping && t.wakePhase == restarting
+	return !t.hasAhead() && !t.restarts && (isEmptied || t.firstSize >= 0 && t.pos >= t.firstSize)
+}
+
 // locate finds the text at the position and reads the beginning of it ahead. This may have to wait
 // for many other readers, or to decompress a large file, and a read that takes long would be taken
 // for silence.
@@ -156,7 +163,7 @@ func (t *Tail) read(ctx context.Context, p []byte) (n int, err error) {
 		}
 		if t.restarts {
 			t.restarts = false
-			t.sample, t.restored, t.size = sample{}, fingerprint{}, 0
+			t.sample, t.restored, t.size, t.firstSize = sample{}, fingerprint{}, 0, -1
 		}
 		if n, err = t.step(ctx, p); n > 0 || err != nil {
 			return n, err
@@ -284,6 +291,9 @@ func (t *Tail) readAppended(ctx context.Context, p []byte) (int, error) {
 	}
 
 	t.size = info.Size()
+	if t.firstSize < 0 {
+		t.firstSize = t.size
+	}
 	switch {
 	case n > 0:
 		t.advance(p[:n])

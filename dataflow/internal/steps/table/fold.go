@@ -1,6 +1,8 @@
 package table
 
 import (
+	"unsafe"
+
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -10,24 +12,25 @@ import (
 
 // NewFold returns the operator that aggregates the records of each key into a row. Its input is a
 // Keyed[K, T]. Its state is named "rows".
-func NewFold[K comparable, T, A any, R comparable](
+func NewFold[K comparable, T, A, R any](
 	out *operator.Pool[table.Update[K, R]], a agg.Aggregate[T, A, R],
 ) operator.Operator {
-	return &fold[K, T, A, R]{out: operator.NewOutlet(out, 0), agg: a}
+	return &fold[K, T, A, R]{out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil))}
 }
 
 // A fold stores only the accumulator of each row and computes the previous value from it. Storing
 // the value as well would double the state where the value is much the same as the accumulator, as
 // for a maximum.
-type fold[K comparable, T, A any, R comparable] struct {
+type fold[K comparable, T, A, R any] struct {
 	out  operator.Outlet[table.Update[K, R]]
 	agg  agg.Aggregate[T, A, R]
 	rows steps.Updater[K, A]
-	changes[K, R]
+	Changes[K, R]
+	detacher *Detacher
 }
 
 func (f *fold[K, T, A, R]) OpenState(b *state.Backend) (err error) {
-	if err = f.changes.open(); err != nil {
+	if err = f.Init(); err != nil {
 		return err
 	}
 	return f.rows.Open(b, state.Spec[K, A]{
@@ -56,17 +59,27 @@ func (f *fold[K, T, A, R]) apply(in *operator.Keyed[K, T], out operator.Outbox) 
 		acc, created := f.rows.UpdateNext(in.Keys, in.Hashes, i)
 		// The row before the record is computed from the accumulator, which Add may change in
 		// place.
-		before := row[R]{There: !created}
+		var before R
 		if created {
 			*acc = f.agg.Zero()
 		} else {
-			before.Value = f.agg.Result(*acc)
+			before = f.agg.Result(*acc)
+		}
+		if f.detacher != nil {
+			if err := f.detacher.Detach(unsafe.Pointer(&before)); err != nil {
+				return err
+			}
 		}
 
 		*acc = f.agg.Add(*acc, in.Values[i])
-		u, ok := f.newUpdate(in.Keys[i], before, row[R]{f.agg.Result(*acc), true})
+		u, ok := f.Update(in.Keys[i], before, !created, f.agg.Result(*acc), true)
 		if !ok {
 			continue
+		}
+		if f.detacher != nil {
+			if err := f.detacher.Detach(unsafe.Pointer(&u.After)); err != nil {
+				return err
+			}
 		}
 
 		if err := f.out.Put(u, in.Times[i], out); err != nil {

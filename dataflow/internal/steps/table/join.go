@@ -14,7 +14,7 @@ import (
 // have for it. f gets nil for a row that does not exist. If neither exists, there is no row. The
 // input ports are the updates of the tables by key, a Keyed[K, Update[K, A]] and a Keyed[K,
 // Update[K, B]]. The state is named "rows".
-func NewJoin[K comparable, A, B any, U comparable](
+func NewJoin[K comparable, A, B, U any](
 	out *operator.Pool[table.Update[K, U]], f func(k K, a *A, b *B) (U, bool),
 ) operator.Operator {
 	return &join[K, A, B, U]{
@@ -22,11 +22,11 @@ func NewJoin[K comparable, A, B any, U comparable](
 	}
 }
 
-type join[K comparable, A, B any, U comparable] struct {
+type join[K comparable, A, B, U any] struct {
 	out  operator.Outlet[table.Update[K, U]]
 	f    func(k K, a *A, b *B) (U, bool)
 	rows steps.Updater[K, joined[A, B, U]]
-	changes[K, U]
+	Changes[K, U]
 	// keepsArguments is set if a row may contain pointers to the arguments of f. Otherwise the
 	// arguments point to left and right, which are reused.
 	keepsArguments bool
@@ -42,7 +42,7 @@ type joined[A, B, U any] struct {
 }
 
 func (j *join[K, A, B, U]) OpenState(b *state.Backend) (err error) {
-	if err = j.changes.open(); err != nil {
+	if err = j.Init(); err != nil {
 		return err
 	}
 	return j.rows.Open(b, state.Spec[K, joined[A, B, U]]{
@@ -67,7 +67,7 @@ func (j *join[K, A, B, U]) Process(port int, b operator.Batch, out operator.Outb
 }
 
 // applyUpdates applies the updates of one side.
-func applyUpdates[K comparable, A, B any, U comparable, V any](
+func applyUpdates[K comparable, A, B, U, V any](
 	j *join[K, A, B, U], b operator.Batch, out operator.Outbox,
 	side func(*joined[A, B, U]) *row[V],
 ) (err error) {
@@ -80,7 +80,7 @@ func applyUpdates[K comparable, A, B any, U comparable, V any](
 		*side(x) = row[V]{in.Values[i].After, in.Values[i].Kind != table.Deleted}
 		before := x.Row
 		x.Row = j.computeRow(in.Keys[i], x)
-		u, ok := j.newUpdate(in.Keys[i], before, x.Row)
+		u, ok := j.Update(in.Keys[i], before.Value, before.There, x.Row.Value, x.Row.There)
 		if !x.Left.There && !x.Right.There {
 			j.rows.Table.Delete(in.Keys[i], in.Hashes[i])
 		}

@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -11,14 +12,26 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
+// The kinds of the two updates of a row that moves to another group, for steps that tell them from a
+// deletion and an insertion. Users never see them.
+const (
+	MovedOut = table.Deleted + 1 + iota
+	MovedIn
+)
+
 // NewGroupBy returns the operator that adds to each update of its input the group of its row as the
 // key. An update that moves a row to another group becomes two: a deletion from the old group, then
-// an insertion into the new one.
+// an insertion into the new one. With marksMoves, their kinds are MovedOut and MovedIn.
 func NewGroupBy[K, G comparable, V any](
-	out *operator.KeyedPool[G, table.Update[K, V]], by func(K, V) G, hash func(G) uint64,
+	out *operator.KeyedPool[G, table.Update[K, V]], by func(K, V) G, hash func(G) uint64, marksMoves bool,
 ) operator.Operator {
 	same, _ := codec.EqualFor[G]() // Build has refused groups for which this fails
-	return &groupBy[K, G, V]{out: out, by: by, hash: hash, canonical: codec.CanonicalFor[G](), equal: same}
+	o := &groupBy[K, G, V]{out: out, by: by, hash: hash, canonical: codec.CanonicalFor[G](), equal: same}
+	o.leaves, o.enters = table.Deleted, table.Inserted
+	if marksMoves {
+		o.leaves, o.enters = MovedOut, MovedIn
+	}
+	return o
 }
 
 type groupBy[K, G comparable, V any] struct {
@@ -28,6 +41,8 @@ type groupBy[K, G comparable, V any] struct {
 	canonical func(G) G                              // nil if all groups are canonical
 	equal     func(a, b G) bool                      // for groups that are not ==; nil if those are never equal
 	batch     *operator.Keyed[G, table.Update[K, V]] // the batch that is being filled
+
+	leaves, enters table.ChangeKind // of a row that moves
 }
 
 func (o *groupBy[K, G, V]) Process(_ int, b operator.Batch, out operator.Outbox) error {
@@ -72,11 +87,11 @@ func (o *groupBy[K, G, V]) route(u table.Update[K, V], at operator.Timestamp, ou
 	if from == to || o.equal != nil && o.equal(from, to) {
 		return o.put(to, u, at, out)
 	}
-	lost := table.Update[K, V]{Key: u.Key, Kind: table.Deleted, Before: u.Before}
+	lost := table.Update[K, V]{Key: u.Key, Kind: o.leaves, Before: u.Before}
 	if err := o.put(from, lost, at, out); err != nil {
 		return err
 	}
-	return o.put(to, table.Update[K, V]{Key: u.Key, Kind: table.Inserted, After: u.After}, at, out)
+	return o.put(to, table.Update[K, V]{Key: u.Key, Kind: o.enters, After: u.After}, at, out)
 }
 
 func (o *groupBy[K, G, V]) put(
@@ -98,17 +113,18 @@ func (o *groupBy[K, G, V]) put(
 
 // NewRegroup returns the operator that aggregates the rows of each group into a row. The aggregate
 // must have Subtract. The input is the output of [NewGroupBy]. The state is named "groups".
-func NewRegroup[K, G comparable, V, A any, R comparable](
+func NewRegroup[K, G comparable, V, A, R any](
 	out *operator.Pool[table.Update[G, R]], a agg.Aggregate[V, A, R],
 ) operator.Operator {
-	return &regroup[K, G, V, A, R]{out: operator.NewOutlet(out, 0), agg: a}
+	return &regroup[K, G, V, A, R]{out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil))}
 }
 
-type regroup[K, G comparable, V, A any, R comparable] struct {
+type regroup[K, G comparable, V, A, R any] struct {
 	out    operator.Outlet[table.Update[G, R]]
 	agg    agg.Aggregate[V, A, R]
 	groups steps.Updater[G, grouped[A, R]]
-	changes[G, R]
+	Changes[G, R]
+	detacher *Detacher
 }
 
 // grouped is the row of a group with its accumulator and the number of aggregated rows.
@@ -119,7 +135,7 @@ type grouped[A, R any] struct {
 }
 
 func (r *regroup[K, G, V, A, R]) OpenState(b *state.Backend) (err error) {
-	if err = r.changes.open(); err != nil {
+	if err = r.Init(); err != nil {
 		return err
 	}
 	return r.groups.Open(b, state.Spec[G, grouped[A, R]]{
@@ -157,7 +173,12 @@ func (r *regroup[K, G, V, A, R]) apply(
 		if after.There {
 			after.Value = r.agg.Result(x.Acc)
 		}
-		u, ok := r.newUpdate(in.Keys[i], row[R]{x.Row, !created}, after)
+		if r.detacher != nil {
+			if err := r.detacher.Detach(unsafe.Pointer(&after.Value)); err != nil {
+				return err
+			}
+		}
+		u, ok := r.Update(in.Keys[i], x.Row, !created, after.Value, after.There)
 		x.Row = after.Value
 		if !after.There {
 			r.groups.Table.Delete(in.Keys[i], in.Hashes[i])

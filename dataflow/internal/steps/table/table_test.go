@@ -84,7 +84,7 @@ func testStateIsRemoved(t *testing.T) {
 	key := newStage(t, operator.KeyBy(byKey, func(u counts) uint64 { return u.Key }, hash),
 		joined.process(0))
 	groups := newStage(t, NewRegroup[uint64, uint64](operator.NewPool[counts](), sum), key.process(0))
-	groupBy := newStage(t, NewGroupBy(operator.NewKeyedPool[uint64, counts](), parity, hash), groups.process(0))
+	groupBy := newStage(t, NewGroupBy(operator.NewKeyedPool[uint64, counts](), parity, hash, false), groups.process(0))
 
 	in := operator.NewPool[counts]()
 	feed := func(kind table.ChangeKind, before, after int64) {
@@ -180,7 +180,7 @@ func BenchmarkTables(b *testing.B) {
 	hash := hashes(b)
 	groups := newStage(b, NewRegroup[uint64, uint64](operator.NewPool[counts](), sum), drop)
 	groupBy := newStage(b, NewGroupBy(operator.NewKeyedPool[uint64, counts](),
-		func(k uint64, _ int64) uint64 { return k % 100 }, hash), groups.process(0))
+		func(k uint64, _ int64) uint64 { return k % 100 }, hash, false), groups.process(0))
 	join := newStage(b, NewJoin(operator.NewPool[counts](), both), groupBy.process(0))
 	byKey := operator.NewKeyedPool[uint64, counts]()
 	key := newStage(b, operator.KeyBy(byKey, func(u counts) uint64 { return u.Key }, hash),

@@ -103,6 +103,7 @@ type aggregation struct {
 	groupTimes *operator.GroupTimes // restored key groups that are ahead of the watermark; nil if none is
 	out        operator.UntypedOutlet
 	late       lateOutlet
+	reviser    *reviser // nil unless results are revisions
 }
 
 // meaning returns the properties that the stored state depends on.
@@ -144,6 +145,9 @@ func (a *aggregation) noTimeError(value unsafe.Pointer) error {
 func (a *aggregation) emit(
 	key unsafe.Pointer, start, end operator.Timestamp, acc unsafe.Pointer, out operator.Outbox,
 ) error {
+	if a.reviser != nil {
+		return a.reviser.result(key, bounds{start, end}, acc, out)
+	}
 	pane, err := a.out.Add(end.Add(-1), out)
 	if err == nil {
 		a.types.setPane(pane, key, acc, start, end)

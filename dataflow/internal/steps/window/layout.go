@@ -2,6 +2,7 @@ package window
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -12,9 +13,13 @@ import (
 // A layout is a valid Spec with the properties of its kind. It computes the bounds of windows and panes.
 type layout struct {
 	window.Spec
-	overlapping bool // windows share records, and are combined from one pane for each slide
-	growing     bool // bounds depend on the records, and two windows may become one
-	endless     bool // one window covers all time
+	overlapping bool          // windows share records, and are combined from one pane for each slide
+	growing     bool          // bounds depend on the records, and two windows may become one
+	endless     bool          // one window covers all time
+	cumulative  bool          // the windows of a period have the same start
+	calendar    *calendar     // nil unless bounds follow a calendar
+	uneven      bool          // the size is no multiple of the slide, so windows do not end with each pane
+	pane        time.Duration // greatest common divisor of size and slide
 }
 
 //go:noinline
@@ -22,7 +27,17 @@ func layoutOf(s window.Spec) layout {
 	inEventTime := s
 	inEventTime.Processing = false
 	growing := !inEventTime.Fixed()
-	return layout{Spec: s, overlapping: s.Merges() && !growing, growing: growing, endless: !inEventTime.ByEventTime()}
+	l := layout{Spec: s, overlapping: s.Merges() && !growing, growing: growing, endless: !inEventTime.ByEventTime()}
+	l.cumulative = s.Kind == window.CumulativeKind
+	l.pane = s.Slide
+	for rest := s.Size; rest > 0; {
+		l.pane, rest = rest, l.pane%rest
+	}
+	l.uneven = l.pane != s.Slide
+	if s.Kind == window.CalendarKind {
+		l.calendar = newCalendar(s)
+	}
+	return l
 }
 
 // floor returns the last window bound that is not after t if there is a bound every step. For times before the year
@@ -43,21 +58,35 @@ func modulo(d, step time.Duration) time.Duration {
 	return d
 }
 
-// paneStart returns the start of the pane that a record with event time t belongs to. A pane is a whole window, or one
-// slide of overlapping windows.
+// paneStart returns the start of the pane that a record with event time t belongs to. A pane is a whole window, or a
+// part that overlapping windows share.
 func (s layout) paneStart(t operator.Timestamp) operator.Timestamp {
 	if s.endless {
 		return operator.MinTimestamp
 	}
-	return s.floor(t, s.Slide)
+	if s.calendar != nil {
+		return s.calendar.window(t).start
+	}
+	return s.floor(t, s.pane)
 }
 
-// paneEnd returns the end of the pane that starts at start. The first window with this pane ends there, too.
+// paneEnd returns the end of the pane that starts at start.
 func (s layout) paneEnd(start operator.Timestamp) operator.Timestamp {
 	if s.endless {
 		return operator.MaxTimestamp
 	}
-	return start.Add(s.Slide)
+	if s.calendar != nil {
+		return s.calendar.window(start).end
+	}
+	return start.Add(s.pane)
+}
+
+// nextEnd returns the first end of a window after t, which is the start of a pane.
+func (s layout) nextEnd(t operator.Timestamp) operator.Timestamp {
+	if !s.uneven {
+		return s.paneEnd(t)
+	}
+	return s.floor(t.Add(-s.Size), s.Slide).Add(s.Slide).Add(s.Size)
 }
 
 // lastWindowEnd returns the end of the last window that contains the pane with a given start.
@@ -65,13 +94,37 @@ func (s layout) lastWindowEnd(start operator.Timestamp) operator.Timestamp {
 	if s.endless {
 		return operator.MaxTimestamp
 	}
+	if s.calendar != nil {
+		return s.calendar.window(start).end
+	}
+	if s.cumulative {
+		start = s.floor(start, s.Size)
+	} else if s.uneven {
+		start = s.floor(start, s.Slide)
+	}
 	return start.Add(s.Size)
+}
+
+// windowEnds yields the ends of the windows that contain the pane with a given start.
+func (s layout) windowEnds(start operator.Timestamp) iter.Seq[operator.Timestamp] {
+	return func(yield func(operator.Timestamp) bool) {
+		end, last := s.nextEnd(start), s.lastWindowEnd(start)
+		for yield(end) && end < last {
+			end = s.nextEnd(end)
+		}
+	}
 }
 
 // windowStart returns the start of the window that ends at end.
 func (s layout) windowStart(end operator.Timestamp) operator.Timestamp {
 	if s.endless {
 		return operator.MinTimestamp
+	}
+	if s.calendar != nil {
+		return s.calendar.window(end.Add(-1)).start
+	}
+	if s.cumulative {
+		return s.floor(end.Add(-1), s.Size)
 	}
 	return end.Add(-s.Size)
 }
@@ -99,9 +152,12 @@ func (s layout) lacksTime(t operator.Timestamp) bool {
 // shorter one it is late.
 func (s layout) meaning() []state.Property {
 	// Equal bounds have equal strings, whatever multiple of the slide the offset contains.
-	if s.growing || s.endless {
+	switch {
+	case s.growing || s.endless:
 		s.Offset = 0
-	} else {
+	case s.cumulative:
+		s.Offset = modulo(s.Offset, s.Size)
+	case s.calendar == nil:
 		s.Offset = modulo(s.Offset, s.Slide)
 	}
 	clock := "event time"

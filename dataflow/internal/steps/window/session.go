@@ -15,6 +15,7 @@ type session struct {
 	sessions sessions[struct{}]
 	other    unsafe.Pointer // accumulator of a session that is merged into another
 	current  raw.Slice      // has the key of the session that fires, for errors
+	number   uint64         // of the session that is emitted
 }
 
 // sitting is the state of one session. (Schemas contain the name of the type, so it stays.)
@@ -82,6 +83,11 @@ func (o *session) apply(in *operator.UntypedKeyed, out operator.Outbox) (err err
 
 		k := o.sessions.of(key, in.Hashes[i])
 		watermark := o.watermarkOf(k.hash)
+		if o.reviser != nil {
+			if err := o.reviser.beforeSession(k, key, at, out); err != nil {
+				return err
+			}
+		}
 		s, merged := o.sessions.place(k, at, watermark)
 		if s == nil {
 			if err := o.late.add(value, at, out); err != nil {
@@ -90,6 +96,10 @@ func (o *session) apply(in *operator.UntypedKeyed, out operator.Outbox) (err err
 			continue
 		}
 
+		o.number = s.number
+		if o.reviser != nil {
+			o.reviser.mark(key, k.hash, s.number)
+		}
 		c := o.cell(k, s, merged)
 		*(*bounds)(c) = bounds{s.start, s.end}
 		acc := o.cells.lastField(c)
@@ -172,7 +182,7 @@ func (o *session) fire(k *keySessions[struct{}], s *span[struct{}], out operator
 		return nil
 	}
 	key := o.sessions.keyOf(k)
-	o.current = raw.One(key)
+	o.current, o.number = raw.One(key), s.number
 	return o.emit(key, s.start, s.end, o.cells.lastField(o.cells.get(key, k.hash, s.number)), out)
 }
 

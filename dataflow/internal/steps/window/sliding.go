@@ -23,6 +23,9 @@ type sliding struct {
 }
 
 func newSliding(a aggregation) windower {
+	if a.spec.uneven { // a slide is several panes, and a running total loses one at a time
+		a.agg.subtract = nil
+	}
 	o := &sliding{aggregation: a}
 	o.line = newTimeline(a.spec, a.keys, paneHandler[slider](o))
 	o.access = newPaneAccess(a.agg, fieldType(a.types.stored, "Suffix"), o.cell)
@@ -195,7 +198,7 @@ func (o *sliding) emitAgain(
 	var again slider
 	return o.line.eachFiredWindow(p.start, o.watermarkOf(hash), func(start, end operator.Timestamp) error {
 		lastStart := end.Add(-o.spec.Slide) // of the window's last pane
-		if again.front.Len == 0 {
+		if again.front.Len == 0 || o.spec.uneven {
 			again.stale = true
 		} else if o.cell(lastStart) != nil {
 			again.push(lastStart, g)
@@ -260,7 +263,7 @@ func (o *sliding) fire(
 		return nil
 	}
 	o.line.bytes += m.data.measure(g)
-	if o.agg.subtract != nil {
+	if o.agg.subtract != nil && !o.spec.cumulative {
 		if c := o.cell(start); c != nil {
 			o.agg.subtract(g.In(&m.data.back), c)
 			m.data.inBack--

@@ -192,7 +192,9 @@ func (l *timeline[X]) advance(watermark operator.Timestamp, out operator.Outbox)
 func (l *timeline[X]) next() (operator.Timestamp, bool) {
 	switch {
 	case len(l.active) > 0:
-		return l.spec.paneEnd(l.lastFired), true
+		return l.spec.nextEnd(l.lastFired), true
+	case l.toEnter.Len() > 0 && l.spec.uneven:
+		return l.spec.nextEnd(operator.Timestamp(l.toEnter.Next()).Add(-l.spec.pane)), true
 	case l.toEnter.Len() > 0:
 		return operator.Timestamp(l.toEnter.Next()), true
 	}
@@ -319,13 +321,13 @@ func (m *member[X]) panesIn(start, end operator.Timestamp) []operator.Timestamp 
 func (l *timeline[X]) eachFiredWindow(
 	start, watermark operator.Timestamp, f func(start, end operator.Timestamp) error,
 ) error {
-	open := l.spec.paneEnd(l.spec.paneStart(watermark.Add(-l.spec.Lateness)))
-	end, last := max(open, l.spec.paneEnd(start)), min(l.spec.lastWindowEnd(start), l.lastBound(watermark))
+	open := l.spec.nextEnd(l.spec.paneStart(watermark.Add(-l.spec.Lateness)))
+	end, last := max(open, l.spec.nextEnd(start)), min(l.spec.lastWindowEnd(start), l.lastBound(watermark))
 	for end <= last {
 		if err := f(l.spec.windowStart(end), end); err != nil {
 			return err
 		}
-		next := l.spec.paneEnd(end)
+		next := l.spec.nextEnd(end)
 		if next <= end { // at the end of time
 			return nil
 		}

@@ -1,0 +1,85 @@
+package actors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Row is what a committed checkpoint has for a key of a served table.
+type Row struct {
+	Checkpoint uint64 // 0 before the first one
+	JSON       []byte // nil if the key has no row
+}
+
+// Errors of [Job.ReadRow].
+var (
+	// ErrNoTable says that the flow serves no table of a name.
+	ErrNoTable = errors.New("no table")
+	// ErrBadKey says that a text is no key of a table.
+	ErrBadKey = errors.New("bad key")
+	// ErrNoAnswer says that the job does not run, restarts, or moves the key. A later request may succeed.
+	ErrNoAnswer = errors.New("no answer")
+)
+
+// rowPause is the time between two requests for a row that has no owner.
+const rowPause = 20 * time.Millisecond
+
+// ReadRow returns the committed row of a key in a table that the flow serves. While the job starts, restarts or moves
+// the key, it waits until ctx or the run ends. Any goroutine may call it.
+func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err error) {
+	step := j.graph.Step(table)
+	if step == nil || step.Served == nil {
+		return row, fmt.Errorf("%w %q: flow %q serves %s", ErrNoTable, table, j.graph.Flow, j.describeServed())
+	}
+	q := message.ReadRow{Step: table}
+	err = operator.Call(func() (err error) {
+		q.Key, q.Hash, err = step.Served.ParseKey(key)
+		return err
+	})
+	if err != nil {
+		return row, fmt.Errorf("table %q: %w: %w", table, ErrBadKey, err)
+	}
+
+	answer, err := j.awaitRow(ctx, q)
+	row.Checkpoint = answer.Checkpoint
+	if err == nil && answer.Found {
+		err = operator.Call(func() (err error) {
+			row.JSON, err = step.Served.JSON(answer.Data)
+			return err
+		})
+	}
+	if err != nil {
+		return Row{}, fmt.Errorf("read key %.100q of table %q: %w", key, table, err)
+	}
+	return row, nil
+}
+
+// awaitRow repeats a request until the owner of its key answers.
+func (j *Job) awaitRow(ctx context.Context, q message.ReadRow) (message.Row, error) {
+	for ; ctx.Err() == nil; env.Wait(ctx, rowPause) {
+		select {
+		case <-j.ended:
+			return message.Row{}, fmt.Errorf("%w: flow %q %w", ErrNoAnswer, j.graph.Flow, ErrNotRunning)
+		default:
+		}
+		// An error is that of a host that cannot be reached, so the attempt will end.
+		if row, err := j.host.FindRow(ctx, q); err == nil && row.IsAnswered {
+			return row, nil
+		}
+	}
+	return message.Row{}, fmt.Errorf("%w: the flow starts, restarts or moves the key; ask again", ErrNoAnswer)
+}
+
+func (j *Job) describeServed() string {
+	if names := j.graph.ServedTables(); len(names) > 0 {
+		return strings.Join(names, ", ")
+	}
+	return "none; add dataflow.Serve to it"
+}

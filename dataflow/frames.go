@@ -1,0 +1,206 @@
+package dataflow
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/state"
+)
+
+// A frameSpec is the frame and the aggregate of [Over], without their types.
+type frameSpec struct {
+	Frame
+	aggregate   string
+	accumulator any // a nil pointer to one
+	zero        func(to unsafe.Pointer)
+	add         func(to, record unsafe.Pointer)
+	merge       func(to, from unsafe.Pointer)
+}
+
+//go:noinline
+func (f *frameSpec) kind() string { return fmt.Sprintf("%s over the %v", f.aggregate, f.Frame) }
+
+// frames is the state of [Over]: for each key, a queue with a slot for each record of its frame.
+//
+// It is the two-stacks queue that sliding windows use, in tables. The slots from First up to Back
+// have the aggregate from their record up to Back. Those from Back up to End have only their own
+// record, and the key's head has the aggregate of them all. When a slot must leave and First is
+// Back, these become the former. So a slot is written twice, whatever the size of the frame, and
+// a checkpoint has only the slots that have changed.
+type frames struct {
+	handle
+	*frameSpec
+	life time.Duration // how long a key stays after its last record; 0 is forever
+	emit func(record, accumulator unsafe.Pointer)
+
+	heads, slots     *state.Table
+	slotKeys         *entryKeys
+	head, slot       *raw.Type      // a frameHead or a Timestamp, and an accumulator
+	headAcc, slotAcc uintptr        // offsets of the accumulators
+	sum, suffix      unsafe.Pointer // an accumulator and a slot
+}
+
+// frameHead is stored for each key.
+type frameHead struct {
+	First, Back, End int64              // numbers of slots
+	Oldest, Latest   operator.Timestamp // of the first and the last slot
+	HasTimer         bool
+}
+
+// install makes m the operator of Over. Its input has batches of the type of the nil pointer batch.
+//
+//go:noinline
+func (f *frameSpec) install(m *processor, batch operator.Batch, opts []Option, emit func(record, acc unsafe.Pointer)) {
+	q := &frames{frameSpec: f, emit: emit, handle: newHandle("frames", f.accumulator, []StateOption{
+		withGroup("frames"), withProperty("aggregate", f.aggregate), withProperty("frame", f.Frame.String()),
+	})}
+	withAccumulator := func(name string, t reflect.Type) (*raw.Type, uintptr) {
+		both := reflect.StructOf([]reflect.StructField{{Name: name, Type: t}, {Name: "Accumulator", Type: q.value}})
+		return raw.TypeOf(both), both.Field(1).Offset
+	}
+	q.head, q.headAcc = withAccumulator("Slots", reflect.TypeFor[frameHead]())
+	q.slot, q.slotAcc = withAccumulator("At", reflect.TypeFor[operator.Timestamp]())
+	q.sum, q.suffix = raw.TypeOf(q.value).New(), q.slot.New()
+	q.life, _ = settingOf(opts, expire).(time.Duration)
+
+	m.handles = append(m.handles, q)
+	m.handleTimers(q.sweep)
+	m.addInput(batch, q.process)
+	if f.byTime {
+		q.life, m.inputs[0].afterPeers = max(f.span, f.span+1), q.afterPeers
+	}
+}
+
+func (q *frames) bind(s *scope, b *state.Backend) (err error) {
+	q.owner = s
+	if q.heads, err = openKeyTable(s, b, q.valueTable("frames"), q.head.Reflect()); err != nil {
+		return err
+	}
+	if q.slotKeys, err = numberedKeys[int64](s.keys); err != nil {
+		return err
+	}
+	slots := q.valueTable("slots")
+	slots.name = "frames/slots"
+	q.slots, err = q.slotKeys.open(b, slots, q.slot.Reflect())
+	return err
+}
+
+// slotKey returns the key and the hash of the entry for slot n of the current key.
+func (q *frames) slotKey(n int64) (unsafe.Pointer, uint64) {
+	return q.slotKeys.of(&q.owner.key, unsafe.Pointer(&n)), state.SubHash(q.owner.hash, uint64(n))
+}
+
+// process adds a record to the frame of its key, unless it is late.
+func (q *frames) process(record unsafe.Pointer) error {
+	s := q.owner
+	if s.at < s.eventNow {
+		return nil
+	}
+	p, created := q.heads.Update(s.entry, s.hash)
+	h, back := (*frameHead)(p), unsafe.Add(p, q.headAcc)
+	if created {
+		q.zero(back)
+	}
+	for h.First < h.End && q.isOutside(h) {
+		q.pop(h, back)
+	}
+
+	slot, _ := q.slots.Update(q.slotKey(h.End))
+	*(*operator.Timestamp)(slot) = s.at
+	q.zero(unsafe.Add(slot, q.slotAcc))
+	q.add(unsafe.Add(slot, q.slotAcc), record)
+	q.add(back, record)
+	if h.First == h.End {
+		h.Oldest = s.at
+	}
+	h.End, h.Latest = h.End+1, s.at
+
+	if !h.HasTimer {
+		q.setTimer(h)
+	}
+	if !q.byTime {
+		q.emit(record, q.aggregateOf(p))
+	}
+	return nil
+}
+
+// afterPeers emits the result of a record when all records of its time are in the frame.
+func (q *frames) afterPeers(record unsafe.Pointer) error {
+	q.emit(record, q.aggregateOf(q.heads.Get(q.owner.entry, q.owner.hash)))
+	return nil
+}
+
+// isOutside reports whether the first slot is outside the frame of the record in progress.
+func (q *frames) isOutside(h *frameHead) bool {
+	if q.byTime {
+		return h.Oldest < q.owner.at.Add(-q.span)
+	}
+	return h.End-h.First >= int64(q.rows)
+}
+
+// pop removes the first slot.
+func (q *frames) pop(h *frameHead, back unsafe.Pointer) {
+	if h.First == h.Back {
+		q.unfold(h)
+		q.zero(back)
+	}
+	q.slots.Delete(q.slotKey(h.First))
+	h.First++
+	if q.byTime && h.First < h.End {
+		h.Oldest = *(*operator.Timestamp)(q.slots.Get(q.slotKey(h.First)))
+	}
+}
+
+// unfold gives each slot behind the first the aggregate from its record to the end.
+func (q *frames) unfold(h *frameHead) {
+	for n := h.End - 1; n > h.First; n-- {
+		slot, _ := q.slots.Update(q.slotKey(n))
+		if n < h.End-1 {
+			q.merge(unsafe.Add(slot, q.slotAcc), unsafe.Add(q.suffix, q.slotAcc))
+		}
+		q.slot.Copy(q.suffix, slot)
+	}
+	h.Back = h.End
+}
+
+// aggregateOf returns the accumulator of the frame with a head. The caller may only read it.
+func (q *frames) aggregateOf(head unsafe.Pointer) unsafe.Pointer {
+	h, back := (*frameHead)(head), unsafe.Add(head, q.headAcc)
+	if h.First == h.Back {
+		return back
+	}
+	q.zero(q.sum)
+	q.merge(q.sum, unsafe.Add(q.slots.Get(q.slotKey(h.First)), q.slotAcc))
+	q.merge(q.sum, back)
+	return q.sum
+}
+
+// setTimer sets a timer for the end of the key's life, if that has one.
+func (q *frames) setTimer(h *frameHead) {
+	end := h.Latest.Add(q.life)
+	if h.HasTimer = q.life > 0 && end < operator.MaxTimestamp-1; h.HasTimer {
+		q.owner.setEventTimer(end.Time())
+	}
+}
+
+// sweep handles the timer of a key. It removes the frame, unless the key has had later records.
+func (q *frames) sweep() {
+	s := q.owner
+	if s.ended {
+		return
+	}
+	p, _ := q.heads.Update(s.entry, s.hash)
+	h := (*frameHead)(p)
+	if q.life == 0 || h.Latest.Add(q.life) > s.at {
+		q.setTimer(h)
+		return
+	}
+	for n := h.First; n < h.End; n++ {
+		q.slots.Delete(q.slotKey(n))
+	}
+	q.heads.Delete(s.entry, s.hash)
+}

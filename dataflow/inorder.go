@@ -1,0 +1,80 @@
+package dataflow
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// InOrder makes a step process its records in the order of event time. It is an option of
+// [Process], [Connect] and the verbs that are built on them, such as [Match], [Attach] and
+// [Improving]. A processor can then be written as for a sorted file. Its results depend
+// neither on speed nor on parallelism, unless records are late, or records of one key and
+// input have equal times and come from different splits.
+//
+// The step holds each record until the watermark has passed it. At equal times, the left
+// input comes before the right one, and the records of an input keep the order of their
+// arrival. Timers fire in between: a timer for the time t after all records before t, and
+// before those of t. [Context.Watermark] is the time of the record or timer, and state with
+// a [TTL] expires by it. [Context.AtEnd] is false until the key's last record has been processed.
+//
+// A late record is processed at once, and counted as "late". The processor can tell it by
+// its [Context.Time], which is before [Context.Watermark].
+//
+// Held records are state, so their type must be one that a [Value] can have. They span the
+// disorder of the sources and their [MaxDrift]. The option may be added between runs.
+// Removing it while records wait requires a restore that allows state to be dropped.
+func InOrder() Option {
+	return newSetting(inOrder, []int(nil), "Process, Connect and the verbs that are built on them; "+
+		"put Sort in front of other steps")
+}
+
+// inOrder names the setting of [InOrder]. Its value lists the input ports that it leaves out.
+const inOrder = "InOrder"
+
+// inOrderExcept is [InOrder] for all inputs but one, whose records are processed at once.
+func inOrderExcept(port int) Option { return newSetting(inOrder, []int{port}, "") }
+
+// applyInOrder adjusts a step of a processor that has the option InOrder, and returns which of its
+// inputs are held. It returns nil for other steps.
+func (g *Graph) applyInOrder(s *plan.Step, ins []port) (held []bool) {
+	option, ok := s.Settings[inOrder].(verbSetting)
+	if !ok {
+		return nil
+	}
+	s.TakesUntimed = s.TakesUntimed || s.Kind == "connect"
+	s.Kind += " in order"
+	s.ByEventTime, s.AnyOrder, s.MakesOrder = true, true, true
+
+	for i, in := range ins {
+		held = append(held, !slices.Contains(option.value.([]int), i))
+		if !held[i] || in.g != g {
+			continue
+		}
+		view := operator.ViewOf(g.plan.Steps[in.step].Outputs[in.port].New())
+		if _, err := codec.OfType(view.Value.Reflect()); err != nil {
+			g.Fail(s.Name, fmt.Errorf("records wait in state until it is their turn: %w", err))
+		}
+	}
+	return held
+}
+
+// Sort emits the records of each key in the order of event time, as [InOrder] describes.
+// Late records pass at once, and are counted as "late".
+//
+// The order holds for the steps that follow as long as the records of a key stay together:
+// in a sink, or behind a [KeyBy] or [KeepKey] of the same key.
+func Sort[K comparable, T any](k Keyed[K, T], name string, opts ...Option) Stream[T] {
+	return Process(k, name, func() passOn[K, T] { return passOn[K, T]{} }, append(ofKind(opts, "sort"), InOrder())...)
+}
+
+type passOn[K comparable, T any] struct{}
+
+// Process emits v.
+func (passOn[K, T]) Process(c *Context[K, T], v T) error {
+	c.Emit(v)
+	return nil
+}

@@ -1,0 +1,230 @@
+package interval
+
+import (
+	"math"
+	"time"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/state"
+)
+
+// A Spec describes a join.
+type Spec struct {
+	Left, Right operator.Batch // nil pointers of the types of the keyed batches
+	Out         operator.Shape // the pool of the results
+	From, To    time.Duration  // bounds of the right time minus the left time
+	Hash        func(key unsafe.Pointer) uint64
+	// Pair sets the result of two records, one of which may be nil, and reports whether there is one.
+	Pair func(key, left, right, result unsafe.Pointer) bool
+}
+
+// New returns the operator of a join. Its states are named "left" and "right".
+func New(spec Spec) operator.Operator {
+	from, to := max(spec.From, -math.MaxInt64), max(spec.To, -math.MaxInt64) // so that they can be negated
+	empty := spec.Out.New()
+	defer empty.Release()
+	result := operator.ViewOf(empty).Value
+	return &join{
+		spec: spec, out: operator.NewUntypedOutlet(spec.Out, 0), result: result.New(),
+		keepsArguments: codec.HasReferences(result.Reflect()),
+		sides: [2]side{
+			{View: operator.ViewOf(spec.Left), first: from, last: to},
+			{View: operator.ViewOf(spec.Right), first: -to, last: -from},
+		},
+	}
+}
+
+// A join pairs each record with the stored records of the other side, and then stores it.
+//
+// Invariant: a record that is not late is stored until the watermark is past the last time that a
+// partner may have. So of two partners that are not late, the second to come finds the first.
+type join struct {
+	spec  Spec
+	sides [2]side // by input port
+	index *index
+	queue *state.TimeIndex[*member] // by the last time of a partner of each member's first record
+
+	out    operator.UntypedOutlet
+	result unsafe.Pointer
+	// keepsArguments says that a result may point at the arguments of Pair, which then need memory of their own.
+	keepsArguments bool
+
+	rt        *operator.Runtime
+	watermark operator.Timestamp
+	groups    *operator.GroupTimes
+}
+
+func (j *join) OpenState(b *state.Backend) error {
+	keys, err := codec.KeyTypeOf(j.sides[0].Key.Reflect())
+	if err != nil {
+		return err
+	}
+	for port, name := range []string{"left", "right"} {
+		if err := j.sides[port].open(b, name, j.spec.Hash); err != nil {
+			return err
+		}
+	}
+	j.index, j.queue = newIndex(keys), state.NewTimeIndex(b, state.IndexSpec[*member]{})
+	b.Derive(state.Derivation{Add: j.addGroups, Remove: j.index.removeGroups, Memory: j.index.memory})
+	return nil
+}
+
+func (j *join) Open(rt *operator.Runtime) error {
+	j.rt, j.watermark, j.groups = rt, rt.Watermark, rt.Groups
+	return j.OpenState(rt.State)
+}
+
+// Derives reports that the operator reads all entries of the key groups that it gets; see [operator.Derives].
+func (j *join) Derives() bool { return true }
+
+// addGroups lists the stored records of some key groups.
+func (j *join) addGroups(groups []int) {
+	for port := range j.sides {
+		s := &j.sides[port]
+		s.table.RangeGroups(groups, func(entry, _ unsafe.Pointer) bool {
+			hash, at := j.spec.Hash(entry), s.placeOf(entry)
+			m := j.index.get(entry, hash)
+			if m == nil {
+				m = j.index.add(entry, hash)
+			}
+			listed := j.list(m, port, at.At)
+			listed.records = max(listed.records, at.Number+1)
+			return true
+		})
+	}
+}
+
+// list returns the moment of a member for a new record, and makes sure that the member is due in time for it.
+func (j *join) list(m *member, port int, at operator.Timestamp) *moment {
+	listed, allocated := m.times[port].add(at)
+	j.index.moments += allocated
+	j.schedule(m, at.Add(j.sides[port].last))
+	return listed
+}
+
+// schedule makes a member due at a time, unless it is due by then already.
+func (j *join) schedule(m *member, at operator.Timestamp) {
+	if !m.isQueued || at < m.due {
+		m.due, m.isQueued = at, true
+		j.queue.Push(state.Due{At: int64(at), Hash: m.hash}, m)
+	}
+}
+
+func (j *join) Process(port int, b operator.Batch, out operator.Outbox) error {
+	if err := j.processAll(port, j.sides[port].Keyed(b), out); err != nil {
+		return err
+	}
+	b.Release()
+	return j.out.Flush(out)
+}
+
+// An arrival is the record in progress.
+type arrival struct {
+	port        int
+	key, record unsafe.Pointer
+	hash        uint64
+	at          operator.Timestamp
+	isPaired    bool
+}
+
+func (j *join) processAll(port int, in *operator.UntypedKeyed, out operator.Outbox) (err error) {
+	s, i, late := &j.sides[port], 0, 0
+	defer operator.GuardUntyped(&err, &i, s.Value, &in.Values)
+	for ; i < len(in.Times) && err == nil; i++ {
+		watermark := j.groups.Watermark(in.Hashes[i], j.watermark)
+		if in.Times[i] < watermark {
+			late++
+			continue
+		}
+		a := arrival{port, s.Key.At(in.Keys, i), s.Value.At(in.Values, i), in.Hashes[i], in.Times[i], false}
+		err = j.process(&a, watermark, out)
+	}
+	if late > 0 {
+		j.rt.Count("late", late)
+	}
+	return err
+}
+
+// process pairs a record that is not late, and stores it if further partners may come.
+func (j *join) process(a *arrival, watermark operator.Timestamp, out operator.Outbox) error {
+	s, m := &j.sides[a.port], j.index.get(a.key, a.hash)
+	if m != nil && !m.times[1-a.port].isEmpty() {
+		if err := j.pairWithStored(a, m, out); err != nil {
+			return err
+		}
+	}
+
+	if a.at.Add(s.last) < watermark { // its partners are earlier than itself, and have all come
+		if a.isPaired || !j.call(a.key, a.port, a.record, nil) {
+			return nil
+		}
+		return j.out.Put(j.result, a.at, out)
+	}
+	if m == nil {
+		m = j.index.add(a.key, a.hash)
+	}
+	listed := j.list(m, a.port, a.at)
+	entry, hash := s.locate(m, place{a.at, listed.records})
+	listed.records++
+	s.put(entry, hash, a.record, a.isPaired)
+	return nil
+}
+
+// pairWithStored pairs a record with its stored partners, in the order of their times.
+func (j *join) pairWithStored(a *arrival, m *member, out operator.Outbox) error {
+	s, other, times := &j.sides[a.port], &j.sides[1-a.port], &m.times[1-a.port]
+	last := a.at.Add(s.last)
+	for n, i := times.find(a.at.Add(s.first)); n < len(times.leaves); n, i = n+1, 0 {
+		moments := times.leaves[n][i:]
+		if other.table.HasEvicted() {
+			other.fetch(m, moments, last)
+		}
+		for _, x := range moments {
+			if x.at > last {
+				return nil
+			}
+			for number := range x.records {
+				if err := j.pair(a, m, place{x.at, number}, out); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// pair pairs a record with a stored one.
+func (j *join) pair(a *arrival, m *member, at place, out operator.Outbox) error {
+	other := &j.sides[1-a.port]
+	entry, hash := other.locate(m, at)
+	stored := other.table.Get(entry, hash)
+	if !j.call(a.key, a.port, a.record, stored) {
+		return nil
+	}
+	a.isPaired = true
+	if !*other.isPaired(stored) {
+		other.put(entry, hash, stored, true)
+	}
+	return j.out.Put(j.result, max(a.at, at.At), out)
+}
+
+// call calls the user's function with copies of a record from a port and of its partner, which may be nil.
+func (j *join) call(key unsafe.Pointer, port int, record, partner unsafe.Pointer) bool {
+	var arguments [2]unsafe.Pointer
+	arguments[port] = j.copyOf(j.sides[port].Value, j.sides[port].argument, record)
+	if partner != nil {
+		arguments[1-port] = j.copyOf(j.sides[1-port].Value, j.sides[1-port].argument, partner)
+	}
+	return j.spec.Pair(key, arguments[0], arguments[1], j.result)
+}
+
+func (j *join) copyOf(t *raw.Type, scratch, record unsafe.Pointer) unsafe.Pointer {
+	if j.keepsArguments {
+		scratch = t.New()
+	}
+	t.Copy(scratch, record)
+	return scratch
+}

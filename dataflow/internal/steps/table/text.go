@@ -1,0 +1,106 @@
+package table
+
+import (
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+)
+
+// Text is the [operator.RowText] of a table.
+type Text struct {
+	keyType            *codec.KeyType
+	hasher             *codec.Hasher
+	keyCodec, rowCodec *codec.Untyped
+	row                reflect.Type
+}
+
+// NewText returns the Text for some types of keys and rows, or why they cannot be served.
+func NewText(key, row reflect.Type) (t *Text, err error) {
+	t = &Text{row: row}
+	var errs [3]error
+	t.keyType, errs[0] = codec.KeyTypeOf(key)
+	t.hasher, errs[1] = codec.HasherOf(key)
+	t.keyCodec, errs[2] = codec.OfType(key)
+	if err = errors.Join(errs[:]...); err == nil && !isText(key) {
+		err = checkJSON(key)
+	}
+	if err != nil {
+		return t, fmt.Errorf("key: %w", err)
+	}
+
+	if t.rowCodec, err = codec.OfType(row); err == nil {
+		err = checkJSON(row)
+	}
+	if err != nil {
+		return t, fmt.Errorf("row: %w", err)
+	}
+	return t, nil
+}
+
+// checkJSON returns an error if values of a type have no JSON, or if that is always empty.
+func checkJSON(t reflect.Type) error {
+	if err := plaintext.CheckJSON(t); err != nil || t.Kind() != reflect.Struct || t.NumField() == 0 ||
+		slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+		return err
+	}
+	if text, _ := json.Marshal(reflect.New(t).Interface()); string(text) == "{}" {
+		return fmt.Errorf("JSON shows nothing of a %v; export its fields", t)
+	}
+	return nil
+}
+
+// parseJSON decodes a key. It refuses what encoding/json would ignore, because that would select another row.
+func parseJSON(text string, key any) error {
+	if !json.Valid([]byte(text)) || strings.TrimSpace(text) == "null" {
+		return errors.New("it is not a JSON value")
+	}
+	d := json.NewDecoder(strings.NewReader(text))
+	d.DisallowUnknownFields()
+	return d.Decode(key)
+}
+
+// isText reports whether requests have the keys of a type as text, and not as JSON.
+func isText(key reflect.Type) bool {
+	return key.Kind() == reflect.String ||
+		reflect.PointerTo(key).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// ParseKey returns the encoding and the hash of a key.
+func (t *Text) ParseKey(text string) (encoded []byte, hash uint64, err error) {
+	of := t.keyType.Reflect()
+	key := reflect.New(of)
+	switch u, ok := key.Interface().(encoding.TextUnmarshaler); {
+	case ok:
+		err = u.UnmarshalText([]byte(text))
+	case of.Kind() == reflect.String:
+		key.Elem().SetString(text)
+	default:
+		if err = parseJSON(text, key.Interface()); err != nil {
+			example, _ := plaintext.NewJSONEncoder(of).Append(nil, reflect.New(of).Interface())
+			err = fmt.Errorf("%w; write it as JSON, such as %s", err, example)
+		}
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("%.100q is no key of type %v: %w", text, of, err)
+	}
+
+	t.keyType.Canonicalize(key.UnsafePointer())
+	encoded, err = t.keyCodec.Append(nil, key.UnsafePointer())
+	return encoded, t.hasher.Hash(key.UnsafePointer()), err
+}
+
+// JSON returns an encoded row as JSON.
+func (t *Text) JSON(encoded []byte) ([]byte, error) {
+	row := reflect.New(t.row)
+	if _, err := t.rowCodec.Decode(encoded, row.UnsafePointer()); err != nil {
+		return nil, err
+	}
+	return plaintext.NewJSONEncoder(t.row).Append(nil, row.Interface())
+}

@@ -1,0 +1,44 @@
+package dataflow
+
+import (
+	"errors"
+
+	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// Serve lets clients look up the rows of a table while the flow runs: as JSON at
+// GET /tables/NAME/KEY, and by the TableService of the node API. A single process needs
+// the flag -http. In a cluster, any node answers. Requests need the credentials of the
+// port. KEY is the text of a string or an [encoding.TextUnmarshaler], and JSON for other
+// keys, such as 42.
+//
+// A read sees the latest committed checkpoint, so no failure takes back what it returns,
+// and a change becomes visible after up to one checkpoint interval. During a restart or a
+// move, a read waits for a few seconds and then fails with the status 503.
+//
+// Serve keeps the rows as state. It also keeps the committed value of each row that has
+// changed since, in memory. It adds two steps: one called name, and before it one called
+// name/key, which brings each row to the subtask of its key.
+func Serve[K comparable, V any](t Table[K, V], name string, opts ...Option) {
+	t.updates.g.mustBeOpen(name)
+	serve(t.byKey(name+"/key"), name, (*operator.Keyed[K, Update[K, V]])(nil), opts)
+}
+
+// serve adds the step of Serve. Its batches have the type of the nil pointer batch.
+//
+//go:noinline
+func serve(in port, name string, batch operator.Batch, opts []Option) {
+	view := operator.ViewOf(batch)
+	row, _ := view.Value.Reflect().FieldByName("After")
+	text, err := tablesteps.NewText(view.Key.Reflect(), row.Type)
+	if name == "." || name == ".." {
+		err = errors.Join(err, errors.New("the name cannot be part of a URL; choose another one"))
+	}
+	in.g.failIf(name, err)
+	in.g.add(&plan.Step{
+		Name: name, Kind: "serve", NeedsRows: true, Served: text,
+		New: func() operator.Operator { return tablesteps.NewServer(view) },
+	}, []port{in}, opts)
+}

@@ -1,0 +1,2 @@
+// Package windows tests early results and the kinds of windows against plain loops.
+package windows
