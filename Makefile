@@ -10,7 +10,7 @@ MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registr
 CONNECTORS := dataflow/kafka dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
-RACED := ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
+RACED := ./examples/fraud ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
 	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls

@@ -192,6 +192,7 @@ var allowances = []allowance{
 	{"dataflow/format/csv.go", []power{pool}, "decoders remember texts and layouts of times"},
 	{"dataflow/format/json.go", []power{pool}, "encoders are reused"},
 	{"dataflow/gen/pace.go", []power{clock}, "a rate is records a second"},
+	{"examples/fraud/service.go", []power{spawn, clock}, "the example starts a service, whose answers take time"},
 	{"examples/nexmark/generate/pace.go", []power{clock}, "events leave when they are due"},
 	{"test/kit/law/law.go", []power{crash}, "a test with a policy that cannot be must not run"},
 	{"cluster/link/conn.go", []power{lock, atomic, clock}, "any goroutine queues what one writes"},
