@@ -1,6 +1,8 @@
 package dataflow_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -94,6 +96,77 @@ func calls(g *dataflow.Graph) map[string]call {
 		"dataflow.Window":  {dataflow.Window[string, string], keyed, window.Tumbling(time.Hour)},
 		"dataflow.Write":   {dataflow.Write[string], s, "x", dataflowtest.NewCollected[string]().Sink()},
 		"dataflow.Through": {dataflow.Through[string, string], s, "x", dataflowtest.NewCollected[string]().Sink()},
+	}
+}
+
+// laterCalls continues calls with the verbs for order, tables and services.
+func laterCalls(g *dataflow.Graph) map[string]call {
+	s := dataflowtest.FromSlice(g, "later", []string{"a"}, atEpoch[string]())
+	keyed := dataflow.KeyBy(s, "later-keyed", first)
+	count := agg.Count[string]()
+	rows := dataflow.Fold(keyed, "later-rows", count)
+	side := dataflow.SideFunc[string, string](func() (map[string]string, error) { return nil, nil })
+	sorted := dataflow.Sort(keyed, "sorted")
+	return map[string]call{
+		"dataflow.AggregateEarly": {dataflow.AggregateEarly[string, string, int64, int64],
+			dataflow.Window(keyed, window.Tumbling(time.Hour)), "x", count, dataflow.AtBarrier()},
+		"dataflow.AsOf": {dataflow.AsOf[string, string, int64, string], keyed, "x", rows,
+			func(string, int64, bool) (string, bool) { return "", true }},
+		"dataflow.Call": {dataflow.Call[string, string], s, "x",
+			func(context.Context, string) (string, error) { return "", nil }},
+		"dataflow.CallBatch": {dataflow.CallBatch[string, string], s, "x", 1,
+			func(context.Context, []string) ([]string, error) { return nil, nil }},
+		"dataflow.Consult": {dataflow.Consult[string, string, int64, string], s, "x", rows,
+			func(string, dataflow.View[string, int64]) iter.Seq[string] { return nil }},
+		"dataflow.Dedupe": {dataflow.Dedupe[string, string], keyed, "x", sec},
+		"dataflow.JoinBy": {dataflow.JoinBy[string, int64, int64, string, int], rows, "x", byNumber(s), same,
+			func(string, int64, *string) (int, bool) { return 0, true }},
+		"dataflow.MapRows": {dataflow.MapRows[string, int64, int], rows, "x",
+			func(string, int64) (int, bool) { return 0, true }},
+		"dataflow.NewSortedMap": {dataflow.NewSortedMap[string, string], "n"},
+		"dataflow.OutputOf":     {dataflow.OutputOf[string, string], sorted, dataflow.NewOutput[string]("o")},
+		"dataflow.Over": {dataflow.Over[string, string, int64, int64, string], keyed, "x", dataflow.LastRows(1),
+			count, regroup},
+		"dataflow.Rank":    {dataflow.Rank[string, string, int64], rows, "x", regroup, 1, cmp.Compare[int64]},
+		"dataflow.Refresh": {dataflow.Refresh[string, string], side, sec},
+		"dataflow.Retime":  {dataflow.Retime[string], s, "x", func(string) time.Time { return time.Time{} }, sec},
+		"dataflow.Serve":   {dataflow.Serve[string, int64], rows, "x"},
+		"dataflow.Share":   {dataflow.Share[string, int64], rows},
+		"dataflow.Sort":    {dataflow.Sort[string, string], keyed, "x"},
+		"dataflow.Upsert": {dataflow.Upsert[string, string, string], keyed, "x",
+			func(s string) (string, bool) { return s, true }},
+		"dataflow.WindowAll": {dataflow.WindowAll[string], s, "x", window.Tumbling(time.Hour)},
+		"dataflow.Within": {dataflow.Within[string, string, string, int], keyed, "x", keyed, -sec, sec,
+			func(string, *string, *string) (int, bool) { return 0, true }},
+	}
+}
+
+func byNumber(s dataflow.Stream[string]) dataflow.Table[int64, string] {
+	keyed := dataflow.KeyBy(s, "by-number", func(s string) int64 { return int64(len(s)) })
+	return dataflow.Upsert(keyed, "numbered", func(s string) (string, bool) { return s, true })
+}
+
+// aggCalls returns such functions of package agg that make an aggregate of others, or of estimates.
+func aggCalls(*dataflow.Graph) map[string]call {
+	type n = int64
+	c, size := agg.Count[string](), func(s string) n { return n(len(s)) }
+	return map[string]call{
+		"agg.ApproxDistinct": {agg.ApproxDistinct[string, string], first},
+		"agg.Of1":            {agg.Of1[string, n, n, n], c, same},
+		"agg.Of2":            {agg.Of2[string, n, n, n, n, n], c, c, func(_, _ n) n { return 0 }},
+		"agg.Of3":            {agg.Of3[string, n, n, n, n, n, n, n], c, c, c, func(_, _, _ n) n { return 0 }},
+		"agg.Of4": {agg.Of4[string, n, n, n, n, n, n, n, n, n], c, c, c, c,
+			func(_, _, _, _ n) n { return 0 }},
+		"agg.Of5": {agg.Of5[string, n, n, n, n, n, n, n, n, n, n, n], c, c, c, c, c,
+			func(_, _, _, _, _ n) n { return 0 }},
+		"agg.Of6": {agg.Of6[string, n, n, n, n, n, n, n, n, n, n, n, n, n], c, c, c, c, c, c,
+			func(_, _, _, _, _, _ n) n { return 0 }},
+		"agg.OfLatest":  {agg.OfLatest[string, string, n, n], first, c},
+		"agg.On":        {agg.On[string, string, n, n], first, c},
+		"agg.Quantile":  {agg.Quantile[string, n], size, 0.5},
+		"agg.Quantiles": {agg.Quantiles[string, n], size, 0.5},
+		"agg.Variance":  {agg.Variance[string, n], size},
+		"agg.Where":     {agg.Where[string, n, n], isA, c},
 	}
 }
 
@@ -196,6 +269,11 @@ func use(g *dataflow.Graph, result any) {
 		hold(g, r)
 	case dataflow.MapState[string, string]:
 		hold(g, r)
+	case dataflow.SortedMap[string, string]:
+		hold(g, r)
+	case dataflow.Side[string, int64]:
+		dataflow.Lookup(dataflowtest.FromSlice(g, "keys", []string{"a"}), "x", r, first,
+			func(s string, _ int64, _ bool) (string, bool) { return s, true })
 	case dataflow.Distinct[string]:
 		hold(g, r)
 	}
@@ -209,8 +287,8 @@ func hold[H any](g *dataflow.Graph, handle H) {
 
 // plain matches the types of parameters that cannot be nil, or whose zero value is
 // valid or checked elsewhere.
-var plain = regexp.MustCompile(`^((\.\.\.)?string|int|int64|float64|rune|time\.Duration|Guarantee|Release|Policy|` +
-	`Compression|window\.Spec)$`)
+var plain = regexp.MustCompile(`^((\.\.\.)?(string|float64)|int|int64|rune|time\.Duration|Guarantee|Release|` +
+	`Policy|Compression|window\.Spec|Frame|Output\[V\]|\*Stream\[T\])$`)
 
 var refusal = regexp.MustCompile(`is nil|zero value|has no (Add|Merge|Subtract)`)
 
@@ -237,11 +315,13 @@ func TestNilsAreRefused(t *testing.T) {
 
 func buildWithNil(name string, param int) error {
 	f := dataflow.Define("nils", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		c, ok := calls(g)[name]
-		if !ok {
-			c, ok = otherCalls(g)[name]
+		var c call
+		for _, list := range []func(*dataflow.Graph) map[string]call{calls, laterCalls, aggCalls, otherCalls} {
+			if c == nil {
+				c = list(g)[name]
+			}
 		}
-		if !ok {
+		if c == nil {
 			panic(name + " is missing in calls")
 		}
 		of := reflect.ValueOf(c[0])

@@ -32,14 +32,39 @@ func Of3[T, A1, A2, A3, R1, R2, R3, R any](
 }
 
 // Of4 returns an aggregate that computes four aggregates in one step. Its result is f of
-// their results, such as a struct that names them. Its state is that of nested tuples. For more
-// aggregates, nest the calls.
+// their results, such as a struct that names them. Its state is that of nested tuples.
 func Of4[T, A1, A2, A3, A4, R1, R2, R3, R4, R any](
 	a1 Aggregate[T, A1, R1], a2 Aggregate[T, A2, R2], a3 Aggregate[T, A3, R3], a4 Aggregate[T, A4, R4],
 	f func(R1, R2, R3, R4) R,
 ) Aggregate[T, Pair[A1, Pair[A2, Pair[A3, A4]]], R] {
 	return withFunction(Of1(Tuple(a1, Tuple(a2, Tuple(a3, a4))), func(r Pair[R1, Pair[R2, Pair[R3, R4]]]) R {
 		return f(r.First, r.Second.First, r.Second.Second.First, r.Second.Second.Second)
+	}), f)
+}
+
+// Of5 is like [Of4] for five aggregates.
+func Of5[T, A1, A2, A3, A4, A5, R1, R2, R3, R4, R5, R any](
+	a1 Aggregate[T, A1, R1], a2 Aggregate[T, A2, R2], a3 Aggregate[T, A3, R3],
+	a4 Aggregate[T, A4, R4], a5 Aggregate[T, A5, R5],
+	f func(R1, R2, R3, R4, R5) R,
+) Aggregate[T, Pair[A1, Pair[A2, Pair[A3, Pair[A4, A5]]]], R] {
+	all := Tuple(a1, Tuple(a2, Tuple(a3, Tuple(a4, a5))))
+	return withFunction(Of1(all, func(r Pair[R1, Pair[R2, Pair[R3, Pair[R4, R5]]]]) R {
+		rest := r.Second.Second.Second
+		return f(r.First, r.Second.First, r.Second.Second.First, rest.First, rest.Second)
+	}), f)
+}
+
+// Of6 is like [Of4] for six aggregates. For more, nest the calls.
+func Of6[T, A1, A2, A3, A4, A5, A6, R1, R2, R3, R4, R5, R6, R any](
+	a1 Aggregate[T, A1, R1], a2 Aggregate[T, A2, R2], a3 Aggregate[T, A3, R3],
+	a4 Aggregate[T, A4, R4], a5 Aggregate[T, A5, R5], a6 Aggregate[T, A6, R6],
+	f func(R1, R2, R3, R4, R5, R6) R,
+) Aggregate[T, Pair[A1, Pair[A2, Pair[A3, Pair[A4, Pair[A5, A6]]]]], R] {
+	all := Tuple(a1, Tuple(a2, Tuple(a3, Tuple(a4, Tuple(a5, a6)))))
+	return withFunction(Of1(all, func(r Pair[R1, Pair[R2, Pair[R3, Pair[R4, Pair[R5, R6]]]]]) R {
+		rest := r.Second.Second.Second
+		return f(r.First, r.Second.First, r.Second.Second.First, rest.First, rest.Second.First, rest.Second.Second)
 	}), f)
 }
 

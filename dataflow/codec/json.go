@@ -44,7 +44,8 @@ func (p *jsonPrinter) take(n int) []byte {
 }
 
 func (p *jsonPrinter) value(s *shape, depth int) {
-	if p.budget--; p.err == nil && (p.budget < 0 || depth > maxDepth) {
+	p.budget--
+	if p.err == nil && (p.budget < 0 || depth > maxDepth) {
 		p.err = errTooDeep
 	}
 	if p.err != nil {
@@ -98,7 +99,8 @@ func (p *jsonPrinter) counted(s *shape, depth int) {
 	case s.key.kind == kindString || kindInt <= s.key.kind && s.key.kind <= kindUint64:
 		p.each("{", n, "}", func(int) {
 			from := len(p.text)
-			if p.value(s.key, depth); p.err == nil && p.text[from] != '"' {
+			p.value(s.key, depth)
+			if p.err == nil && p.text[from] != '"' {
 				key := string(p.text[from:])
 				p.text = strconv.AppendQuote(p.text[:from], key)
 			}
@@ -129,7 +131,8 @@ func (p *jsonPrinter) scalar(k kind) {
 		p.each("[", 2, "]", func(int) { p.scalar(kindFloat64) })
 	case kindString, kindBinary:
 		var run []byte
-		if run, p.src, p.err = decodePrefixed(p.src); k == kindString {
+		run, p.src, p.err = decodePrefixed(p.src)
+		if k == kindString {
 			p.quote(run)
 		} else {
 			p.base64(run)
@@ -140,7 +143,8 @@ func (p *jsonPrinter) scalar(k kind) {
 		p.quote(t.AppendFormat(nil, time.RFC3339Nano))
 	default:
 		u, rest, ok := decodeUvarint(p.src)
-		if p.src = rest; !ok {
+		p.src = rest
+		if !ok {
 			p.err = errVarint
 		} else if k <= kindInt64 {
 			p.text = strconv.AppendInt(p.text, int64(u>>1)^-int64(u&1), 10)

@@ -79,9 +79,6 @@ func checkSlide(s Spec) error {
 	case s.Size <= 0 || s.Slide <= 0:
 		return fmt.Errorf("window: size %v and slide %v must be positive; make the Spec with window.Tumbling, "+
 			"Sliding, Session or Global", s.Size, s.Slide)
-	case s.Kind == SlidingKind && s.Slide > s.Size:
-		return fmt.Errorf("window: size %v is less than the slide %v, so some records would be in no window; "+
-			"filter them out and use tumbling windows", s.Size, s.Slide)
 	case s.Kind != SlidingKind && s.Size%s.Slide != 0:
 		return fmt.Errorf("window: size %v is not a multiple of the slide %v", s.Size, s.Slide)
 	}

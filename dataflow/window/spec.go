@@ -26,8 +26,10 @@ type Spec struct {
 func Tumbling(size time.Duration) Spec { return Spec{Kind: TumblingKind, Size: size, Slide: size} }
 
 // Sliding returns windows of the given size, one of which begins every slide. A record belongs to size/slide windows
-// but is added to one partial result only. The slide must not exceed the size. There is a partial result for each
-// greatest common divisor of the two, so a size that is a multiple of the slide costs least.
+// but is added to one partial result only. There is a partial result for each greatest common divisor of the two, so a
+// size that is a multiple of the slide costs least.
+//
+// If the slide exceeds the size, some records are in no window. They are dropped and counted as "between windows".
 func Sliding(size, slide time.Duration) Spec {
 	return Spec{Kind: SlidingKind, Size: size, Slide: slide}
 }

@@ -22,7 +22,7 @@ func TestValidate(t *testing.T) {
 		{Sliding(5*s, 2*s), "sliding 5s/2s", ""},
 		{Cumulative(5*s, 2*s), "cumulative 5s/2s", "not a multiple of the slide 2s"},
 		{Calendar(Day, "Mars/Olympus"), "calendar day in Mars/Olympus", "unknown time zone"},
-		{Sliding(s, 2*s), "sliding 1s/2s", "less than the slide 2s"},
+		{Sliding(s, 2*s), "sliding 1s/2s", ""},
 		{Session(0), "session 0s", "gap 0s must be positive"},
 		{Tumbling(s).AllowLateness(-s), "tumbling 1s late -1s", "must not be negative"},
 		{Spec{Kind: 9}, "", "unknown kind 9"},

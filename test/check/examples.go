@@ -10,7 +10,7 @@ import (
 // exampleDirs are the packages that flows use.
 var exampleDirs = []string{
 	"dataflow", "dataflow/agg", "dataflow/file", "dataflow/format", "dataflow/gen", "dataflow/objects",
-	"dataflow/table", "dataflow/transfer", "dataflow/window",
+	"dataflow/pattern", "dataflow/table", "dataflow/transfer", "dataflow/window",
 }
 
 // verbTypes are the types in the signatures of verbs. A function without any of them is an option or a handle.

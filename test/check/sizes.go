@@ -78,8 +78,13 @@ func checkFuncLength(f *File) (found []Finding) {
 	return found
 }
 
+// checkParams leaves out the exported generic functions of the language. Go infers type arguments from parameters, but
+// not from the fields of a struct.
 func checkParams(f *File) (found []Finding) {
 	ast.Inspect(f.Syntax, func(n ast.Node) bool {
+		if d, ok := n.(*ast.FuncDecl); ok && d.Name.IsExported() && d.Type.TypeParams != nil {
+			return f.Dir() != "dataflow" && f.Dir() != "dataflow/agg"
+		}
 		if t, ok := n.(*ast.FuncType); ok && t.Params.NumFields() > maxParams {
 			text := sprintLimit("function", t.Params.NumFields(), "parameters", maxParams)
 			found = append(found, f.at(t.Pos(), "%s", text))

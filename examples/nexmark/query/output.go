@@ -24,10 +24,15 @@ type Output struct {
 // write adds the sink of a query.
 func write[R any](rows dataflow.Stream[R], q Query, to Output) {
 	if to.Dir == "" {
-		dataflow.Write(rows, "discard", discard[R]{to.Seen})
+		Discard(rows, to.Seen)
 		return
 	}
 	file.WriteJSON(rows, "out", filepath.Join(to.Dir, q.Name))
+}
+
+// Discard adds a sink that drops all rows. Seen is as in [Output], and may be nil.
+func Discard[R any](rows dataflow.Stream[R], seen func(times []operator.Timestamp)) {
+	dataflow.Write(rows, "discard", discard[R]{seen})
 }
 
 // A discard is a sink that drops all rows, for measuring the steps before it.

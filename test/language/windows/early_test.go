@@ -113,7 +113,7 @@ func (m *model) release() {
 func TestRevisionsAgainstModel(t *testing.T) {
 	for i, spec := range []window.Spec{
 		window.Tumbling(10 * s), window.Sliding(12*s, 4*s), window.Cumulative(12*s, 4*s), window.Session(4 * s),
-		window.Sliding(10*s, 4*s), window.Sliding(7*s, 5*s),
+		window.Sliding(10*s, 4*s), window.Sliding(7*s, 5*s), window.Sliding(4*s, 6*s),
 	} {
 		for _, when := range []dataflow.Release{dataflow.AtBarrier(), dataflow.Every(s)} {
 			spec := spec.AllowLateness(6 * s)

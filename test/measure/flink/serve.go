@@ -101,6 +101,11 @@ func (t trial) spillFlags(ctx context.Context) ([]string, error) {
 func (t trial) define(rows *atomic.Int64) *dataflow.Flow {
 	count := func(times []operator.Timestamp) { rows.Add(int64(len(times))) }
 	return dataflow.Define("nexmark", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+		if verb, ok := verbs[t.Query]; ok {
+			events := generate.Read(g, "events", t.Events, t.config(), event.Timed(0))
+			query.Discard(verb(events), count)
+			return
+		}
 		q, err := query.Find(t.Query)
 		if err != nil {
 			g.Fail("query", err)

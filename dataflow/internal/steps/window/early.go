@@ -70,14 +70,8 @@ type reviser struct {
 	order    uint64  // of the latest mark
 	firing   bool    // inner is handling a watermark
 	// recent has panes whose open windows are marked, so that most records need not look at the marks. It goes by the
-	// hash: of two keys with the same 64 bits, one may miss an early revision, but never another kind.
-	recent [1 << 12]recentPane
-	round  uint64 // entries of recent from earlier rounds are void
-}
-
-type recentPane struct {
-	hash, round uint64
-	start, end  operator.Timestamp
+	// hash: of two keys with the same 63 bits, one may miss an early revision, but never another kind.
+	recent seenSet
 }
 
 // mark is the state of a window that has changed.
@@ -96,7 +90,7 @@ type marked struct {
 
 func newReviser(spec layout, f functions, t aggregateTypes, delay time.Duration) operator.Operator {
 	inner := newAggregate(spec, f, t).(revisable)
-	r := &reviser{aggregation: inner.base(), inner: inner, delay: delay, round: 1}
+	r := &reviser{aggregation: inner.base(), inner: inner, delay: delay}
 	timing, _ := operator.ViewOf(t.out.New()).Value.Reflect().FieldByName("Timing")
 	r.reviser, r.timingAt, r.copier = r, timing.Offset, keylist.NewCopier(r.keys.Reflect())
 	return r
@@ -124,7 +118,7 @@ func (r *reviser) Open(rt *operator.Runtime) error {
 		return err
 	}
 	r.toEmit, r.toDrop = r.newIndex(r.emitTime), r.newIndex(r.dropTime)
-	rt.State.Derive(state.Derivation{Add: func([]int) { r.round++ }})
+	rt.State.Derive(state.Derivation{Add: func([]int) { r.recent.reset() }, Memory: r.recent.memory})
 	return nil
 }
 
@@ -180,18 +174,30 @@ func (r *reviser) Process(port int, b operator.Batch, out operator.Outbox) error
 
 // markOpen marks the windows of some records that have not fired.
 func (r *reviser) markOpen(in *operator.UntypedKeyed) {
+	var pane bounds
+	var salt uint64
 	for i, at := range in.Times {
-		hash := in.Hashes[i]
-		p := &r.recent[hash%uint64(len(r.recent))]
-		if p.hash == hash && p.round == r.round && p.start <= at && at < p.end || r.spec.lacksTime(at) {
-			continue
-		}
-		start := r.spec.paneStart(at)
-		*p = recentPane{hash, r.round, start, r.spec.paneEnd(start)}
-		for end := range r.spec.windowEnds(start) {
-			if end > r.watermarkOf(hash) {
-				r.mark(r.keys.At(in.Keys, i), hash, uint64(end))
+		if at < pane.start || at >= pane.end {
+			if r.spec.lacksTime(at) {
+				continue
 			}
+			pane.start = r.spec.paneStart(at)
+			pane.end, salt = r.spec.paneEnd(pane.start), state.SubHash(0, uint64(pane.start))
+		}
+		if hash := in.Hashes[i]; !r.recent.has(hash^salt) && r.recent.add(hash^salt) {
+			r.markPane(r.keys.At(in.Keys, i), hash, pane.start)
+		}
+	}
+}
+
+// markPane marks the windows of a key's pane that have not fired.
+func (r *reviser) markPane(key unsafe.Pointer, hash uint64, start operator.Timestamp) {
+	if r.spec.isBetween(start) {
+		return
+	}
+	for end := range r.spec.windowEnds(start) {
+		if end > r.watermarkOf(hash) {
+			r.mark(key, hash, uint64(end))
 		}
 	}
 }
@@ -278,7 +284,7 @@ func (r *reviser) Wake(now operator.Timestamp, out operator.Outbox) error {
 }
 
 func (r *reviser) release(now int64, out operator.Outbox) error {
-	r.round++
+	r.recent.reset()
 	if err := r.drain(r.toEmit, now, out); err != nil {
 		return err
 	}

@@ -172,6 +172,10 @@ func (j *joiner) apply(s *side, in *operator.UntypedKeyed, out operator.Outbox) 
 		if j.spec.lacksTime(in.Times[i]) {
 			return j.spec.noTimeError(s.in.Value.Value(value))
 		}
+		if j.spec.isBetween(in.Times[i]) {
+			s.late.between++
+			continue
+		}
 
 		a := arrival{j.keys.At(in.Keys, i), in.Hashes[i], in.Times[i], s.port, j.number}
 		watermark := j.groupTimes.Watermark(a.hash, j.watermark)

@@ -59,7 +59,10 @@ func (m *matches) record(e event) []string {
 	size, slide := int64(m.spec.Size/time.Second), int64(m.spec.Slide/time.Second)
 	offset := int64(m.spec.Offset / time.Second)
 	first := int64(math.Floor(float64(e.at-offset)/float64(slide)))*slide + offset
-	for end := first + slide; end <= first+size; end += slide {
+	if first+size <= e.at {
+		return nil // between two windows
+	}
+	for end := first + size - (first+size-e.at-1)/slide*slide; end <= first+size; end += slide {
 		if m.water != math.MinInt64 && m.water >= end+m.lateness() {
 			continue
 		}

@@ -9,7 +9,8 @@ import (
 // A lateOutlet emits late records and counts them under "late".
 type lateOutlet struct {
 	operator.UntypedOutlet
-	count int // late records since the last flush
+	count   int // late records since the last flush
+	between int // records in no window since the last flush, which are not emitted
 }
 
 func newLateOutlet(pool operator.Shape, port int) lateOutlet {
@@ -22,6 +23,10 @@ func (l *lateOutlet) add(v unsafe.Pointer, at operator.Timestamp, out operator.O
 }
 
 func (l *lateOutlet) flush(rt *operator.Runtime, out operator.Outbox) error {
+	if l.between > 0 && rt.Count != nil {
+		rt.Count("between windows", l.between)
+	}
+	l.between = 0
 	if l.count == 0 {
 		return nil
 	}

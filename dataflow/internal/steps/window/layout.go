@@ -105,6 +105,11 @@ func (s layout) lastWindowEnd(start operator.Timestamp) operator.Timestamp {
 	return start.Add(s.Size)
 }
 
+// isBetween reports whether t is in no window, because the slide exceeds the size.
+func (s *layout) isBetween(t operator.Timestamp) bool {
+	return s.Slide > s.Size && s.lastWindowEnd(s.paneStart(t)) <= t
+}
+
 // windowEnds yields the ends of the windows that contain the pane with a given start.
 func (s layout) windowEnds(start operator.Timestamp) iter.Seq[operator.Timestamp] {
 	return func(yield func(operator.Timestamp) bool) {

@@ -92,7 +92,10 @@ func (f *fixed) text(id string) string {
 func (f *fixed) record(e event) (lines []string) {
 	taken := false
 	first := int64(math.Floor(float64(e.at-f.offset)/float64(f.slide)))*f.slide + f.offset
-	for end := first + f.slide; end <= first+f.size; end += f.slide {
+	if first+f.size <= e.at {
+		return nil // between two windows
+	}
+	for end := first + f.size - (first+f.size-e.at-1)/f.slide*f.slide; end <= first+f.size; end += f.slide {
 		if f.water != math.MinInt64 && f.water >= end+f.lateness {
 			continue
 		}
@@ -363,6 +366,8 @@ func specs() []window.Spec {
 		window.Tumbling(10 * s), window.Tumbling(7 * s).WithOffset(3 * s).AllowLateness(15 * s),
 		window.Sliding(10*s, 5*s), window.Sliding(12*s, s), window.Sliding(40*s, 2*s).AllowLateness(9 * s),
 		window.Sliding(9*s, 3*s).WithOffset(-100 * s).AllowLateness(100 * s), window.Sliding(6*s, 6*s),
+		window.Sliding(10*s, 4*s).AllowLateness(7 * s), window.Sliding(4*s, 10*s).WithOffset(s).AllowLateness(13 * s),
+		window.Sliding(3*s, 6*s),
 		window.Session(5 * s), window.Session(3 * s).AllowLateness(20 * s), window.Session(30 * s).AllowLateness(5 * s),
 	}
 }

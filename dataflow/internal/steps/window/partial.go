@@ -50,6 +50,8 @@ func (a *aggregation) applyPartials(m merger, in *operator.UntypedKeyed, out ope
 		p := (*partialRecords)(unsafe.Add(acc, offset))
 		start, watermark := a.spec.paneStart(in.Times[i]), a.watermarkOf(hash)
 		switch {
+		case a.spec.isBetween(start):
+			a.late.between += p.count
 		case p.values.Len > 0 && a.spec.paneEnd(start) <= watermark:
 			if err := m.apply(a.recordsOf(key, hash, p), out); err != nil {
 				return err

@@ -152,13 +152,17 @@ func (o *sliding) addCell(c unsafe.Pointer, m *member[slider], p *pane[slider]) 
 }
 
 // assign returns the pane of record i. If no window accepts the record any more, it emits the record as late and
-// returns nil.
+// returns nil. It also returns nil for a record between two windows.
 func (o *sliding) assign(
 	in *operator.UntypedKeyed, i int, out operator.Outbox,
 ) (*pane[slider], error) {
 	at, value := in.Times[i], o.in.Value.At(in.Values, i)
 	if o.spec.lacksTime(at) {
 		return nil, o.noTimeError(value)
+	}
+	if o.spec.isBetween(at) {
+		o.late.between++
+		return nil, nil
 	}
 	start := o.spec.paneStart(at)
 	if o.spec.expired(o.spec.lastWindowEnd(start), o.watermarkOf(in.Hashes[i])) {

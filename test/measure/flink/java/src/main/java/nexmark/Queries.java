@@ -1,6 +1,7 @@
 package nexmark;
 
 import java.time.Duration;
+import java.util.Set;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.FlatMapFunction;
 import org.apache.flink.api.common.typeinfo.Types;
@@ -13,12 +14,15 @@ import org.apache.flink.util.Collector;
 final class Queries {
   static final long WINDOW = 10_000, SLIDE = 2_000; // milliseconds
 
+  /** The queries that need watermarks. */
+  private static final Set<String> TIMED = Set.of("q5", "q8", "asof", "within", "pattern");
+
   private Queries() {}
 
   static void add(String query, StreamExecutionEnvironment env, Events source) {
-    boolean windows = query.equals("q5") || query.equals("q8"); // the others need no watermarks
+    boolean timed = TIMED.contains(query);
     WatermarkStrategy<Event> marks =
-        windows ? WatermarkStrategy.forBoundedOutOfOrderness(Duration.ZERO) : WatermarkStrategy.noWatermarks();
+        timed ? WatermarkStrategy.forBoundedOutOfOrderness(Duration.ZERO) : WatermarkStrategy.noWatermarks();
     DataStream<Event> events = env.fromSource(source, marks, "events", local());
     DataStream<?> rows = switch (query) {
       case "q0" -> events.flatMap(new PassedBids()).returns(Queries.<PassedBids.Row>local());
@@ -31,6 +35,9 @@ final class Queries {
       case "q19" -> byAuction(bids(events)).flatMap(new HighestBids()).returns(Queries.<HighestBids.Row>local());
       case "q20" -> byAuction(bids(events)).connect(items(events)).flatMap(new Expanded())
           .returns(Queries.<Expanded.Row>local());
+      case "asof" -> Verbs.asOf(events);
+      case "within" -> Verbs.within(events);
+      case "pattern" -> Verbs.pattern(events);
       default -> throw new IllegalArgumentException("there is no query " + query);
     };
     count(rows);
