@@ -73,6 +73,23 @@ func ExampleOf4() {
 	// Output: 5 9 2 6
 }
 
+func ExampleOf5() {
+	a := agg.Of5(agg.First[float64](), agg.Max(asIs), agg.Min(asIs), agg.Last[float64](), agg.Sum(asIs),
+		func(open, high, low, last, sum float64) string { return fmt.Sprint(open, high, low, last, sum) })
+	fmt.Println(inHalves(a, 5, 9, 2, 6))
+	// Output: 5 9 2 6 22
+}
+
+func ExampleOf6() {
+	at := func(q float64) agg.Aggregate[float64, agg.Sketch, float64] { return agg.Quantile(asIs, q) }
+	a := agg.Of6(agg.Count[float64](), agg.Min(asIs), at(0.25), at(0.5), at(0.75), agg.Max(asIs),
+		func(n int64, least, low, median, high, most float64) string {
+			return fmt.Sprintf("%d values: %.0f", n, []float64{least, low, median, high, most})
+		})
+	fmt.Println(inHalves(a, 7, 9, 2, 6, 3))
+	// Output: 5 values: [2 3 6 7 9]
+}
+
 func ExampleIsOfLatest() {
 	count := agg.Count[float64]()
 	fmt.Println(agg.IsOfLatest(count.Name), agg.IsOfLatest(agg.OfLatest(asIs, count).Name))
