@@ -85,6 +85,9 @@ func checkParams(f *File) (found []Finding) {
 		if d, ok := n.(*ast.FuncDecl); ok && d.Name.IsExported() && d.Type.TypeParams != nil {
 			return f.Dir() != "dataflow" && f.Dir() != "dataflow/agg"
 		}
+		if _, ok := n.(*ast.FuncLit); ok && f.IsTest() && strings.HasPrefix(f.Dir(), "dataflow") {
+			return false // its type may be that of such a parameter
+		}
 		if t, ok := n.(*ast.FuncType); ok && t.Params.NumFields() > maxParams {
 			text := sprintLimit("function", t.Params.NumFields(), "parameters", maxParams)
 			found = append(found, f.at(t.Pos(), "%s", text))

@@ -135,7 +135,7 @@ func TestBounds(t *testing.T) {
 }
 
 func TestNoEventTime(t *testing.T) {
-	for _, spec := range specs() {
+	for _, spec := range coveringSpecs() {
 		for _, s := range []*subject{counted(t, spec), joined(t, spec, false)} {
 			err := s.host.op.Process(0, s.at("a", 0, operator.MinTimestamp), s.host)
 			if err == nil || !strings.Contains(err.Error(), "{ID:1 N:1}") ||
@@ -149,7 +149,7 @@ func TestNoEventTime(t *testing.T) {
 // TestEndsOfTime puts records at the ends of what a timestamp can hold: none
 // may be lost and no loop may run for ever.
 func TestEndsOfTime(t *testing.T) {
-	for _, spec := range specs() {
+	for _, spec := range coveringSpecs() {
 		t.Run(spec.String(), func(t *testing.T) {
 			if spec.Slide < spec.Size {
 				spec = window.Sliding(spec.Slide*2, spec.Slide).WithOffset(spec.Offset)
@@ -178,7 +178,7 @@ func TestPanics(t *testing.T) {
 	bad.Add = func(n int64, i item) int64 { return n / (2 - i.ID) }
 	sad := agg.Count[item]()
 	sad.Result = func(int64) int64 { panic("no result") }
-	for _, spec := range specs() {
+	for _, spec := range coveringSpecs() {
 		s := aggregated(t, spec, bad)
 		err := s.host.op.Process(0, s.at("a", 1, 1, 1), s.host)
 		wantPanic(t, spec, err, "{ID:2 N:1}")
@@ -212,7 +212,7 @@ func wantPanic(t *testing.T, spec window.Spec, err error, record string) {
 // than a batch has room for.
 func TestManyKeys(t *testing.T) {
 	const keys = 3*operator.BatchSize + 7
-	for _, spec := range specs() {
+	for _, spec := range coveringSpecs() {
 		s := counted(t, spec)
 		var want []string
 		for i := range keys {
@@ -289,7 +289,7 @@ func TestJoinCheckpointsGrowWithChange(t *testing.T) {
 // TestRescale restores one subtask's state into two and compares what they
 // emit together with what the one would have.
 func TestRescale(t *testing.T) {
-	for _, spec := range specs() {
+	for _, spec := range coveringSpecs() {
 		for _, mk := range []func() *subject{
 			func() *subject { return counted(t, spec) }, func() *subject { return joined(t, spec, true) },
 		} {

@@ -372,6 +372,11 @@ func specs() []window.Spec {
 	}
 }
 
+// coveringSpecs returns the specs that put each record into a window.
+func coveringSpecs() []window.Spec {
+	return slices.DeleteFunc(specs(), func(s window.Spec) bool { return s.Slide > s.Size })
+}
+
 func modelOf(s window.Spec, result func([]item) any) model {
 	if s.Kind == window.SessionKind {
 		return newVisits(s, result)
