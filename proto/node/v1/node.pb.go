@@ -1745,8 +1745,12 @@ type Node struct {
 	Draining bool `protobuf:"varint,16,opt,name=draining,proto3" json:"draining,omitempty"`
 	// The work that a draining node still has; empty if it has none.
 	DrainProgress string `protobuf:"bytes,17,opt,name=drain_progress,json=drainProgress,proto3" json:"drain_progress,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Time from which other nodes will refuse its certificate; unset without one.
+	CertificateEnd *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=certificate_end,json=certificateEnd,proto3" json:"certificate_end,omitempty"`
+	// Replicas that the state on the node lacks.
+	MissingReplicas uint32 `protobuf:"varint,19,opt,name=missing_replicas,json=missingReplicas,proto3" json:"missing_replicas,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Node) Reset() {
@@ -1896,6 +1900,20 @@ func (x *Node) GetDrainProgress() string {
 		return x.DrainProgress
 	}
 	return ""
+}
+
+func (x *Node) GetCertificateEnd() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CertificateEnd
+	}
+	return nil
+}
+
+func (x *Node) GetMissingReplicas() uint32 {
+	if x != nil {
+		return x.MissingReplicas
+	}
+	return 0
 }
 
 type RemoveNodeRequest struct {
@@ -2325,7 +2343,7 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\x10ListNodesRequest\x12\x10\n" +
 	"\x03own\x18\x01 \x01(\bR\x03own\"8\n" +
 	"\x11ListNodesResponse\x12#\n" +
-	"\x05nodes\x18\x01 \x03(\v2\r.node.v1.NodeR\x05nodes\"\x8a\x04\n" +
+	"\x05nodes\x18\x01 \x03(\v2\r.node.v1.NodeR\x05nodes\"\xfa\x04\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1c\n" +
@@ -2347,7 +2365,9 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\tfree_disk\x18\x0e \x01(\x04R\bfreeDisk\x124\n" +
 	"\astarted\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\astarted\x12\x1a\n" +
 	"\bdraining\x18\x10 \x01(\bR\bdraining\x12%\n" +
-	"\x0edrain_progress\x18\x11 \x01(\tR\rdrainProgress\"'\n" +
+	"\x0edrain_progress\x18\x11 \x01(\tR\rdrainProgress\x12C\n" +
+	"\x0fcertificate_end\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\x0ecertificateEnd\x12)\n" +
+	"\x10missing_replicas\x18\x13 \x01(\rR\x0fmissingReplicas\"'\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x14\n" +
 	"\x12RemoveNodeResponse\"\xf0\x01\n" +
@@ -2463,39 +2483,40 @@ var file_node_v1_node_proto_depIdxs = []int32{
 	4,  // 20: node.v1.ListCheckpointsResponse.checkpoints:type_name -> node.v1.Checkpoint
 	27, // 21: node.v1.ListNodesResponse.nodes:type_name -> node.v1.Node
 	37, // 22: node.v1.Node.started:type_name -> google.protobuf.Timestamp
-	2,  // 23: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
-	36, // 24: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
-	6,  // 25: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
-	8,  // 26: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
-	10, // 27: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
-	12, // 28: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
-	14, // 29: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
-	16, // 30: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
-	18, // 31: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
-	25, // 32: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
-	30, // 33: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
-	32, // 34: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
-	21, // 35: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
-	23, // 36: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
-	28, // 37: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
-	7,  // 38: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
-	9,  // 39: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
-	11, // 40: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
-	13, // 41: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
-	15, // 42: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
-	17, // 43: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
-	19, // 44: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
-	26, // 45: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
-	31, // 46: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
-	33, // 47: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
-	22, // 48: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
-	24, // 49: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
-	29, // 50: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
-	38, // [38:51] is the sub-list for method output_type
-	25, // [25:38] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	37, // 23: node.v1.Node.certificate_end:type_name -> google.protobuf.Timestamp
+	2,  // 24: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
+	36, // 25: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
+	6,  // 26: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
+	8,  // 27: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
+	10, // 28: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
+	12, // 29: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
+	14, // 30: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
+	16, // 31: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
+	18, // 32: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
+	25, // 33: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
+	30, // 34: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
+	32, // 35: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
+	21, // 36: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
+	23, // 37: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
+	28, // 38: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
+	7,  // 39: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
+	9,  // 40: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
+	11, // 41: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
+	13, // 42: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
+	15, // 43: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
+	17, // 44: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
+	19, // 45: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
+	26, // 46: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
+	31, // 47: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
+	33, // 48: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
+	22, // 49: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
+	24, // 50: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
+	29, // 51: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
+	39, // [39:52] is the sub-list for method output_type
+	26, // [26:39] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_node_proto_init() }
