@@ -54,7 +54,7 @@ func walk(root fs.FS) (paths []string, err error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && p != "." && (p[0] == '.' && p != ".ci" || p == "bin" || p == "out"):
+		case d.IsDir() && p != "." && (p[0] == '.' && p != ".ci" || p == "bin" || p == "out" || d.Name() == "node_modules"):
 			return fs.SkipDir
 		case d.Type().IsRegular():
 			paths = append(paths, p)

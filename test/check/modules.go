@@ -19,10 +19,13 @@ var moduleRules = []Rule{
 // connectorModules are the modules that programs require for one connector each.
 var connectorModules = []string{"dataflow/kafka", "dataflow/objects", "dataflow/registry"}
 
-// modules returns the directories with a go.mod, except test data.
+// webSources has a go.mod only to stay out of the root module. It has no Go code.
+const webSources = "cluster/console/web"
+
+// modules returns the directories with a go.mod, except test data and webSources.
 func modules(t *Tree) (dirs []string) {
 	for p := range t.Text {
-		if path.Base(p) == "go.mod" && !strings.Contains(p, "/testdata/") {
+		if path.Base(p) == "go.mod" && !strings.Contains(p, "/testdata/") && path.Dir(p) != webSources {
 			dirs = append(dirs, path.Dir(p))
 		}
 	}

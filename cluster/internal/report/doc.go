@@ -4,8 +4,8 @@
 //     programs should read the metrics.
 //   - [Pace] and [Summary] describe a run in one line, while it runs and when it is over.
 //   - [Picture] draws a run as an SVG file: rates, latency, credits and checkpoints over time.
-//   - [JobPage], [JobCollector] and [Workload] render the status of a job as a page, as Prometheus metrics and as JSON.
-//     [Index] and [NodeCollector] do the same for a node.
+//   - [JobCollector] and [Workload] render the status of a job as Prometheus metrics and as JSON. [NodeCollector] has
+//     the metrics of a node.
 //   - [Explain] names the bottleneck of a job as text and as JSON.
 //
 // For example:

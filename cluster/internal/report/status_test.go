@@ -3,7 +3,6 @@ package report
 import (
 	"encoding/json"
 	"net/http/httptest"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -22,17 +21,12 @@ import (
 )
 
 // fakeJob has the stats of sampleStats.
-type fakeJob struct {
-	stats stats.Job
-	trend Trend
-}
+type fakeJob struct{ stats stats.Job }
 
 func newJob() *fakeJob { return &fakeJob{stats: sampleStats()} }
 
 func (f *fakeJob) status(t *testing.T) *nodev1.Status {
-	m := status.New(&nodev1.Job{}, &f.stats, samplePlan(t), actors.Bound{Total: 1 << 20}, noon)
-	m.Trend = f.trend.Samples()
-	return m
+	return status.New(&nodev1.Job{}, &f.stats, samplePlan(t), actors.Bound{Total: 1 << 20}, noon)
 }
 
 // samplePlan returns a plan with two vertices.
@@ -58,8 +52,6 @@ func show(t *testing.T, j *fakeJob, path string) (text string) {
 	t.Helper()
 	m, err := j.status(t), error(nil)
 	switch path {
-	case "/":
-		text, err = JobPage(m, nil)
 	case "/why":
 		text, _ = Explain(status.Stats(m))
 	case "/workload":
@@ -109,56 +101,4 @@ func TestStateOnDiskIsShown(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	golden.Compare(t, "metrics.txt", show(t, newSpillingJob(), "/metrics"))
-}
-
-func TestStatusPage(t *testing.T) {
-	job := newJob()
-	job.stats.Tasks[0].Vertex = "<b>"
-	body := show(t, job, "/")
-	if strings.Contains(body, "<b>") {
-		t.Errorf("a name has become markup: %s", body)
-	}
-	for _, want := range []string{
-		"1.25M records read, 300 written", "watermark 2008-01-02T11:59:00Z",
-		"4 complete, 1 failed, 6 in progress",
-		"latest: 5, 3s ago, took 120ms", "<svg", ">lines</text>", ">shout</text>", "&lt;b&gt;/0", ">67%</td>",
-		"1m behind", "; garbage is ",
-		"<td>late</td><td class=\"number\">12</td>",
-	} {
-		if !strings.Contains(body, want) {
-			t.Errorf("the page has no %q:\n%s", want, body)
-		}
-	}
-}
-
-func TestStatusPageTellsWaitFromFailure(t *testing.T) {
-	for phase, want := range map[stats.Phase]string{
-		stats.Waiting: ">no host</p>", stats.Running: ">the last failure: no host</p>",
-	} {
-		job := newJob()
-		job.stats.Phase, job.stats.Failure, job.stats.Trouble = phase, "no host", ""
-		if body := show(t, job, "/"); !strings.Contains(body, want) {
-			t.Errorf("the page of a job that is %s has no %q:\n%s", phase, want, body)
-		}
-	}
-}
-
-func TestDiagram(t *testing.T) {
-	job := newJob()
-	job.stats.Measured, job.stats.Tasks[0].Vertex = 10*time.Second, "lines → shout"
-	job.stats.Tasks[0].Lately = stats.Lately{Working: 0.4, Saving: 0.1, Blocked: 0.25}
-	body := show(t, job, "/")
-	golden.Compare(t, "diagram.svg", regexp.MustCompile(`(?s)<svg .*</svg>`).FindString(body)+"\n")
-}
-
-// TestStatusPageDrawsTrend checks that the trend is drawn from its third sample on.
-func TestStatusPageDrawsTrend(t *testing.T) {
-	j := newJob()
-	for i := range 4 {
-		j.trend.Add(j.stats, noon.Add(time.Duration(i)*2*time.Second))
-		if drawn := strings.Contains(show(t, j, "/"), `class="chart"`); drawn != (i > 1) {
-			t.Errorf("sample %d: drawn: %v", i, drawn)
-		}
-		j.stats.Tasks[0].RecordsIn += 1000
-	}
 }

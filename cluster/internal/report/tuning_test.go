@@ -34,10 +34,6 @@ func TestTuningIsShown(t *testing.T) {
 	why, _ := Explain(stats.Job{
 		Tuning: status, Schedule: governor.Proposal{Interval: time.Second, Bound: governor.IntervalFixed},
 	})
-	var page strings.Builder
-	if err := pageTemplates.ExecuteTemplate(&page, "tuning", viewTuning(status)); err != nil {
-		t.Fatal(err)
-	}
 	described, _ := DescribeTuning(status)
 	for text, wants := range map[string][]string{
 		why: {
@@ -45,10 +41,6 @@ func TestTuningIsShown(t *testing.T) {
 			"checkpoints every 1s, as the tuner has set",
 		},
 		described: {"01:00:00Z parallelism 2 → 4 refused: node <a> lacks memory", "1 accepted, 0 rejected", "up to 6"},
-		page.String(): {
-			`d="M0 0.0L640 70.0"`, `x="320"`, "1: −50%", "step &lt;b&gt; refuses", "up to 6",
-			"<td>parallelism 2 → 4</td><td>refused</td><td>node &lt;a&gt; lacks memory</td>",
-		},
 	} {
 		if strings.Contains(text, "credits") {
 			t.Errorf("a retired knob is shown in\n%s", text)

@@ -23,5 +23,5 @@
 // of the machine, and leave out the time of CPUs and disks.
 //
 // Trials that wait run in pairs, with and without balance, in processes of their own. Trials that compute run one after
-// the other. The flag -page keeps the status page of each trial that balances.
+// the other.
 package main

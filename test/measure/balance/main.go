@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -20,7 +19,6 @@ type survey struct {
 	trial
 	runs              int
 	sections, hotspot string
-	pages             string
 }
 
 // newSurvey defines the flags.
@@ -29,7 +27,6 @@ func newSurvey() *survey {
 	flag.IntVar(&s.runs, "runs", 3, "trials of each kind, with different seeds")
 	flag.StringVar(&s.sections, "section", "", "sections to measure, such as throughput,latency; default all")
 	flag.StringVar(&s.hotspot, "hotspot", "", "hotspots to measure, such as gaussian,zipf; default all")
-	flag.StringVar(&s.pages, "page", "", "directory for the status pages")
 	flag.StringVar(&s.Data, "data", "examples/quakes/data/quakes.csv.gz", "file of the hotspot quakes")
 	flag.DurationVar(&s.Service, "service", 250*time.Microsecond, "time that a node waits for each point")
 	flag.DurationVar(&s.Goal, "latency", 200*time.Millisecond, "latency goal of all jobs; 0 for none")
@@ -98,9 +95,6 @@ func (s survey) groups(sections []string) (all [][]trial) {
 		for _, balances := range []bool{false, true} {
 			t := s.trial
 			t.Section, t.Balances = section, balances
-			if s.pages != "" && balances {
-				t.Page = filepath.Join(s.pages, fmt.Sprintf("%s-%s-%d.html", section, t.Hotspot, t.Seed))
-			}
 			switch section {
 			case "processor":
 				t.Service, t.Length = computeTime, t.Length/4

@@ -24,7 +24,6 @@ type trial struct {
 	Goal             time.Duration // of the latency; 0 for none
 	Warmup, Length   time.Duration
 	Data             string // file of the real data
-	Page             string // file for the status page; "" for none
 }
 
 // A result has the measurements of a trial after its warm-up.
@@ -116,10 +115,5 @@ func (t trial) watch(ctx context.Context, c *cluster, w *workshop, all *latency)
 		return r, err
 	}
 	r.Restarts = job.GetFigures().GetRestarts()
-	if t.Page == "" {
-		return r, nil
-	}
-
-	page, err := c.page(ctx, job.Lead, "")
-	return r, errors.Join(err, os.WriteFile(t.Page, page, 0o666))
+	return r, nil
 }

@@ -1,0 +1,51 @@
+import { call } from '../lib/api';
+import { commandLine, quote, type Access } from '../lib/command';
+import { poll, watch } from '../lib/poll.svelte';
+
+/** What all tabs know of the job. It must be made while a component is set up. */
+export class Job {
+	readonly present;
+	readonly plan;
+
+	constructor(
+		readonly name: string,
+		readonly access: Access,
+	) {
+		this.present = watch('ConsoleService/GetOverview', () => ({ name }));
+		this.plan = poll(
+			() => this.overview && { version: this.overview.planVersion },
+			(_, signal) => call('ConsoleService/GetPlan', { name }, { signal }),
+			{ every: Infinity, keep: true },
+		);
+	}
+
+	get overview() {
+		return this.present.data?.overview;
+	}
+
+	get record() {
+		return this.present.data?.job;
+	}
+
+	/** Whether it has tasks at work. */
+	get isRunning(): boolean {
+		return Boolean(this.overview?.planVersion);
+	}
+
+	/** Whether it will not run again unless it is submitted again. */
+	get isOver(): boolean {
+		return !['STATE_RUNNING', 'STATE_WAITING', undefined].includes(this.record?.state);
+	}
+
+	/** Returns the line of a command on this job. */
+	command(command: string[], ...operands: string[]): string {
+		return commandLine(this.access, command, this.access.alone ? operands : [this.name, ...operands]);
+	}
+
+	/** The line that submits the job again. */
+	get resubmission(): string {
+		const { directory = '.', flow = '', arguments: flags = [] } = this.record ?? {};
+		const submit = commandLine(this.access, ['submit', '-name', this.name], [flow]);
+		return ['cd', quote(directory), '&&', submit, ...flags.map((flag) => quote(`-${flag}`))].join(' ');
+	}
+}

@@ -1,0 +1,31 @@
+import type { FindingJson, OverviewJson, VerdictJson } from '../schema/node/v1/console_pb';
+
+/** How good something is. Each tone is a class of app.css. */
+export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
+
+const verdicts: Record<VerdictJson, { word: string; tone: Tone }> = {
+	VERDICT_UNSPECIFIED: { word: 'Unknown', tone: 'quiet' },
+	VERDICT_KEEPS_UP: { word: 'Keeps up', tone: 'good' },
+	VERDICT_BEHIND: { word: 'Behind', tone: 'warn' },
+	VERDICT_WAITING: { word: 'Waiting', tone: 'warn' },
+	VERDICT_RESTARTING: { word: 'Restarting', tone: 'bad' },
+	VERDICT_FAILED: { word: 'Failed', tone: 'bad' },
+	VERDICT_STOPPED: { word: 'Stopped', tone: 'quiet' },
+	VERDICT_ENDED: { word: 'Ended', tone: 'quiet' },
+	VERDICT_STARTING: { word: 'Starting', tone: 'quiet' },
+	VERDICT_UNKNOWN: { word: 'No answer', tone: 'bad' },
+};
+
+export function verdictOf(overview: OverviewJson | undefined): { word: string; tone: Tone } {
+	// A node of a later release may have further verdicts.
+	return verdicts[overview?.verdict ?? 'VERDICT_UNSPECIFIED'] ?? verdicts.VERDICT_UNSPECIFIED;
+}
+
+/** Returns the finding that is the cause of the verdict, if the job is in trouble. */
+export function causeOf(overview: OverviewJson | undefined): FindingJson | undefined {
+	return ['warn', 'bad'].includes(verdictOf(overview).tone) ? overview?.findings?.[0] : undefined;
+}
+
+export function toneOf(finding: FindingJson): Tone {
+	return finding.severity === 'SEVERITY_ERROR' ? 'bad' : finding.severity === 'SEVERITY_WARNING' ? 'warn' : 'quiet';
+}

@@ -1,0 +1,77 @@
+<!-- @component The five main figures, each with its last five minutes. -->
+<script lang="ts">
+	import type { Job } from '../job/job';
+	import { amount, bytes, duration, exact, moment, none, num, rate } from '../lib/format';
+	import { readHistory } from '../lib/history';
+	import { poll } from '../lib/poll.svelte';
+	import { view } from '../lib/view';
+	import Tile from '../parts/Tile.svelte';
+	import type { OverviewJson } from '../schema/node/v1/console_pb';
+	import Sparkline from './Sparkline.svelte';
+
+	const { job, overview, at }: { job: Job; overview: OverviewJson; at: string | undefined } = $props();
+
+	const series = ['read', 'lag', 'backlog', 'checkpoint_age', 'memory', 'dropped'].map((name) => ({ name }));
+	const history = poll(() => ({ name: job.name, series, to: at, lastNanos: '300000000000', points: 100 }), readHistory);
+	const trend = (name: string) => history.data?.series(name)?.mean;
+
+	const t = $derived(overview.tiles ?? {});
+	const isMeasured = $derived(Boolean(overview.measuredSeconds));
+	const timeline = $derived(view.to('timeline'));
+
+	const throughput = $derived(
+		isMeasured
+			? {
+					title: 'Throughput',
+					value: amount(t.readPerSecond),
+					unit: 'records/s',
+					note: `${rate(t.writtenPerSecond)} written`,
+				}
+			: { title: 'Records read', value: amount(t.recordsRead), note: `${amount(t.recordsWritten)} written` },
+	);
+
+	const lag = $derived.by(() => {
+		if (t.lagRecords !== undefined) {
+			const note = t.lagSeconds === undefined ? 'yet to be read' : `watermark ${duration(t.lagSeconds)} behind`;
+			return { value: amount(t.lagRecords), unit: 'records', note };
+		}
+		const value = t.lagSeconds === undefined ? none : duration(t.lagSeconds);
+		return { value, note: t.watermark ? `watermark at ${moment(t.watermark)}` : 'no watermark' };
+	});
+
+	const checkpoint = $derived.by(() => {
+		if (t.checkpointAgeSeconds === undefined) return { value: none, note: 'none yet' };
+		const took = t.checkpointDurationSeconds ? `took ${duration(t.checkpointDurationSeconds)}` : '';
+		const note = [t.checkpoint && `#${t.checkpoint}`, took].filter(Boolean).join(' ');
+		return { value: duration(t.checkpointAgeSeconds), unit: 'ago', note };
+	});
+
+	const memory = $derived({
+		value: t.memoryBytes ? bytes(t.memoryBytes) : none,
+		unit: t.memoryBoundBytes && `of ${bytes(t.memoryBoundBytes)}`,
+		note: `${bytes(t.stateBytes)} of state${t.spilledBytes ? `, ${bytes(t.spilledBytes)} on disk` : ''}`,
+	});
+
+	const drops = $derived(t.drops?.map((d) => `${exact(d.value)} ${d.name} in ${d.step}`).join(', '));
+</script>
+
+<ul class="tiles">
+	<Tile {...throughput} href={timeline}><Sparkline values={trend('read')} /></Tile>
+	<Tile title="Lag" {...lag} href={timeline}>
+		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
+	</Tile>
+	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
+		<Sparkline values={trend('checkpoint_age')} />
+	</Tile>
+	<Tile title="Memory" {...memory} href={timeline}><Sparkline values={trend('memory')} /></Tile>
+	<Tile
+		title="Dropped"
+		value={exact(t.dropped)}
+		unit={num(t.dropped) === 1 ? 'record' : 'records'}
+		note={drops ?? 'late, unreadable or refused'}
+		tone={t.dropped ? 'bad' : undefined}
+		href={view.to('records', { show: 'dropped' })}
+	>
+		<Sparkline values={trend('dropped')} />
+	</Tile>
+</ul>
