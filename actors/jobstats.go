@@ -75,7 +75,7 @@ func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	j.lastFailure = err.Error()
 	j.job.Phase, j.job.Failure = stats.Restarting, j.lastFailure
 	j.job.Restarted = attempt - 1
-	j.job.Trouble = fmt.Sprintf("it had to restart: %v", err)
+	j.job.Trouble = stats.HadToRestart + j.lastFailure
 	j.mu.Unlock()
 	if j.events.Restarting != nil {
 		j.events.Restarting(attempt, wait, err)

@@ -35,16 +35,20 @@ func (d *deployment) report() message.Report {
 	r.Left = d.left
 	addRates(&r, d.samples, runtime.GOMAXPROCS(0))
 	r.Process.MachineCPUs = runtime.NumCPU()
+	if n := len(d.samples); n > 0 {
+		r.Process.Memory = d.samples[n-1].memory
+	}
 	return r
 }
 
-// A sample has the meters of an attempt at one moment. All values only grow.
+// A sample has the meters of an attempt at one moment. All values but memory only grow.
 type sample struct {
 	at                      int64         // monotonic
 	used                    time.Duration // CPU time
 	waited                  float64       // seconds that threads and goroutines were ready to run and did not run
 	worked, collected       float64       // CPU time in seconds, as the Go runtime measures it
 	machineBusy, machineAll int64
+	memory                  int64 // bytes
 	tasks                   map[message.TaskID]task.Totals
 }
 
@@ -149,6 +153,7 @@ func (s *sampler) isDue() bool {
 // read takes a sample.
 func (s *sampler) read(now int64, used time.Duration) sample {
 	r := sample{at: now, used: used, tasks: map[message.TaskID]task.Totals{}}
+	r.memory = meter.MemoryInUse()
 	r.worked, r.collected = meter.CollectorTime()
 	r.waited = meter.GoroutinesWaited() + time.Duration(meter.ThreadsWaited()).Seconds()
 	r.machineBusy, r.machineAll = meter.MachineTime()

@@ -35,8 +35,10 @@ type Meter struct {
 	State       atomic.Int64           // bytes of keyed state in memory
 	States      atomic.Pointer[States] // nil for a task without state
 	Opened      atomic.Bool            // all steps are open
+	Ended       atomic.Bool            // the input has ended, and all output is sent
 	Watermark   atomic.Int64
 	Silent      atomic.Bool  // the task has told the next ones not to wait for its watermark
+	Preloading  atomic.Bool  // of a source: this one or another one is being preloaded
 	Step        atomic.Int32 // index of the step that is at work, within Busy
 	Governed    atomic.Pointer[stats.Governed]
 	Workload    atomic.Pointer[Workload]          // nil for a task without keys
@@ -49,6 +51,9 @@ type Meter struct {
 	Ticked atomic.Bool // a tick is in the mailbox, which never has two
 	Due    atomic.Bool // the control period ends after the current message
 }
+
+// A Count is a number that one goroutine writes and others read.
+type Count struct{ atomic.Int64 }
 
 // States describes the keyed state of a task. It never changes.
 type States struct {
@@ -73,7 +78,7 @@ func (m *Meter) CopyTo(s *stats.Task) {
 	s.Busy = max(0, time.Duration(m.Busy.total.Load())-s.Blocked)
 	s.Watermark, s.Silent = operator.Timestamp(m.Watermark.Load()), m.Silent.Load()
 	s.Entries, s.StateBytes = m.Entries.Load(), m.State.Load()
-	s.Opened, s.Timing = m.Opened.Load(), m.Timing.Read()
+	s.Opened, s.Ended, s.Timing = m.Opened.Load(), m.Ended.Load(), m.Timing.Read()
 	if states := m.States.Load(); states != nil {
 		s.States, s.Derived = states.All, states.Derived
 	}

@@ -248,11 +248,12 @@ func (s Job) explainReaders(h *Hop) {
 	case readersBusy || l.Readers >= notable:
 		h.explain(CauseReader, "a cheaper parse, or more splits at a time: more files or file.Splits, and -parallelism",
 			"%s: %s", text, s.describeReaders(l, waited))
+		h.KeepsUp = l.Readers+s.Process.Waited < busyReaders*waited
 	case l.Readers < 0:
 		h.explain(CauseInput, "nothing if its input brings no more; otherwise a cheaper parse, or more splits",
 			"%s", text)
 	default:
-		h.explain(CauseInput, "", "%s: all is well, the source brings no more", text)
+		h.explain(CauseInput, "", "%s: %sthe source brings no more", text, allIsWell)
 	}
 }
 

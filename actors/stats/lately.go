@@ -15,6 +15,8 @@ type Lately struct {
 	Spilling        Spilling
 	Calling         Calling
 	Records         int64       // received or, by a source, read
+	Sent            []int64     // records, by output
+	Written         int64       // records, by its sinks
 	Steps           []float64   // parts of Working, by step of the chain
 	BlockedByOutput [][]float64 // parts of Blocked, by output and channel
 }
@@ -34,6 +36,7 @@ type Process struct {
 	Machine     float64 // share of the machine's CPUs that all processes used; negative if unknown
 	MachineCPUs int     // number of CPUs of the machine, as far as the process sees them
 	Collector   float64 // part of Used that was garbage collection
+	Memory      int64   // bytes that it needs at present, without garbage beyond the needs of the collector
 }
 
 // Share returns part/all, limited to [0, 1].

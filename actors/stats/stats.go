@@ -3,6 +3,7 @@ package stats
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -65,6 +66,14 @@ type Job struct {
 // Restarts returns how often the job has restarted.
 func (s *Job) Restarts() int { return max(0, s.Attempt-1, s.Restarted) }
 
+// IsRecovering reports whether the job has failed, and has not been free of trouble since.
+func (s Job) IsRecovering() bool {
+	return s.Failure != "" && strings.HasPrefix(s.Trouble, HadToRestart)
+}
+
+// HadToRestart begins [Job.Trouble] from a failure until the next complete checkpoint.
+const HadToRestart = "it had to restart: "
+
 // Spill has the sizes of spill files in bytes.
 type Spill struct {
 	Used int64 // by evicted entries
@@ -97,6 +106,7 @@ type Task struct {
 	Watermark   operator.Timestamp
 	Silent      bool  // its input is idle, so its watermark holds no other task back
 	Opened      bool  // its state is restored and its sinks are open
+	Ended       bool  // its input has ended, and it has sent all its output
 	Entries     int64 // number of keyed state entries
 	StateBytes  int64 // estimated memory of its keyed state, with indexes and Derived
 	States      []State
@@ -110,6 +120,9 @@ type Task struct {
 	PendingCall PendingCall
 	// Outputs has the tasks to which each output sends, as indexes in [Job.Tasks].
 	Outputs [][]int
+	Edges   []int // ID of the edge of each output
+	// Preloading is set for a source that is being preloaded, and AwaitsPreload for the sources that wait for it.
+	Preloading, AwaitsPreload bool
 }
 
 // Add adds the counts of an earlier task.

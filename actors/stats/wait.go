@@ -17,6 +17,17 @@ type Wait struct {
 	Lasted time.Duration // until the stats were taken
 }
 
+// WaitRemedy is the remedy for a [Wait].
+const WaitRemedy = "whatever ends this wait; the flow then goes on by itself"
+
+// String describes the wait, without its step.
+func (w Wait) String() string {
+	return fmt.Sprintf("waits for %s, for %v so far", w.For, w.Lasted.Round(time.Second))
+}
+
+// IsProblem reports whether the wait is not normal, and long enough to be mentioned.
+func (w Wait) IsProblem() bool { return !w.Normal && w.Lasted >= minExplainedWait }
+
 // Compare orders waits by their beginning.
 func (w Wait) Compare(other Wait) int {
 	return cmp.Or(w.Since.Compare(other.Since), cmp.Compare(w.Step, other.Step), cmp.Compare(w.Host, other.Host),
@@ -47,8 +58,8 @@ func (s *Job) explainOutsideWait(h *Hop) bool {
 	for _, w := range s.Waits {
 		if w.Lasted >= minExplainedWait && w.Host == t.Host && slices.Contains(t.Steps, w.Step) {
 			h.Step = w.Step
-			h.explain(CauseOutside, "whatever ends this wait; the flow then goes on by itself",
-				"waits for %s, for %v so far", w.For, w.Lasted.Round(time.Second))
+			h.explain(CauseOutside, WaitRemedy, "%v", w)
+			h.KeepsUp = w.Normal
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ const (
 	CauseRate       Cause = "rate"       // its policy limits the rate
 	CauseDownstream Cause = "downstream" // it waits for the next task of the path
 	CauseOutside    Cause = "outside"    // it waits for something outside the flow, such as a missing broker
+	CausePreload    Cause = "preload"    // it waits until other sources are preloaded
 )
 
 // A Hop explains one task of a [WaitPath].
@@ -45,6 +47,7 @@ type Hop struct {
 	Cause   Cause
 	Why     string // the measurement that shows the cause, in words
 	Help    string // the remedy; "" if there is none
+	KeepsUp bool   // no input is known to wait for the task
 }
 
 // A WaitPath leads from a source to the task that limits it. The task of each hop but the last waits for credit of the
@@ -69,7 +72,8 @@ type Answer struct {
 	// Measured is the length of the time that was measured. It is 0 if it is still too short for an answer.
 	Measured time.Duration
 	// Paths has one path for each source step, from the subtask that waits most. Outages come first, then
-	// bottlenecks, then sources that wait for other sources, and last those that keep up.
+	// bottlenecks, then sources that wait for other sources, and last those that keep up. If all sources have
+	// ended while other tasks still have much to do, a further path begins at the first of these.
 	Paths []WaitPath
 	// Checkpoint explains why checkpoints or their commits are slow, or why one does not end. It is nil if they are not
 	// slow.
@@ -95,18 +99,48 @@ func (s Job) Why() Answer {
 	for _, source := range s.mostBlockedSources() {
 		a.Paths = append(a.Paths, s.explainPath(source))
 	}
+	if task := s.lastAtWork(); task >= 0 {
+		a.Paths = append(a.Paths, s.explainPath(task))
+	}
 	slices.SortStableFunc(a.Paths, func(p, q WaitPath) int { return cmp.Compare(q.rank(), p.rank()) })
+	if !s.isWell(a) {
+		for _, p := range a.Paths {
+			p[len(p)-1].Why = strings.Replace(p[len(p)-1].Why, allIsWell, "", 1)
+		}
+	}
 	return a
 }
 
+// allIsWell is said of a source that keeps up, unless something else is wrong.
+const allIsWell = "all is well, "
+
+// isWell reports whether neither an answer nor the job has a problem.
+func (s Job) isWell(a Answer) bool {
+	return a.Checkpoint == nil && s.Trouble == "" && s.Checkpoints.Failure == "" &&
+		!slices.ContainsFunc(a.Paths, func(p WaitPath) bool { return !p[len(p)-1].KeepsUp }) &&
+		!slices.ContainsFunc(s.Waits, Wait.IsProblem)
+}
+
+// lastAtWork returns the first task that works or waits for credit all the time, although all sources have ended. It
+// returns -1 if there is none.
+func (s Job) lastAtWork() int {
+	if slices.ContainsFunc(s.Tasks, func(t Task) bool { return t.Source && !t.Ended }) {
+		return -1
+	}
+	return slices.IndexFunc(s.Tasks, func(t Task) bool { return t.isOccupied() })
+}
+
+// isOccupied reports whether the task works or waits for others all the time.
+func (t *Task) isOccupied() bool { return !t.Ended && 1-t.Lately.Idle() >= fullTime }
+
 // rank says how much a path matters. It depends on the cause alone, so that noise does not change the order.
 func (p WaitPath) rank() int {
-	switch p[len(p)-1].Cause {
-	case CauseOutside:
+	switch h := &p[len(p)-1]; {
+	case h.Cause == CauseOutside && !h.KeepsUp:
 		return 3 // nothing flows
-	case CauseDrift:
+	case h.Cause == CauseDrift || h.Cause == CausePreload:
 		return 1 // it waits for another path
-	case CauseInput:
+	case h.Cause == CauseInput || h.Cause == CauseOutside:
 		return 0
 	}
 	return 2
@@ -130,10 +164,13 @@ func (s Job) mostBlockedSources() (all []int) {
 	isAheadOrIdle := func(i int) bool {
 		l := &s.Tasks[i].Lately
 		hasNoSplit := l.Records == 0 && l.Blocked == 0 && l.Calling.Waited == 0 // as far as the measurements show
-		return l.PausedByDrift > notable || hasNoSplit
+		return l.PausedByDrift > notable || hasNoSplit || s.Tasks[i].Ended
 	}
 	for _, name := range names {
 		candidates := slices.DeleteFunc(slices.Clone(subtasks[name]), isAheadOrIdle)
+		if len(candidates) == 0 {
+			candidates = slices.DeleteFunc(slices.Clone(subtasks[name]), func(i int) bool { return s.Tasks[i].Ended })
+		}
 		if len(candidates) == 0 {
 			candidates = subtasks[name]
 		}
@@ -189,7 +226,8 @@ func (s Job) tasksWaitedFor(task int) []int {
 // a lack of input.
 func (s Job) blockedBy(t Task) int {
 	l := &t.Lately
-	if l.Working+l.Saving >= fullTime || l.Blocked <= MinBlocked || l.Blocked < l.Dry() || l.waitsForService() {
+	isBusy := l.Working+l.Saving >= fullTime
+	if t.Ended || isBusy || l.Blocked <= MinBlocked || l.Blocked < l.Dry() || l.waitsForService() {
 		return -1
 	}
 
@@ -221,7 +259,7 @@ func (s Job) explainBottleneck(h *Hop) {
 	if p, ok := s.Processes[h.Host]; ok {
 		s.Process = p
 	}
-	if s.explainOutsideWait(h) {
+	if s.explainOutsideWait(h) || s.explainPause(h) {
 		return
 	}
 	t := &s.Tasks[h.Task]
@@ -254,6 +292,8 @@ func (s Job) explainBottleneck(h *Hop) {
 	case l.Limited > notable:
 		h.explain(CauseRate, "another -governor, or larger micro-batches (-batch)",
 			"%s; its policy lets it read no more %s of the time", s.describeWork(t), percent(l.Limited))
+		// Without a rate it waits for the next micro-batch, as it always does.
+		h.KeepsUp = g.Rate == 0 && !slices.ContainsFunc(s.Tasks, func(t Task) bool { return t.isOccupied() })
 	case t.Source:
 		s.explainReaders(h)
 	case s.lacksCPU(l.CPUs, 1-l.Blocked): // with more CPUs it would use its idle time
@@ -269,9 +309,35 @@ func (s Job) explainBottleneck(h *Hop) {
 	}
 }
 
+// explainPause explains a task that has ended, or that waits for preloaded sources. It returns false for other tasks.
+func (s Job) explainPause(h *Hop) bool {
+	t := &s.Tasks[h.Task]
+	switch {
+	case t.Ended:
+		h.explain(CauseInput, "", "has reached the end of its input")
+	case t.AwaitsPreload:
+		var names []string
+		for _, other := range s.Tasks {
+			if other.Preloading && !slices.Contains(names, strconv.Quote(other.Steps[0])) {
+				names = append(names, strconv.Quote(other.Steps[0]))
+			}
+		}
+		h.explain(CausePreload, "nothing if that input is large; otherwise whatever makes it faster, or lets "+
+			"checkpoints complete", "waits until the present input of %s is read and in a checkpoint (dataflow.Preload)",
+			cmp.Or(strings.Join(names, ", "), "other sources"))
+	default:
+		return false
+	}
+	if len(t.Steps) > 0 {
+		h.Step = t.Steps[0]
+	}
+	return true
+}
+
 // explain sets the cause, the remedy and the formatted measurement.
 func (h *Hop) explain(c Cause, help, why string, args ...any) {
 	h.Cause, h.Why, h.Help = c, fmt.Sprintf(why, args...), help
+	h.KeepsUp = c == CauseInput
 }
 
 // isGoal reports whether a goal of the user limits the batches in flight.

@@ -54,7 +54,10 @@ type KeyedStep struct {
 
 // DescribeKey names a hot key for people. With a grid it is a tile.
 func DescribeKey(k workload.HotKey, g *plan.Grid) string {
-	if g == nil {
+	switch {
+	case g == nil && k.Key == Hidden:
+		return "one key"
+	case g == nil:
 		return fmt.Sprintf("the key %q", k.Key)
 	}
 	return "the tile " + DescribeArea(workload.Grid{Columns: g.Columns, Rows: g.Rows}.Tile(k.Group), g)
@@ -68,3 +71,6 @@ func DescribeArea(r workload.Rect, g *plan.Grid) string {
 	}
 	return "from " + corner(r.Column, r.Row) + " to " + corner(r.Column+r.Columns, r.Row+r.Rows)
 }
+
+// Hidden stands for a key or another text that the reader of the stats may not see.
+const Hidden = "(hidden)"

@@ -76,6 +76,9 @@ func (i *invocation) build(dir string) (*plan.Graph, error) {
 func (i *invocation) arguments() (list []string) {
 	for _, p := range slices.Concat(i.flowFlags, i.settingFlags) {
 		name := p.name
+		if !p.ofFlow && slices.Contains(rightsFlags, name) {
+			continue
+		}
 		if !p.ofFlow && givesWay(name) {
 			name = reserved + name
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/spill"
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/link"
@@ -36,6 +37,9 @@ type nodeFlags struct {
 	Key                string        `help:"PEM file of its key"`
 	Insecure           bool          `help:"speak plain text on a network that others can reach"`
 	Token              string        `help:"for requests without a certificate: the token, env:NAME or @FILE"`
+	ViewToken          string        `help:"token that only shows figures: the token, env:NAME or @FILE"`
+	Inspect            string        `want:"on or off" help:"serve records and state; default with credentials, or locally"`
+	ReadOnly           bool          `help:"refuse all actions of clients, such as submit and stop"`
 	AllowHost          []string      `help:"further names by which this machine may ask without a token"`
 	Memory             size          `help:"what all jobs together may use, such as 4GiB; default all there is"`
 	SpillDir           string        `help:"directory for the state that jobs with -disk evict; default in -data"`
@@ -105,7 +109,7 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, err error) {
 	if err := cmp.Or(f.check(), f.normalize(), checkMemory(int64(f.Memory), m)); err != nil {
 		return c, &usageError{err}
 	}
-	token, err := readToken(f.Token)
+	guard, err := newGuard(f.Token, access.Limits{ViewToken: f.ViewToken, Inspect: f.Inspect, ReadOnly: f.ReadOnly})
 	if err != nil {
 		return c, err
 	}
@@ -125,7 +129,8 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, err error) {
 	}
 
 	c = node.Config{
-		Cluster: f.ClusterConfig, Dir: f.Data, SpillDir: f.SpillDir, Token: token, Hosts: f.AllowHost,
+		Cluster: f.ClusterConfig, Dir: f.Data, SpillDir: f.SpillDir, Token: guard.Token, Hosts: f.AllowHost,
+		ViewToken: guard.ViewToken, Inspect: guard.Inspect, ReadOnly: guard.ReadOnly,
 		Memory: cmp.Or(int64(f.Memory), m.available()), Log: newLogger(a.out, f.LogLevel, f.LogFormat),
 		Link: link.Config{Name: f.Name, Address: f.Listen, Cluster: f.Cluster, Insecure: f.Insecure},
 	}

@@ -10,11 +10,13 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
+	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -31,17 +33,22 @@ func (r *runner) listen() (closeServer func(), err error) {
 	}
 
 	server, done := r.newServer(), make(chan struct{})
+	server.Address = browsable(l.Addr())
 	go func() {
 		defer close(done)
 		if err := server.Serve(l); err != nil {
 			r.say("the status server stopped: %v", err)
 		}
 	}()
-	r.say("status at http://%s/", l.Addr())
+	r.say("console and status at http://%s/", browsable(l.Addr()))
 	r.announceTables(l.Addr())
-	if r.token == "" && !access.IsLoopback(l.Addr().String()) {
-		r.warn(fmt.Sprintf("anyone who reaches %s can stop the flow and read its metrics and keys; give it a token "+
-			"(-token env:NAME), or listen at localhost (-http)", r.settings.HTTP))
+	if r.guard.IsOpen() && !access.IsLoopback(l.Addr().String()) {
+		stop := "stop the flow and "
+		if r.guard.ReadOnly {
+			stop = ""
+		}
+		r.warn(fmt.Sprintf("anyone who reaches %s can %sread its metrics and keys; give it a token "+
+			"(-token env:NAME), or listen at localhost (-http)", r.settings.HTTP, stop))
 	}
 
 	return func() {
@@ -56,8 +63,16 @@ func (r *runner) newServer() *apiserver.Server {
 	r.trend.Store(&report.Trend{})
 	return apiserver.New(apiserver.Config{
 		Process: service{runner: r, began: r.now()}, Name: r.plan.Graph.Flow, Log: r.logger(),
-		Guard: access.Guard{Token: r.token, Hosts: append([]string{r.settings.HTTP}, r.settings.AllowHost...)},
+		Guard: r.guard, Release: node.Release(),
 	})
+}
+
+// browsable returns the address of a listener for a client on the same machine, which cannot ask all addresses.
+func browsable(a net.Addr) string {
+	if tcp, ok := a.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
+		return fmt.Sprint("localhost:", tcp.Port)
+	}
+	return a.String()
 }
 
 // A service is the [apiserver.Process] of a program that runs one flow alone. The methods of earlier releases ignore
@@ -117,6 +132,14 @@ func (s service) LedJobs() []*nodev1.Status {
 		p = j.Plan()
 	}
 	return []*nodev1.Status{status.New(s.describe(now), &now, p, s.job.Bound(), s.now())}
+}
+
+// Manifest returns a checkpoint of the job.
+func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snapshot.Manifest, error) {
+	if j, ok := s.job.(interface{ Store() *snapshot.Store }); ok {
+		return j.Store().Load(checkpoint)
+	}
+	return nil, snapshot.ErrNotFound
 }
 
 // Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint.

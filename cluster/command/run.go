@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -83,7 +84,7 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 	r := &runner{
 		app: a, plan: p, gcBudget: newGCBudget(processCollector.userSettings(a.Env), m), over: make(chan struct{}),
 	}
-	if r.token, err = a.serverToken(); err != nil {
+	if r.guard, err = a.serverGuard(); err != nil {
 		return err
 	}
 	cfg.Garbage, cfg.Faults = r.gcBudget.garbage, a.faults
@@ -119,7 +120,7 @@ type runner struct {
 	gcBudget gcBudget
 	picture  *pictureFile
 	copies   *actors.Bucket               // nil without -copies-url
-	token    string                       // of requests to -http; "" if they need none
+	guard    access.Guard                 // of -http
 	newState bool                         // there was no state directory before
 	restored atomic.Uint64                // the checkpoint that the run started from; 0 for none
 	drained  atomic.Bool                  // the input was ended on request

@@ -46,7 +46,8 @@ func (a *app) submitCommand() *cli.Command {
 }
 
 // runOnlyFlags lists the flags of run that jobs do not have.
-var runOnlyFlags = []string{"flow", "state", "spill-dir", "http", "allow-host", "picture", "verbose"}
+var runOnlyFlags = append([]string{"flow", "state", "spill-dir", "http", "allow-host", "picture", "verbose"},
+	rightsFlags...)
 
 // submit submits a flow to the cluster and follows the job. The flags of the flow may also stand before its name.
 func (a *app) submit(ctx context.Context, i *invocation) error {

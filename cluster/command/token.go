@@ -1,11 +1,15 @@
 package command
 
 import (
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
 // readToken returns the token that the flag -token has or refers to.
-func readToken(flag string) (string, error) {
+func readToken(flag string) (string, error) { return readTokenOf("-token", flag) }
+
+// readTokenOf returns the token that a flag with a name has or refers to.
+func readTokenOf(name, flag string) (string, error) {
 	var ref secret.Ref
 	if flag == "" || ref.UnmarshalText([]byte(flag)) != nil {
 		return flag, nil
@@ -13,9 +17,9 @@ func readToken(flag string) (string, error) {
 	token, err := ref.Value()
 	switch {
 	case err != nil:
-		return "", usagef("-token: %w", err)
+		return "", usagef("%s: %w", name, err)
 	case token == "": // a server would answer everybody
-		return "", usagef("-token: secret %s is empty; put the token there", ref)
+		return "", usagef("%s: secret %s is empty; put the token there", name, ref)
 	}
 	return token, nil
 }
@@ -23,14 +27,40 @@ func readToken(flag string) (string, error) {
 // tokenFlag returns the flag -token of commands that ask a server, and of run.
 func (a *app) tokenFlag() *param { return selectParams(a.clusterFlags, "token")[0] }
 
-// serverToken returns the token that requests to -http need. Only the command line sets it: FLYBALL_TOKEN is for
-// clusters, and programs that have run beside one stay open to their monitors.
-func (a *app) serverToken() (string, error) {
-	if !a.tokenFlag().set {
-		return "", nil
+// serverGuard returns the guard of -http. Only the command line sets its tokens: FLYBALL_TOKEN is for clusters, and
+// programs that have run beside one stay open to their monitors.
+func (a *app) serverGuard() (g access.Guard, err error) {
+	s, token := &a.settings, ""
+	if a.tokenFlag().set {
+		if token = a.cluster.Token; token == "" {
+			return g, usagef("-token is empty; give a token, env:NAME or @FILE")
+		}
 	}
-	if a.cluster.Token == "" {
-		return "", usagef("-token is empty; give a token, env:NAME or @FILE")
+	limits := access.Limits{Inspect: s.Inspect, ReadOnly: s.ReadOnly}
+	if selectParams(a.settingFlags, "view-token")[0].set {
+		if limits.ViewToken = s.ViewToken; s.ViewToken == "" {
+			return g, usagef("-view-token is empty; give a token, env:NAME or @FILE")
+		}
 	}
-	return readToken(a.cluster.Token)
+	g, err = newGuard(token, limits)
+	g.Hosts = append([]string{s.HTTP}, s.AllowHost...)
+	return g, err
 }
+
+// newGuard returns a guard with the tokens that two flags have or refer to.
+func newGuard(token string, flags access.Limits) (g access.Guard, err error) {
+	g.Limits = flags
+	if g.Token, err = readToken(token); err != nil {
+		return g, err
+	}
+	if g.ViewToken, err = readTokenOf("-view-token", flags.ViewToken); err != nil {
+		return g, err
+	}
+	if g.ViewToken != "" && g.ViewToken == g.Token {
+		return g, usagef("-view-token is the same as -token, which allows everything; choose another one")
+	}
+	return g, nil
+}
+
+// rightsFlags limit the clients of a server. They are no arguments of a job, which are stored and shown.
+var rightsFlags = []string{"view-token", "inspect", "read-only"}

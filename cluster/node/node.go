@@ -45,6 +45,13 @@ type Config struct {
 	// Token authorizes requests that come without a certificate. If it is empty, the node answers every client that
 	// reaches it in plain text.
 	Token string
+	// ViewToken authorizes requests for figures only: their answers have no keys, flags or texts of errors.
+	ViewToken string
+	// Inspect says whether clients may tap records and read state: "on", "off", or "" for those that have credentials
+	// or are on the same machine.
+	Inspect string
+	// ReadOnly makes the node refuse all actions of its clients.
+	ReadOnly bool
 	// Hosts has further names by which clients on this machine may ask a node without a token; see [access.Guard].
 	Hosts []string
 	// Memory limits the memory that all jobs on this node may use together, in bytes. 0 sets no limit.

@@ -192,6 +192,10 @@ func (n *Node) describe() *nodev1.Node {
 		Memory: uint64(n.Memory), Started: timestamppb.New(n.started),
 		Draining: n.draining.Load(), DrainProgress: n.drainProgress(),
 	}
+	me.MissingReplicas = uint32(n.stores.Stats().Missing)
+	if end := n.network.CertificateEnd(); !end.IsZero() {
+		me.CertificateEnd = timestamppb.New(end)
+	}
 	if trouble := n.network.CheckCertificate(); trouble != nil {
 		me.Reason = trouble.Error()
 	}
@@ -253,6 +257,7 @@ func (n *Node) completeEntry(ctx context.Context, node *nodev1.Node) {
 	node.Release, node.Started = own.Release, own.Started
 	node.Draining, node.DrainProgress = own.Draining, own.DrainProgress
 	node.Memory, node.UsedMemory, node.FreeDisk = own.Memory, own.UsedMemory, own.FreeDisk
+	node.CertificateEnd, node.MissingReplicas = own.CertificateEnd, own.MissingReplicas
 }
 
 // RemoveNode asks the cluster to forget a node that is gone for good.

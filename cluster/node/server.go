@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
@@ -21,9 +22,13 @@ func StateOf(j *nodev1.Job) string { return report.StateOf(j) }
 func (n *Node) serve() {
 	b := backend{n, health{n}, tables{n}}
 	hosts := slices.Concat([]string{n.Link.Name, n.Link.Address, n.Cluster.Address}, n.Cluster.Join, n.Hosts)
+	guard := access.Guard{
+		Token: n.Token, TLS: n.Link.TLS != nil, Hosts: hosts,
+		Limits: access.Limits{ViewToken: n.ViewToken, Inspect: n.Inspect, ReadOnly: n.ReadOnly},
+	}
 	n.server = api.New(api.Config{
 		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.internal,
-		Guard: access.Guard{Token: n.Token, TLS: n.Link.TLS != nil, Hosts: hosts}, Context: n.ctx, Log: n.Log,
+		Guard: guard, Release: Release(), Context: n.ctx, Log: n.Log,
 		Tiers: newTierService(n),
 	})
 
@@ -66,6 +71,19 @@ func (b backend) Status(ctx context.Context, q *nodev1.GetStatusRequest, patient
 		return &nodev1.GetStatusResponse{Status: e.status(q.Trend)}, nil
 	})
 	return a.GetStatus(), err
+}
+
+// Manifest returns a checkpoint of a job that the node leads.
+func (b backend) Manifest(ctx context.Context, name string, checkpoint uint64) (*snapshot.Manifest, error) {
+	j, err := b.findJob(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	e, err := j.awaitLedEpoch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return e.flow.Store().Load(checkpoint)
 }
 
 // LedJobs returns the status of each running job that the node leads.

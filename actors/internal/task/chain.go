@@ -137,6 +137,7 @@ func (c *chain) finish() error {
 	if err := c.sendMark(channel.Mark{Kind: channel.EndMark}); err != nil {
 		return err
 	}
+	c.task.Meter.Ended.Store(true)
 	c.task.env.SendToLeader(message.Ended{Task: c.task.ID})
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -31,6 +32,7 @@ type outbox struct {
 	starved     []*channel.Out // buffer of sendUntil
 	emitted     int64          // records in the current control period
 	received    int64          // records in all
+	sent        meter.Count    // records in all, for other goroutines
 	held        heldRecords
 }
 
@@ -326,6 +328,7 @@ func (o *outbox) send(i int, b operator.Batch, bytes int) error {
 	}
 	o.task.Meter.BytesOut.Add(int64(bytes))
 	c.Records += int64(b.Len())
+	o.sent.Add(int64(b.Len()))
 	o.timeSent(b.Len())
 	if err := c.SendBatch(b, bytes); err != nil {
 		return message.AtStep(err, o.task.env.Plan.Graph.Steps[o.edge.Step].Name, message.User)

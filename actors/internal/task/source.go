@@ -114,6 +114,7 @@ func (s *source) addSplits(m message.Assign) {
 		s.rank(o)
 	}
 	s.isPreloading = m.Preloading
+	s.meter.Preloading.Store(m.Preloading)
 	s.isListed, s.unassigned, s.isHeld = true, m.Unassigned, s.isHeld && !m.Resumes
 	s.requested = s.requested && s.unassigned < operator.MaxTimestamp // without splits the leader drops requests
 }

@@ -19,6 +19,13 @@ func (t *Task) Stats() stats.Task {
 		s.Sink = s.Sink || isSink
 	}
 	t.Meter.CopyTo(&s)
+	if t.Meter.Preloading.Load() {
+		s.Preloading = t.chain.stages[0].step.Source.Preload
+		s.AwaitsPreload = !s.Preloading
+	}
+	for _, o := range t.chain.outboxes {
+		s.Edges = append(s.Edges, o.edge.ID)
+	}
 	wiring := t.wiring.Load()
 	for _, channels := range wiring.outputs {
 		receivers := make([]int, len(channels))
@@ -61,7 +68,8 @@ type Totals struct {
 	Busy, Blocked, Saving, Aligning int64 // nanoseconds
 	Ahead, limited                  int64 // nanoseconds in which MaxDrift, or the rate, has paused the source
 	cpu, readers                    int64 // nanoseconds of CPU time
-	Records                         int64
+	Records, written                int64
+	sent                            []int64 // records, by output
 	states                          []stats.State
 	services                        []service // by step
 	Steps                           []int64   // samples in which the step was at work
@@ -95,7 +103,10 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 		Busy: m.Busy.Read(now), Blocked: m.Blocked.Read(now), Saving: m.Capture.Load() + m.Encode.Load(),
 		Aligning: m.Aligning.Read(now), Ahead: m.PausedByDrift.Read(now), limited: m.Limited.Read(now),
 		cpu: m.CPU.Read(), readers: m.Readers.Read(), Records: m.RecordsIn.Load(),
-		Steps: append([]int64(nil), steps...),
+		written: m.Written.Load(), Steps: append([]int64(nil), steps...),
+	}
+	for _, o := range t.chain.outboxes {
+		s.sent = append(s.sent, o.sent.Load())
 	}
 	if states := m.States.Load(); states != nil {
 		s.states = states.All
@@ -124,6 +135,10 @@ func (t *Totals) Since(from *Totals, window time.Duration) (l stats.Lately) {
 	l.Aligning = share(t.Aligning, from.Aligning)
 	l.PausedByDrift, l.Limited = share(t.Ahead, from.Ahead), share(t.limited, from.limited)
 	l.Records, l.Spilling = t.Records-from.Records, stats.SpillingSince(from.states, t.states, window)
+	l.Written = t.written - from.written
+	for i, n := range t.sent {
+		l.Sent = append(l.Sent, n-from.sent[i])
+	}
 	l.CPUs, l.Readers = -1, -1 // unknown
 	if meter.ThreadsTimed {
 		l.CPUs = min(l.Working+l.Saving, share(t.cpu, from.cpu))

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
@@ -17,9 +18,10 @@ import (
 
 // A Guard decides which requests a server answers. Everyone may ask for /healthz, /readyz and /readyz/node.
 type Guard struct {
-	// Token authorizes requests that come without a client certificate. If it is empty and TLS is not set, requests
-	// need no credentials.
+	// Token authorizes requests that come without a client certificate. If neither it, ViewToken nor TLS is set,
+	// requests need no credentials.
 	Token string
+	Limits
 	// TLS says that the server has a certificate. Only clients on the same machine may then use plain text.
 	TLS bool
 	// Hosts has names of the server, with or without a port.
@@ -30,46 +32,97 @@ type Guard struct {
 	Hosts []string
 }
 
-// Handler passes on the requests that the guard accepts.
+// Limits has the settings that give some clients less than all rights.
+type Limits struct {
+	// ViewToken authorizes requests that only need the right [View].
+	ViewToken string
+	// Inspect says who has the right [Records]: with "on" all who have [Inspect], with "off" nobody. Otherwise a client
+	// needs credentials, or must be on the same machine.
+	Inspect string
+	// ReadOnly says that nobody has the right [Operate].
+	ReadOnly bool
+}
+
+// Handler passes on the requests that the guard accepts, each with its [Grant].
 func (g Guard) Handler(h http.Handler) http.Handler {
-	want, hosts := sha256.Sum256([]byte(g.Token)), []string{"", "localhost"}
+	hosts := []string{"", "localhost"}
 	machine, _ := os.Hostname() // "" after an error
 	for _, host := range append([]string{machine}, g.Hosts...) {
 		hosts = append(hosts, nameOf(host))
 	}
 
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		got := sha256.Sum256([]byte(tokenOf(req)))
-		open := g.Token == "" && !g.TLS
-		certified := req.TLS != nil && len(req.TLS.PeerCertificates) > 0
-		authorized := g.Token != "" && subtle.ConstantTimeCompare(got[:], want[:]) == 1
-		switch {
-		case req.URL.Path == "/healthz" || req.URL.Path == "/readyz" || req.URL.Path == "/readyz/node":
-		case g.TLS && req.TLS == nil && !IsLoopback(req.RemoteAddr):
-			refuse(w, req, connect.CodePermissionDenied, "this node speaks TLS: ask at https://, or with -ca")
-			return
-		case open && isForLoopback(req) && !isKnown(nameOf(req.Host), hosts):
-			refuse(w, req, connect.CodePermissionDenied, fmt.Sprintf("the request is for the host %q: ask at "+
-				"localhost or an IP address, or start the server with -allow-host and that name", nameOf(req.Host)))
-			return
-		case !open && !certified && !authorized:
-			w.Header().Add("WWW-Authenticate", "Bearer")
-			w.Header().Add("WWW-Authenticate", `Basic realm="Flyball: any user, the token as password"`)
-			refuse(w, req, connect.CodeUnauthenticated, g.whyUnauthorized(req))
+		grant, err := g.admit(req, hosts)
+		isProbe := req.URL.Path == "/healthz" || req.URL.Path == "/readyz" || req.URL.Path == "/readyz/node"
+		if err != nil && !isProbe {
+			Refuse(w, req, err)
 			return
 		}
-		h.ServeHTTP(w, req)
+		h.ServeHTTP(w, req.WithContext(context.WithValue(req.Context(), grantKey{}, grant)))
 	})
 }
 
+// IsOpen reports whether requests need no credentials.
+func (g Guard) IsOpen() bool { return g.Token == "" && g.ViewToken == "" && !g.TLS }
+
+// admit returns the rights of a request. With an error it has none.
+func (g Guard) admit(req *http.Request, hosts []string) (Grant, error) {
+	grant := Grant{Who: req.RemoteAddr}
+	switch {
+	case g.TLS && req.TLS == nil && !IsLoopback(req.RemoteAddr):
+		return grant.refuseAll(connect.CodePermissionDenied, "this node speaks TLS: ask at https://, or with -ca")
+	case g.IsOpen() && isForLoopback(req) && !isKnown(nameOf(req.Host), hosts):
+		return grant.refuseAll(connect.CodePermissionDenied, fmt.Sprintf("the request is for the host %q: ask at "+
+			"localhost or an IP address, or start the server with -allow-host and that name", nameOf(req.Host)))
+	case req.TLS != nil && len(req.TLS.PeerCertificates) > 0:
+		grant.Who += fmt.Sprintf(" with the certificate of %q", req.TLS.PeerCertificates[0].Subject)
+	case hasToken(req, g.Token):
+		grant.Who += " with the token"
+	case hasToken(req, g.ViewToken):
+		const why = "the token is that of -view-token, which only shows figures; give that of -token, or a certificate"
+		grant.Who += " with the view token"
+		grant.refusals = [rights]string{Inspect: why, Records: why, Operate: why}
+		return grant, nil
+	case !g.IsOpen():
+		return grant.refuseAll(connect.CodeUnauthenticated, g.whyUnauthorized(req))
+	}
+
+	if g.ReadOnly {
+		grant.refusals[Operate] = "the server refuses all actions; start it without -read-only, or ask another node"
+	}
+	switch {
+	case g.Inspect == "off":
+		grant.refusals[Records] = "the server shows no records and no state; start it without -inspect off"
+	case g.Inspect != "on" && g.IsOpen() && !isLocal(req):
+		grant.refusals[Records] = "without credentials, records and state are shown only on the server's own " +
+			"machine; start it with -token, or with -inspect on"
+	}
+	return grant, nil
+}
+
+// hasToken reports whether a request has a token that is not empty. The time does not depend on the token.
+func hasToken(req *http.Request, token string) bool {
+	got, want := sha256.Sum256([]byte(tokenOf(req))), sha256.Sum256([]byte(token))
+	return token != "" && subtle.ConstantTimeCompare(got[:], want[:]) == 1
+}
+
+// isLocal reports whether a request comes from this machine, and not through a proxy that says so.
+func isLocal(req *http.Request) bool {
+	return IsLoopback(req.RemoteAddr) && req.Header.Get("Forwarded") == "" && req.Header.Get("X-Forwarded-For") == ""
+}
+
 func (g Guard) whyUnauthorized(req *http.Request) string {
+	flag := "-token"
+	if g.Token == "" && g.ViewToken != "" {
+		flag = "-view-token"
+	}
 	switch {
 	case tokenOf(req) != "":
-		return "the token is wrong: give the one that the server was started with (-token)"
+		return "the token is wrong: give the one that the server was started with (" + flag + ")"
 	case g.TLS:
 		return "this needs a client certificate, or the node's token"
 	}
-	return "this needs the token that the server was started with (-token)"
+	return "this needs the token that the server was started with (" + flag + ")"
 }
 
 // nameOf returns the name in a Host header or an address, in lower case.
@@ -109,16 +162,19 @@ func tokenOf(req *http.Request) string {
 	return ""
 }
 
-// refuse refuses a request in the form that the client expects: a client of the API looks for a code.
-func refuse(w http.ResponseWriter, req *http.Request, code connect.Code, why string) {
+// Refuse refuses a request in the form that the client expects: a client of the API looks for a code. The error is a
+// [connect.Error].
+func Refuse(w http.ResponseWriter, req *http.Request, err error) {
+	status := http.StatusForbidden
+	if connect.CodeOf(err) == connect.CodeUnauthenticated {
+		status = http.StatusUnauthorized
+		w.Header().Add("WWW-Authenticate", "Bearer")
+		w.Header().Add("WWW-Authenticate", `Basic realm="Flyball: any user, the token as password"`)
+	}
 	api := strings.HasPrefix(req.URL.Path, "/node.v1.") // all services
 	if e := connect.NewErrorWriter(); api && e.IsSupported(req) {
-		_ = e.Write(w, req, connect.NewError(code, errors.New(why))) // it fails if the client has gone
+		_ = e.Write(w, req, err) // it fails if the client has gone
 		return
 	}
-	status := http.StatusUnauthorized
-	if code == connect.CodePermissionDenied {
-		status = http.StatusForbidden
-	}
-	http.Error(w, why, status)
+	http.Error(w, errors.Unwrap(err).Error(), status)
 }

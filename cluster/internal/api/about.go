@@ -25,6 +25,9 @@ func (s services) about(ctx context.Context, r *nodev1.Job) *report.About {
 	if s.server.Cluster == nil {
 		return nil
 	}
+	if isViewer(ctx) {
+		return &report.About{Job: redact.Private(r), Home: "../../"}
+	}
 	ctx, cancel := context.WithTimeout(ctx, aboutTime)
 	defer cancel()
 	r = redact.Message(r)

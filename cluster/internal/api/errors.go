@@ -41,7 +41,7 @@ func describe(err error) string {
 	return redact.Text(err.Error())
 }
 
-// intercept masks the passwords in answers, and converts errors.
+// intercept masks the passwords in answers, hides from viewers what is private, and converts errors.
 func (s *Server) intercept(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, q connect.AnyRequest) (connect.AnyResponse, error) {
 		a, err := next(ctx, q)
@@ -50,6 +50,9 @@ func (s *Server) intercept(next connect.UnaryFunc) connect.UnaryFunc {
 		}
 		if m, ok := a.Any().(proto.Message); ok && Caller(ctx) == "" { // other nodes need the arguments of jobs
 			masked := redact.Message(m) // only the fields of m may be shared with the process
+			if isViewer(ctx) {
+				masked = redact.Private(masked)
+			}
 			proto.Reset(m)
 			proto.Merge(m, masked)
 		}
@@ -69,6 +72,8 @@ func (s *Server) convertError(ctx context.Context, err error) error {
 			s.Name))
 	case Caller(ctx) != "":
 		return err
+	case isViewer(ctx):
+		return hideError(err)
 	}
 	text := err.Error()
 	if e, ok := errors.AsType[*connect.Error](err); ok {

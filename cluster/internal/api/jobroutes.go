@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httputil"
@@ -29,17 +30,42 @@ var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
 	"POST /stop":      runningJob.stop,
 }
 
-// serveJob serves the routes below /jobs/NAME. They come from the job's leader, because its profiles and the metrics of
-// its process are among them.
+// profilesRoute is a route of the process, and of a job for the process of its leader.
+const profilesRoute = "GET /debug/pprof/"
+
+// jobPatterns finds the patterns of the routes below /jobs/NAME.
+var jobPatterns = func() *http.ServeMux {
+	mux := http.NewServeMux()
+	for pattern := range jobRoutes {
+		mux.Handle(pattern, http.NotFoundHandler())
+	}
+	mux.Handle(profilesRoute, http.NotFoundHandler())
+	return mux
+}()
+
+// serveJob serves the routes below /jobs/NAME, each with its own right.
 func (s services) serveJob(w http.ResponseWriter, req *http.Request) {
 	name, path := req.PathValue("name"), "/"+req.PathValue("page")
 	local := req.Clone(req.Context())
 	local.URL.Path, local.URL.RawPath = path, ""
 
+	var other http.Handler
+	if other, local.Pattern = jobPatterns.Handler(local); local.Pattern == "" {
+		other.ServeHTTP(w, local) // not found, or another method
+	} else if permit(w, req, local.Pattern) {
+		s.act(w, local, name, func(w http.ResponseWriter) { s.serveFromLeader(w, req, local) })
+	}
+}
+
+// serveFromLeader serves a route of a job, whose own request is local. Answers come from the job's leader, because its
+// profiles and the metrics of its process are among them. But the leader gives this node all rights, so answers that
+// depend on them are made here.
+func (s services) serveFromLeader(w http.ResponseWriter, req, local *http.Request) {
+	name := req.PathValue("name")
 	switch leader, err := s.Leader(req.Context(), name); {
 	case err != nil:
 		writeError(w, http.StatusNotFound, err)
-	case leader != nil:
+	case leader != nil && (!isViewer(req.Context()) || local.Pattern == metricsRoute):
 		p := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodeHost})
 		p.Transport, p.ErrorLog = leader, s.server.clients.ErrorLog
 		p.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) { s.serveRecord(w, local, name, err) }
@@ -49,7 +75,7 @@ func (s services) serveJob(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// serveLedJob serves one of jobRoutes for a job that no other node leads.
+// serveLedJob serves one of jobRoutes from the status of a job.
 func (s services) serveLedJob(w http.ResponseWriter, req *http.Request, name string) {
 	m, err := s.Status(req.Context(), &nodev1.GetStatusRequest{Name: name, Trend: req.URL.Path == "/"}, false)
 	if err != nil {
@@ -60,7 +86,7 @@ func (s services) serveLedJob(w http.ResponseWriter, req *http.Request, name str
 	for pattern, serve := range jobRoutes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { serve(runningJob{s, m}, w, req) })
 	}
-	mux.Handle("GET /debug/pprof/", profiles())
+	mux.Handle(profilesRoute, profiles())
 	mux.ServeHTTP(w, req)
 }
 
@@ -78,7 +104,7 @@ func (s services) serveRecord(w http.ResponseWriter, req *http.Request, name str
 	}
 	code := http.StatusOK
 	if !isOver(m.Job) {
-		code, m.Job = http.StatusBadGateway, report.WithoutLeader(m.Job, Plain(why))
+		code, m.Job = http.StatusBadGateway, report.WithoutLeader(m.Job, errors.New(m.Unavailable))
 	}
 	page, err := report.JobPage(m, s.about(req.Context(), m.Job))
 	writePage(w, code, page, err)
@@ -109,7 +135,7 @@ func (j runningJob) servePhase(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (j runningJob) serveWhy(w http.ResponseWriter, req *http.Request) {
-	text, json := report.Explain(status.Stats(j.status))
+	text, json := explain(j.status)
 	if req.URL.Query().Get("format") == "json" {
 		write(w, http.StatusOK, jsonText, json)
 		return

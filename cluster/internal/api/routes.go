@@ -5,13 +5,14 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // routes returns all routes of the server.
-func (s *Server) routes() *http.ServeMux {
-	mux, all := http.NewServeMux(), s.services()
+func (s *Server) routes() *router {
+	mux, all := newRouter(), s.services()
 	all.register(mux)
 	all.registerTables(mux)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
@@ -21,7 +22,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /readyz/node", func(w http.ResponseWriter, _ *http.Request) {
 		writeReadiness(w, "", s.Process.NodeReady())
 	})
-	mux.Handle("GET /debug/pprof/", profiles())
+	mux.Handle(profilesRoute, profiles())
 	mux.HandleFunc("/jobs/{name}/{page...}", all.serveJob)
 
 	if s.Cluster != nil {
@@ -34,7 +35,9 @@ func (s *Server) routes() *http.ServeMux {
 	// A program that runs alone also has the routes of its job at the top.
 	for pattern := range jobRoutes {
 		if pattern != metricsRoute {
-			mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { all.serveLedJob(w, req, "") })
+			mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
+				all.act(w, req, "", func(w http.ResponseWriter) { all.serveLedJob(w, req, "") })
+			})
 		}
 	}
 	mux.Handle(metricsRoute, metrics(s.Process.LedJobs, false))
@@ -66,6 +69,10 @@ func (s services) serveIndex(w http.ResponseWriter, req *http.Request) {
 	}
 	if _, trouble := s.Readiness(); trouble != nil {
 		i.Trouble = "not ready: " + trouble.Error()
+	}
+	if isViewer(req.Context()) {
+		i.Jobs, i.Nodes = redact.Private(jobs).GetJobs(), redact.Private(nodes).Nodes
+		i.Why, i.Trouble = redact.Hide(i.Why), redact.Hide(i.Trouble)
 	}
 	page, err := i.Page()
 	writePage(w, http.StatusOK, page, err)

@@ -22,8 +22,10 @@ type Config struct {
 	Tiers nodev1connect.TierServiceHandler
 	// Name is that of the node, or of the flow that runs alone.
 	Name string
-	// Address is where a node listens, for the command lines on its pages.
+	// Address is where the server listens, for the command lines on its pages.
 	Address string
+	// Release is the version of the program.
+	Release string
 	// Guard decides which requests of clients are served.
 	Guard access.Guard
 	// Internal serves the requests of other nodes for which the server has no route. Clients never reach it.
@@ -55,7 +57,7 @@ func New(c Config) *Server {
 	routes := s.routes()
 	public := http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(routes), MaxRequest)
 
-	s.clients = s.newHTTPServer(c.Guard.Handler(public))
+	s.clients = s.newHTTPServer(withHeaders(c.Guard.Handler(public)))
 	s.clients.ReadHeaderTimeout, s.clients.IdleTimeout = 5*time.Second, time.Minute
 	s.clients.Protocols = new(http.Protocols)
 	s.clients.Protocols.SetHTTP1(true)
@@ -75,6 +77,17 @@ func New(c Config) *Server {
 		return withCaller(ctx, link.Caller(c))
 	}
 	return s
+}
+
+// withHeaders tells browsers to load nothing from other origins, and to let no other page frame ours. Addresses may
+// have keys, so other origins get no referrer.
+func withHeaders(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		w.Header().Set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		w.Header().Set("Referrer-Policy", "same-origin")
+		h.ServeHTTP(w, req)
+	})
 }
 
 // NodeIdleTime is how long a node may keep an unused connection to another one. The server waits much longer, so it

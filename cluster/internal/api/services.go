@@ -6,6 +6,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -38,9 +39,11 @@ func (noCluster) Leader(context.Context, string) (http.RoundTripper, error) { re
 
 func (noCluster) NodeMetrics() report.NodeMetrics { return report.NodeMetrics{} }
 
-func (s services) register(mux *http.ServeMux) {
+// register adds the services. Each of their methods needs a row in [rights].
+func (s services) register(mux *router) {
 	options := connect.WithHandlerOptions(connect.WithReadMaxBytes(MaxRequest),
-		connect.WithInterceptors(connect.UnaryInterceptorFunc(s.server.intercept)))
+		connect.WithInterceptors(connect.UnaryInterceptorFunc(s.server.intercept),
+			connect.UnaryInterceptorFunc(s.interceptAction)))
 	mux.Handle(nodev1connect.NewNodeServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewAdminServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewScaleServiceHandler(s, options))
@@ -48,6 +51,7 @@ func (s services) register(mux *http.ServeMux) {
 	mux.Handle(nodev1connect.NewTierServiceHandler(s.server.Tiers, options))
 	mux.Handle(nodev1connect.NewDeployServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewStatusServiceHandler(s, options))
+	mux.Handle(nodev1connect.NewConsoleServiceHandler(s, options))
 }
 
 // TakeSavepoint checks the label, and takes the savepoint.
@@ -67,7 +71,7 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 		job.Name = q.Name
 	}
 	m, err := s.Status(ctx, job, true)
-	if connect.CodeOf(err) == connect.CodeUnimplemented {
+	if connect.CodeOf(err) == connect.CodeUnimplemented && !isViewer(ctx) { // that text has keys and errors
 		if leader, _ := s.Leader(ctx, q.Name); leader != nil {
 			return NodeClient(leader).ExplainJob(ctx, q)
 		}
@@ -76,6 +80,12 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 	if err != nil {
 		return nil, err
 	}
-	text, json := report.Explain(status.Stats(m))
+	text, json := explain(m)
 	return &nodev1.ExplainJobResponse{Text: text, Json: json}, nil
+}
+
+// explain returns the answer of the command why. It begins with the sentence of the overview.
+func explain(m *nodev1.Status) (text, json string) {
+	o := overview.Of(m)
+	return report.Explain(status.Stats(m), report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence})
 }

@@ -35,7 +35,8 @@ func (s services) recordOnly(ctx context.Context, name string, why error) (*node
 		why = fmt.Errorf("node %s leads job %s, and runs a release of Flyball without a status; update it", r.Job.Lead,
 			name)
 	}
-	return &nodev1.Status{Job: r.Job, Time: timestamppb.New(env.Clock{}.Wall()), Unavailable: Plain(why).Error()}, nil
+	m := &nodev1.Status{Job: r.Job, Time: timestamppb.New(env.Clock{}.Wall()), Unavailable: Plain(why).Error()}
+	return statusFor(ctx, m), nil
 }
 
 // Times between two messages of WatchStatus.
@@ -113,7 +114,7 @@ func (w watch) relay(ctx context.Context) error {
 		_ = from.Close()
 	}()
 	for from.Receive() {
-		if err := w.send(from.Msg().Status); err != nil {
+		if err := w.send(statusFor(ctx, from.Msg().Status)); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,7 @@ func ReadRow(ctx context.Context, j RowReader, q *nodev1.GetRowRequest) (*nodev1
 
 // registerTables adds the service and the routes of tables. Rows are the user's data, so unlike other answers they
 // are not searched for passwords.
-func (s services) registerTables(mux *http.ServeMux) {
+func (s services) registerTables(mux *router) {
 	mux.Handle(nodev1connect.NewTableServiceHandler(s, connect.WithReadMaxBytes(MaxRequest)))
 	mux.HandleFunc("GET /tables/{table}/{key...}", s.serveRow)
 	mux.HandleFunc("GET /jobs/{name}/tables/{table}/{key...}", s.serveRow)

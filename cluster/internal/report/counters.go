@@ -67,3 +67,6 @@ func printable(name string) string {
 	}
 	return name
 }
+
+// IsLeftOut reports whether a counter is one of input that contributes to no result.
+func IsLeftOut(counter string) bool { return slices.Contains(leftOutCounters, counter) }

@@ -1,8 +1,10 @@
 package report
 
 import (
+	"cmp"
 	_ "embed" // why.txt
 	"encoding/json"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
@@ -11,21 +13,32 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 )
 
-// whyText is the template of the explanation. It starts with recent failures, because an answer about processing time
-// alone would hide them.
+// whyText is the template of the explanation. It starts with failures that have not passed, because an answer about
+// processing time alone would hide them.
 //
 //go:embed why.txt
 var whyText string
 
+// maxHotspots is the number of hotspots in the text. The JSON has all.
+const maxHotspots = 3
+
 var whyFuncs = template.FuncMap{
-	"line":  func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
+	"line": func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
+	"hottest": func(all []stats.Hotspot) []stats.Hotspot {
+		slices.SortStableFunc(all, func(a, b stats.Hotspot) int { return cmp.Compare(b.Share, a.Share) })
+		return all[:min(len(all), maxHotspots)]
+	},
 	"exact": func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
 
 var whyTemplate = template.Must(template.New("").Funcs(whyFuncs).Parse(whyText))
 
-// Explain names the bottleneck of a job and recent failures, as text for people and as a JSON object for programs.
-func Explain(s stats.Job) (text, jsonText string) {
+// A Verdict says how a job is doing, in a word such as "behind" and in a sentence.
+type Verdict struct{ Word, Sentence string }
+
+// Explain names the bottleneck of a job and recent failures, as text for people and as a JSON object for programs. A
+// verdict, if there is one, comes first.
+func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 	why := s.Why()
 	fields := map[string]any{
 		"flow": s.Flow, "window": why.Measured.Seconds(), "chains": why.Paths, "checkpoint": why.Checkpoint,
@@ -35,9 +48,12 @@ func Explain(s stats.Job) (text, jsonText string) {
 	if t := s.Tuning; t != nil {
 		fields["tuning"] = map[string]any{"mode": t.Mode, "doing": t.Doing, "advice": t.Advice, "steps": t.Steps}
 	}
-	b, _ := json.Marshal(fields) // numbers and strings cannot fail
-
 	var t strings.Builder
+	for _, v := range verdict {
+		fields["verdict"], fields["sentence"] = v.Word, v.Sentence
+		t.WriteString(v.Sentence + "\n")
+	}
+	b, _ := json.Marshal(fields)                  // numbers and strings cannot fail
 	_ = whyTemplate.ExecuteTemplate(&t, "why", s) // a Builder returns no errors
 	return redact.Text(t.String()) + explainTuning(s.Tuning), redact.Text(string(b)) + "\n"
 }

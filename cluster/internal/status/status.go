@@ -1,6 +1,7 @@
 package status
 
 import (
+	"regexp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -8,23 +9,30 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // New returns the status of a job at a time. It has no trend.
 func New(record *nodev1.Job, s *stats.Job, p *plan.Plan, b actors.Bound, now time.Time) *nodev1.Status {
-	why := s.Why()
 	record = proto.CloneOf(record)
 	record.Reason = validUTF8(record.Reason)
 	m := &nodev1.Status{
 		Job: record, Time: timestamppb.New(now), Plan: encodePlan(p), Stats: encode(s, &nodev1.JobStats{}),
-		Bound: encode(&b, &nodev1.MemoryBound{}), Findings: encode(&why, &nodev1.Findings{}),
+		Bound: encode(&b, &nodev1.MemoryBound{}),
 	}
+	SetFindings(m, s)
+	return m
+}
+
+// SetFindings sets the findings and hotspots of a status to those of some stats.
+func SetFindings(m *nodev1.Status, s *stats.Job) {
+	why := s.Why()
+	m.Findings, m.Hotspots = encode(&why, &nodev1.Findings{}), nil
 	for _, h := range s.Hotspots() {
 		m.Hotspots = append(m.Hotspots, encode(&h, &nodev1.Hotspot{}))
 	}
-	return m
 }
 
 // Stats returns the stats in a status.
@@ -50,6 +58,9 @@ func encodePlan(p *plan.Plan) *nodev1.Plan {
 		for _, alias := range s.Aliases {
 			step.Aliases = append(step.Aliases, validUTF8(alias))
 		}
+		for _, shape := range s.Outputs {
+			step.Outputs = append(step.Outputs, typeOf(shape))
+		}
 		m.Steps = append(m.Steps, step)
 	}
 	for _, v := range p.Vertices {
@@ -66,3 +77,13 @@ func encodePlan(p *plan.Plan) *nodev1.Plan {
 	}
 	return m
 }
+
+// typeOf returns the name of the type of some records.
+func typeOf(shape operator.Shape) string {
+	b := shape.New()
+	defer b.Release()
+	return importPath.ReplaceAllString(operator.ViewOf(b).Value.Reflect().String(), "")
+}
+
+// importPath matches the directories of a package, which the names of types have in their type arguments.
+var importPath = regexp.MustCompile(`[\w./~-]+/`)

@@ -440,9 +440,7 @@ type GetPlanResponse struct {
 	Plan   *Plan                  `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
 	Layout *PlanLayout            `protobuf:"bytes,2,opt,name=layout,proto3" json:"layout,omitempty"`
 	// As Overview.plan_version.
-	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// Types of the records of each of Plan.steps.
-	Types         []*GetPlanResponse_StepTypes `protobuf:"bytes,4,rep,name=types,proto3" json:"types,omitempty"`
+	Version       string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -496,13 +494,6 @@ func (x *GetPlanResponse) GetVersion() string {
 		return x.Version
 	}
 	return ""
-}
-
-func (x *GetPlanResponse) GetTypes() []*GetPlanResponse_StepTypes {
-	if x != nil {
-		return x.Types
-	}
-	return nil
 }
 
 // PlanLayout places the vertices of a plan as boxes, with the sources on the left. No line crosses a box. Measures are
@@ -987,9 +978,9 @@ type Tiles struct {
 	CheckpointAgeSeconds      *float64 `protobuf:"fixed64,9,opt,name=checkpoint_age_seconds,json=checkpointAgeSeconds,proto3,oneof" json:"checkpoint_age_seconds,omitempty"`
 	CheckpointDurationSeconds float64  `protobuf:"fixed64,10,opt,name=checkpoint_duration_seconds,json=checkpointDurationSeconds,proto3" json:"checkpoint_duration_seconds,omitempty"`
 	CheckpointIntervalSeconds float64  `protobuf:"fixed64,11,opt,name=checkpoint_interval_seconds,json=checkpointIntervalSeconds,proto3" json:"checkpoint_interval_seconds,omitempty"`
-	// Memory that the process of the job's leader holds, in bytes. On a node it includes that of other jobs.
-	MemoryBytes int64 `protobuf:"varint,12,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	// Memory that the job may use there; 0 if its state has no limit.
+	// Memory that the process of the job's leader needs, and that it may use with the state that there is, in bytes. On a
+	// node both include the other jobs.
+	MemoryBytes      int64 `protobuf:"varint,12,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
 	MemoryBoundBytes int64 `protobuf:"varint,13,opt,name=memory_bound_bytes,json=memoryBoundBytes,proto3" json:"memory_bound_bytes,omitempty"`
 	// Keyed state of all hosts, in memory and on disk.
 	StateBytes   int64 `protobuf:"varint,14,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
@@ -2001,51 +1992,6 @@ func (x *GetClusterResponse) GetTrouble() string {
 	return ""
 }
 
-type GetPlanResponse_StepTypes struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Go types by output port, such as "main.Order".
-	Outputs       []string `protobuf:"bytes,1,rep,name=outputs,proto3" json:"outputs,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetPlanResponse_StepTypes) Reset() {
-	*x = GetPlanResponse_StepTypes{}
-	mi := &file_node_v1_console_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetPlanResponse_StepTypes) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetPlanResponse_StepTypes) ProtoMessage() {}
-
-func (x *GetPlanResponse_StepTypes) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetPlanResponse_StepTypes.ProtoReflect.Descriptor instead.
-func (*GetPlanResponse_StepTypes) Descriptor() ([]byte, []int) {
-	return file_node_v1_console_proto_rawDescGZIP(), []int{3, 0}
-}
-
-func (x *GetPlanResponse_StepTypes) GetOutputs() []string {
-	if x != nil {
-		return x.Outputs
-	}
-	return nil
-}
-
 // Box has room for 8 pixels of padding, 18 for each step, and 38 for figures. A step's name has 7 pixels a letter,
 // and must be cut if it has more than 32.
 type PlanLayout_Box struct {
@@ -2060,7 +2006,7 @@ type PlanLayout_Box struct {
 
 func (x *PlanLayout_Box) Reset() {
 	*x = PlanLayout_Box{}
-	mi := &file_node_v1_console_proto_msgTypes[23]
+	mi := &file_node_v1_console_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2018,7 @@ func (x *PlanLayout_Box) String() string {
 func (*PlanLayout_Box) ProtoMessage() {}
 
 func (x *PlanLayout_Box) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[23]
+	mi := &file_node_v1_console_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2131,7 +2077,7 @@ type PlanLayout_Line struct {
 
 func (x *PlanLayout_Line) Reset() {
 	*x = PlanLayout_Line{}
-	mi := &file_node_v1_console_proto_msgTypes[24]
+	mi := &file_node_v1_console_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +2089,7 @@ func (x *PlanLayout_Line) String() string {
 func (*PlanLayout_Line) ProtoMessage() {}
 
 func (x *PlanLayout_Line) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[24]
+	mi := &file_node_v1_console_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2136,7 @@ type PlanLayout_Point struct {
 
 func (x *PlanLayout_Point) Reset() {
 	*x = PlanLayout_Point{}
-	mi := &file_node_v1_console_proto_msgTypes[25]
+	mi := &file_node_v1_console_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2148,7 @@ func (x *PlanLayout_Point) String() string {
 func (*PlanLayout_Point) ProtoMessage() {}
 
 func (x *PlanLayout_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[25]
+	mi := &file_node_v1_console_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2194,7 @@ type GetVertexResponse_Step struct {
 
 func (x *GetVertexResponse_Step) Reset() {
 	*x = GetVertexResponse_Step{}
-	mi := &file_node_v1_console_proto_msgTypes[26]
+	mi := &file_node_v1_console_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2260,7 +2206,7 @@ func (x *GetVertexResponse_Step) String() string {
 func (*GetVertexResponse_Step) ProtoMessage() {}
 
 func (x *GetVertexResponse_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[26]
+	mi := &file_node_v1_console_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2279,7 @@ type GetVertexResponse_HotKey struct {
 
 func (x *GetVertexResponse_HotKey) Reset() {
 	*x = GetVertexResponse_HotKey{}
-	mi := &file_node_v1_console_proto_msgTypes[27]
+	mi := &file_node_v1_console_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2291,7 @@ func (x *GetVertexResponse_HotKey) String() string {
 func (*GetVertexResponse_HotKey) ProtoMessage() {}
 
 func (x *GetVertexResponse_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[27]
+	mi := &file_node_v1_console_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2348,7 @@ type GetVertexResponse_Partition struct {
 
 func (x *GetVertexResponse_Partition) Reset() {
 	*x = GetVertexResponse_Partition{}
-	mi := &file_node_v1_console_proto_msgTypes[28]
+	mi := &file_node_v1_console_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2360,7 @@ func (x *GetVertexResponse_Partition) String() string {
 func (*GetVertexResponse_Partition) ProtoMessage() {}
 
 func (x *GetVertexResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[28]
+	mi := &file_node_v1_console_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2421,7 @@ type ListSubtasksResponse_Subtask struct {
 
 func (x *ListSubtasksResponse_Subtask) Reset() {
 	*x = ListSubtasksResponse_Subtask{}
-	mi := &file_node_v1_console_proto_msgTypes[29]
+	mi := &file_node_v1_console_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2433,7 @@ func (x *ListSubtasksResponse_Subtask) String() string {
 func (*ListSubtasksResponse_Subtask) ProtoMessage() {}
 
 func (x *ListSubtasksResponse_Subtask) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[29]
+	mi := &file_node_v1_console_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2596,16 +2542,17 @@ func (x *ListSubtasksResponse_Subtask) GetQueued() int64 {
 
 type ListSplitsResponse_Split struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Such as a file or a partition. Without the right to inspect it is a number in this list.
+	// Such as a file or a partition. It is empty without the right to inspect.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Position in it, for people; empty at its start, and without the right to inspect.
+	// Position in it in the encoding of the source, as text or in hexadecimal; empty at its start, and without the
+	// right to inspect.
 	Offset string `protobuf:"bytes,2,opt,name=offset,proto3" json:"offset,omitempty"`
 	// No later record has an earlier event time; unset without event times.
 	Watermark *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=watermark,proto3" json:"watermark,omitempty"`
 	// How far the watermark was behind the clock.
 	LagSeconds *float64 `protobuf:"fixed64,4,opt,name=lag_seconds,json=lagSeconds,proto3,oneof" json:"lag_seconds,omitempty"`
 	Finished   bool     `protobuf:"varint,5,opt,name=finished,proto3" json:"finished,omitempty"`
-	// Set for the unfinished split with the lowest watermark, if others are ahead of it.
+	// Set for the unfinished splits with the lowest watermark, if others are ahead of them. An idle one holds nothing up.
 	HoldsWatermark bool `protobuf:"varint,6,opt,name=holds_watermark,json=holdsWatermark,proto3" json:"holds_watermark,omitempty"`
 	// The only host that can read it; empty if any can.
 	Host          string `protobuf:"bytes,7,opt,name=host,proto3" json:"host,omitempty"`
@@ -2615,7 +2562,7 @@ type ListSplitsResponse_Split struct {
 
 func (x *ListSplitsResponse_Split) Reset() {
 	*x = ListSplitsResponse_Split{}
-	mi := &file_node_v1_console_proto_msgTypes[30]
+	mi := &file_node_v1_console_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2574,7 @@ func (x *ListSplitsResponse_Split) String() string {
 func (*ListSplitsResponse_Split) ProtoMessage() {}
 
 func (x *ListSplitsResponse_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[30]
+	mi := &file_node_v1_console_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2705,7 +2652,7 @@ type GetClusterResponse_JobSummary struct {
 
 func (x *GetClusterResponse_JobSummary) Reset() {
 	*x = GetClusterResponse_JobSummary{}
-	mi := &file_node_v1_console_proto_msgTypes[31]
+	mi := &file_node_v1_console_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2664,7 @@ func (x *GetClusterResponse_JobSummary) String() string {
 func (*GetClusterResponse_JobSummary) ProtoMessage() {}
 
 func (x *GetClusterResponse_JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[31]
+	mi := &file_node_v1_console_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2768,7 +2715,7 @@ type GetClusterResponse_NodeSummary struct {
 
 func (x *GetClusterResponse_NodeSummary) Reset() {
 	*x = GetClusterResponse_NodeSummary{}
-	mi := &file_node_v1_console_proto_msgTypes[32]
+	mi := &file_node_v1_console_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2780,7 +2727,7 @@ func (x *GetClusterResponse_NodeSummary) String() string {
 func (*GetClusterResponse_NodeSummary) ProtoMessage() {}
 
 func (x *GetClusterResponse_NodeSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[32]
+	mi := &file_node_v1_console_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,14 +2793,11 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"connection\x18\v \x01(\tR\n" +
 	"connection\"$\n" +
 	"\x0eGetPlanRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xdc\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"{\n" +
 	"\x0fGetPlanResponse\x12!\n" +
 	"\x04plan\x18\x01 \x01(\v2\r.node.v1.PlanR\x04plan\x12+\n" +
 	"\x06layout\x18\x02 \x01(\v2\x13.node.v1.PlanLayoutR\x06layout\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\tR\aversion\x128\n" +
-	"\x05types\x18\x04 \x03(\v2\".node.v1.GetPlanResponse.StepTypesR\x05types\x1a%\n" +
-	"\tStepTypes\x12\x18\n" +
-	"\aoutputs\x18\x01 \x03(\tR\aoutputs\"\x8f\x03\n" +
+	"\aversion\x18\x03 \x01(\tR\aversion\"\x8f\x03\n" +
 	"\n" +
 	"PlanLayout\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -3107,7 +3051,7 @@ func file_node_v1_console_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_console_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_console_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_node_v1_console_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_node_v1_console_proto_goTypes = []any{
 	(Verdict)(0),                           // 0: node.v1.Verdict
 	(Finding_Severity)(0),                  // 1: node.v1.Finding.Severity
@@ -3134,94 +3078,92 @@ var file_node_v1_console_proto_goTypes = []any{
 	(*GetTunerResponse)(nil),               // 22: node.v1.GetTunerResponse
 	(*GetClusterRequest)(nil),              // 23: node.v1.GetClusterRequest
 	(*GetClusterResponse)(nil),             // 24: node.v1.GetClusterResponse
-	(*GetPlanResponse_StepTypes)(nil),      // 25: node.v1.GetPlanResponse.StepTypes
-	(*PlanLayout_Box)(nil),                 // 26: node.v1.PlanLayout.Box
-	(*PlanLayout_Line)(nil),                // 27: node.v1.PlanLayout.Line
-	(*PlanLayout_Point)(nil),               // 28: node.v1.PlanLayout.Point
-	(*GetVertexResponse_Step)(nil),         // 29: node.v1.GetVertexResponse.Step
-	(*GetVertexResponse_HotKey)(nil),       // 30: node.v1.GetVertexResponse.HotKey
-	(*GetVertexResponse_Partition)(nil),    // 31: node.v1.GetVertexResponse.Partition
-	(*ListSubtasksResponse_Subtask)(nil),   // 32: node.v1.ListSubtasksResponse.Subtask
-	(*ListSplitsResponse_Split)(nil),       // 33: node.v1.ListSplitsResponse.Split
-	(*GetClusterResponse_JobSummary)(nil),  // 34: node.v1.GetClusterResponse.JobSummary
-	(*GetClusterResponse_NodeSummary)(nil), // 35: node.v1.GetClusterResponse.NodeSummary
-	(*Plan)(nil),                           // 36: node.v1.Plan
-	(*timestamppb.Timestamp)(nil),          // 37: google.protobuf.Timestamp
-	(*Job)(nil),                            // 38: node.v1.Job
-	(*JobStats_Gauge)(nil),                 // 39: node.v1.JobStats.Gauge
-	(*JobStats_Counter)(nil),               // 40: node.v1.JobStats.Counter
-	(*BalanceStats_Grid)(nil),              // 41: node.v1.BalanceStats.Grid
-	(*TunerStatus)(nil),                    // 42: node.v1.TunerStatus
-	(*JobStats_Wait)(nil),                  // 43: node.v1.JobStats.Wait
-	(*StateStats)(nil),                     // 44: node.v1.StateStats
-	(*WorkloadStats_Partition)(nil),        // 45: node.v1.WorkloadStats.Partition
-	(*Node)(nil),                           // 46: node.v1.Node
+	(*PlanLayout_Box)(nil),                 // 25: node.v1.PlanLayout.Box
+	(*PlanLayout_Line)(nil),                // 26: node.v1.PlanLayout.Line
+	(*PlanLayout_Point)(nil),               // 27: node.v1.PlanLayout.Point
+	(*GetVertexResponse_Step)(nil),         // 28: node.v1.GetVertexResponse.Step
+	(*GetVertexResponse_HotKey)(nil),       // 29: node.v1.GetVertexResponse.HotKey
+	(*GetVertexResponse_Partition)(nil),    // 30: node.v1.GetVertexResponse.Partition
+	(*ListSubtasksResponse_Subtask)(nil),   // 31: node.v1.ListSubtasksResponse.Subtask
+	(*ListSplitsResponse_Split)(nil),       // 32: node.v1.ListSplitsResponse.Split
+	(*GetClusterResponse_JobSummary)(nil),  // 33: node.v1.GetClusterResponse.JobSummary
+	(*GetClusterResponse_NodeSummary)(nil), // 34: node.v1.GetClusterResponse.NodeSummary
+	(*Plan)(nil),                           // 35: node.v1.Plan
+	(*timestamppb.Timestamp)(nil),          // 36: google.protobuf.Timestamp
+	(*Job)(nil),                            // 37: node.v1.Job
+	(*JobStats_Gauge)(nil),                 // 38: node.v1.JobStats.Gauge
+	(*JobStats_Counter)(nil),               // 39: node.v1.JobStats.Counter
+	(*BalanceStats_Grid)(nil),              // 40: node.v1.BalanceStats.Grid
+	(*TunerStatus)(nil),                    // 41: node.v1.TunerStatus
+	(*JobStats_Wait)(nil),                  // 42: node.v1.JobStats.Wait
+	(*StateStats)(nil),                     // 43: node.v1.StateStats
+	(*WorkloadStats_Partition)(nil),        // 44: node.v1.WorkloadStats.Partition
+	(*Node)(nil),                           // 45: node.v1.Node
 }
 var file_node_v1_console_proto_depIdxs = []int32{
-	36, // 0: node.v1.GetPlanResponse.plan:type_name -> node.v1.Plan
+	35, // 0: node.v1.GetPlanResponse.plan:type_name -> node.v1.Plan
 	7,  // 1: node.v1.GetPlanResponse.layout:type_name -> node.v1.PlanLayout
-	25, // 2: node.v1.GetPlanResponse.types:type_name -> node.v1.GetPlanResponse.StepTypes
-	26, // 3: node.v1.PlanLayout.boxes:type_name -> node.v1.PlanLayout.Box
-	27, // 4: node.v1.PlanLayout.lines:type_name -> node.v1.PlanLayout.Line
-	37, // 5: node.v1.GetOverviewRequest.at:type_name -> google.protobuf.Timestamp
-	10, // 6: node.v1.GetOverviewResponse.overview:type_name -> node.v1.Overview
-	38, // 7: node.v1.GetOverviewResponse.job:type_name -> node.v1.Job
-	37, // 8: node.v1.Overview.time:type_name -> google.protobuf.Timestamp
-	0,  // 9: node.v1.Overview.verdict:type_name -> node.v1.Verdict
-	11, // 10: node.v1.Overview.findings:type_name -> node.v1.Finding
-	12, // 11: node.v1.Overview.tiles:type_name -> node.v1.Tiles
-	13, // 12: node.v1.Overview.vertices:type_name -> node.v1.VertexFigures
-	14, // 13: node.v1.Overview.edges:type_name -> node.v1.EdgeFigures
-	39, // 14: node.v1.Overview.gauges:type_name -> node.v1.JobStats.Gauge
-	1,  // 15: node.v1.Finding.severity:type_name -> node.v1.Finding.Severity
-	37, // 16: node.v1.Tiles.watermark:type_name -> google.protobuf.Timestamp
-	40, // 17: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
-	37, // 18: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
-	13, // 19: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
-	29, // 20: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
-	30, // 21: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
-	41, // 22: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
-	31, // 23: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
-	2,  // 24: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
-	32, // 25: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
-	33, // 26: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
-	37, // 27: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
-	42, // 28: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
-	34, // 29: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
-	35, // 30: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
-	28, // 31: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
-	28, // 32: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
-	40, // 33: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
-	39, // 34: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
-	43, // 35: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
-	44, // 36: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
-	45, // 37: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
-	37, // 38: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
-	37, // 39: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
-	38, // 40: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
-	10, // 41: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
-	46, // 42: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
-	3,  // 43: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
-	5,  // 44: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
-	8,  // 45: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
-	15, // 46: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
-	17, // 47: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
-	19, // 48: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
-	21, // 49: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
-	23, // 50: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
-	4,  // 51: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
-	6,  // 52: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
-	9,  // 53: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
-	16, // 54: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
-	18, // 55: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
-	20, // 56: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
-	22, // 57: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
-	24, // 58: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
-	51, // [51:59] is the sub-list for method output_type
-	43, // [43:51] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	25, // 2: node.v1.PlanLayout.boxes:type_name -> node.v1.PlanLayout.Box
+	26, // 3: node.v1.PlanLayout.lines:type_name -> node.v1.PlanLayout.Line
+	36, // 4: node.v1.GetOverviewRequest.at:type_name -> google.protobuf.Timestamp
+	10, // 5: node.v1.GetOverviewResponse.overview:type_name -> node.v1.Overview
+	37, // 6: node.v1.GetOverviewResponse.job:type_name -> node.v1.Job
+	36, // 7: node.v1.Overview.time:type_name -> google.protobuf.Timestamp
+	0,  // 8: node.v1.Overview.verdict:type_name -> node.v1.Verdict
+	11, // 9: node.v1.Overview.findings:type_name -> node.v1.Finding
+	12, // 10: node.v1.Overview.tiles:type_name -> node.v1.Tiles
+	13, // 11: node.v1.Overview.vertices:type_name -> node.v1.VertexFigures
+	14, // 12: node.v1.Overview.edges:type_name -> node.v1.EdgeFigures
+	38, // 13: node.v1.Overview.gauges:type_name -> node.v1.JobStats.Gauge
+	1,  // 14: node.v1.Finding.severity:type_name -> node.v1.Finding.Severity
+	36, // 15: node.v1.Tiles.watermark:type_name -> google.protobuf.Timestamp
+	39, // 16: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
+	36, // 17: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
+	13, // 18: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
+	28, // 19: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
+	29, // 20: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
+	40, // 21: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
+	30, // 22: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
+	2,  // 23: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
+	31, // 24: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
+	32, // 25: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
+	36, // 26: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
+	41, // 27: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
+	33, // 28: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
+	34, // 29: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
+	27, // 30: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
+	27, // 31: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
+	39, // 32: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
+	38, // 33: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
+	42, // 34: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
+	43, // 35: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
+	44, // 36: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
+	36, // 37: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
+	36, // 38: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
+	37, // 39: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
+	10, // 40: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
+	45, // 41: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
+	3,  // 42: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
+	5,  // 43: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
+	8,  // 44: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
+	15, // 45: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
+	17, // 46: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
+	19, // 47: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
+	21, // 48: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
+	23, // 49: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
+	4,  // 50: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
+	6,  // 51: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
+	9,  // 52: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
+	16, // 53: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
+	18, // 54: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
+	20, // 55: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
+	22, // 56: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
+	24, // 57: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
+	50, // [50:58] is the sub-list for method output_type
+	42, // [42:50] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_console_proto_init() }
@@ -3233,14 +3175,14 @@ func file_node_v1_console_proto_init() {
 	file_node_v1_stats_proto_init()
 	file_node_v1_status_proto_init()
 	file_node_v1_console_proto_msgTypes[9].OneofWrappers = []any{}
-	file_node_v1_console_proto_msgTypes[30].OneofWrappers = []any{}
+	file_node_v1_console_proto_msgTypes[29].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_console_proto_rawDesc), len(file_node_v1_console_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   33,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

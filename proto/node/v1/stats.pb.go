@@ -475,7 +475,9 @@ type ProcessStats struct {
 	Machine     float64 `protobuf:"fixed64,4,opt,name=machine,proto3" json:"machine,omitempty"`
 	MachineCpus int64   `protobuf:"varint,5,opt,name=machine_cpus,json=machineCpus,proto3" json:"machine_cpus,omitempty"`
 	// Part of used that was garbage collection.
-	Collector     float64 `protobuf:"fixed64,6,opt,name=collector,proto3" json:"collector,omitempty"`
+	Collector float64 `protobuf:"fixed64,6,opt,name=collector,proto3" json:"collector,omitempty"`
+	// Bytes that it needs at present, without garbage beyond the needs of the collector.
+	Memory        int64 `protobuf:"varint,7,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -552,6 +554,13 @@ func (x *ProcessStats) GetCollector() float64 {
 	return 0
 }
 
+func (x *ProcessStats) GetMemory() int64 {
+	if x != nil {
+		return x.Memory
+	}
+	return 0
+}
+
 // TaskStats describes one subtask of a vertex.
 type TaskStats struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -605,8 +614,16 @@ type TaskStats struct {
 	PendingCall *TaskStats_PendingCall `protobuf:"bytes,30,opt,name=pending_call,json=pendingCall,proto3" json:"pending_call,omitempty"`
 	Outputs     []*TaskStats_Output    `protobuf:"bytes,31,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// Of each of the steps.
-	Costs         []*TaskStats_Cost  `protobuf:"bytes,32,rep,name=costs,proto3" json:"costs,omitempty"`
-	Backlog       *TaskStats_Backlog `protobuf:"bytes,33,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	Costs   []*TaskStats_Cost  `protobuf:"bytes,32,rep,name=costs,proto3" json:"costs,omitempty"`
+	Backlog *TaskStats_Backlog `protobuf:"bytes,33,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	// Edge of each of the outputs, as an index in Plan.edges.
+	Edges []int64 `protobuf:"varint,34,rep,packed,name=edges,proto3" json:"edges,omitempty"`
+	// Set for a source that is being preloaded.
+	Preloading bool `protobuf:"varint,35,opt,name=preloading,proto3" json:"preloading,omitempty"`
+	// Set for a source that waits for such sources.
+	AwaitsPreload bool `protobuf:"varint,36,opt,name=awaits_preload,json=awaitsPreload,proto3" json:"awaits_preload,omitempty"`
+	// Set if its input has ended, and it has sent all its output.
+	Ended         bool `protobuf:"varint,37,opt,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -872,6 +889,34 @@ func (x *TaskStats) GetBacklog() *TaskStats_Backlog {
 	return nil
 }
 
+func (x *TaskStats) GetEdges() []int64 {
+	if x != nil {
+		return x.Edges
+	}
+	return nil
+}
+
+func (x *TaskStats) GetPreloading() bool {
+	if x != nil {
+		return x.Preloading
+	}
+	return false
+}
+
+func (x *TaskStats) GetAwaitsPreload() bool {
+	if x != nil {
+		return x.AwaitsPreload
+	}
+	return false
+}
+
+func (x *TaskStats) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
 // RecentStats tells how a task has spent the time JobStats.measured_nanos, in shares of it.
 type RecentStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -899,8 +944,12 @@ type RecentStats struct {
 	// Parts of blocked, as in TaskStats.outputs.
 	BlockedByOutput []*RecentStats_Output `protobuf:"bytes,12,rep,name=blocked_by_output,json=blockedByOutput,proto3" json:"blocked_by_output,omitempty"`
 	Calling         *RecentStats_Calling  `protobuf:"bytes,13,opt,name=calling,proto3" json:"calling,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Records for each of TaskStats.outputs.
+	Sent []int64 `protobuf:"varint,14,rep,packed,name=sent,proto3" json:"sent,omitempty"`
+	// Records that its sinks have written.
+	Written       int64 `protobuf:"varint,15,opt,name=written,proto3" json:"written,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RecentStats) Reset() {
@@ -1022,6 +1071,20 @@ func (x *RecentStats) GetCalling() *RecentStats_Calling {
 		return x.Calling
 	}
 	return nil
+}
+
+func (x *RecentStats) GetSent() []int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return nil
+}
+
+func (x *RecentStats) GetWritten() int64 {
+	if x != nil {
+		return x.Written
+	}
+	return 0
 }
 
 // StateStats describes one state of a step in one task.
@@ -4225,14 +4288,15 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x03for\x18\x03 \x01(\tR\x03for\x12\x16\n" +
 	"\x06normal\x18\x04 \x01(\bR\x06normal\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12!\n" +
-	"\flasted_nanos\x18\x06 \x01(\x03R\vlastedNanos\"\xb0\x01\n" +
+	"\flasted_nanos\x18\x06 \x01(\x03R\vlastedNanos\"\xc8\x01\n" +
 	"\fProcessStats\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x01R\x04used\x12\x19\n" +
 	"\bmax_cpus\x18\x02 \x01(\x03R\amaxCpus\x12\x16\n" +
 	"\x06waited\x18\x03 \x01(\x01R\x06waited\x12\x18\n" +
 	"\amachine\x18\x04 \x01(\x01R\amachine\x12!\n" +
 	"\fmachine_cpus\x18\x05 \x01(\x03R\vmachineCpus\x12\x1c\n" +
-	"\tcollector\x18\x06 \x01(\x01R\tcollector\"\x81\r\n" +
+	"\tcollector\x18\x06 \x01(\x01R\tcollector\x12\x16\n" +
+	"\x06memory\x18\a \x01(\x03R\x06memory\"\xf4\r\n" +
 	"\tTaskStats\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x14\n" +
 	"\x05steps\x18\x02 \x03(\tR\x05steps\x12\x14\n" +
@@ -4272,7 +4336,13 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\fpending_call\x18\x1e \x01(\v2\x1e.node.v1.TaskStats.PendingCallR\vpendingCall\x123\n" +
 	"\aoutputs\x18\x1f \x03(\v2\x19.node.v1.TaskStats.OutputR\aoutputs\x12-\n" +
 	"\x05costs\x18  \x03(\v2\x17.node.v1.TaskStats.CostR\x05costs\x124\n" +
-	"\abacklog\x18! \x01(\v2\x1a.node.v1.TaskStats.BacklogR\abacklog\x1a\xc0\x01\n" +
+	"\abacklog\x18! \x01(\v2\x1a.node.v1.TaskStats.BacklogR\abacklog\x12\x14\n" +
+	"\x05edges\x18\" \x03(\x03R\x05edges\x12\x1e\n" +
+	"\n" +
+	"preloading\x18# \x01(\bR\n" +
+	"preloading\x12%\n" +
+	"\x0eawaits_preload\x18$ \x01(\bR\rawaitsPreload\x12\x14\n" +
+	"\x05ended\x18% \x01(\bR\x05ended\x1a\xc0\x01\n" +
 	"\x06Timing\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x03R\arecords\x12!\n" +
 	"\fstayed_nanos\x18\x02 \x01(\x03R\vstayedNanos\x12\x12\n" +
@@ -4296,7 +4366,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\arecords\x18\x02 \x01(\x03R\arecords\x12#\n" +
 	"\rcalling_nanos\x18\x03 \x01(\x03R\fcallingNanos\x12\x16\n" +
 	"\x06called\x18\x04 \x01(\x03R\x06called\x12\x16\n" +
-	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xa1\x06\n" +
+	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xcf\x06\n" +
 	"\vRecentStats\x12\x18\n" +
 	"\aworking\x18\x01 \x01(\x01R\aworking\x12\x16\n" +
 	"\x06saving\x18\x02 \x01(\x01R\x06saving\x12\x18\n" +
@@ -4312,7 +4382,9 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	" \x01(\x03R\arecords\x12\x14\n" +
 	"\x05steps\x18\v \x03(\x01R\x05steps\x12G\n" +
 	"\x11blocked_by_output\x18\f \x03(\v2\x1b.node.v1.RecentStats.OutputR\x0fblockedByOutput\x126\n" +
-	"\acalling\x18\r \x01(\v2\x1c.node.v1.RecentStats.CallingR\acalling\x1a\x9f\x01\n" +
+	"\acalling\x18\r \x01(\v2\x1c.node.v1.RecentStats.CallingR\acalling\x12\x12\n" +
+	"\x04sent\x18\x0e \x03(\x03R\x04sent\x12\x18\n" +
+	"\awritten\x18\x0f \x01(\x03R\awritten\x1a\x9f\x01\n" +
 	"\aCalling\x12\x16\n" +
 	"\x06waited\x18\x01 \x01(\x01R\x06waited\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12 \n" +

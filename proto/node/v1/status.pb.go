@@ -234,9 +234,11 @@ type Status struct {
 	// Largest shares of the work of keyed steps.
 	Hotspots []*Hotspot `protobuf:"bytes,8,rep,name=hotspots,proto3" json:"hotspots,omitempty"`
 	// A sample for each second of the last five minutes, oldest first.
-	Trend         []*TrendSample `protobuf:"bytes,9,rep,name=trend,proto3" json:"trend,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Trend []*TrendSample `protobuf:"bytes,9,rep,name=trend,proto3" json:"trend,omitempty"`
+	// Memory that all jobs in the process of the leader may use together, in bytes; 0 for a program that runs alone.
+	NodeMemoryBound int64 `protobuf:"varint,10,opt,name=node_memory_bound,json=nodeMemoryBound,proto3" json:"node_memory_bound,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Status) Reset() {
@@ -330,6 +332,13 @@ func (x *Status) GetTrend() []*TrendSample {
 		return x.Trend
 	}
 	return nil
+}
+
+func (x *Status) GetNodeMemoryBound() int64 {
+	if x != nil {
+		return x.NodeMemoryBound
+	}
+	return 0
 }
 
 // Plan is the graph of a job at its current parallelism.
@@ -799,9 +808,11 @@ type Plan_Step struct {
 	Kind string         `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	At   *Plan_Position `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
 	// Names that the step had in earlier versions of the flow.
-	Aliases       []string `protobuf:"bytes,4,rep,name=aliases,proto3" json:"aliases,omitempty"`
-	Source        bool     `protobuf:"varint,5,opt,name=source,proto3" json:"source,omitempty"`
-	Sink          bool     `protobuf:"varint,6,opt,name=sink,proto3" json:"sink,omitempty"`
+	Aliases []string `protobuf:"bytes,4,rep,name=aliases,proto3" json:"aliases,omitempty"`
+	Source  bool     `protobuf:"varint,5,opt,name=source,proto3" json:"source,omitempty"`
+	Sink    bool     `protobuf:"varint,6,opt,name=sink,proto3" json:"sink,omitempty"`
+	// Go types of its records by output port, such as "main.Order".
+	Outputs       []string `protobuf:"bytes,7,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -876,6 +887,13 @@ func (x *Plan_Step) GetSink() bool {
 		return x.Sink
 	}
 	return false
+}
+
+func (x *Plan_Step) GetOutputs() []string {
+	if x != nil {
+		return x.Outputs
+	}
+	return nil
 }
 
 // Vertex is a chain of steps that run in the same tasks.
@@ -1265,7 +1283,9 @@ type Findings_Hop struct {
 	// Measurement that shows the cause, for people.
 	Why string `protobuf:"bytes,7,opt,name=why,proto3" json:"why,omitempty"`
 	// Remedy, for people; empty if there is none.
-	Help          string `protobuf:"bytes,8,opt,name=help,proto3" json:"help,omitempty"`
+	Help string `protobuf:"bytes,8,opt,name=help,proto3" json:"help,omitempty"`
+	// Set if the task keeps up with its input.
+	KeepsUp       bool `protobuf:"varint,9,opt,name=keeps_up,json=keepsUp,proto3" json:"keeps_up,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1356,6 +1376,13 @@ func (x *Findings_Hop) GetHelp() string {
 	return ""
 }
 
+func (x *Findings_Hop) GetKeepsUp() bool {
+	if x != nil {
+		return x.KeepsUp
+	}
+	return false
+}
+
 var File_node_v1_status_proto protoreflect.FileDescriptor
 
 const file_node_v1_status_proto_rawDesc = "" +
@@ -1370,7 +1397,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fperiod_nanos\x18\x02 \x01(\x03R\vperiodNanos\">\n" +
 	"\x13WatchStatusResponse\x12'\n" +
-	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xfb\x02\n" +
+	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xa7\x03\n" +
 	"\x06Status\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12 \n" +
@@ -1380,7 +1407,9 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x05bound\x18\x06 \x01(\v2\x14.node.v1.MemoryBoundR\x05bound\x12-\n" +
 	"\bfindings\x18\a \x01(\v2\x11.node.v1.FindingsR\bfindings\x12,\n" +
 	"\bhotspots\x18\b \x03(\v2\x10.node.v1.HotspotR\bhotspots\x12*\n" +
-	"\x05trend\x18\t \x03(\v2\x14.node.v1.TrendSampleR\x05trend\"\xb1\x06\n" +
+	"\x05trend\x18\t \x03(\v2\x14.node.v1.TrendSampleR\x05trend\x12*\n" +
+	"\x11node_memory_bound\x18\n" +
+	" \x01(\x03R\x0fnodeMemoryBound\"\xcb\x06\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +
@@ -1389,14 +1418,15 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x05steps\x18\x04 \x03(\v2\x12.node.v1.Plan.StepR\x05steps\x120\n" +
 	"\bvertices\x18\x05 \x03(\v2\x14.node.v1.Plan.VertexR\bvertices\x12(\n" +
 	"\x05edges\x18\x06 \x03(\v2\x12.node.v1.Plan.EdgeR\x05edges\x121\n" +
-	"\bwarnings\x18\a \x03(\v2\x15.node.v1.Plan.WarningR\bwarnings\x1a\x9c\x01\n" +
+	"\bwarnings\x18\a \x03(\v2\x15.node.v1.Plan.WarningR\bwarnings\x1a\xb6\x01\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12&\n" +
 	"\x02at\x18\x03 \x01(\v2\x16.node.v1.Plan.PositionR\x02at\x12\x18\n" +
 	"\aaliases\x18\x04 \x03(\tR\aaliases\x12\x16\n" +
 	"\x06source\x18\x05 \x01(\bR\x06source\x12\x12\n" +
-	"\x04sink\x18\x06 \x01(\bR\x04sink\x1aT\n" +
+	"\x04sink\x18\x06 \x01(\bR\x04sink\x12\x18\n" +
+	"\aoutputs\x18\a \x03(\tR\aoutputs\x1aT\n" +
 	"\x06Vertex\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\x03R\vparallelism\x12\x14\n" +
@@ -1436,7 +1466,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\aGarbage\x12\x16\n" +
 	"\x06factor\x18\x01 \x01(\x01R\x06factor\x12\x14\n" +
 	"\x05share\x18\x02 \x01(\x03R\x05share\x12\x0e\n" +
-	"\x02of\x18\x03 \x01(\tR\x02of\"\xfb\x02\n" +
+	"\x02of\x18\x03 \x01(\tR\x02of\"\x96\x03\n" +
 	"\bFindings\x12%\n" +
 	"\x0emeasured_nanos\x18\x01 \x01(\x03R\rmeasuredNanos\x12,\n" +
 	"\x05paths\x18\x02 \x03(\v2\x16.node.v1.Findings.PathR\x05paths\x125\n" +
@@ -1444,7 +1474,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"checkpoint\x18\x03 \x01(\v2\x15.node.v1.Findings.HopR\n" +
 	"checkpoint\x1a1\n" +
 	"\x04Path\x12)\n" +
-	"\x04hops\x18\x01 \x03(\v2\x15.node.v1.Findings.HopR\x04hops\x1a\xaf\x01\n" +
+	"\x04hops\x18\x01 \x03(\v2\x15.node.v1.Findings.HopR\x04hops\x1a\xca\x01\n" +
 	"\x03Hop\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\x03R\x04task\x12\x16\n" +
 	"\x06vertex\x18\x02 \x01(\tR\x06vertex\x12\x18\n" +
@@ -1453,7 +1483,8 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x04step\x18\x05 \x01(\tR\x04step\x12\x14\n" +
 	"\x05cause\x18\x06 \x01(\tR\x05cause\x12\x10\n" +
 	"\x03why\x18\a \x01(\tR\x03why\x12\x12\n" +
-	"\x04help\x18\b \x01(\tR\x04help\"s\n" +
+	"\x04help\x18\b \x01(\tR\x04help\x12\x19\n" +
+	"\bkeeps_up\x18\t \x01(\bR\akeepsUp\"s\n" +
 	"\aHotspot\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\x03R\x04task\x12\x16\n" +
 	"\x06vertex\x18\x02 \x01(\tR\x06vertex\x12\x12\n" +

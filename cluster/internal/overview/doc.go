@@ -1,0 +1,14 @@
+// Package overview judges a job by its status: whether it is well, and why not.
+//
+// [Of] returns a verdict, ranked findings with one cause and one remedy each, and the main figures. The commands why and
+// top, the console and the history all show its result, so they never disagree. [Vertex], [Subtasks] and [Splits] have
+// the details of one step, and [Cluster] sums up all jobs.
+//
+//	o := overview.Of(status)
+//	fmt.Println(o.Sentence) // Job shop is behind: the sink "orders" is slow.
+//
+// The sentence and the titles of findings have no keys and no texts of errors. Other texts have none if the status
+// comes from [Public].
+//
+// The package is pure. It belongs to the engine: programs do not import it.
+package overview
