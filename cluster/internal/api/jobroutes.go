@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httputil"
@@ -19,9 +18,8 @@ import (
 
 const metricsRoute = "GET /metrics"
 
-// jobRoutes has the routes of a running job, below /jobs/NAME.
+// jobRoutes has the routes of a running job, below /jobs/NAME. Its page is not among them; see pages.go.
 var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
-	"GET /{$}":        runningJob.servePage,
 	metricsRoute:      runningJob.serveMetrics,
 	"GET /healthz":    runningJob.servePhase,
 	"GET /why":        runningJob.serveWhy,
@@ -68,7 +66,9 @@ func (s services) serveFromLeader(w http.ResponseWriter, req, local *http.Reques
 	case leader != nil && (!isViewer(req.Context()) || local.Pattern == metricsRoute):
 		p := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodeHost})
 		p.Transport, p.ErrorLog = leader, s.server.clients.ErrorLog
-		p.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) { s.serveRecord(w, local, name, err) }
+		p.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) {
+			writeError(w, http.StatusNotFound, err)
+		}
 		p.ServeHTTP(w, req)
 	default:
 		s.serveLedJob(w, local, name)
@@ -77,9 +77,9 @@ func (s services) serveFromLeader(w http.ResponseWriter, req, local *http.Reques
 
 // serveLedJob serves one of jobRoutes from the status of a job.
 func (s services) serveLedJob(w http.ResponseWriter, req *http.Request, name string) {
-	m, err := s.Status(req.Context(), &nodev1.GetStatusRequest{Name: name, Trend: req.URL.Path == "/"}, false)
+	m, err := s.Status(req.Context(), &nodev1.GetStatusRequest{Name: name}, false)
 	if err != nil {
-		s.serveRecord(w, req, name, err)
+		writeError(w, http.StatusNotFound, err)
 		return
 	}
 	mux := http.NewServeMux()
@@ -90,35 +90,10 @@ func (s services) serveLedJob(w http.ResponseWriter, req *http.Request, name str
 	mux.ServeHTTP(w, req)
 }
 
-// serveRecord serves the page of a job that does not run, or whose leader does not answer. Such a job has no other
-// routes.
-func (s services) serveRecord(w http.ResponseWriter, req *http.Request, name string, why error) {
-	if req.URL.Path != "/" || req.Method != http.MethodGet || connect.CodeOf(why) == connect.CodeNotFound {
-		writeError(w, http.StatusNotFound, why)
-		return
-	}
-	m, err := s.recordOnly(req.Context(), name, why)
-	if err != nil {
-		writeError(w, http.StatusNotFound, err)
-		return
-	}
-	code := http.StatusOK
-	if !isOver(m.Job) {
-		code, m.Job = http.StatusBadGateway, report.WithoutLeader(m.Job, errors.New(m.Unavailable))
-	}
-	page, err := report.JobPage(m, s.about(req.Context(), m.Job))
-	writePage(w, code, page, err)
-}
-
 // A runningJob serves the routes of a job from its status.
 type runningJob struct {
 	services
 	status *nodev1.Status
-}
-
-func (j runningJob) servePage(w http.ResponseWriter, req *http.Request) {
-	page, err := report.JobPage(j.status, j.about(req.Context(), j.status.Job))
-	writePage(w, http.StatusOK, page, err)
 }
 
 func (j runningJob) serveMetrics(w http.ResponseWriter, req *http.Request) {

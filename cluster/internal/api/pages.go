@@ -4,15 +4,13 @@ import (
 	"net/http"
 	"net/url"
 
-	"connectrpc.com/connect"
-
 	"github.com/flyball-stream/flyball/cluster/console"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // registerPages adds the routes of the console. A server makes all its pages itself, also those of jobs that another
 // node leads, so that they fit the application that it serves.
-func (s services) registerPages(mux *http.ServeMux) {
+func (s services) registerPages(mux *router) {
 	mux.HandleFunc("GET /console/{file}", console.ServeFile)
 	mux.HandleFunc("GET /{$}", s.serveTopPage)
 	mux.HandleFunc("GET /jobs/{name}/{$}", func(w http.ResponseWriter, req *http.Request) {
@@ -46,8 +44,9 @@ func (s services) serveJobPage(w http.ResponseWriter, req *http.Request, name, r
 		writeError(w, http.StatusNotFound, err)
 		return
 	}
+	// A job that runs has no figures if its leader has an earlier release.
 	code := http.StatusOK
-	if r.Job.GetState() == nodev1.Job_STATE_WAITING {
+	if r.Job.GetState() == nodev1.Job_STATE_WAITING && r.Overview.GetPlanVersion() == "" {
 		code = http.StatusBadGateway
 	}
 	page, err := console.JobPage(root, r)

@@ -21,7 +21,9 @@ var rights = map[string]access.Right{
 	"GET /readyz/node": access.Probe,
 
 	"GET /{$}":                     access.View,
-	"GET /console/{file...}":       access.View,
+	"GET /console/{file}":          access.View,
+	"GET /jobs/{name}":             access.View,
+	"GET /jobs/{name}/{$}":         access.View,
 	"/jobs/{name}/{page...}":       access.View,
 	metricsRoute:                   access.View,
 	"GET /why":                     access.View,
