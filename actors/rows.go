@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,11 @@ func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err erro
 		return row, fmt.Errorf("table %q: %w: %w", table, ErrBadKey, err)
 	}
 
-	answer, err := j.awaitRow(ctx, q)
+	var answer message.Row
+	err = j.await(ctx, func() (bool, string) {
+		answer, _ = j.host.FindRow(ctx, q) // an error is that of a host that cannot be reached, so the attempt will end
+		return answer.IsAnswered, ""
+	})
 	row.Checkpoint = answer.Checkpoint
 	if err == nil && answer.Found {
 		err = operator.Call(func() (err error) {
@@ -61,20 +66,30 @@ func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err erro
 	return row, nil
 }
 
-// awaitRow repeats a request until the owner of its key answers.
-func (j *Job) awaitRow(ctx context.Context, q message.ReadRow) (message.Row, error) {
+// await repeats a request until the owner of its key answers. Ask may say what has kept the owner from answering.
+func (j *Job) await(ctx context.Context, ask func() (isAnswered bool, obstacle string)) error {
+	why := "the flow starts, restarts or moves the key"
 	for ; ctx.Err() == nil; env.Wait(ctx, rowPause) {
-		select {
-		case <-j.ended:
-			return message.Row{}, fmt.Errorf("%w: flow %q %w", ErrNoAnswer, j.graph.Flow, ErrNotRunning)
-		default:
+		if j.hasEnded() {
+			return fmt.Errorf("%w: flow %q %w", ErrNoAnswer, j.graph.Flow, ErrNotRunning)
 		}
-		// An error is that of a host that cannot be reached, so the attempt will end.
-		if row, err := j.host.FindRow(ctx, q); err == nil && row.IsAnswered {
-			return row, nil
+		isAnswered, obstacle := ask()
+		if isAnswered {
+			return nil
 		}
+		why = cmp.Or(obstacle, why)
 	}
-	return message.Row{}, fmt.Errorf("%w: the flow starts, restarts or moves the key; ask again", ErrNoAnswer)
+	return fmt.Errorf("%w: %s; ask again", ErrNoAnswer, why)
+}
+
+// hasEnded reports whether Run has returned.
+func (j *Job) hasEnded() bool {
+	select {
+	case <-j.ended:
+		return true
+	default:
+		return false
+	}
 }
 
 func (j *Job) describeServed() string {

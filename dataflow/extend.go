@@ -24,6 +24,7 @@ func addExtension(s extend.Step) func(port int) bool {
 	}
 
 	g := inputs[0].g
+	s.KeyHash = s.Hash
 	at := g.add(s.Step, inputs, opts)
 	for i, to := range s.To {
 		s.Outputs = append(s.Outputs, to.(binder).bind(port{g: g, step: at, port: i}, s.Hash))

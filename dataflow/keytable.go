@@ -133,7 +133,11 @@ func (e *entryKeys) open(b *state.Backend, t tableSpec, value reflect.Type) (*st
 	if e.HasPointers() {
 		spec.Own = e.own
 	}
-	return state.OpenTable(b, spec)
+	table, err := state.OpenTable(b, spec)
+	if err == nil {
+		e.present(table.Presenter())
+	}
+	return table, err
 }
 
 // Schema returns the schema of the keys: a struct of two fields, or only the stream's key if

@@ -114,6 +114,7 @@ func (l *listCell) bind(s *scope, b *state.Backend) (err error) {
 		return err
 	}
 	l.expiry, err = openExpiry(&l.handle, b, s.whole, l)
+	l.present()
 	return err
 }
 

@@ -136,6 +136,7 @@ func (m *mapCell) bind(s *scope, b *state.Backend) (err error) {
 	if m.expiry, err = openExpiry(&m.handle, b, m.keys, m); err != nil {
 		return err
 	}
+	m.expiry.present(m.table)
 	b.Derive(state.Derivation{Add: m.indexGroups, Remove: m.unindexGroups, Memory: m.indexMemory})
 	return nil
 }

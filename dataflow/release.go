@@ -19,6 +19,7 @@ func (m *processor) hold(h *heldInput, in *operator.UntypedKeyed) error {
 				continue
 			}
 			late++
+			operator.ReportLate(s.out, in.Batch(), i, -1)
 		}
 		r := placedRecord{h.Key.At(in.Keys, i), h.Value.At(in.Values, i), in.Hashes[i], at}
 		if err := m.applyOne(h.Value, h.process, r); err != nil {

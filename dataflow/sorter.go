@@ -102,6 +102,7 @@ func (h *heldInput) open(b *state.Backend, name string) (err error) {
 	if err != nil {
 		return err
 	}
+	h.present()
 	h.queue = state.NewTimeIndex(b, state.IndexSpec[struct{}]{
 		Table: h.table, Item: func(_, _ unsafe.Pointer) struct{} { return struct{}{} },
 	})

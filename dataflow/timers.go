@@ -55,7 +55,7 @@ func (t *timers) open(s *scope, b *state.Backend, name string, processingTime bo
 		return err
 	}
 
-	t.repeats = map[uint64]int{}
+	t.repeats, t.table.Presenter().Items = map[uint64]int{}, presentTimer
 	queue := state.IndexSpec[key]{
 		Table: t.table, Item: func(entry, _ unsafe.Pointer) key { return t.keys.streamKey(entry).clone() },
 	}

@@ -75,6 +75,7 @@ func (v *valueCell) bind(s *scope, b *state.Backend) (err error) {
 	}
 	v.element = raw.TypeOf(v.value)
 	v.expiry, err = openExpiry(&v.handle, b, s.whole, v)
+	v.expiry.present(v.table)
 	return err
 }
 

@@ -136,7 +136,7 @@ func (d *deployment) newEnvironment(p *plan.Plan, settings task.Settings) *task.
 			Manifest: order.Restored, Store: h.Store, Declared: order.Declared,
 			Runs: snapshot.RunsOf(order.Restored), Elsewhere: d.readSegment,
 		},
-		Counters: d.connectors.Counters, Conditions: meter.NewConditions(),
+		Counters: d.connectors.Counters, Conditions: meter.NewConditions(), Taps: h.taps, Drops: d.connectors.Drops,
 		Loaded: task.NewLoaded(), Ctx: ctx, Start: make(chan struct{}),
 	}
 }

@@ -11,10 +11,12 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
+	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/peek"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -57,6 +59,8 @@ type Host struct {
 	Store *snapshot.Store
 	Clock env.Clock
 	graph *plan.Graph
+	steps func() []*peek.Step
+	taps  *probe.Taps
 
 	system        *actor.ActorSystem
 	onTaskPanic   actor.PropsOption
@@ -79,6 +83,7 @@ func New(g *plan.Graph, cfg Config) (*Host, error) {
 		Config: cfg, graph: g, Clock: env.NewClock(), deploying: make(chan struct{}, 1),
 		requests: newRequests(), replicas: map[string]*snapshot.Store{},
 	}
+	h.steps, h.taps = sync.OnceValue(func() []*peek.Step { return peek.Steps(g) }), probe.NewTaps(h.Clock)
 	if h.Exchange == nil {
 		h.Exchange = NewExchange(nil, nil)
 	}
@@ -194,8 +199,6 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 		return h.summarize(), nil
 	case message.Propose:
 		return h.propose(m), nil
-	case message.ReadRow:
-		return h.readRow(ctx, m)
 	case message.SetRoster:
 		return message.Done{}, h.setRoster(ctx, m)
 	case message.FetchState:
@@ -222,6 +225,21 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 			return message.Done{}, d.notifySources(ctx, m.Checkpoint)
 		}
 		return message.Done{}, nil
+	}
+	return h.handleRead(ctx, request)
+}
+
+// handleRead carries out a request that comes from outside the job, and changes nothing of it.
+func (h *Host) handleRead(ctx context.Context, request any) (answer any, err error) {
+	switch m := request.(type) {
+	case message.ReadRow:
+		return h.readRow(ctx, m)
+	case message.ReadTap:
+		return h.readTap(m)
+	case message.ListDropped:
+		return h.listDropped(m), nil
+	case message.ReadState:
+		return h.readState(ctx, m)
 	}
 	return nil, fmt.Errorf("%T is not a request to a host", request)
 }

@@ -230,6 +230,8 @@ func (a *app) commands() []*cli.Command {
 		a.askCommand("why [JOB]", "show what limits a job, or the program at -http", a.explainJob, "http"),
 		withFlags(a.askCommand("savepoint [JOB]", "take a checkpoint of a job, or of the program at -http, that is "+
 			"kept until it is deleted", a.savepoint, "http"), &a.savepointFlags),
+		a.tapCommand(),
+		a.stateCommand(),
 		a.rescaleCommand(),
 		a.balanceCommand(),
 		a.tuneCommand(),

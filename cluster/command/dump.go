@@ -12,6 +12,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -36,7 +37,12 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	if key := a.dumpFlags.Key; key != "" && !json.Valid([]byte(key)) {
 		return usagef(`-key %s: want JSON, such as 7, '"a"' or '{"Shop":"a"}'`, key)
 	}
+	return a.viewCheckpoint(id, func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) })
+}
 
+// viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It neither locks nor changes the state
+// directory.
+func (a *app) viewCheckpoint(id uint64, f func(*restore.Restored) error) (err error) {
 	dir := a.settings.State
 	owner, err := snapshot.Owner(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,33 +68,39 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	if err != nil {
 		return err
 	}
-	return a.dumpStep(ctx, s, m, cmd.Args().Get(1))
+	if m.Final {
+		return fmt.Errorf("checkpoint %d has no state, because the input had ended; name an earlier one", m.ID)
+	}
+	r := &restore.Restored{Manifest: m, Store: s, Runs: snapshot.RunsOf(m)}
+	r.Elsewhere = func(snapshot.Ref) ([]byte, error) {
+		return nil, errors.New("a part of it is in the state directory of another node")
+	}
+	return f(r)
 }
 
-func (a *app) dumpStep(ctx context.Context, s *snapshot.Store, m *snapshot.Manifest, step string) error {
-	states := map[string][]string{} // by step
+func (a *app) dumpStep(ctx context.Context, r *restore.Restored, step string) error {
+	m, states := r.Manifest, map[string][]string{} // by step
 	for _, t := range m.Tasks {
 		for _, st := range t.States {
 			states[st.Step] = append(states[st.Step], st.State)
 		}
 	}
-	if m.Final {
-		return fmt.Errorf("checkpoint %d has no state, because the input had ended; name an earlier one", m.ID)
-	} else if states[step] == nil {
+	if states[step] == nil {
 		return fmt.Errorf("checkpoint %d has no state of step %q; want one of %q", m.ID, step,
 			slices.Sorted(maps.Keys(states)))
 	}
 
-	r := restore.Restored{Manifest: m, Store: s, Runs: snapshot.RunsOf(m)}
-	r.Elsewhere = func(snapshot.Ref) ([]byte, error) {
-		return nil, errors.New("a part of it is in the state directory of another node")
-	}
 	stored, out := r.Step(step, keyed.AllGroups(m.KeyGroups)), bufio.NewWriter(a.Stdout)
-	wanted := parseJSON([]byte(a.dumpFlags.Key))
+	wanted, printed := parseJSON([]byte(a.dumpFlags.Key)), false
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(states[step]))) {
 		quoted, _ := json.Marshal(name)
 		err := keyed.Dump(stored, name, func(key, value []byte) (err error) {
-			if a.dumpFlags.Key == "" || isEntryOf(parseJSON(key), wanted) {
+			owner := key
+			if strings.HasPrefix(name, "held/") { // held records have their key in the value
+				owner = value
+			}
+			if a.dumpFlags.Key == "" || isEntryOf(parseJSON(owner), wanted) {
+				printed = true
 				_, err = fmt.Fprintf(out, `{"state":%s,"key":%s,"value":%s}`+"\n", quoted, key, value)
 			}
 			return cmp.Or(err, ctx.Err())
@@ -96,6 +108,9 @@ func (a *app) dumpStep(ctx context.Context, s *snapshot.Store, m *snapshot.Manif
 		if err != nil {
 			return errors.Join(fmt.Errorf("dump state %q of checkpoint %d: %w", name, m.ID, err), out.Flush())
 		}
+	}
+	if !printed && a.dumpFlags.Key != "" {
+		a.warn(fmt.Sprintf("no entry has the key %s; without -key, the dump shows how keys are written", a.dumpFlags.Key))
 	}
 	return out.Flush()
 }

@@ -27,24 +27,39 @@ func (t tables) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.Ge
 	return t.askJob(ctx, q)
 }
 
-// askJob asks the leader of a job. If a client has sent the request, it follows the job to its next leader.
+// askJob asks the leader of a job.
 func (t tables) askJob(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
+	return askRunning(ctx, t.node, q, api.Client.GetRow, func(e *epoch) (*nodev1.GetRowResponse, error) {
+		return api.ReadRow(ctx, e.flow, q)
+	})
+}
+
+// askRunning is [askLeader] for a request that needs a running job, and whose ctx ends after [api.RowTime]. If a client
+// has sent the request, it follows the job to its next leader.
+func askRunning[Q interface{ GetName() string }, A any](
+	ctx context.Context, n *Node, q Q,
+	ask func(api.Client, context.Context, Q) (A, error), here func(*epoch) (A, error),
+) (A, error) {
+	var why error // of the latest request that has not been cut short
 	for {
-		a, err := askLeader(ctx, t.node, q, api.Client.GetRow, func(j *job) (*nodev1.GetRowResponse, error) {
+		a, err := askLeader(ctx, n, q, ask, func(j *job) (a A, err error) {
 			e, err := j.awaitLedEpoch(ctx)
 			if err != nil {
-				return nil, err
+				return a, err
 			}
-			return api.ReadRow(ctx, e.flow, q)
+			return here(e)
 		})
 		isLate := connect.CodeOf(err) == connect.CodeDeadlineExceeded
 		if err == nil || api.Caller(ctx) != "" || !isRetryable(err) && !isLate && ctx.Err() == nil {
 			return a, err
 		}
+		if why == nil || !isLate && ctx.Err() == nil {
+			why = err
+		}
 		env.Wait(ctx, askPause)
 		if isLate || ctx.Err() != nil {
-			return nil, connect.NewError(connect.CodeUnavailable, fmt.Errorf("job %s has not answered for %v: %w",
-				q.Name, api.RowTime, api.Plain(err)))
+			return a, connect.NewError(connect.CodeUnavailable, fmt.Errorf("job %s has not answered for %v: %w",
+				q.GetName(), api.RowTime, api.Plain(why)))
 		}
 	}
 }

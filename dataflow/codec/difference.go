@@ -32,7 +32,7 @@ func (d *differ) shapes(was, now *shape, path string) string {
 		same = same && baseName(was.name) == baseName(now.name)
 	}
 	for i := 0; same && i < len(was.fields); i++ {
-		same = was.fields[i].name == now.fields[i].name
+		same = was.fields[i].name == now.fields[i].name || was.fields[i].name == tagSecret && now.fields[i].isBare
 	}
 	if !same {
 		if path == "" {

@@ -32,7 +32,9 @@
 //
 // All fields of a struct are encoded, also unexported ones, because losing state without a
 // message would be worse than a few more bytes. A field with the tag `flyball:"-"` is left
-// out. A field with the tag `flyball:"name"` is stored under that name.
+// out. A field with the tag `flyball:"name"` is stored under that name. The tags
+// `flyball:"secret"` and `flyball:"name,secret"` mask a field wherever values are shown; it is
+// stored like any other.
 //
 // # Changing a type
 //

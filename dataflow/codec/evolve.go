@@ -161,7 +161,7 @@ func (c *decodeCompiler) addFields(
 		return err
 	}
 	now := map[string]member{}
-	for _, m := range members(t) {
+	for _, m := range membersFor(s, t) {
 		now[m.stored] = m
 	}
 

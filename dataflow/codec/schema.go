@@ -67,8 +67,9 @@ type shape struct {
 }
 
 type field struct {
-	name  string
-	shape *shape
+	name   string
+	shape  *shape
+	isBare bool // see member; never in a stored schema
 }
 
 // Schema describes the bytes that a Codec writes: kinds, field names in order, and the Go names of
@@ -103,7 +104,7 @@ type Part struct {
 func StructOf(name string, parts ...Part) Schema {
 	s := &shape{kind: kindStruct, name: name}
 	for _, p := range parts {
-		s.fields = append(s.fields, field{p.Name, p.Schema.root})
+		s.fields = append(s.fields, field{name: p.Name, shape: p.Schema.root})
 	}
 	return Schema{root: s}
 }

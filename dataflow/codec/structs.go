@@ -18,20 +18,22 @@ var (
 type member struct {
 	reflect.StructField
 	stored string
+	// isBare says that the whole tag is "secret". In the first releases that was the stored name.
+	isBare bool
 }
 
 // members returns the encoded fields of struct t, in the order of their declaration.
 func members(t reflect.Type) []member {
 	var ms []member
 	for f := range t.Fields() {
-		tag := f.Tag.Get(tagKey)
+		tag := nameInTag(f)
 		if tag == "-" || f.Name == "_" {
 			continue
 		}
 		if tag == "" {
 			tag = f.Name
 		}
-		ms = append(ms, member{f, tag})
+		ms = append(ms, member{f, tag, f.Tag.Get(tagKey) == tagSecret})
 	}
 	return ms
 }
@@ -161,7 +163,7 @@ func (b *shapeBuilder) fillStruct(s *shape, t reflect.Type, path string) error {
 		if err != nil {
 			return err
 		}
-		s.fields = append(s.fields, field{m.stored, fs})
+		s.fields = append(s.fields, field{name: m.stored, shape: fs, isBare: m.isBare})
 	}
 	return nil
 }

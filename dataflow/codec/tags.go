@@ -3,6 +3,7 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -11,7 +12,32 @@ const (
 	tagKey = "flyball"
 	// tagGone is the beginning of a blank field's tag that names a removed field.
 	tagGone = "gone="
+	// tagSecret marks a field that is masked wherever values are shown. It stands alone, or behind a comma.
+	tagSecret = "secret"
 )
+
+// nameInTag returns the tag of a field without tagSecret.
+func nameInTag(f reflect.StructField) string {
+	if tag := f.Tag.Get(tagKey); tag != tagSecret {
+		return strings.TrimSuffix(tag, ","+tagSecret)
+	}
+	return ""
+}
+
+// membersFor returns the members of struct t with the names that they have in the stored struct s.
+func membersFor(s *shape, t reflect.Type) []member {
+	all := members(t)
+	isStored := func(name string) bool {
+		return slices.ContainsFunc(s.fields, func(f field) bool { return f.name == name })
+	}
+	if !isStored(tagSecret) || slices.ContainsFunc(all, func(m member) bool { return m.stored == tagSecret }) {
+		return all
+	}
+	if i := slices.IndexFunc(all, func(m member) bool { return m.isBare && !isStored(m.stored) }); i >= 0 {
+		all[i].stored = tagSecret
+	}
+	return all
+}
 
 // removedFields returns the stored names of the fields that the tags of struct t declare as
 // removed.
@@ -38,7 +64,8 @@ func checkTags(t reflect.Type, path string) error {
 	gone := map[string]bool{}
 
 	for f := range t.Fields() {
-		tag, ok := f.Tag.Lookup(tagKey)
+		_, ok := f.Tag.Lookup(tagKey)
+		tag := nameInTag(f)
 		name, removal := strings.CutPrefix(tag, tagGone)
 		switch {
 		case !ok && strings.Contains(string(f.Tag), tagKey):
@@ -76,7 +103,7 @@ func checkFields(s *shape, t reflect.Type, path string) error {
 
 	current, declared := map[string]bool{}, removedFields(t)
 	var added, removed []string
-	for _, m := range members(t) {
+	for _, m := range membersFor(s, t) {
 		current[m.stored] = true
 		if !stored[m.stored] {
 			added = append(added, m.Name)
@@ -108,7 +135,7 @@ func checkMapKey(s *shape, t reflect.Type, path string) error {
 	}
 
 	now := map[string]member{}
-	for _, m := range members(t) {
+	for _, m := range membersFor(s, t) {
 		now[m.stored] = m
 	}
 	for _, f := range s.fields {

@@ -3,6 +3,8 @@ package operator
 import (
 	"fmt"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 )
 
 // maxKeyText limits the bytes of a key in stats.
@@ -16,7 +18,10 @@ func (k *Keyed[K, T]) KeyText(record int) string { return keyText(k.Keys[record]
 
 //go:noinline
 func keyText(key any) string {
-	text := fmt.Sprint(key)
+	text, isMasked := render.Masked(key)
+	if !isMasked {
+		text = fmt.Sprint(key)
+	}
 	if len(text) > maxKeyText {
 		text = text[:maxKeyText] + "…"
 	}

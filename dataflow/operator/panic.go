@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -35,13 +36,16 @@ func (p *Panic) Unwrap() error {
 // maxRecord limits the length of a record in an error message.
 const maxRecord = 1 << 10
 
-// Describe returns a record as text for an error message, of at most 1 KiB.
+// Describe returns a record as text for an error message, of at most 1 KiB. A record with
+// fields that are tagged flyball:"secret" is JSON, in which these are masked.
 //
 //go:noinline
 func Describe(record any) string {
-	s := fmt.Sprintf("%+v", record)
+	s, isMasked := render.Masked(record)
 	if str, ok := record.(string); ok {
 		s = fmt.Sprintf("%q", str)
+	} else if !isMasked {
+		s = fmt.Sprintf("%+v", record)
 	}
 	if len(s) > maxRecord {
 		s = s[:maxRecord] + "…"

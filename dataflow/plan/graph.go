@@ -138,6 +138,8 @@ type Step struct {
 	Delay time.Duration
 	// Grid is the area whose tiles are the key groups of the step's input, nil unless its keys are places.
 	Grid *Grid
+	// KeyHash is the func(K) uint64 that hashes the keys of the step's outputs. If it is nil, package codec does.
+	KeyHash any
 	// HotKeys says whether the step splits hot keys, could do so, or cannot.
 	HotKeys HotKeys
 	// NeedsRows says that the step must get all updates of its tables, from the first one. It cannot be added behind a

@@ -104,6 +104,7 @@ func (h *historian[K, V]) Process(_ int, b operator.Batch, out operator.Outbox) 
 		var err error
 		if hash := in.Hashes[i]; at < h.clock.ahead.Watermark(hash, h.clock.watermark) {
 			h.lates++
+			operator.ReportLate(out, b, i, 1)
 			err = h.late.Put(in.Values[i].Record, at, out)
 		} else {
 			err = h.insert(&version[K, V]{stamp{At: at}, in.Values[i]}, hash, out)

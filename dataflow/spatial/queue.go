@@ -70,7 +70,9 @@ func (q *queue) open(b *state.Backend, g *grid, group string) (err error) {
 	for i := range q.hashes {
 		q.hashes[i] = groupHash(int32(i), b.Groups())
 	}
-	q.table, err = q.values.open(b, q.hash, g.meaning(), group)
+	if q.table, err = q.values.open(b, q.hash, g.meaning(), group); err == nil {
+		q.table.Presenter().Hidden = true // it has only some of the values, and not by key
+	}
 	return err
 }
 

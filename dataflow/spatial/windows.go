@@ -103,9 +103,12 @@ type tiledWindows struct {
 func (w *tiledWindows) openGrid(b *state.Backend) error {
 	// The table must be dropped together with the tables of the windows, so it joins their group.
 	first := b.Schemas()[0].State
-	_, err := state.Open(b, state.Spec[int32, bool]{
+	t, err := state.Open(b, state.Spec[int32, bool]{
 		Name: "grid", Hash: w.grid.hash, Meaning: w.grid.meaning(), Group: groupOfTable[first],
 	})
+	if err == nil {
+		t.Table().Presenter().Hidden = true
+	}
 	return err
 }
 

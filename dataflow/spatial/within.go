@@ -152,7 +152,10 @@ func (p *typedPoints[T, U]) admit(b operator.Batch, c *clock, out operator.Outbo
 		if at >= watermark || p.late == nil {
 			in.Values[n], in.Times[n], in.Hashes[n] = in.Values[i], max(at, watermark), in.Hashes[i]
 			n++
-		} else if err := p.late.Put(in.Values[i].Record, at, out); err != nil {
+			continue
+		}
+		operator.ReportLate(out, b, i, 2)
+		if err := p.late.Put(in.Values[i].Record, at, out); err != nil {
 			return arrivals{}, 0, err
 		}
 	}

@@ -94,6 +94,7 @@ type Table struct {
 	decodedValue         unsafe.Pointer // value that a restore decodes before it copies it to an entry
 
 	tableSpill
+	presenter Presenter
 }
 
 // newTable returns an empty table.

@@ -13,10 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/peek"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -36,6 +38,7 @@ const maxLogged = 10
 // A Set has the sources and sinks of an attempt on one host. Any goroutine may call its methods.
 type Set struct {
 	Counters *meter.Counters // of the connectors and operators
+	Drops    *probe.Drops    // the same
 	cfg      Config
 	ctx      context.Context // of the connectors
 	cancel   context.CancelFunc
@@ -52,7 +55,7 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 	attempt, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
 	s := &Set{
-		cfg: cfg, Counters: meter.NewCounters(), ctx: attempt, cancel: cancel,
+		cfg: cfg, Counters: meter.NewCounters(), Drops: probe.NewDrops(), ctx: attempt, cancel: cancel,
 		gauges: map[stats.CounterKey]func() float64{}, waits: map[*stats.Wait]bool{},
 	}
 
@@ -159,6 +162,9 @@ func (s *Set) refuse(step *plan.Step, record any, err error) error {
 			"dataflow.OnRefused(dataflow.Drop)", operator.Describe(record), err))
 	}
 	s.Counters.Add(step.Name, "dropped", 1)
+	if bin := s.Drops.Bin(step.Name, message.Refused); bin.Takes() {
+		bin.Add(message.Dropped{Record: peek.Value(record), Subtask: -1, Reason: fmt.Sprint(err)})
+	}
 	if s.dropped.Add(1) <= maxLogged {
 		s.cfg.Log.Warn("dropped a record that was refused", "step", step.Name, "record", operator.Describe(record),
 			"err", err)

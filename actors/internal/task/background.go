@@ -129,6 +129,8 @@ func (b background) wait(ready <-chan struct{}) (isReady bool, err error) {
 		isReady = true
 	case <-g.timer.C:
 		g.due = 0
+	case q := <-t.questions.waiting:
+		t.answer(q)
 	case result := <-early:
 		t.checkpoints.acknowledge(result)
 	case <-t.stop:

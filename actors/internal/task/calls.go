@@ -27,6 +27,7 @@ func (s *stage) process(port int, b operator.Batch) error {
 		if err := s.processCall(port, part); err != nil {
 			return err
 		}
+		s.task.answerWaiting()
 	}
 	b.Release()
 	return nil
@@ -40,6 +41,10 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 	}
 	if err := s.copyKept(port, b); err != nil {
 		return message.AtStep(err, s.step.Name, s.kind)
+	}
+
+	if s.tapsInput && s.tap.IsOpen() {
+		s.tap.Pass(b, s.subtask)
 	}
 
 	size, began := b.Len(), s.workTime()

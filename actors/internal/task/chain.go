@@ -151,6 +151,7 @@ type consumer interface {
 type stage struct {
 	step  *plan.Step
 	index int32 // in the chain
+	task  *Task
 	env   *Environment
 	meter *meter.Meter
 	ctx   context.Context // ends with the attempt
@@ -164,6 +165,7 @@ type stage struct {
 	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit or services
 	isTimed bool              // the latest call was long enough for an exact clock
 	backend
+	probes
 
 	caller   operator.Caller // op, if it calls a service in the background
 	service  meter.Service
@@ -247,7 +249,12 @@ func (s *stage) Emit(port int, b operator.Batch) error {
 	if err := s.checkState(nil); err != nil {
 		return err
 	}
-	if port >= len(s.outputs) || len(s.outputs[port]) == 0 {
+	if port > 0 {
+		s.keepFailures(port, b)
+	} else if s.tap.IsOpen() && !s.tapsInput {
+		s.tap.Pass(b, s.subtask)
+	}
+	if !s.hasConsumer(port) {
 		b.Release()
 		return nil
 	}

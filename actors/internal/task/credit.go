@@ -197,6 +197,8 @@ func (o *outbox) awaitCredit(channels []*channel.Out) error {
 		}
 		select {
 		case <-t.wake:
+		case q := <-t.questions.waiting:
+			t.answer(q)
 		case <-t.stop:
 			return operator.ErrStopped
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/restore"
@@ -53,6 +54,8 @@ type Environment struct {
 	Store        *snapshot.Store
 	Restored     *restore.Restored
 	Counters     *meter.Counters
+	Taps         *probe.Taps
+	Drops        *probe.Drops
 	Conditions   *meter.Conditions
 	Loaded       *Loaded
 	Channels     int             // of the latest assignment, on all hosts

@@ -22,6 +22,7 @@ func New(env *Environment, a *plan.Assignment, id message.TaskID, stop <-chan st
 		ID: id, Vertex: v, Meter: meter.New(), env: env, subtask: id.Subtask, stop: stop, assignment: a,
 		log: env.Log.With("vertex", v.Name, "subtask", id.Subtask), move: move{joins: a.Version > 1},
 	}
+	t.questions.waiting = make(chan *question, maxQuestions)
 	t.setGroups(members.Groups(members.Index(id.Number)))
 	t.chain.task = t
 	t.checkpoints.task, t.checkpoints.encodeAt = t, operator.MaxTimestamp
@@ -80,7 +81,7 @@ func (t *Task) newStage(step *plan.Step) *stage {
 	s := &stage{
 		step: step, index: int32(len(t.chain.stages)), env: t.env, meter: t.Meter, ctx: t.env.Ctx,
 		kind: message.User, outputs: make([][]consumer, len(step.Outputs)),
-		watermark: operator.MinTimestamp, announced: operator.MinTimestamp,
+		watermark: operator.MinTimestamp, announced: operator.MinTimestamp, task: t, probes: t.newProbes(step),
 	}
 	s.calls = t.firstCalls(step.Name)
 
@@ -178,6 +179,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 // setGroups sets the key groups that the task owns.
 func (t *Task) setGroups(groups []int) {
 	t.groups = groups
+	t.questions.groups.Store(&groups)
 	if !t.hasKeyedInputs() {
 		return
 	}

@@ -298,6 +298,7 @@ func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 func (s *source) emitToChain(b, late operator.Batch) error {
 	if late != nil {
 		s.env.Counters.Add(s.step.Name, "late", int64(late.Len()))
+		s.chain.head().keepBehind(late)
 		if err := s.chain.head().Emit(plan.LatePort, late); err != nil {
 			return err
 		}
@@ -322,6 +323,7 @@ func (s *source) emitRefused(
 ) error {
 	n, step := refused.Len(), s.step.Name
 	split.recordActivity(s.env.Conditions.Up.Load())
+	s.chain.head().keepUnreadable(split.ID, refused.Values)
 	if s.spec.OnError == plan.Drop {
 		s.env.Counters.Add(step, "dropped", int64(n))
 		refused.Release()

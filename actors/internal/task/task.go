@@ -61,6 +61,7 @@ type Task struct {
 	checkpoints checkpoints
 	goroutines  goroutines
 	served      served
+	questions   questions
 	regulator   *regulator
 	measured    measuredState
 	size        stateSize // as last published
@@ -84,7 +85,8 @@ func (t *Task) Send(msg any) { t.mailbox.Send(msg) }
 
 // Receive handles one message from the mailbox. It must not run concurrently with itself or with Close.
 func (t *Task) Receive(msg any) {
-	if t.hasFailed {
+	t.answerWaiting()
+	if _, ok := msg.(asked); ok || t.hasFailed {
 		return
 	}
 	began := t.env.Clock.Mono()

@@ -18,6 +18,7 @@ type Client struct {
 	nodev1connect.StatusServiceClient
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
+	nodev1connect.InspectServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -31,6 +32,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewStatusServiceClient(c, url, options...),
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),
+		nodev1connect.NewInspectServiceClient(c, url, options...),
 	}
 }
 

@@ -14,6 +14,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux, all := http.NewServeMux(), s.services()
 	all.register(mux)
 	all.registerTables(mux)
+	s.services().registerInspect(mux)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		warning, err := s.Process.Readiness()
 		writeReadiness(w, warning, err)

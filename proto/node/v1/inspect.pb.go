@@ -352,7 +352,9 @@ type TapResponse struct {
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The records that the step has emitted since the previous response, whether they were shown or not.
 	Passed uint64 `protobuf:"varint,3,opt,name=passed,proto3" json:"passed,omitempty"`
-	// Those of them that were rendered, and searched for the text.
+	// Those of them that have the key; all if the request has none.
+	Selected uint64 `protobuf:"varint,7,opt,name=selected,proto3" json:"selected,omitempty"`
+	// Those of the selected records that were rendered, and searched for the text.
 	Examined uint64 `protobuf:"varint,4,opt,name=examined,proto3" json:"examined,omitempty"`
 	// The job has restarted since the previous response, so the records of this and later ones may repeat earlier ones.
 	Restarted bool `protobuf:"varint,5,opt,name=restarted,proto3" json:"restarted,omitempty"`
@@ -409,6 +411,13 @@ func (x *TapResponse) GetCursor() string {
 func (x *TapResponse) GetPassed() uint64 {
 	if x != nil {
 		return x.Passed
+	}
+	return 0
+}
+
+func (x *TapResponse) GetSelected() uint64 {
+	if x != nil {
+		return x.Selected
 	}
 	return 0
 }
@@ -631,10 +640,11 @@ func (x *ListDroppedResponse) GetNotes() []string {
 }
 
 type DroppedRecord struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Step    string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	Subtask int32                  `protobuf:"varint,2,opt,name=subtask,proto3" json:"subtask,omitempty"`
-	Kind    DropKind               `protobuf:"varint,3,opt,name=kind,proto3,enum=node.v1.DropKind" json:"kind,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// -1 if the service of a sink has refused the record.
+	Subtask int32    `protobuf:"varint,2,opt,name=subtask,proto3" json:"subtask,omitempty"`
+	Kind    DropKind `protobuf:"varint,3,opt,name=kind,proto3,enum=node.v1.DropKind" json:"kind,omitempty"`
 	// When it was dropped.
 	Time *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	// Absent if the record has none.
@@ -1269,11 +1279,12 @@ const file_node_v1_inspect_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\tH\x00R\x03key\x88\x01\x01\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursorB\x06\n" +
-	"\x04_key\"\xbe\x01\n" +
+	"\x04_key\"\xda\x01\n" +
 	"\vTapResponse\x12/\n" +
 	"\arecords\x18\x01 \x03(\v2\x15.node.v1.TappedRecordR\arecords\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n" +
 	"\x06passed\x18\x03 \x01(\x04R\x06passed\x12\x1a\n" +
+	"\bselected\x18\a \x01(\x04R\bselected\x12\x1a\n" +
 	"\bexamined\x18\x04 \x01(\x04R\bexamined\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12\x14\n" +
 	"\x05notes\x18\x06 \x03(\tR\x05notes\"\xd8\x01\n" +

@@ -137,6 +137,7 @@ func (j *join) processAll(port int, in *operator.UntypedKeyed, out operator.Outb
 		watermark := j.groups.Watermark(in.Hashes[i], j.watermark)
 		if in.Times[i] < watermark {
 			late++
+			operator.ReportLate(out, in.Batch(), i, -1)
 			continue
 		}
 		a := arrival{port, s.Key.At(in.Keys, i), s.Value.At(in.Values, i), in.Hashes[i], in.Times[i], false}

@@ -55,7 +55,15 @@ func (s *side) open(b *state.Backend, name string, hash func(key unsafe.Pointer)
 		Hash:    func(entry unsafe.Pointer) uint64 { return s.placeOf(entry).hash(hash(entry)) },
 		Meaning: []state.Property{{Name: "kind", Value: "interval join"}},
 	})
+	if err == nil {
+		s.table.Presenter().Items = present
+	}
 	return err
+}
+
+// present shows a stored record with its event time; see [state.Presenter].
+func present(entry, value reflect.Value, yield func(state.Item)) {
+	yield(state.Item{Label: entry.Field(2), At: new(entry.Field(1).Int()), Value: value.Field(0)})
 }
 
 func (s *side) placeOf(entry unsafe.Pointer) *place {

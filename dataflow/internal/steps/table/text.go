@@ -1,15 +1,14 @@
 package table
 
 import (
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/keytext"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
@@ -28,7 +27,7 @@ func NewText(key, row reflect.Type) (t *Text, err error) {
 	t.keyType, errs[0] = codec.KeyTypeOf(key)
 	t.hasher, errs[1] = codec.HasherOf(key)
 	t.keyCodec, errs[2] = codec.OfType(key)
-	if err = errors.Join(errs[:]...); err == nil && !isText(key) {
+	if err = errors.Join(errs[:]...); err == nil && !keytext.IsText(key) {
 		err = checkJSON(key)
 	}
 	if err != nil {
@@ -56,39 +55,12 @@ func checkJSON(t reflect.Type) error {
 	return nil
 }
 
-// parseJSON decodes a key. It refuses what encoding/json would ignore, because that would select another row.
-func parseJSON(text string, key any) error {
-	if !json.Valid([]byte(text)) || strings.TrimSpace(text) == "null" {
-		return errors.New("it is not a JSON value")
-	}
-	d := json.NewDecoder(strings.NewReader(text))
-	d.DisallowUnknownFields()
-	return d.Decode(key)
-}
-
-// isText reports whether requests have the keys of a type as text, and not as JSON.
-func isText(key reflect.Type) bool {
-	return key.Kind() == reflect.String ||
-		reflect.PointerTo(key).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-}
-
 // ParseKey returns the encoding and the hash of a key.
 func (t *Text) ParseKey(text string) (encoded []byte, hash uint64, err error) {
 	of := t.keyType.Reflect()
 	key := reflect.New(of)
-	switch u, ok := key.Interface().(encoding.TextUnmarshaler); {
-	case ok:
-		err = u.UnmarshalText([]byte(text))
-	case of.Kind() == reflect.String:
-		key.Elem().SetString(text)
-	default:
-		if err = parseJSON(text, key.Interface()); err != nil {
-			example, _ := plaintext.NewJSONEncoder(of).Append(nil, reflect.New(of).Interface())
-			err = fmt.Errorf("%w; write it as JSON, such as %s", err, example)
-		}
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("%.100q is no key of type %v: %w", text, of, err)
+	if err := keytext.Parse(text, key, of); err != nil {
+		return nil, 0, err
 	}
 
 	t.keyType.Canonicalize(key.UnsafePointer())

@@ -116,7 +116,7 @@ func (a *aggregation) openCells(b *state.Backend, key, value string) error {
 	return a.cells.open(b, a.keys, state.TableSpec{
 		Name: "windows", Meaning: a.meaning(),
 		Key: fieldType(a.types.stored, key), Value: fieldType(a.types.stored, value),
-	})
+	}, state.Presenter{Items: a.spec.presentCell})
 }
 
 func (a *aggregation) begin(rt *operator.Runtime) {

@@ -113,7 +113,7 @@ func (r *reviser) openMarks(b *state.Backend) error {
 	return r.marks.open(b, r.keys, state.TableSpec{
 		Name: "changed", Group: "windows", Meaning: r.meaning(),
 		Key: fieldType(r.types.stored, "Numbered"), Value: reflect.TypeFor[mark](),
-	})
+	}, state.Presenter{})
 }
 
 func (r *reviser) Open(rt *operator.Runtime) error {

@@ -176,7 +176,7 @@ func (j *joiner) apply(s *side, in *operator.UntypedKeyed, out operator.Outbox) 
 		a := arrival{j.keys.At(in.Keys, i), in.Hashes[i], in.Times[i], s.port, j.number}
 		watermark := j.groupTimes.Watermark(a.hash, j.watermark)
 		if !j.windows.assign(a, watermark) {
-			if err := s.late.add(value, a.at, out); err != nil {
+			if err := s.late.add(in, i, value, out); err != nil {
 				return err
 			}
 			continue

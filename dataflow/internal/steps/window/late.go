@@ -9,16 +9,19 @@ import (
 // A lateOutlet emits late records and counts them under "late".
 type lateOutlet struct {
 	operator.UntypedOutlet
+	port  int
 	count int // late records since the last flush
 }
 
 func newLateOutlet(pool operator.Shape, port int) lateOutlet {
-	return lateOutlet{UntypedOutlet: operator.NewUntypedOutlet(pool, port)}
+	return lateOutlet{UntypedOutlet: operator.NewUntypedOutlet(pool, port), port: port}
 }
 
-func (l *lateOutlet) add(v unsafe.Pointer, at operator.Timestamp, out operator.Outbox) error {
+// add adds record i of a batch, which is at v.
+func (l *lateOutlet) add(in *operator.UntypedKeyed, i int, v unsafe.Pointer, out operator.Outbox) error {
 	l.count++
-	return l.Put(v, at, out)
+	operator.ReportLate(out, in.Batch(), i, l.port)
+	return l.Put(v, in.Times[i], out)
 }
 
 func (l *lateOutlet) flush(rt *operator.Runtime, out operator.Outbox) error {

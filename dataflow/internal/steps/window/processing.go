@@ -61,6 +61,9 @@ func (o *processing) openFired(b *state.Backend) (err error) {
 	o.firedTable, err = state.Open(b, state.Spec[int, operator.Timestamp]{
 		Name: "fired", Hash: o.groupHash, Meaning: o.meaning, Group: "windows",
 	})
+	if err == nil {
+		o.firedTable.Table().Presenter().Hidden = true
+	}
 	return err
 }
 

@@ -90,7 +90,7 @@ func (o *session) apply(in *operator.UntypedKeyed, out operator.Outbox) (err err
 		}
 		s, merged := o.sessions.place(k, at, watermark)
 		if s == nil {
-			if err := o.late.add(value, at, out); err != nil {
+			if err := o.late.add(in, i, value, out); err != nil {
 				return err
 			}
 			continue

@@ -36,7 +36,7 @@ func newSide(t joinTypes, port int) side {
 func (s *side) open(b *state.Backend, name string, k *keys, spec layout) error {
 	return s.table.open(b, k, state.TableSpec{
 		Name: name, Key: s.key, Value: s.value, Meaning: spec.meaning(), Group: "records",
-	})
+	}, state.Presenter{Items: presentRecord})
 }
 
 func (s *side) put(a arrival, value unsafe.Pointer) {

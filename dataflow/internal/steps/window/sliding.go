@@ -162,7 +162,7 @@ func (o *sliding) assign(
 	}
 	start := o.spec.paneStart(at)
 	if o.spec.expired(o.spec.lastWindowEnd(start), o.watermarkOf(in.Hashes[i])) {
-		return nil, o.late.add(value, at, out)
+		return nil, o.late.add(in, i, value, out)
 	}
 	o.lastPane = o.line.pane(start)
 	return o.lastPane, nil

@@ -51,11 +51,13 @@ type table struct {
 }
 
 // open opens the table. It sets spec.Hash.
-func (t *table) open(b *state.Backend, k *keys, spec state.TableSpec) (err error) {
+func (t *table) open(b *state.Backend, k *keys, spec state.TableSpec, p state.Presenter) (err error) {
 	t.keys, t.probe = k, raw.TypeOf(spec.Key).New()
 	t.partOffset, t.lastOffset = spec.Key.Field(1).Offset, spec.Value.Field(spec.Value.NumField()-1).Offset
 	spec.Hash = func(key unsafe.Pointer) uint64 { return state.SubHash(k.hash(key), *t.part(key)) }
-	t.entries, err = state.OpenTable(b, spec)
+	if t.entries, err = state.OpenTable(b, spec); err == nil {
+		*t.entries.Presenter() = p
+	}
 	return err
 }
 

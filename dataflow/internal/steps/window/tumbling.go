@@ -151,7 +151,7 @@ func (o *tumbling) assign(
 	}
 	start := o.spec.paneStart(at)
 	if o.spec.expired(o.spec.paneEnd(start), o.watermarkOf(in.Hashes[i])) {
-		return nil, o.late.add(value, at, out)
+		return nil, o.late.add(in, i, value, out)
 	}
 	o.lastWindow = o.windowAt(start)
 	return o.lastWindow, nil
