@@ -1,0 +1,2 @@
+// Package inspect tests taps, dropped records and reads of state on the engine and through the commands.
+package inspect
