@@ -41,7 +41,11 @@ export const test = base.extend<{ programs: Programs; vigil: void }>({
 /** Calls the API without a page. */
 export async function ask<M extends Method>(server: Server, method: M, request: Request<M>): Promise<Response<M>> {
 	const headers = { 'Content-Type': 'application/json' };
-	const response = await fetch(`${server.url}node.v1.${method}`, { method: 'POST', headers, body: JSON.stringify(request) });
+	const response = await fetch(`${server.url}node.v1.${method}`, {
+		method: 'POST',
+		headers,
+		body: JSON.stringify(request),
+	});
 	return (await response.json()) as Response<M>;
 }
 

@@ -65,7 +65,10 @@ for (const { name, trouble, flags, step, cause } of bottlenecks) {
 	});
 }
 
-test('the panel of a spatial step draws its partitions, and that of a source its splits', async ({ page, programs }) => {
+test('the panel of a spatial step draws its partitions, and that of a source its splits', async ({
+	page,
+	programs,
+}) => {
 	await page.goto((await programs.run('odd', '-flow', 'mapped', '-parallelism', '2')).url);
 	await page.getByRole('group', { name: 'Graph of the flow' }).getByRole('link', { name: 'within' }).click();
 	const map = page.getByRole('img', { name: 'Partitions' });

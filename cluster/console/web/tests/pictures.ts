@@ -38,7 +38,17 @@ test('the overview and the timeline of a shop whose warehouse is slow', async ({
 
 test('the tuner', async ({ page, programs }) => {
 	programs.trouble('sink');
-	const server = await programs.start('shop', '-http', '127.0.0.1:0', '-state', 'state', '-tune', 'on', '-rate', '3000');
+	const server = await programs.start(
+		'shop',
+		'-http',
+		'127.0.0.1:0',
+		'-state',
+		'state',
+		'-tune',
+		'on',
+		'-rate',
+		'3000',
+	);
 	await hasRunFor(server, 130);
 	await page.setViewportSize({ width: 1100, height: 900 });
 	await page.goto(`${server.url}#timeline`);

@@ -24,14 +24,19 @@ async function showsAsText(page: Page, text: string) {
 	await expect(page.locator('img')).toHaveCount(1); // the logo
 }
 
-test('markup in names, flags, keys, records and errors stays text, also behind a path prefix', async ({ page, programs }) => {
+test('markup in names, flags, keys, records and errors stays text, also behind a path prefix', async ({
+	page,
+	programs,
+}) => {
 	const server = await startMarked(programs, [], []);
 	const strays: string[] = [];
 	const proxy = createServer((from, to) => {
 		const path = /^\/tools\/flyball(\/.*)$/.exec(from.url ?? '')?.[1];
 		if (path === undefined) strays.push(`${from.url}`);
 		const options = { path, method: from.method, headers: from.headers };
-		const onward = request(server.url, options, (answer) => answer.pipe(to.writeHead(answer.statusCode ?? 502, answer.headers)));
+		const onward = request(server.url, options, (answer) =>
+			answer.pipe(to.writeHead(answer.statusCode ?? 502, answer.headers)),
+		);
 		from.pipe(onward.on('error', () => to.destroy()));
 	});
 	await once(proxy.listen(0, '127.0.0.1').unref(), 'listening');
@@ -48,10 +53,15 @@ test('markup in names, flags, keys, records and errors stays text, also behind a
 	await showsAsText(page, 'private split');
 	await page.getByRole('link', { name: `Records of key${markup}` }).click();
 	await showsAsText(page, 'private text');
-	await expect(page.getByTestId('record').filter({ hasText: 'private text' }).first()).toContainText('9223372036854775807');
+	await expect(page.getByTestId('record').filter({ hasText: 'private text' }).first()).toContainText(
+		'9223372036854775807',
+	);
 	await expect(page.getByTestId('record').filter({ hasText: 'private long' }).first()).toBeAttached();
 	await page.getByRole('button', { name: 'Pause' }).click();
-	await page.getByRole('link', { name: `private key${markup}` }).first().click();
+	await page
+		.getByRole('link', { name: `private key${markup}` })
+		.first()
+		.click();
 	await page.reload();
 	await expect(page.getByLabel('Key', { exact: true })).toHaveValue(`private key${markup}`);
 	await expect(page.getByTestId('table').first()).toContainText('1 entry');

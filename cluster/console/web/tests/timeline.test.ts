@@ -47,11 +47,15 @@ async function showsLoss(page: Page) {
 		const lefts = await Promise.all([wellBefore, slow, gap, spans.last()].map(left));
 		for (let i = 1; i < lefts.length; i++) expect(lefts[i]).toBeGreaterThan(lefts[i - 1] ?? NaN);
 	}).toPass();
-	for (const kind of ['Lost', 'Restarted']) await expect(page.getByTestId('event').getByText(kind, { exact: true }).first()).toBeVisible();
+	for (const kind of ['Lost', 'Restarted'])
+		await expect(page.getByTestId('event').getByText(kind, { exact: true }).first()).toBeVisible();
 	await showsSlowSink(page);
 }
 
-test('the timeline shows a slow sink that nobody watched, a kill, the gap and the restart', async ({ page, programs }) => {
+test('the timeline shows a slow sink that nobody watched, a kill, the gap and the restart', async ({
+	page,
+	programs,
+}) => {
 	const first = await programs.run('shop', '-rate', '1500');
 	await slowDown(programs, first);
 	await first.kill();
@@ -102,6 +106,18 @@ test('the timeline of a cluster outlasts the leader of the job', async ({ page, 
 	await openTab(page, 'Timeline');
 
 	// The past of a leader is on its disk.
-	await programs.start('shop', 'node', '-name', `${leader}`, '-listen', '127.0.0.1:0', '-data', `data-${leader}`, '-server', '-join', other.address);
+	await programs.start(
+		'shop',
+		'node',
+		'-name',
+		`${leader}`,
+		'-listen',
+		'127.0.0.1:0',
+		'-data',
+		`data-${leader}`,
+		'-server',
+		'-join',
+		other.address,
+	);
 	await showsLoss(page);
 });

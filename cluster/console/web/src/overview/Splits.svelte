@@ -30,7 +30,7 @@
 				{#each page.data.splits ?? [] as split, i (i)}
 					<tr>
 						<td class="wrap">
-							<code>{split.id}</code>
+							<code>{split.id ?? `split ${offset + i + 1}`}</code>
 							<span class="dim">{split.host}</span>
 							{#if split.holdsWatermark}<span class="pill quiet">holds the watermark</span>{/if}
 						</td>

@@ -12,7 +12,7 @@
 	}
 	const { step, figures, canInspect }: Props = $props();
 
-	const types = $derived(step.outputs?.join(", "));
+	const types = $derived(step.outputs?.join(', '));
 </script>
 
 <li>
