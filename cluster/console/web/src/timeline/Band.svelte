@@ -20,7 +20,7 @@
 	const tones: Record<string, Tone> = {
 		'keeps up': 'good',
 		behind: 'warn',
-		waits: 'warn',
+		waiting: 'warn',
 		restarting: 'bad',
 		failed: 'bad',
 	};
