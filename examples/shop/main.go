@@ -20,6 +20,7 @@ type Params struct {
 
 // An Order is a sale at a till.
 type Order struct {
+	ID                uint64
 	Customer, Product string
 	Cents             int64
 	At                time.Time
@@ -34,7 +35,9 @@ type Delivery struct {
 // Shop is the flow.
 var Shop = dataflow.Define("shop", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
 	trouble := &trouble{file: p.Trouble}
-	orders := dataflow.Read(g, "orders", tills(p), dataflow.EventTime(orderedAt, time.Second))
+	read := dataflow.Read(g, "orders", tills(p), dataflow.EventTime(orderedAt, time.Second))
+	byID := dataflow.KeyBy(read, "by-id", func(o Order) uint64 { return o.ID })
+	orders := dataflow.Dedupe(byID, "once", 10*time.Second)
 
 	byCustomer := dataflow.KeyBy(orders, "by-customer", func(o Order) string { return o.Customer })
 	deliveries := dataflow.Process(byCustomer, "loyalty", func() *loyalty { return newLoyalty(trouble) })

@@ -75,6 +75,7 @@ func (t *till) due() time.Time {
 func (t *till) order() Order {
 	r := rand.New(rand.NewPCG(t.number, t.next))
 	o := Order{
+		ID:       t.next*tillCount + t.number,
 		Customer: fmt.Sprintf("customer-%04d", r.IntN(10_000)), Product: products[r.IntN(len(products))],
 		Cents: 500 + r.Int64N(9500), At: t.due(),
 	}

@@ -39,6 +39,7 @@ export default defineConfig({
 		license: { fileName: 'licenses.txt' },
 		rolldownOptions: {
 			input: 'src/main.ts',
+			checks: { bundlerTimings: false },
 			output: { entryFileNames: 'console.js', assetFileNames: 'console[extname]' },
 		},
 	},

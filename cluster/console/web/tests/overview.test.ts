@@ -20,7 +20,7 @@ test('a healthy flow keeps up, gets no advice, and fits the first screen', async
 			[...row.cells].map((cell) => cell.innerText.trim()),
 		),
 	}));
-	expect(figures.rows).toHaveLength(3);
+	expect(figures.rows).toHaveLength(4);
 	expect(figures.rows[0]?.[2]).toBe(figures.read);
 	expect(figures.rows.map((row) => row[4])).toEqual(figures.boxes);
 
@@ -39,8 +39,20 @@ test('a healthy flow keeps up, gets no advice, and fits the first screen', async
 const bottlenecks = [
 	{ name: 'a slow sink', trouble: 'sink', flags: [], step: 'warehouse', cause: /sink "warehouse" is slow/ },
 	{ name: 'a slow step', trouble: 'step', flags: [], step: 'loyalty', cause: /step "loyalty" is slow/ },
-	{ name: 'a hot key', trouble: 'step', flags: ['-hot', '0.9', '-parallelism', '4'], step: 'loyalty', cause: /key/ },
-	{ name: 'a slow commit', trouble: 'commit', flags: ['-rate', '200'], step: 'warehouse', cause: /commit/ },
+	{
+		name: 'a hot key',
+		trouble: 'step',
+		flags: ['-hot', '0.9', '-parallelism', '4'],
+		step: 'loyalty',
+		cause: /hot key/,
+	},
+	{
+		name: 'a slow commit',
+		trouble: 'commit',
+		flags: ['-rate', '200'],
+		step: 'warehouse',
+		cause: /holds checkpoints up/,
+	},
 ];
 
 for (const { name, trouble, flags, step, cause } of bottlenecks) {

@@ -1,7 +1,7 @@
 <!-- @component The latest checkpoints with their phases and failures, and those from which the job can resume. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
-	import { bytes, count, duration, exact, moment, nanos, none, num } from '../lib/format';
+	import { age, bytes, count, duration, exact, moment, nanos, none, num } from '../lib/format';
 	import { poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
 	import Card from '../parts/Card.svelte';
@@ -30,7 +30,7 @@
 	<ul class="tiles">
 		<Tile
 			title="Latest"
-			value={tiles.checkpointAgeSeconds === undefined ? none : duration(tiles.checkpointAgeSeconds)}
+			value={tiles.checkpointAgeSeconds === undefined ? none : age(tiles.checkpointAgeSeconds)}
 			unit="ago"
 			note={tiles.checkpointIntervalSeconds
 				? `one every ${duration(tiles.checkpointIntervalSeconds)}`

@@ -1,6 +1,6 @@
 <!-- @component One checkpoint: its phases, its slowest part, and its size by step. -->
 <script lang="ts">
-	import { bytes, capital, count, moment, nanos, num, percent } from '../lib/format';
+	import { bytes, count, moment, nanos, num, percent } from '../lib/format';
 	import Card from '../parts/Card.svelte';
 	import type { CheckpointRunJson } from '../schema/node/v1/history_pb';
 	import { hasFailed, phases, slowestPart, took } from './runs';
@@ -24,7 +24,7 @@
 		{/if}
 	{/snippet}
 	<div class="padded stack">
-		{#if run.failure}<p class="bad toned">{capital(run.failure)}</p>{/if}
+		{#if run.failure}<p class="bad toned">{run.failure}</p>{/if}
 		<div>
 			<div class="phases">
 				{#each phases as { field, color } (field)}

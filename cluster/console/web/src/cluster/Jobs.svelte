@@ -1,7 +1,7 @@
 <!-- @component The jobs of the cluster with their verdicts, those in trouble first. -->
 <script lang="ts">
 	import { commandLine, type Access } from '../lib/command';
-	import { amount, count, duration, exact, none } from '../lib/format';
+	import { age, amount, count, duration, exact, none } from '../lib/format';
 	import { jobAddress } from '../lib/page';
 	import { causeOf, verdictOf } from '../lib/verdict';
 	import { view } from '../lib/view';
@@ -33,7 +33,7 @@
 				<tbody>
 					{#each jobs as { job = { }, overview = { } } (job.name)}
 						{const { word, tone } = $derived(verdictOf(overview))}
-						{const { readPerSecond, lagSeconds, checkpointAgeSeconds: age, dropped } = $derived(overview.tiles ?? {})}
+						{const { readPerSecond, lagSeconds, checkpointAgeSeconds: since, dropped } = $derived(overview.tiles ?? {})}
 						{const runs = $derived(job.state === 'STATE_RUNNING')}
 						<tr data-testid="job">
 							<th scope="row" class="cut name">
@@ -46,7 +46,7 @@
 							</td>
 							<td class="number">{overview.measuredSeconds ? amount(readPerSecond) : none}</td>
 							<td class="number">{lagSeconds === undefined ? none : duration(lagSeconds)}</td>
-							<td class="number">{age === undefined ? none : `${duration(age)} ago`}</td>
+							<td class="number">{since === undefined ? none : `${age(since)} ago`}</td>
 							<td class={['number toned', { bad: dropped }]}>{dropped ? exact(dropped) : none}</td>
 							<td class="number" title={job.nodes?.join(', ')}>{runs ? count(job.nodes?.length, 'node') : none}</td>
 						</tr>

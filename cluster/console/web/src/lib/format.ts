@@ -74,6 +74,11 @@ export function duration(seconds: Numeric): string {
 		.join(' ');
 }
 
+/** Formats an age that is shown anew each second, so that it does not flicker. */
+export function age(seconds: Numeric): string {
+	return num(seconds) < 1 ? '<1s' : duration(Math.round(num(seconds)));
+}
+
 export function nanos(n: Numeric): string {
 	return duration(num(n) / 1e9);
 }

@@ -24,6 +24,13 @@ export class Poll<T> {
 	error = $state.raw<CallError>();
 	/** When data arrived, by the browser's clock. */
 	received = $state(0);
+	/** Whether it has arguments. */
+	isActive = $state(false);
+
+	/** Whether the first answer is still to come. */
+	get isLoading(): boolean {
+		return this.isActive && this.data === undefined && this.error === undefined;
+	}
 }
 
 /**
@@ -34,7 +41,7 @@ export function poll<A, T>(args: () => A | undefined, load: Load<A, T>, options:
 	const result = new Poll<T>();
 	const key = $derived(JSON.stringify(args()) as string | undefined);
 	$effect.pre(() => {
-		result.error = undefined;
+		[result.error, result.isActive] = [undefined, key !== undefined];
 		if (!options.keep || key === undefined) result.data = undefined;
 		if (key === undefined) return;
 		const stop = new AbortController();

@@ -37,7 +37,9 @@
 			{/each}
 			{#if r.arguments}
 				<dt>Flags</dt>
-				<dd><code>{r.arguments.map((flag) => quote(`-${flag}`)).join(' ')}</code></dd>
+				<dd>
+					{#each r.arguments as flag, i (i)}<code class="flag">{`${quote(`-${flag}`)} `}</code>{/each}
+				</dd>
 			{/if}
 			{#if r.directory}
 				<dt>Directory</dt>
@@ -58,3 +60,9 @@
 		{/if}
 	</div>
 </Card>
+
+<style>
+	.flag {
+		display: inline-block;
+	}
+</style>

@@ -67,7 +67,7 @@
 	<svg
 		viewBox="{-margin} {-margin} {width} {height}"
 		style:min-width="{0.72 * width}px"
-		style:max-width="{1.1 * width}px"
+		style:max-width="{1.2 * width}px"
 		role="group"
 		aria-label="Graph of the flow"
 	>

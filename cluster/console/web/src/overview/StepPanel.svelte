@@ -63,7 +63,7 @@
 										{what}
 									{/if}
 								</td>
-								<td class="number dim">{subtaskName('', subtask)}</td>
+								<td class="number dim">in subtask {subtaskName('', subtask)}</td>
 								<td class="number"><Meter {share} /></td>
 							</tr>
 						{/each}
@@ -133,6 +133,7 @@
 	.strip > span {
 		display: flex;
 		flex: 1;
+		max-width: 40px;
 		align-items: end;
 		overflow: hidden;
 		border-radius: 2px;

@@ -1,7 +1,7 @@
 <!-- @component The five main figures, each with its last five minutes. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
-	import { amount, bytes, duration, exact, moment, none, num, rate } from '../lib/format';
+	import { age, amount, bytes, duration, exact, moment, none, num, rate } from '../lib/format';
 	import { readHistory } from '../lib/history';
 	import { poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
@@ -43,7 +43,7 @@
 		if (t.checkpointAgeSeconds === undefined) return { value: none, note: 'none yet' };
 		const took = t.checkpointDurationSeconds ? `took ${duration(t.checkpointDurationSeconds)}` : '';
 		const note = [t.checkpoint && `#${t.checkpoint}`, took].filter(Boolean).join(' ');
-		return { value: duration(t.checkpointAgeSeconds), unit: 'ago', note };
+		return { value: age(t.checkpointAgeSeconds), unit: 'ago', note };
 	});
 
 	const memory = $derived({

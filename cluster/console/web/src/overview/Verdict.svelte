@@ -26,12 +26,12 @@
 {#snippet explanation(finding: FindingJson)}
 	<dl class="facts">
 		{#if finding.evidence}
-			<dt>Why</dt>
-			<dd data-testid="evidence"><Scroll label="Evidence" height="9em">{capital(finding.evidence)}</Scroll></dd>
+			<dt>Evidence</dt>
+			<dd data-testid="evidence"><Scroll label="Evidence" height="12em">{finding.evidence}</Scroll></dd>
 		{/if}
 		{#if finding.remedy}
 			<dt>Remedy</dt>
-			<dd data-testid="remedy">{capital(finding.remedy)}</dd>
+			<dd data-testid="remedy">{finding.remedy}</dd>
 		{/if}
 	</dl>
 {/snippet}
@@ -100,7 +100,7 @@
 	}
 
 	dl {
-		grid-template-columns: 52px minmax(0, 1fr);
+		grid-template-columns: 58px minmax(0, 1fr);
 		align-items: start;
 		column-gap: 12px;
 		white-space: pre-wrap;
@@ -112,5 +112,20 @@
 		margin-top: 8px;
 		padding-top: 8px;
 		border-top: 1px solid var(--line);
+	}
+
+	@media (max-width: 600px) {
+		section,
+		dl {
+			grid-template-columns: minmax(0, 1fr);
+		}
+
+		svg {
+			display: none;
+		}
+
+		h2 {
+			font-size: 16px;
+		}
 	}
 </style>

@@ -18,6 +18,6 @@
 <style>
 	.head {
 		min-height: 42px;
-		padding: 6px 16px;
+		padding: 8px 16px;
 	}
 </style>

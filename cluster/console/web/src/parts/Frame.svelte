@@ -7,6 +7,7 @@
 	import { address } from '../lib/page';
 	import type { Poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
+	import Problem from './Problem.svelte';
 
 	interface Props {
 		access: Access;
@@ -23,6 +24,7 @@
 
 	const age = $derived((now() - pulse.received) / 1000);
 	const isStale = $derived(pulse.data !== undefined && (pulse.error !== undefined || age > 5));
+	const release = $derived(/Flyball [^,]*/.exec(access.release ?? '')?.[0] ?? 'Flyball');
 	const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 </script>
 
@@ -46,10 +48,12 @@
 	{/if}
 </header>
 
-<main class={['stack', { stale: isStale }]}>{@render children()}</main>
+<main class={['stack', { stale: isStale }]}>
+	{#if pulse.isLoading}<Problem of={pulse} />{/if}{@render children()}
+</main>
 
 <footer class="dim">
-	<span>Flyball {access.release}</span>
+	<span title={access.release}>{release}</span>
 	<span>
 		Times are in {inUTC() ? 'UTC' : zone}
 		{#if zone !== 'UTC'}

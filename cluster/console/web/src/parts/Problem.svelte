@@ -1,4 +1,4 @@
-<!-- @component Says why a request fails and how old its data is, and lists the warnings of its answer. -->
+<!-- @component Says that a request is slow, or why it fails and how old its data is. It also lists warnings. -->
 <script lang="ts">
 	import { now } from '../lib/clock';
 	import { capital, duration } from '../lib/format';
@@ -13,5 +13,13 @@
 		{capital(of.error.message)}
 		{#if of.data}(This is how it was {duration(Math.round((now() - of.received) / 1000))} ago.){/if}
 	</p>
+{:else if of.isLoading}
+	<p class="empty loading">Loading…</p>
 {/if}
 {#each warnings as warning, i (i)}<p class="notice warn">{capital(warning)}</p>{/each}
+
+<style>
+	.loading {
+		animation: wait 0.5s;
+	}
+</style>

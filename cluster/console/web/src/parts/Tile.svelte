@@ -28,6 +28,7 @@
 <style>
 	li {
 		position: relative;
+		flex: 1 1 160px;
 		padding: 11px 16px;
 	}
 
@@ -54,6 +55,10 @@
 		font-weight: 600;
 		letter-spacing: -0.02em;
 		line-height: 1.3;
+	}
+
+	span {
+		white-space: nowrap;
 	}
 
 	.note {

@@ -1,7 +1,7 @@
 <!-- @component The latest late, unreadable and refused records, with their reasons. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
-	import { capital, dateTime, moment } from '../lib/format';
+	import { dateTime, moment } from '../lib/format';
 	import { identities } from '../lib/identities';
 	import { watch } from '../lib/poll.svelte';
 	import Card from '../parts/Card.svelte';
@@ -21,7 +21,7 @@
 	const hold = () => (held = records);
 </script>
 
-<Card title="Dropped records" note="the latest 20 of each step and kind, since the job last started">
+<Card title="Dropped records" note="the latest 20 of each step and kind, since the latest restart">
 	{#snippet tools()}
 		<button class={{ primary: held }} disabled={records.length === 0} onclick={held ? () => (held = undefined) : hold}>
 			{held ? 'Resume' : 'Pause'}
@@ -51,7 +51,7 @@
 							<td class="cut"><KeyLink key={r.key} step={steps.find(({ name }) => name === r.step)?.stateStep} /></td>
 							<td>
 								<p class="wrap">
-									{capital(r.reason)}
+									{r.reason}
 									<span class="dim">
 										{[r.origin, r.diverted && 'not lost: it went on to a stream of its own'].filter(Boolean).join('; ')}
 									</span>

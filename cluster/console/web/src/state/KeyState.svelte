@@ -18,6 +18,7 @@
 	const { job, step, key, tap }: Props = $props();
 
 	const request = $derived({ name: job.name, step, key, limit: pageSize });
+	const isTimers = ({ name }: { name?: string }) => Number(name?.startsWith('timers/'));
 	const held = watch('InspectService/GetState', () => request);
 </script>
 
@@ -33,6 +34,9 @@
 				? `, whose watermark is at ${moment(watermark)}`
 				: ''}. This is live state, which may not be committed yet.
 		</p>
-		{#each tables as table, i (i)}<Table {request} first={table} />{/each}
+		{#each tables.toSorted((a, b) => isTimers(a) - isTimers(b)) as table (table.name)}<Table
+				{request}
+				first={table}
+			/>{/each}
 	{/if}
 </Card>

@@ -29,6 +29,7 @@
 <Problem of={page} />
 {#if page.data}
 	<div class="row padded" role="group" aria-label="Some keys">
+		{#if page.data.keys.length > 0}<span class="dim">Some keys</span>{/if}
 		{#each page.data.keys as key, i (i)}
 			<a class="cut" href={view.with({ key })} aria-current={key === view.get('key')} title={key}>{key || '""'}</a>
 		{:else}

@@ -60,6 +60,8 @@
 							tap={[step, ...steps].find((s) => s.tapByKey && s.stateStep === step.name)?.name}
 						/>
 					{/key}
+				{:else}
+					<p class="empty">Type or choose a key to see its values, open windows and timers.</p>
 				{/if}
 			</StepList>
 		{:else}

@@ -51,7 +51,7 @@
 	{#if entries.length > 0}
 		<Scroll label="Entries of {table.name}">
 			<table>
-				<thead>
+				<thead class={{ unseen: columns.length === 0 }}>
 					<tr>
 						{#each columns as { title } (title)}<th class="narrow">{title}</th>{/each}
 						{#if hasValues}<th>Value</th>{/if}
