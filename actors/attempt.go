@@ -170,6 +170,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
+		Ran: cfg.Events.CheckpointRun,
 	}
 	switch {
 	case cfg.Adaptive:

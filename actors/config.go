@@ -141,8 +141,8 @@ type MicroBatch struct {
 	Policy func() governor.BatchPolicy
 }
 
-// Events has functions that a job calls. Each may be nil, and none may block. The leader calls Checkpoint, and the
-// goroutine of [Job.Run] calls the others.
+// Events has functions that a job calls. Each may be nil, and none may block. The leader calls Checkpoint and
+// CheckpointRun, and the goroutine of [Job.Run] calls the others.
 type Events struct {
 	Restored   func(checkpoint uint64, taken time.Time)
 	Checkpoint func(stats.Checkpoint)
@@ -150,6 +150,8 @@ type Events struct {
 	Damaged    func(err error) // a checkpoint was skipped
 	// Downloading says that the job begins to read a checkpoint from its bucket.
 	Downloading func(checkpoint uint64, bytes int64)
+	// CheckpointRun says that a checkpoint is over: committed, failed, or interrupted by the end of its attempt.
+	CheckpointRun func(stats.CheckpointRun)
 }
 
 func (c Config) withDefaults() Config {

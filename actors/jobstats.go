@@ -137,6 +137,7 @@ func (j *jobStats) Durable(c stats.Checkpoint) {
 	j.job.Checkpoints.Completed++
 	j.job.Checkpoints.Failure, j.job.Trouble = "", ""
 	j.job.Checkpoints.Last = c
+	j.job.Checkpoints.Durations = j.job.Checkpoints.Durations.With(c.Duration)
 	j.mu.Unlock()
 	if j.events.Checkpoint != nil {
 		j.events.Checkpoint(c)

@@ -96,6 +96,7 @@ type (
 		// Dirty and State are the encoded sizes of the changed state and of all state, in bytes.
 		Dirty, State int64
 		Alignment    time.Duration  // from the first barrier to the last
+		Persist      time.Duration  // from the last barrier until the part was durable
 		Disk         stats.PartTime // the longest wait
 	}
 	// Declined says that a task's part of a checkpoint cannot be made durable.

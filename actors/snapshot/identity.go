@@ -90,6 +90,10 @@ func identify(d volume.Disk, dir, flow string) (Identity, error) {
 	return i, err
 }
 
+// HistoryDir is a directory within a state directory that the store leaves alone. A program that runs a flow alone
+// keeps the job's history there.
+const HistoryDir = "history"
+
 // checkFresh returns an error unless a directory without an identity is empty. It accepts the files that a crash during
 // the first opening leaves.
 func checkFresh(dir string) error {
@@ -100,6 +104,7 @@ func checkFresh(dir string) error {
 	for _, e := range files {
 		switch name := e.Name(); {
 		case name == lockName || name == identityName+volume.PartSuffix || name == "lost+found":
+		case name == HistoryDir:
 		case strings.HasPrefix(name, volumePrefix):
 			return fmt.Errorf("it has %s and no file %s; restore that from a copy, or move the "+
 				"directory away to start over", name, identityName)

@@ -152,6 +152,7 @@ type Checkpoints struct {
 	Interval          time.Duration // time from the beginning of one to the beginning of the next; 0 for none
 	Commit            PartTime      // the slowest commit of the latest one that all sinks have committed
 	Bucket            Bucket
+	Durations         Durations // of the complete ones
 }
 
 // Overdue returns a description of the checkpoint in progress if it takes several intervals and at least leastLate.

@@ -39,6 +39,8 @@ type Config struct {
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.
 	AskHosts func(ctx context.Context, request any) error
 	Observer Observer
+	// Ran receives the course of each checkpoint when it is over. It may be nil.
+	Ran func(stats.CheckpointRun)
 	// Reported receives the reports of the other hosts.
 	Reported func(r message.Report)
 	// Moving receives the number of key groups that are still to move to other tasks.

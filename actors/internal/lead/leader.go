@@ -68,6 +68,8 @@ type checkpoint struct {
 	reply      chan<- Saved                       // for a savepoint, until it is answered
 
 	isPreloaded bool // its barriers follow all that the preloaded sources had at first
+
+	course course
 }
 
 // answer answers the request for the savepoint, if the checkpoint is one.
@@ -249,8 +251,10 @@ func (l *Leader) handleCheckpoint(msg any) {
 	case Savepoint:
 		l.carryOut(l.coordinator.requestSavepoint(m))
 	case message.Acked:
+		l.noteAcked(m)
 		l.handleAcked(m)
 	case message.Declined:
+		l.noteDeclined(m)
 		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, m.Err))
 	case saved:
 		l.handleSaved(m)
@@ -268,6 +272,7 @@ func (l *Leader) carryOut(cmds []command) {
 			l.injectBarriers(c)
 		case save:
 			m := l.manifest()
+			l.noteSizes(m)
 			l.cfg.Go(func() { l.save(m) })
 		case commit:
 			l.slowestCommit = stats.PartTime{}
@@ -275,6 +280,7 @@ func (l *Leader) carryOut(cmds []command) {
 		case abort:
 			l.cfg.Log.Warn("checkpoint failed", "checkpoint", c.Checkpoint, "err", c.Err)
 			l.cfg.Observer.Failed(c.Checkpoint, c.Err)
+			l.reportCourse(c.Err)
 			l.pending.answer(c.Err)
 			l.sendTasks(message.Aborted{Checkpoint: c.Checkpoint})
 		case finish:
@@ -285,6 +291,7 @@ func (l *Leader) carryOut(cmds []command) {
 	}
 
 	if l.pending != nil && l.coordinator.current() == 0 {
+		l.reportCourse(nil)
 		l.pending = nil
 		if l.batcher != nil {
 			l.release(l.batcher.handleCheckpointed(l.mono()))
@@ -331,6 +338,7 @@ func (l *Leader) sendSchedule() {
 
 // injectBarriers starts a checkpoint.
 func (l *Leader) injectBarriers(c inject) {
+	l.reportCourse(nil) // of the checkpoint before, if this one follows it at once
 	l.cfg.Fault(env.BeforeInject)
 	l.pending = &checkpoint{
 		inject: c, started: l.cfg.Clock.Wall(), parts: map[message.TaskID]snapshot.TaskSnapshot{},
@@ -449,6 +457,7 @@ func (l *Leader) handleSaved(m saved) {
 		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
 		c.Duration = c.At.Sub(p.started)
 		l.cfg.Observer.Durable(c)
+		p.course.durable = c
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
 			l.planner.recordCheckpoint(c)
 			l.adaptInterval(c.At, loadOf(l.reports))
@@ -549,6 +558,7 @@ func (l *Leader) end(o Outcome) {
 	if l.pending != nil {
 		l.pending.answer(err)
 	}
+	l.reportCourse(err)
 	for _, s := range l.coordinator.savepoints {
 		s.Reply <- Saved{Err: err}
 	}

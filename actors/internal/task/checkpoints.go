@@ -255,7 +255,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Disk: disk,
+		Alignment: p.cost.Align, Persist: p.cost.Persist, Disk: disk,
 	})
 }
 

@@ -119,7 +119,7 @@ func (x JobEvent_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use JobEvent_Kind.Descriptor instead.
 func (JobEvent_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{8, 0}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{10, 0}
 }
 
 type CheckpointRun_Outcome int32
@@ -173,7 +173,7 @@ func (x CheckpointRun_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointRun_Outcome.Descriptor instead.
 func (CheckpointRun_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{11, 0}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{13, 0}
 }
 
 // SeriesKey names a figure that is sampled once a second.
@@ -184,10 +184,10 @@ func (CheckpointRun_Outcome) EnumDescriptor() ([]byte, []int) {
 //	written              records a second that the sinks write
 //	dropped              records a second that are dropped: late, unreadable or refused
 //	lag                  seconds by which the watermark is behind the clock; absent without event times
-//	backlog              sum of the gauges "lag" of the sources, in their unit; absent if they have none
+//	backlog              records that the sources have yet to read; absent if none of them reports that
 //	busy                 share of its time, 0 to 1, that the busiest subtask works
-//	memory               bytes in use
-//	memory_bound         bytes that may be used
+//	memory               bytes that the process of the job's leader holds
+//	memory_bound         bytes that the job may use there; absent without a limit
 //	state                bytes of keyed state in memory
 //	state_disk           bytes of keyed state in the spill file
 //	cpus                 CPUs in use, on all nodes
@@ -198,8 +198,8 @@ func (CheckpointRun_Outcome) EnumDescriptor() ([]byte, []int) {
 //
 //	in                   records a second that it receives or, as a source, reads
 //	out                  records a second that it sends or writes
-//	busy, blocked        shares of their time that its subtasks work, and wait for credit, on average
-//	busiest              share of its time that the busiest subtask works
+//	busy, blocked        shares of time, as in VertexFigures
+//	mean_busy            share of their time that its subtasks work, on average
 //	lag                  seconds by which its watermark is behind the clock
 //	state                bytes of keyed state in memory
 //	entries              entries of keyed state
@@ -367,15 +367,15 @@ type ReadHistoryResponse struct {
 	// A multiple of the step, so that points keep their times from one request to the next.
 	Start *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
 	// At least a second. A history has steps of a second for 15 minutes, of 10 seconds for a day, and of 5 minutes for
-	// 30 days.
+	// 30 days. Where it has longer steps than these, neighboring points repeat a value.
 	StepNanos int64 `protobuf:"varint,2,opt,name=step_nanos,json=stepNanos,proto3" json:"step_nanos,omitempty"`
-	// Number of samples in each point; 0 in a gap.
+	// Seconds of each point that have a sample, rounded up; 0 in a gap.
 	Samples []uint32         `protobuf:"varint,3,rep,packed,name=samples,proto3" json:"samples,omitempty"`
 	Series  []*HistorySeries `protobuf:"bytes,4,rep,name=series,proto3" json:"series,omitempty"`
-	// Times without samples between the first and the last one of the history, as far as they touch the period, oldest
+	// Times without samples between the first and the last one of the history, as far as they are in the period, oldest
 	// first. A gap that is shorter than a point is listed, too.
 	Gaps []*HistoryGap `protobuf:"bytes,5,rep,name=gaps,proto3" json:"gaps,omitempty"`
-	// The verdicts that touch the period, oldest first. They do not overlap, and there are none in a gap.
+	// The verdicts within the period, oldest first. They do not overlap, and there are none in a gap.
 	Verdicts []*VerdictSpan `protobuf:"bytes,6,rep,name=verdicts,proto3" json:"verdicts,omitempty"`
 	// The whole history lasts from first to last. Both are unset if it is empty.
 	First *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=first,proto3" json:"first,omitempty"`
@@ -615,7 +615,7 @@ type VerdictSpan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	To    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
-	// "starting", "keeps up", "behind", "waits", "restarting", "stopping" or "failed".
+	// "starting", "keeps up", "behind", "waits", "restarting", "stopping", "ended" or "failed".
 	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	// Such as "sink" or "hot key", as in Findings.Hop; empty if the job keeps up.
 	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
@@ -715,6 +715,148 @@ func (x *VerdictSpan) GetHelp() string {
 	return ""
 }
 
+type ReadMomentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// May be empty for a program that runs alone.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Unset for the latest sample.
+	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	// Return only what the called node has, also if that is no overview.
+	Own           bool `protobuf:"varint,3,opt,name=own,proto3" json:"own,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadMomentRequest) Reset() {
+	*x = ReadMomentRequest{}
+	mi := &file_node_v1_history_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadMomentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadMomentRequest) ProtoMessage() {}
+
+func (x *ReadMomentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_history_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadMomentRequest.ProtoReflect.Descriptor instead.
+func (*ReadMomentRequest) Descriptor() ([]byte, []int) {
+	return file_node_v1_history_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ReadMomentRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ReadMomentRequest) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ReadMomentRequest) GetOwn() bool {
+	if x != nil {
+		return x.Own
+	}
+	return false
+}
+
+type ReadMomentResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The nearest one that is kept with the verdict of that time, as a caller without the right to inspect has seen it.
+	Overview *Overview `protobuf:"bytes,1,opt,name=overview,proto3" json:"overview,omitempty"`
+	// What ran at that time, and since when. They are unset if that is no longer kept.
+	Plan *Plan  `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
+	Flow string `protobuf:"bytes,3,opt,name=flow,proto3" json:"flow,omitempty"`
+	// Identifies the executable.
+	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadMomentResponse) Reset() {
+	*x = ReadMomentResponse{}
+	mi := &file_node_v1_history_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadMomentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadMomentResponse) ProtoMessage() {}
+
+func (x *ReadMomentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_history_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadMomentResponse.ProtoReflect.Descriptor instead.
+func (*ReadMomentResponse) Descriptor() ([]byte, []int) {
+	return file_node_v1_history_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReadMomentResponse) GetOverview() *Overview {
+	if x != nil {
+		return x.Overview
+	}
+	return nil
+}
+
+func (x *ReadMomentResponse) GetPlan() *Plan {
+	if x != nil {
+		return x.Plan
+	}
+	return nil
+}
+
+func (x *ReadMomentResponse) GetFlow() string {
+	if x != nil {
+		return x.Flow
+	}
+	return ""
+}
+
+func (x *ReadMomentResponse) GetBuild() string {
+	if x != nil {
+		return x.Build
+	}
+	return ""
+}
+
+func (x *ReadMomentResponse) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
 type ListEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// May be empty for a program that runs alone.
@@ -736,7 +878,7 @@ type ListEventsRequest struct {
 
 func (x *ListEventsRequest) Reset() {
 	*x = ListEventsRequest{}
-	mi := &file_node_v1_history_proto_msgTypes[6]
+	mi := &file_node_v1_history_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -748,7 +890,7 @@ func (x *ListEventsRequest) String() string {
 func (*ListEventsRequest) ProtoMessage() {}
 
 func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[6]
+	mi := &file_node_v1_history_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -761,7 +903,7 @@ func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsRequest.ProtoReflect.Descriptor instead.
 func (*ListEventsRequest) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{6}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListEventsRequest) GetName() string {
@@ -827,7 +969,7 @@ type ListEventsResponse struct {
 
 func (x *ListEventsResponse) Reset() {
 	*x = ListEventsResponse{}
-	mi := &file_node_v1_history_proto_msgTypes[7]
+	mi := &file_node_v1_history_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +981,7 @@ func (x *ListEventsResponse) String() string {
 func (*ListEventsResponse) ProtoMessage() {}
 
 func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[7]
+	mi := &file_node_v1_history_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +994,7 @@ func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsResponse.ProtoReflect.Descriptor instead.
 func (*ListEventsResponse) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{7}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListEventsResponse) GetEvents() []*JobEvent {
@@ -886,7 +1028,7 @@ type JobEvent struct {
 	Kind JobEvent_Kind `protobuf:"varint,3,opt,name=kind,proto3,enum=node.v1.JobEvent_Kind" json:"kind,omitempty"`
 	// One line for people, such as "parallelism 2 → 4". It has no text of the user but names of steps.
 	Summary string `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`
-	// Text of an error or arguments of an action, at most 2 KiB. It needs the right to inspect.
+	// Text of an error or arguments of an action, without records, at most 2 KiB. It needs the right to inspect.
 	Detail string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	// The step that it concerns; may be empty.
 	Step string `protobuf:"bytes,6,opt,name=step,proto3" json:"step,omitempty"`
@@ -903,7 +1045,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_node_v1_history_proto_msgTypes[8]
+	mi := &file_node_v1_history_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1057,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[8]
+	mi := &file_node_v1_history_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1070,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{8}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobEvent) GetTime() *timestamppb.Timestamp {
@@ -1019,7 +1161,7 @@ type ListCheckpointRunsRequest struct {
 
 func (x *ListCheckpointRunsRequest) Reset() {
 	*x = ListCheckpointRunsRequest{}
-	mi := &file_node_v1_history_proto_msgTypes[9]
+	mi := &file_node_v1_history_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1173,7 @@ func (x *ListCheckpointRunsRequest) String() string {
 func (*ListCheckpointRunsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[9]
+	mi := &file_node_v1_history_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1186,7 @@ func (x *ListCheckpointRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointRunsRequest) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{9}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListCheckpointRunsRequest) GetName() string {
@@ -1096,7 +1238,7 @@ type ListCheckpointRunsResponse struct {
 
 func (x *ListCheckpointRunsResponse) Reset() {
 	*x = ListCheckpointRunsResponse{}
-	mi := &file_node_v1_history_proto_msgTypes[10]
+	mi := &file_node_v1_history_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1250,7 @@ func (x *ListCheckpointRunsResponse) String() string {
 func (*ListCheckpointRunsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[10]
+	mi := &file_node_v1_history_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1263,7 @@ func (x *ListCheckpointRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointRunsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointRunsResponse) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{10}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListCheckpointRunsResponse) GetRuns() []*CheckpointRun {
@@ -1175,7 +1317,7 @@ type CheckpointRun struct {
 
 func (x *CheckpointRun) Reset() {
 	*x = CheckpointRun{}
-	mi := &file_node_v1_history_proto_msgTypes[11]
+	mi := &file_node_v1_history_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1329,7 @@ func (x *CheckpointRun) String() string {
 func (*CheckpointRun) ProtoMessage() {}
 
 func (x *CheckpointRun) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[11]
+	mi := &file_node_v1_history_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1342,7 @@ func (x *CheckpointRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRun.ProtoReflect.Descriptor instead.
 func (*CheckpointRun) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{11}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CheckpointRun) GetId() uint64 {
@@ -1310,7 +1452,7 @@ type CheckpointRun_Part struct {
 
 func (x *CheckpointRun_Part) Reset() {
 	*x = CheckpointRun_Part{}
-	mi := &file_node_v1_history_proto_msgTypes[12]
+	mi := &file_node_v1_history_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1322,7 +1464,7 @@ func (x *CheckpointRun_Part) String() string {
 func (*CheckpointRun_Part) ProtoMessage() {}
 
 func (x *CheckpointRun_Part) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[12]
+	mi := &file_node_v1_history_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1335,7 +1477,7 @@ func (x *CheckpointRun_Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRun_Part.ProtoReflect.Descriptor instead.
 func (*CheckpointRun_Part) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{11, 0}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{13, 0}
 }
 
 func (x *CheckpointRun_Part) GetPhase() string {
@@ -1383,7 +1525,7 @@ type CheckpointRun_Size struct {
 
 func (x *CheckpointRun_Size) Reset() {
 	*x = CheckpointRun_Size{}
-	mi := &file_node_v1_history_proto_msgTypes[13]
+	mi := &file_node_v1_history_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1537,7 @@ func (x *CheckpointRun_Size) String() string {
 func (*CheckpointRun_Size) ProtoMessage() {}
 
 func (x *CheckpointRun_Size) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_history_proto_msgTypes[13]
+	mi := &file_node_v1_history_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1550,7 @@ func (x *CheckpointRun_Size) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRun_Size.ProtoReflect.Descriptor instead.
 func (*CheckpointRun_Size) Descriptor() ([]byte, []int) {
-	return file_node_v1_history_proto_rawDescGZIP(), []int{11, 1}
+	return file_node_v1_history_proto_rawDescGZIP(), []int{13, 1}
 }
 
 func (x *CheckpointRun_Size) GetStep() string {
@@ -1429,7 +1571,7 @@ var File_node_v1_history_proto protoreflect.FileDescriptor
 
 const file_node_v1_history_proto_rawDesc = "" +
 	"\n" +
-	"\x15node/v1/history.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"3\n" +
+	"\x15node/v1/history.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15node/v1/console.proto\x1a\x14node/v1/status.proto\"3\n" +
 	"\tSeriesKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\"\xf9\x01\n" +
@@ -1472,7 +1614,17 @@ const file_node_v1_history_proto_rawDesc = "" +
 	"\x04step\x18\x05 \x01(\tR\x04step\x12\x1a\n" +
 	"\bsentence\x18\x06 \x01(\tR\bsentence\x12\x10\n" +
 	"\x03why\x18\a \x01(\tR\x03why\x12\x12\n" +
-	"\x04help\x18\b \x01(\tR\x04help\"\xf1\x01\n" +
+	"\x04help\x18\b \x01(\tR\x04help\"e\n" +
+	"\x11ReadMomentRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x10\n" +
+	"\x03own\x18\x03 \x01(\bR\x03own\"\xc2\x01\n" +
+	"\x12ReadMomentResponse\x12-\n" +
+	"\boverview\x18\x01 \x01(\v2\x11.node.v1.OverviewR\boverview\x12!\n" +
+	"\x04plan\x18\x02 \x01(\v2\r.node.v1.PlanR\x04plan\x12\x12\n" +
+	"\x04flow\x18\x03 \x01(\tR\x04flow\x12\x14\n" +
+	"\x05build\x18\x04 \x01(\tR\x05build\x120\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xf1\x01\n" +
 	"\x11ListEventsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
@@ -1561,9 +1713,11 @@ const file_node_v1_history_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11OUTCOME_COMMITTED\x10\x01\x12\x13\n" +
 	"\x0fOUTCOME_DURABLE\x10\x02\x12\x12\n" +
-	"\x0eOUTCOME_FAILED\x10\x032\x80\x02\n" +
+	"\x0eOUTCOME_FAILED\x10\x032\xc7\x02\n" +
 	"\x0eHistoryService\x12H\n" +
 	"\vReadHistory\x12\x1b.node.v1.ReadHistoryRequest\x1a\x1c.node.v1.ReadHistoryResponse\x12E\n" +
+	"\n" +
+	"ReadMoment\x12\x1a.node.v1.ReadMomentRequest\x1a\x1b.node.v1.ReadMomentResponse\x12E\n" +
 	"\n" +
 	"ListEvents\x12\x1a.node.v1.ListEventsRequest\x1a\x1b.node.v1.ListEventsResponse\x12]\n" +
 	"\x12ListCheckpointRuns\x12\".node.v1.ListCheckpointRunsRequest\x1a#.node.v1.ListCheckpointRunsResponseB8Z6github.com/flyball-stream/flyball/proto/node/v1;nodev1b\x06proto3"
@@ -1581,7 +1735,7 @@ func file_node_v1_history_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_history_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_node_v1_history_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_node_v1_history_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_node_v1_history_proto_goTypes = []any{
 	(JobEvent_Kind)(0),                 // 0: node.v1.JobEvent.Kind
 	(CheckpointRun_Outcome)(0),         // 1: node.v1.CheckpointRun.Outcome
@@ -1591,54 +1745,64 @@ var file_node_v1_history_proto_goTypes = []any{
 	(*HistorySeries)(nil),              // 5: node.v1.HistorySeries
 	(*HistoryGap)(nil),                 // 6: node.v1.HistoryGap
 	(*VerdictSpan)(nil),                // 7: node.v1.VerdictSpan
-	(*ListEventsRequest)(nil),          // 8: node.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),         // 9: node.v1.ListEventsResponse
-	(*JobEvent)(nil),                   // 10: node.v1.JobEvent
-	(*ListCheckpointRunsRequest)(nil),  // 11: node.v1.ListCheckpointRunsRequest
-	(*ListCheckpointRunsResponse)(nil), // 12: node.v1.ListCheckpointRunsResponse
-	(*CheckpointRun)(nil),              // 13: node.v1.CheckpointRun
-	(*CheckpointRun_Part)(nil),         // 14: node.v1.CheckpointRun.Part
-	(*CheckpointRun_Size)(nil),         // 15: node.v1.CheckpointRun.Size
-	(*timestamppb.Timestamp)(nil),      // 16: google.protobuf.Timestamp
+	(*ReadMomentRequest)(nil),          // 8: node.v1.ReadMomentRequest
+	(*ReadMomentResponse)(nil),         // 9: node.v1.ReadMomentResponse
+	(*ListEventsRequest)(nil),          // 10: node.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),         // 11: node.v1.ListEventsResponse
+	(*JobEvent)(nil),                   // 12: node.v1.JobEvent
+	(*ListCheckpointRunsRequest)(nil),  // 13: node.v1.ListCheckpointRunsRequest
+	(*ListCheckpointRunsResponse)(nil), // 14: node.v1.ListCheckpointRunsResponse
+	(*CheckpointRun)(nil),              // 15: node.v1.CheckpointRun
+	(*CheckpointRun_Part)(nil),         // 16: node.v1.CheckpointRun.Part
+	(*CheckpointRun_Size)(nil),         // 17: node.v1.CheckpointRun.Size
+	(*timestamppb.Timestamp)(nil),      // 18: google.protobuf.Timestamp
+	(*Overview)(nil),                   // 19: node.v1.Overview
+	(*Plan)(nil),                       // 20: node.v1.Plan
 }
 var file_node_v1_history_proto_depIdxs = []int32{
 	2,  // 0: node.v1.ReadHistoryRequest.series:type_name -> node.v1.SeriesKey
-	16, // 1: node.v1.ReadHistoryRequest.from:type_name -> google.protobuf.Timestamp
-	16, // 2: node.v1.ReadHistoryRequest.to:type_name -> google.protobuf.Timestamp
-	16, // 3: node.v1.ReadHistoryResponse.start:type_name -> google.protobuf.Timestamp
+	18, // 1: node.v1.ReadHistoryRequest.from:type_name -> google.protobuf.Timestamp
+	18, // 2: node.v1.ReadHistoryRequest.to:type_name -> google.protobuf.Timestamp
+	18, // 3: node.v1.ReadHistoryResponse.start:type_name -> google.protobuf.Timestamp
 	5,  // 4: node.v1.ReadHistoryResponse.series:type_name -> node.v1.HistorySeries
 	6,  // 5: node.v1.ReadHistoryResponse.gaps:type_name -> node.v1.HistoryGap
 	7,  // 6: node.v1.ReadHistoryResponse.verdicts:type_name -> node.v1.VerdictSpan
-	16, // 7: node.v1.ReadHistoryResponse.first:type_name -> google.protobuf.Timestamp
-	16, // 8: node.v1.ReadHistoryResponse.last:type_name -> google.protobuf.Timestamp
+	18, // 7: node.v1.ReadHistoryResponse.first:type_name -> google.protobuf.Timestamp
+	18, // 8: node.v1.ReadHistoryResponse.last:type_name -> google.protobuf.Timestamp
 	2,  // 9: node.v1.HistorySeries.key:type_name -> node.v1.SeriesKey
-	16, // 10: node.v1.HistoryGap.from:type_name -> google.protobuf.Timestamp
-	16, // 11: node.v1.HistoryGap.to:type_name -> google.protobuf.Timestamp
-	16, // 12: node.v1.VerdictSpan.from:type_name -> google.protobuf.Timestamp
-	16, // 13: node.v1.VerdictSpan.to:type_name -> google.protobuf.Timestamp
-	16, // 14: node.v1.ListEventsRequest.from:type_name -> google.protobuf.Timestamp
-	16, // 15: node.v1.ListEventsRequest.to:type_name -> google.protobuf.Timestamp
-	0,  // 16: node.v1.ListEventsRequest.kinds:type_name -> node.v1.JobEvent.Kind
-	10, // 17: node.v1.ListEventsResponse.events:type_name -> node.v1.JobEvent
-	16, // 18: node.v1.JobEvent.time:type_name -> google.protobuf.Timestamp
-	0,  // 19: node.v1.JobEvent.kind:type_name -> node.v1.JobEvent.Kind
-	16, // 20: node.v1.ListCheckpointRunsRequest.before:type_name -> google.protobuf.Timestamp
-	13, // 21: node.v1.ListCheckpointRunsResponse.runs:type_name -> node.v1.CheckpointRun
-	16, // 22: node.v1.CheckpointRun.started:type_name -> google.protobuf.Timestamp
-	1,  // 23: node.v1.CheckpointRun.outcome:type_name -> node.v1.CheckpointRun.Outcome
-	14, // 24: node.v1.CheckpointRun.slowest:type_name -> node.v1.CheckpointRun.Part
-	15, // 25: node.v1.CheckpointRun.sizes:type_name -> node.v1.CheckpointRun.Size
-	3,  // 26: node.v1.HistoryService.ReadHistory:input_type -> node.v1.ReadHistoryRequest
-	8,  // 27: node.v1.HistoryService.ListEvents:input_type -> node.v1.ListEventsRequest
-	11, // 28: node.v1.HistoryService.ListCheckpointRuns:input_type -> node.v1.ListCheckpointRunsRequest
-	4,  // 29: node.v1.HistoryService.ReadHistory:output_type -> node.v1.ReadHistoryResponse
-	9,  // 30: node.v1.HistoryService.ListEvents:output_type -> node.v1.ListEventsResponse
-	12, // 31: node.v1.HistoryService.ListCheckpointRuns:output_type -> node.v1.ListCheckpointRunsResponse
-	29, // [29:32] is the sub-list for method output_type
-	26, // [26:29] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	18, // 10: node.v1.HistoryGap.from:type_name -> google.protobuf.Timestamp
+	18, // 11: node.v1.HistoryGap.to:type_name -> google.protobuf.Timestamp
+	18, // 12: node.v1.VerdictSpan.from:type_name -> google.protobuf.Timestamp
+	18, // 13: node.v1.VerdictSpan.to:type_name -> google.protobuf.Timestamp
+	18, // 14: node.v1.ReadMomentRequest.at:type_name -> google.protobuf.Timestamp
+	19, // 15: node.v1.ReadMomentResponse.overview:type_name -> node.v1.Overview
+	20, // 16: node.v1.ReadMomentResponse.plan:type_name -> node.v1.Plan
+	18, // 17: node.v1.ReadMomentResponse.since:type_name -> google.protobuf.Timestamp
+	18, // 18: node.v1.ListEventsRequest.from:type_name -> google.protobuf.Timestamp
+	18, // 19: node.v1.ListEventsRequest.to:type_name -> google.protobuf.Timestamp
+	0,  // 20: node.v1.ListEventsRequest.kinds:type_name -> node.v1.JobEvent.Kind
+	12, // 21: node.v1.ListEventsResponse.events:type_name -> node.v1.JobEvent
+	18, // 22: node.v1.JobEvent.time:type_name -> google.protobuf.Timestamp
+	0,  // 23: node.v1.JobEvent.kind:type_name -> node.v1.JobEvent.Kind
+	18, // 24: node.v1.ListCheckpointRunsRequest.before:type_name -> google.protobuf.Timestamp
+	15, // 25: node.v1.ListCheckpointRunsResponse.runs:type_name -> node.v1.CheckpointRun
+	18, // 26: node.v1.CheckpointRun.started:type_name -> google.protobuf.Timestamp
+	1,  // 27: node.v1.CheckpointRun.outcome:type_name -> node.v1.CheckpointRun.Outcome
+	16, // 28: node.v1.CheckpointRun.slowest:type_name -> node.v1.CheckpointRun.Part
+	17, // 29: node.v1.CheckpointRun.sizes:type_name -> node.v1.CheckpointRun.Size
+	3,  // 30: node.v1.HistoryService.ReadHistory:input_type -> node.v1.ReadHistoryRequest
+	8,  // 31: node.v1.HistoryService.ReadMoment:input_type -> node.v1.ReadMomentRequest
+	10, // 32: node.v1.HistoryService.ListEvents:input_type -> node.v1.ListEventsRequest
+	13, // 33: node.v1.HistoryService.ListCheckpointRuns:input_type -> node.v1.ListCheckpointRunsRequest
+	4,  // 34: node.v1.HistoryService.ReadHistory:output_type -> node.v1.ReadHistoryResponse
+	9,  // 35: node.v1.HistoryService.ReadMoment:output_type -> node.v1.ReadMomentResponse
+	11, // 36: node.v1.HistoryService.ListEvents:output_type -> node.v1.ListEventsResponse
+	14, // 37: node.v1.HistoryService.ListCheckpointRuns:output_type -> node.v1.ListCheckpointRunsResponse
+	34, // [34:38] is the sub-list for method output_type
+	30, // [30:34] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_history_proto_init() }
@@ -1646,13 +1810,15 @@ func file_node_v1_history_proto_init() {
 	if File_node_v1_history_proto != nil {
 		return
 	}
+	file_node_v1_console_proto_init()
+	file_node_v1_status_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_history_proto_rawDesc), len(file_node_v1_history_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

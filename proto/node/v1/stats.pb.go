@@ -1521,8 +1521,10 @@ type CheckpointStats struct {
 	Missing       []int64 `protobuf:"varint,7,rep,packed,name=missing,proto3" json:"missing,omitempty"`
 	IntervalNanos int64   `protobuf:"varint,8,opt,name=interval_nanos,json=intervalNanos,proto3" json:"interval_nanos,omitempty"`
 	// Slowest commit of the latest one that all sinks have committed.
-	Commit        *CheckpointStats_PartTime `protobuf:"bytes,9,opt,name=commit,proto3" json:"commit,omitempty"`
-	Bucket        *CheckpointStats_Bucket   `protobuf:"bytes,10,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Commit *CheckpointStats_PartTime `protobuf:"bytes,9,opt,name=commit,proto3" json:"commit,omitempty"`
+	Bucket *CheckpointStats_Bucket   `protobuf:"bytes,10,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// Of the complete ones.
+	Durations     *CheckpointStats_Durations `protobuf:"bytes,11,opt,name=durations,proto3" json:"durations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1623,6 +1625,13 @@ func (x *CheckpointStats) GetCommit() *CheckpointStats_PartTime {
 func (x *CheckpointStats) GetBucket() *CheckpointStats_Bucket {
 	if x != nil {
 		return x.Bucket
+	}
+	return nil
+}
+
+func (x *CheckpointStats) GetDurations() *CheckpointStats_Durations {
+	if x != nil {
+		return x.Durations
 	}
 	return nil
 }
@@ -3322,6 +3331,61 @@ func (x *BalanceStats_HotKeys) GetObstacle() string {
 	return ""
 }
 
+// Durations is a histogram.
+type CheckpointStats_Durations struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Count i has the durations up to 10 ms times 2 to the power of i that no earlier one has. Count 17 has all longer
+	// ones. Counts of 0 at the end are left out.
+	Counts        []int64 `protobuf:"varint,1,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	SumNanos      int64   `protobuf:"varint,2,opt,name=sum_nanos,json=sumNanos,proto3" json:"sum_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckpointStats_Durations) Reset() {
+	*x = CheckpointStats_Durations{}
+	mi := &file_node_v1_stats_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckpointStats_Durations) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckpointStats_Durations) ProtoMessage() {}
+
+func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckpointStats_Durations.ProtoReflect.Descriptor instead.
+func (*CheckpointStats_Durations) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
+}
+
+func (x *CheckpointStats_Durations) GetCounts() []int64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *CheckpointStats_Durations) GetSumNanos() int64 {
+	if x != nil {
+		return x.SumNanos
+	}
+	return 0
+}
+
 // Bucket describes the bucket that has copies of the checkpoints.
 type CheckpointStats_Bucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3352,7 +3416,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3428,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3441,7 @@ func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Bucket.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Bucket) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
 }
 
 func (x *CheckpointStats_Bucket) GetAddress() string {
@@ -3476,7 +3540,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3488,7 +3552,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3501,7 +3565,7 @@ func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Completed.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Completed) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
 }
 
 func (x *CheckpointStats_Completed) GetId() uint64 {
@@ -3568,7 +3632,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3644,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3657,7 @@ func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_PartTime.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_PartTime) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
 }
 
 func (x *CheckpointStats_PartTime) GetTookNanos() int64 {
@@ -3641,7 +3705,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3653,7 +3717,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +3800,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +3812,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3830,7 +3894,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3842,7 +3906,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +3999,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4011,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4098,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4046,7 +4110,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4111,7 +4175,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4123,7 +4187,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4438,7 +4502,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\aHotKeys\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\bR\x05split\x12\x1a\n" +
 	"\bpossible\x18\x02 \x01(\bR\bpossible\x12\x1a\n" +
-	"\bobstacle\x18\x03 \x01(\tR\bobstacle\"\xd4\b\n" +
+	"\bobstacle\x18\x03 \x01(\tR\bobstacle\"\xd8\t\n" +
 	"\x0fCheckpointStats\x12\x1c\n" +
 	"\tcompleted\x18\x01 \x01(\x03R\tcompleted\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\x03R\x06failed\x12\x18\n" +
@@ -4451,7 +4515,11 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x0einterval_nanos\x18\b \x01(\x03R\rintervalNanos\x129\n" +
 	"\x06commit\x18\t \x01(\v2!.node.v1.CheckpointStats.PartTimeR\x06commit\x127\n" +
 	"\x06bucket\x18\n" +
-	" \x01(\v2\x1f.node.v1.CheckpointStats.BucketR\x06bucket\x1a\xcb\x02\n" +
+	" \x01(\v2\x1f.node.v1.CheckpointStats.BucketR\x06bucket\x12@\n" +
+	"\tdurations\x18\v \x01(\v2\".node.v1.CheckpointStats.DurationsR\tdurations\x1a@\n" +
+	"\tDurations\x12\x16\n" +
+	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x1b\n" +
+	"\tsum_nanos\x18\x02 \x01(\x03R\bsumNanos\x1a\xcb\x02\n" +
 	"\x06Bucket\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
 	"\n" +
@@ -4602,7 +4670,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -4641,20 +4709,21 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*BalanceStats_KeyedStep)(nil),    // 34: node.v1.BalanceStats.KeyedStep
 	(*BalanceStats_Grid)(nil),         // 35: node.v1.BalanceStats.Grid
 	(*BalanceStats_HotKeys)(nil),      // 36: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Bucket)(nil),    // 37: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 38: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 39: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 40: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 41: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 42: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 43: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 44: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 45: node.v1.TunerStatus.Rejection
-	nil,                               // 46: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 47: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 48: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 49: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 50: google.protobuf.Timestamp
+	(*CheckpointStats_Durations)(nil), // 37: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 38: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 39: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 40: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 41: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 42: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 43: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 44: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 45: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 46: node.v1.TunerStatus.Rejection
+	nil,                               // 47: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 48: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 49: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 50: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 51: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	5,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
@@ -4689,40 +4758,41 @@ var file_node_v1_stats_proto_depIdxs = []int32{
 	31, // 29: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
 	32, // 30: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
 	33, // 31: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	38, // 32: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	39, // 33: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	37, // 34: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	40, // 35: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	41, // 36: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	42, // 37: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	44, // 38: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	45, // 39: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	4,  // 40: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	1,  // 41: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 42: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	50, // 43: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	0,  // 44: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 45: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 46: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	34, // 47: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	35, // 48: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	36, // 49: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	50, // 50: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	39, // 51: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	50, // 52: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	46, // 53: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	47, // 54: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	43, // 55: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	43, // 56: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	50, // 57: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	50, // 58: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	48, // 59: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	49, // 60: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	61, // [61:61] is the sub-list for method output_type
-	61, // [61:61] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	39, // 32: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	40, // 33: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	38, // 34: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	37, // 35: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	41, // 36: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	42, // 37: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	43, // 38: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	45, // 39: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	46, // 40: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	4,  // 41: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	1,  // 42: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 43: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	51, // 44: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	0,  // 45: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 46: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 47: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	34, // 48: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	35, // 49: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	36, // 50: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	51, // 51: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	40, // 52: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	51, // 53: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	47, // 54: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	48, // 55: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	44, // 56: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	44, // 57: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	51, // 58: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	51, // 59: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	49, // 60: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	50, // 61: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -4736,7 +4806,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   47,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -36,6 +36,9 @@ const (
 	// HistoryServiceReadHistoryProcedure is the fully-qualified name of the HistoryService's
 	// ReadHistory RPC.
 	HistoryServiceReadHistoryProcedure = "/node.v1.HistoryService/ReadHistory"
+	// HistoryServiceReadMomentProcedure is the fully-qualified name of the HistoryService's ReadMoment
+	// RPC.
+	HistoryServiceReadMomentProcedure = "/node.v1.HistoryService/ReadMoment"
 	// HistoryServiceListEventsProcedure is the fully-qualified name of the HistoryService's ListEvents
 	// RPC.
 	HistoryServiceListEventsProcedure = "/node.v1.HistoryService/ListEvents"
@@ -48,6 +51,9 @@ const (
 type HistoryServiceClient interface {
 	// ReadHistory returns figures over time, with the gaps and the verdicts.
 	ReadHistory(context.Context, *v1.ReadHistoryRequest) (*v1.ReadHistoryResponse, error)
+	// ReadMoment returns the overview and the plan of a job as they were at a time. The code NotFound says that the
+	// history has no sample there.
+	ReadMoment(context.Context, *v1.ReadMomentRequest) (*v1.ReadMomentResponse, error)
 	// ListEvents lists failures, restarts, moves, builds, steps of the tuner and actions.
 	ListEvents(context.Context, *v1.ListEventsRequest) (*v1.ListEventsResponse, error)
 	// ListCheckpointRuns lists the checkpoints that were begun, with their phases, and the errors of those that failed.
@@ -71,6 +77,12 @@ func NewHistoryServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(historyServiceMethods.ByName("ReadHistory")),
 			connect.WithClientOptions(opts...),
 		),
+		readMoment: connect.NewClient[v1.ReadMomentRequest, v1.ReadMomentResponse](
+			httpClient,
+			baseURL+HistoryServiceReadMomentProcedure,
+			connect.WithSchema(historyServiceMethods.ByName("ReadMoment")),
+			connect.WithClientOptions(opts...),
+		),
 		listEvents: connect.NewClient[v1.ListEventsRequest, v1.ListEventsResponse](
 			httpClient,
 			baseURL+HistoryServiceListEventsProcedure,
@@ -89,6 +101,7 @@ func NewHistoryServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 // historyServiceClient implements HistoryServiceClient.
 type historyServiceClient struct {
 	readHistory        *connect.Client[v1.ReadHistoryRequest, v1.ReadHistoryResponse]
+	readMoment         *connect.Client[v1.ReadMomentRequest, v1.ReadMomentResponse]
 	listEvents         *connect.Client[v1.ListEventsRequest, v1.ListEventsResponse]
 	listCheckpointRuns *connect.Client[v1.ListCheckpointRunsRequest, v1.ListCheckpointRunsResponse]
 }
@@ -96,6 +109,15 @@ type historyServiceClient struct {
 // ReadHistory calls node.v1.HistoryService.ReadHistory.
 func (c *historyServiceClient) ReadHistory(ctx context.Context, req *v1.ReadHistoryRequest) (*v1.ReadHistoryResponse, error) {
 	response, err := c.readHistory.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ReadMoment calls node.v1.HistoryService.ReadMoment.
+func (c *historyServiceClient) ReadMoment(ctx context.Context, req *v1.ReadMomentRequest) (*v1.ReadMomentResponse, error) {
+	response, err := c.readMoment.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -124,6 +146,9 @@ func (c *historyServiceClient) ListCheckpointRuns(ctx context.Context, req *v1.L
 type HistoryServiceHandler interface {
 	// ReadHistory returns figures over time, with the gaps and the verdicts.
 	ReadHistory(context.Context, *v1.ReadHistoryRequest) (*v1.ReadHistoryResponse, error)
+	// ReadMoment returns the overview and the plan of a job as they were at a time. The code NotFound says that the
+	// history has no sample there.
+	ReadMoment(context.Context, *v1.ReadMomentRequest) (*v1.ReadMomentResponse, error)
 	// ListEvents lists failures, restarts, moves, builds, steps of the tuner and actions.
 	ListEvents(context.Context, *v1.ListEventsRequest) (*v1.ListEventsResponse, error)
 	// ListCheckpointRuns lists the checkpoints that were begun, with their phases, and the errors of those that failed.
@@ -143,6 +168,12 @@ func NewHistoryServiceHandler(svc HistoryServiceHandler, opts ...connect.Handler
 		connect.WithSchema(historyServiceMethods.ByName("ReadHistory")),
 		connect.WithHandlerOptions(opts...),
 	)
+	historyServiceReadMomentHandler := connect.NewUnaryHandlerSimple(
+		HistoryServiceReadMomentProcedure,
+		svc.ReadMoment,
+		connect.WithSchema(historyServiceMethods.ByName("ReadMoment")),
+		connect.WithHandlerOptions(opts...),
+	)
 	historyServiceListEventsHandler := connect.NewUnaryHandlerSimple(
 		HistoryServiceListEventsProcedure,
 		svc.ListEvents,
@@ -159,6 +190,8 @@ func NewHistoryServiceHandler(svc HistoryServiceHandler, opts ...connect.Handler
 		switch r.URL.Path {
 		case HistoryServiceReadHistoryProcedure:
 			historyServiceReadHistoryHandler.ServeHTTP(w, r)
+		case HistoryServiceReadMomentProcedure:
+			historyServiceReadMomentHandler.ServeHTTP(w, r)
 		case HistoryServiceListEventsProcedure:
 			historyServiceListEventsHandler.ServeHTTP(w, r)
 		case HistoryServiceListCheckpointRunsProcedure:
@@ -174,6 +207,10 @@ type UnimplementedHistoryServiceHandler struct{}
 
 func (UnimplementedHistoryServiceHandler) ReadHistory(context.Context, *v1.ReadHistoryRequest) (*v1.ReadHistoryResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("node.v1.HistoryService.ReadHistory is not implemented"))
+}
+
+func (UnimplementedHistoryServiceHandler) ReadMoment(context.Context, *v1.ReadMomentRequest) (*v1.ReadMomentResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("node.v1.HistoryService.ReadMoment is not implemented"))
 }
 
 func (UnimplementedHistoryServiceHandler) ListEvents(context.Context, *v1.ListEventsRequest) (*v1.ListEventsResponse, error) {

@@ -1,0 +1,100 @@
+package lead
+
+import (
+	"slices"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
+)
+
+// A course has what the Leader notes about the checkpoint under way for [Config.Ran]. No decision depends on it.
+type course struct {
+	last       message.TaskID  // the task that has acknowledged last
+	align      time.Duration   // until the barriers had reached that task
+	decliner   *message.TaskID // the task that could not make its part durable, if any
+	sizes      map[string]int64
+	durable    stats.Checkpoint // ID 0 until the checkpoint is durable
+	isReported bool
+}
+
+// noteAcked notes when the barriers had reached a task. It needs no common clock: the task tells how long ago that was.
+func (l *Leader) noteAcked(m message.Acked) {
+	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
+		p.course.last, p.course.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
+	}
+}
+
+func (l *Leader) noteDeclined(m message.Declined) {
+	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
+		p.course.decliner = &m.Task
+	}
+}
+
+func (l *Leader) noteSizes(m *snapshot.Manifest) {
+	if l.cfg.Ran == nil {
+		return
+	}
+	sizes := map[string]int64{}
+	for ref := range m.Refs() {
+		sizes[ref.Step] += int64(ref.Bytes)
+	}
+	l.pending.course.sizes = sizes
+}
+
+// reportCourse reports that the checkpoint under way is over, unless there is none or that has been reported.
+func (l *Leader) reportCourse(err error) {
+	p := l.pending
+	if l.cfg.Ran == nil || p == nil || p.course.isReported {
+		return
+	}
+	p.course.isReported = true
+	r := stats.CheckpointRun{ID: p.Checkpoint, Started: p.started, Savepoint: p.Savepoint != nil, Err: err}
+	if took := l.cfg.Clock.Wall().Sub(p.started); p.course.durable.ID == 0 {
+		l.describeFailed(&r, took)
+	} else {
+		l.describeDurable(&r, took)
+	}
+	l.cfg.Ran(r)
+}
+
+func (l *Leader) describeDurable(r *stats.CheckpointRun, took time.Duration) {
+	c := &l.pending.course
+	r.Durable, r.Bytes, r.Entries, r.Sizes = true, c.durable.Bytes, c.durable.Entries, c.sizes
+	r.Align, r.Persist, r.Commit = c.align, c.durable.Duration-c.align, took-c.durable.Duration
+	if l.coordinator.stage == idle { // all sinks have committed, whatever ends the attempt now
+		r.Err = nil
+	}
+	switch longest := max(r.Align, r.Persist, r.Commit); {
+	case longest == r.Commit && l.slowestCommit.Took > 0:
+		r.Phase, r.Slowest = "commit", l.slowestCommit
+	case r.Align > r.Persist:
+		r.Phase, r.Slowest = "align", l.partOf(c.last, r.Align)
+	default:
+		r.Phase, r.Slowest = "persist", c.durable.Disk
+	}
+}
+
+// describeFailed blames the task that has declined, or else the first one without a part, or else the manifest. The
+// time of a task that has not answered counts as alignment, because the Leader does not know how far it is.
+func (l *Leader) describeFailed(r *stats.CheckpointRun, took time.Duration) {
+	p := l.pending
+	missing := slices.IndexFunc(l.tasks, func(t message.TaskID) bool {
+		_, ok := p.parts[t]
+		return !ok
+	})
+	r.Align, r.Persist, r.Phase = p.course.align, took-p.course.align, "persist"
+	switch {
+	case p.course.decliner != nil:
+		r.Slowest = l.partOf(*p.course.decliner, r.Persist)
+	case missing >= 0:
+		r.Align, r.Persist, r.Phase, r.Slowest = took, 0, "align", l.partOf(l.tasks[missing], took)
+	default:
+		r.Slowest.Took = r.Persist
+	}
+}
+
+func (l *Leader) partOf(t message.TaskID, took time.Duration) stats.PartTime {
+	return stats.PartTime{Took: took, Vertex: l.cfg.Plan.Vertices[t.Vertex].Name, Subtask: t.Subtask}
+}
