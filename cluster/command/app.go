@@ -57,6 +57,7 @@ type app struct {
 	cancelFlags    cancelFlags
 	drainFlags     drainFlags
 	logFlags       logFlags
+	historyFlags   historyFlags
 	submitFlags    submitFlags
 	devFlags       devFlags
 	confirmFlags   confirmFlags // of the commands that delete state
@@ -192,7 +193,7 @@ func (a *app) root() *cli.Command {
 		Flags: slices.Concat(
 			runFlags, a.yieldingFlags(paramsIn(&a.rootFlags), ""), hideFlags(a.yieldingFlags(askFlags, "")),
 		),
-		Commands: a.commands(),
+		Commands: a.withoutTaken(a.commands()),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if a.rootFlags.Version {
 				return a.version(ctx, cmd)
@@ -234,6 +235,8 @@ func (a *app) commands() []*cli.Command {
 		a.balanceCommand(),
 		a.tuneCommand(),
 		a.tiersCommand(),
+		a.historyCommand(),
+		a.consoleCommand(),
 		a.simulateCommand(),
 		a.devCommand(),
 		a.nodeCommand(),

@@ -146,6 +146,8 @@ func isRepeatable(q any) bool {
 		*nodev1.ExplainJobRequest, *nodev1.ListCheckpointsRequest, *nodev1.RescaleJobRequest,
 		*nodev1.DrainNodeRequest, *nodev1.ApplyJobRequest:
 		return true
+	case *nodev1.ReadHistoryRequest, *nodev1.ListEventsRequest, *nodev1.ListCheckpointRunsRequest:
+		return true
 	}
 	return false
 }

@@ -26,6 +26,18 @@ type Command struct {
 	Run func(ctx context.Context, out io.Writer, args []string) error
 }
 
+// yieldingCommands are Flyball's commands whose names released programs were free to take.
+var yieldingCommands = []string{"console", "history", "state", "tap", "top"}
+
+// withoutTaken removes the yielding commands whose names the program has taken.
+func (a *app) withoutTaken(all []*cli.Command) []*cli.Command {
+	return slices.DeleteFunc(all, func(c *cli.Command) bool {
+		hasName := func(theirs Command) bool { return slices.Index(strings.Fields(theirs.Name), c.Name) == 0 }
+		return slices.Contains(yieldingCommands, c.Name) && !slices.Contains(a.custom, c) &&
+			slices.ContainsFunc(a.Commands, hasName)
+	})
+}
+
 // customCommands converts [Options.Commands]. It returns an error if one has the name of a command in own.
 func (a *app) customCommands(own []*cli.Command) ([]*cli.Command, error) {
 	root := &cli.Command{}

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -103,6 +104,7 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 
+	r.prepareHistory(&cfg)
 	_, err = snapshot.Owner(a.settings.State) // before the job creates the directory
 	r.newState = errors.Is(err, fs.ErrNotExist)
 	if r.job, err = a.engine(p.Graph, cfg); err != nil {
@@ -124,6 +126,9 @@ type runner struct {
 	restored atomic.Uint64                // the checkpoint that the run started from; 0 for none
 	drained  atomic.Bool                  // the input was ended on request
 	trend    atomic.Pointer[report.Trend] // replaced, never changed; nil without -http
+
+	history  *history.Store // nil without -state and -http
+	recorder *history.Recorder
 
 	running context.Context // ends when the job is to stop
 	cancel  context.CancelFunc
@@ -229,8 +234,10 @@ func (r *runner) advise(text string) {
 // runJob runs the job, prints its summary and closes it.
 func (r *runner) runJob() error {
 	began, stopWatching := r.now(), r.watch()
+	stopRecording := r.startRecording()
 	err := r.job.Run(r.running)
 	r.stopped = r.running.Err() != nil
+	stopRecording(err)
 	stopWatching()
 	r.printSummary(r.now().Sub(began), err)
 
@@ -296,18 +303,22 @@ func every(period time.Duration, f func()) (stop func()) {
 	}
 }
 
-// printSummary prints the summary of the run, also with -quiet, and what the user should know about an early end.
-func (r *runner) printSummary(took time.Duration, err error) {
-	outcome := "ended"
+// outcome returns one word for the end of the run.
+func (r *runner) outcome(err error) string {
 	switch {
 	case errors.Is(err, actors.ErrUnfinished):
-		outcome = "aborted"
+		return "aborted"
 	case err != nil:
-		outcome = "failed"
+		return "failed"
 	case r.stopped:
-		outcome = "stopped"
+		return "stopped"
 	}
-	s := r.job.Stats()
+	return "ended"
+}
+
+// printSummary prints the summary of the run, also with -quiet, and what the user should know about an early end.
+func (r *runner) printSummary(took time.Duration, err error) {
+	s, outcome := r.job.Stats(), r.outcome(err)
 	r.summary = report.Summary(s, outcome, took)
 	r.printf("%s", r.summary)
 	if outcome != "ended" {

@@ -22,6 +22,7 @@ import (
 // The directory of a node contains:
 //
 //	jobs/NAME/state-IDENTITY/    this node's part of a job's state
+//	jobs/NAME/history-IDENTITY/  what this node has recorded of the job
 //	copies/                      replicas of other nodes' state
 //	control/                     the Raft log and its snapshots
 //	peers.json                   the addresses of other nodes
@@ -97,6 +98,7 @@ func checkDir(dir string) error {
 // deleteFiles deletes the files that this node has of the job, and forgets the job. The caller holds the lock.
 func (j *job) deleteFiles() error {
 	name := j.currentRecord().Name
+	j.closeHistory()
 	if err := os.RemoveAll(j.node.jobDir(name)); err != nil {
 		return fmt.Errorf("delete job %s: %w", name, err)
 	}

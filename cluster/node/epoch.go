@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
@@ -65,6 +66,9 @@ type epoch struct {
 	// result is the record of the job after this epoch, nil if another epoch follows. It is set before done is closed.
 	result  *nodev1.Job
 	earlier *nodev1.Figures // stats of the epochs before; never changed
+
+	recorder *history.Recorder
+	resumes  bool // it is not the first epoch after a submission
 
 	mu          sync.Mutex
 	current     *nodev1.Job               // the record with the current nodes; replaced, never changed
@@ -127,7 +131,7 @@ func (e *epoch) whyUnchanged() error {
 func (j *job) newEpoch(record *nodev1.Job, f builtFlow, resumes bool) *epoch {
 	e := &epoch{
 		job: j, built: f, current: record, began: j.node.clock.Wall(), done: make(chan struct{}),
-		agreed: map[string]bool{}, earlier: record.Figures,
+		agreed: map[string]bool{}, earlier: record.Figures, resumes: resumes,
 	}
 	switch {
 	case e.earlier == nil && !resumes:
@@ -152,6 +156,7 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 		defer e.mu.Unlock()
 		e.restored = id
 	}
+	e.recorder = history.NewRecorder(e.job.openHistory(), &cfg.Events)
 	return cfg
 }
 
@@ -322,7 +327,9 @@ func (e *epoch) run() {
 	n.running.Go(func() { e.retryRefusals(e.ctx) })
 	n.running.Go(func() { e.followNodes(e.ctx) })
 
+	e.startRecording()
 	err := e.flow.Run(e.ctx)
+	e.stopRecording(err)
 	e.stop()
 	<-watched // it reads the store, which is about to be closed
 	last, remark := e.measure(), e.remark()

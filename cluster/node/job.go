@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -42,6 +43,8 @@ type job struct {
 	stopReplication func()
 	graph           *plan.Graph  // the flow as this node has last run it, or nil
 	bound           actors.Bound // memory that is reserved for the job
+
+	history *history.Store // nil until it is used
 }
 
 // job returns this node's entry for a job. It makes one for an unknown job.
@@ -230,4 +233,5 @@ func (j *job) close() {
 	if err := j.leaveEpoch(); err != nil {
 		j.log().Error("leaving the job", "err", err)
 	}
+	j.closeHistory()
 }

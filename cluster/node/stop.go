@@ -243,6 +243,8 @@ func (n *Node) dropForgottenJobs() {
 // all log entries, and that no job has after that, belongs to a forgotten job.
 func (n *Node) deleteForgottenState() {
 	dirs, err := fs.Glob(os.DirFS(n.jobsDir()), "*/state-*")
+	histories, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/"+historyPrefix+"*") // fails only for an invalid pattern
+	dirs = append(dirs, histories...)
 	for _, j := range n.allJobs() {
 		own := filepath.Base(n.jobDir(j.currentRecord().Name))
 		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return len(j.lock) > 0 && path.Dir(dir) == own })

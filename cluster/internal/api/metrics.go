@@ -28,7 +28,7 @@ func metrics(jobs func() []*nodev1.Status, labeled bool, more ...prometheus.Coll
 			if labeled {
 				labels["job"] = m.Job.Name
 			}
-			prometheus.WrapRegistererWith(labels, current).MustRegister(report.JobCollector(m))
+			prometheus.WrapRegistererWith(labels, current).MustRegister(report.JobCollector(m), verdictCollector{m})
 		}
 		return prometheus.Gatherers{process, current}.Gather()
 	})

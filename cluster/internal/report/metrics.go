@@ -129,6 +129,24 @@ func (c *collector) sendCheckpoints(m metricSet, s *stats.Checkpoints) {
 	send(m, "checkpoint_last_bytes", "Bytes written by it.", last.Bytes)
 	send(m, "checkpoint_last_entries", "State entries written by it.", last.Entries)
 	send(m, "checkpoint_age_seconds", "Time since the latest checkpoint completed, 0 if none has.", age)
+	send(m, "checkpoint_pending_seconds", "Time since the checkpoint in progress began, 0 if there is none.", s.Pending)
+	sendDurations(m, s.Durations)
+}
+
+func sendDurations(m metricSet, d stats.Durations) {
+	var total uint64
+	buckets := map[float64]uint64{}
+	for i := range stats.DurationBounds + 1 {
+		if i < len(d.Counts) {
+			total += uint64(d.Counts[i])
+		}
+		if i < stats.DurationBounds {
+			buckets[float64(stats.DurationBound(i).Milliseconds())/1000] = total
+		}
+	}
+	desc := prometheus.NewDesc("flyball_checkpoint_duration_seconds",
+		"Time from the trigger of a checkpoint to its publication.", nil, m.labels)
+	m.ch <- prometheus.MustNewConstHistogram(desc, total, d.Sum.Seconds(), buckets)
 }
 
 func (c *collector) sendTask(m metricSet, t *stats.Task) {

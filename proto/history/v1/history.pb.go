@@ -235,6 +235,7 @@ type Program struct {
 	// Identifies the executable; empty if it is unknown.
 	Build         string   `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`
 	Plan          *v1.Plan `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`
+	Job           string   `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -290,6 +291,13 @@ func (x *Program) GetPlan() *v1.Plan {
 	return nil
 }
 
+func (x *Program) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
 var File_history_v1_history_proto protoreflect.FileDescriptor
 
 const file_history_v1_history_proto_rawDesc = "" +
@@ -309,11 +317,12 @@ const file_history_v1_history_proto_rawDesc = "" +
 	"\averdict\x18\x03 \x01(\tR\averdict\x12\x14\n" +
 	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x12\n" +
 	"\x04step\x18\x05 \x01(\tR\x04step\x12\x1a\n" +
-	"\boverview\x18\x06 \x01(\fR\boverview\"V\n" +
+	"\boverview\x18\x06 \x01(\fR\boverview\"h\n" +
 	"\aProgram\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12!\n" +
-	"\x04plan\x18\x03 \x01(\v2\r.node.v1.PlanR\x04planB>Z<github.com/flyball-stream/flyball/proto/history/v1;historyv1b\x06proto3"
+	"\x04plan\x18\x03 \x01(\v2\r.node.v1.PlanR\x04plan\x12\x10\n" +
+	"\x03job\x18\x04 \x01(\tR\x03jobB>Z<github.com/flyball-stream/flyball/proto/history/v1;historyv1b\x06proto3"
 
 var (
 	file_history_v1_history_proto_rawDescOnce sync.Once

@@ -272,7 +272,7 @@ type ReadHistoryRequest struct {
 	// it lasts last_nanos.
 	From *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
 	To   *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
-	// Largest number of points, up to 2000; 0 for 300.
+	// Largest number of steps in the period, up to 2000; 0 for 300. If it begins within a step, there is one more point.
 	Points uint32 `protobuf:"varint,5,opt,name=points,proto3" json:"points,omitempty"`
 	// Length of a period without a beginning; 0 for 15 minutes.
 	LastNanos int64 `protobuf:"varint,6,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"`
@@ -615,7 +615,7 @@ type VerdictSpan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	To    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
-	// "starting", "keeps up", "behind", "waits", "restarting", "stopping", "ended" or "failed".
+	// A Verdict in lower case, such as "keeps up", "behind" or "waiting".
 	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	// Such as "sink" or "hot key", as in Findings.Hop; empty if the job keeps up.
 	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
@@ -786,8 +786,10 @@ type ReadMomentResponse struct {
 	Plan *Plan  `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
 	Flow string `protobuf:"bytes,3,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Identifies the executable.
-	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
-	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	Build string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
+	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	// Name of the job at that time.
+	Job           string `protobuf:"bytes,6,opt,name=job,proto3" json:"job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -855,6 +857,13 @@ func (x *ReadMomentResponse) GetSince() *timestamppb.Timestamp {
 		return x.Since
 	}
 	return nil
+}
+
+func (x *ReadMomentResponse) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
 }
 
 type ListEventsRequest struct {
@@ -1618,13 +1627,14 @@ const file_node_v1_history_proto_rawDesc = "" +
 	"\x11ReadMomentRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x10\n" +
-	"\x03own\x18\x03 \x01(\bR\x03own\"\xc2\x01\n" +
+	"\x03own\x18\x03 \x01(\bR\x03own\"\xd4\x01\n" +
 	"\x12ReadMomentResponse\x12-\n" +
 	"\boverview\x18\x01 \x01(\v2\x11.node.v1.OverviewR\boverview\x12!\n" +
 	"\x04plan\x18\x02 \x01(\v2\r.node.v1.PlanR\x04plan\x12\x12\n" +
 	"\x04flow\x18\x03 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05build\x18\x04 \x01(\tR\x05build\x120\n" +
-	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xf1\x01\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x10\n" +
+	"\x03job\x18\x06 \x01(\tR\x03job\"\xf1\x01\n" +
 	"\x11ListEventsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +

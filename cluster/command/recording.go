@@ -1,0 +1,77 @@
+package command
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"connectrpc.com/connect"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/history"
+	"github.com/flyball-stream/flyball/cluster/node"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+)
+
+// prepareHistory lets a job with a configuration record its history: in the state directory, or else in memory for
+// -http. Nothing is written before startRecording, when the job has locked the directory.
+func (r *runner) prepareHistory(cfg *actors.Config) {
+	c := history.Config{Log: cfg.Logger, FreeBytes: node.FreeBytes}
+	if r.settings.State != "" {
+		c.Dir = filepath.Join(r.settings.State, snapshot.HistoryDir)
+	} else if r.settings.HTTP == "" {
+		return
+	}
+	r.history = history.Open(c)
+	r.recorder = history.NewRecorder(r.history, &cfg.Events)
+}
+
+// startRecording samples the job until stop is called with its error.
+func (r *runner) startRecording() (stop func(error)) {
+	if r.recorder == nil {
+		return func(error) {}
+	}
+	s := service{runner: r, began: r.now()}
+	r.recorder.Start(history.Lead{Status: func() *nodev1.Status { return s.LedJobs()[0] }, Build: quickBuild()})
+	return func(err error) {
+		r.recorder.Stop(r.outcome(err), err)
+		r.history.Close()
+	}
+}
+
+// quickBuild identifies the executable, or returns "". It hashes only the beginning, where the linker puts Go's build
+// ID, because all of it would delay each start.
+func quickBuild() string {
+	path, err := os.Executable()
+	if err != nil {
+		return ""
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	h := sha256.New()
+	if _, err := io.Copy(h, io.LimitReader(f, 64<<10)); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", h.Sum(nil)[:8])
+}
+
+// An ownHistory is the history of the only job of a process.
+type ownHistory struct {
+	job   string
+	store *history.Store
+}
+
+// History implements [apiserver.Histories].
+func (h ownHistory) History(_ context.Context, job string) (history.Whole, error) {
+	if job != "" && job != h.job || h.store == nil {
+		return history.Whole{}, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", job, h.job))
+	}
+	return history.Whole{Own: h.store}, nil
+}

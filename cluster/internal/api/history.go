@@ -1,0 +1,93 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/flyball-stream/flyball/cluster/internal/history"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+)
+
+// Histories finds the histories of jobs.
+type Histories interface {
+	// History returns the history of a job, whether it runs or not. It waits only if the job is unknown.
+	History(ctx context.Context, job string) (history.Whole, error)
+}
+
+// Record adds an event to the history of a job. It does not wait. It does nothing for a request that another node has
+// passed on, because that node records it.
+func (s *Server) Record(ctx context.Context, job string, e *nodev1.JobEvent) {
+	if s.Histories == nil || Caller(ctx) != "" {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	if w, err := s.Histories.History(ctx, job); err == nil {
+		w.Own.Record(e)
+	}
+}
+
+// askHistory calls a method of a job's history.
+func askHistory[Q interface {
+	GetName() string
+	GetOwn() bool
+}, A any](ctx context.Context, s *Server, q Q, method func(history.Part, context.Context, Q) (A, error)) (a A, _ error) {
+	if s.Histories == nil {
+		return a, connect.NewError(connect.CodeNotFound, errors.New("this server keeps no history"))
+	}
+	w, err := s.Histories.History(ctx, q.GetName())
+	if err != nil {
+		return a, err
+	}
+	var part history.Part = w
+	if q.GetOwn() {
+		part = w.Own
+	}
+	switch a, err = method(part, ctx, q); {
+	case errors.Is(err, history.ErrRequest):
+		err = connect.NewError(connect.CodeInvalidArgument, err)
+	case errors.Is(err, history.ErrNoSample):
+		err = connect.NewError(connect.CodeNotFound, err)
+	}
+	return a, err
+}
+
+// ReadHistory returns the figures of a job over time.
+func (s services) ReadHistory(ctx context.Context, q *nodev1.ReadHistoryRequest) (*nodev1.ReadHistoryResponse, error) {
+	return askHistory(ctx, s.server, q, history.Part.ReadHistory)
+}
+
+// ReadMoment returns the overview and the plan of a job at a time.
+func (s services) ReadMoment(ctx context.Context, q *nodev1.ReadMomentRequest) (*nodev1.ReadMomentResponse, error) {
+	return askHistory(ctx, s.server, q, history.Part.ReadMoment)
+}
+
+// ListEvents lists the events of a job.
+func (s services) ListEvents(ctx context.Context, q *nodev1.ListEventsRequest) (*nodev1.ListEventsResponse, error) {
+	return askHistory(ctx, s.server, q, history.Part.ListEvents)
+}
+
+// ListCheckpointRuns lists the checkpoints that a job has begun.
+func (s services) ListCheckpointRuns(
+	ctx context.Context, q *nodev1.ListCheckpointRunsRequest,
+) (*nodev1.ListCheckpointRunsResponse, error) {
+	return askHistory(ctx, s.server, q, history.Part.ListCheckpointRuns)
+}
+
+// overviewAt returns the overview of a job at a time in the past.
+func (s *Server) overviewAt(ctx context.Context, name string, at *timestamppb.Timestamp) (*nodev1.Overview, error) {
+	m, err := askHistory(ctx, s, &nodev1.ReadMomentRequest{Name: name, At: at}, history.Part.ReadMoment)
+	return m.GetOverview(), err
+}
+
+// pastPlan returns the plan with which a job has run last.
+func (s *Server) pastPlan(ctx context.Context, name string) (*nodev1.Plan, error) {
+	m, err := askHistory(ctx, s, &nodev1.ReadMomentRequest{Name: name}, history.Part.ReadMoment)
+	if err == nil && m.Plan == nil {
+		err = connect.NewError(connect.CodeNotFound, errors.New("the history no longer has a plan"))
+	}
+	return m.GetPlan(), err
+}

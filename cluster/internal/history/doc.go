@@ -1,0 +1,41 @@
+// Package history keeps what has happened to a job: figures, verdicts, events and checkpoints.
+//
+// A [Recorder] samples a job once a second while this process leads it. A [Store] keeps that in a directory, and
+// answers for this stretch of the history. A [Whole] merges the answers of all nodes.
+//
+//	s := history.Open(history.Config{Dir: dir})
+//	defer s.Close()
+//	r := history.NewRecorder(s, &cfg.Events)
+//	r.Start(history.Lead{Status: status})
+//	r.Stop("ended", job.Run(ctx))
+//
+// # Files
+//
+// The directory has six streams, each with a limit of size and age: points of a second, of 10 seconds and of 5 minutes,
+// events, checkpoints and programs. A stream is a series of segments, STREAM-START-NUMBER.frames. A segment has the
+// frames whose times lie in one span from START, in seconds since 1970. Only the segment with the highest number grows,
+// and segments are deleted whole. A frame is, in little-endian order:
+//
+//	4 bytes   length of the message
+//	4 bytes   CRC-32C of time and message
+//	8 bytes   time in nanoseconds since 1970; 0 for the keys of the points that follow
+//	message   of proto/history/v1, or a JobEvent or CheckpointRun of proto/node/v1
+//
+// A segment ends at its first invalid frame, and the writer cuts that off before it appends. So readers need no lock.
+//
+// # The job comes first
+//
+// No caller waits for the disk. Records wait in a bounded queue, which queries read too, and one goroutine writes them
+// without fsync. It leaves the last [Reserve] bytes of a disk to checkpoints. If the disk is full, fails or hangs, the
+// queue keeps the latest records until it works again.
+//
+// A process that is killed loses the coarse points that it was summing up. The next one makes them from the finer
+// points, and records that its predecessor was lost.
+//
+// # No keys and no records
+//
+// Samples are made of what a caller without the right to inspect may see. The texts of errors are stored without the
+// values that they quote.
+//
+// The package belongs to the engine: programs do not import it.
+package history

@@ -1,0 +1,127 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/history"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+)
+
+// historyPrefix and the identity of a job name its history. So a job does not inherit that of a forgotten one.
+const historyPrefix = "history-"
+
+// FreeBytes returns how many bytes a process may still write to the disk of a directory.
+func FreeBytes(dir string) int64 { return freeBytes(dir) }
+
+// openHistory returns this node's part of the job's history.
+func (j *job) openHistory() *history.Store {
+	n, name := j.node, j.currentRecord().Name
+	identity, log := n.control.State().GetJobs()[name].GetIdentity(), j.log()
+	if identity == "" { // the job has just been forgotten
+		return history.Open(history.Config{Node: n.Link.Name})
+	}
+	dir := filepath.Join(n.jobDir(name), historyPrefix+identity)
+
+	j.mu.Lock()
+	s, outdated := j.history, (*history.Store)(nil)
+	if s == nil || s.Dir != dir {
+		outdated, s = s, history.Open(history.Config{
+			Dir: dir, MakeParent: true, Node: n.Link.Name, Log: log,
+			Earlier:   filepath.Join(n.jobDir(name), "state-"+identity, snapshot.HistoryDir), // of -from-state
+			FreeBytes: func(string) int64 { return freeBytes(n.Dir) },
+		})
+		j.history = s
+	}
+	j.mu.Unlock()
+	if outdated != nil {
+		outdated.Close()
+	}
+	return s
+}
+
+// closeHistory writes the rest of the job's history.
+func (j *job) closeHistory() {
+	j.mu.Lock()
+	s := j.history
+	j.history = nil
+	j.mu.Unlock()
+	if s != nil {
+		s.Close()
+	}
+}
+
+// histories is a node as an [api.Histories].
+type histories struct{ n *Node }
+
+// History returns the history of a job on all nodes.
+func (h histories) History(ctx context.Context, name string) (history.Whole, error) {
+	n := h.n
+	if n.control.State().GetJobs()[name] == nil { // a job that this node knows has a history also without a quorum
+		if _, err := n.findJob(ctx, name); err != nil {
+			return history.Whole{}, err
+		}
+	}
+	if err := n.ctx.Err(); err != nil {
+		return history.Whole{}, err
+	}
+	w := history.Whole{Own: n.job(name).openHistory()}
+	w.Others, w.Absent = n.otherHistories()
+	return w, nil
+}
+
+// otherHistories returns the other nodes. Any of them may have led a job, or recorded an action.
+func (n *Node) otherHistories() (others map[string]history.Part, absent []string) {
+	others = map[string]history.Part{}
+	for _, other := range n.knownNodes() {
+		switch {
+		case other.Name == n.Link.Name:
+		case other.Lost != "":
+			absent = append(absent, other.Name)
+		default:
+			others[other.Name] = n.apiOf(other.Name)
+		}
+	}
+	slices.Sort(absent)
+	return others, absent
+}
+
+// startRecording begins the epoch's stretch of the history.
+func (e *epoch) startRecording() {
+	n, r := e.job.node, e.record()
+	l := history.Lead{
+		Status: func() *nodev1.Status { return e.status(false) }, Build: n.build, Run: r.Run,
+		TakesOver: r.HandedOver == r.Run,
+	}
+	l.Others, _ = n.otherHistories()
+	if e.resumes && !l.TakesOver {
+		l.Restart = cmp.Or(r.Reason, "another epoch has begun")
+	}
+	e.recorder.Start(l)
+}
+
+// stopRecording ends the epoch's stretch of the history, after its flow has ended with err.
+func (e *epoch) stopRecording(err error) {
+	e.mu.Lock()
+	how, goesOn := e.how, e.superseded || e.next != nil
+	e.mu.Unlock()
+
+	n, unasked := e.job.node, how == nodev1.StopJobRequest_HOW_UNSPECIFIED
+	switch r := outcome(e.record(), how, err); {
+	case errors.Is(err, actors.ErrHandedOver):
+		e.recorder.Stop("handed over to another node", nil)
+	case unasked && goesOn:
+		e.recorder.Stop("ended for the next epoch", nil)
+	case unasked && n.ctx.Err() != nil:
+		e.recorder.Stop("stopped, because node "+n.Link.Name+" closes", nil)
+	case r.State == nodev1.Job_STATE_FAILED:
+		e.recorder.Stop(StateOf(r), err)
+	default:
+		e.recorder.Stop(StateOf(r), nil)
+	}
+}
