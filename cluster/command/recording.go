@@ -75,3 +75,6 @@ func (h ownHistory) History(_ context.Context, job string) (history.Whole, error
 	}
 	return history.Whole{Own: h.store}, nil
 }
+
+// JobsOn implements [apiserver.Histories].
+func (ownHistory) JobsOn(string) []string { return nil }

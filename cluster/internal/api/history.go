@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"connectrpc.com/connect"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -15,6 +15,8 @@ import (
 type Histories interface {
 	// History returns the history of a job, whether it runs or not. It waits only if the job is unknown.
 	History(ctx context.Context, job string) (history.Whole, error)
+	// JobsOn returns the names of the jobs that run on a node, without waiting.
+	JobsOn(node string) []string
 }
 
 // Record adds an event to the history of a job. It does not wait. It does nothing for a request that another node has
@@ -30,11 +32,15 @@ func (s *Server) Record(ctx context.Context, job string, e *nodev1.JobEvent) {
 	}
 }
 
-// askHistory calls a method of a job's history.
-func askHistory[Q interface {
+type historyRequest interface {
 	GetName() string
 	GetOwn() bool
-}, A any](ctx context.Context, s *Server, q Q, method func(history.Part, context.Context, Q) (A, error)) (a A, _ error) {
+}
+
+// askHistory calls a method of a job's history.
+func askHistory[Q historyRequest, A any](
+	ctx context.Context, s *Server, q Q, method func(history.Part, context.Context, Q) (A, error),
+) (a A, _ error) {
 	if s.Histories == nil {
 		return a, connect.NewError(connect.CodeNotFound, errors.New("this server keeps no history"))
 	}
@@ -77,17 +83,42 @@ func (s services) ListCheckpointRuns(
 	return askHistory(ctx, s.server, q, history.Part.ListCheckpointRuns)
 }
 
-// overviewAt returns the overview of a job at a time in the past.
-func (s *Server) overviewAt(ctx context.Context, name string, at *timestamppb.Timestamp) (*nodev1.Overview, error) {
-	m, err := askHistory(ctx, s, &nodev1.ReadMomentRequest{Name: name, At: at}, history.Part.ReadMoment)
-	return m.GetOverview(), err
+// overviewAt returns the overview of a job at a time in the past, with its present record.
+func (s services) overviewAt(ctx context.Context, q *nodev1.GetOverviewRequest) (*nodev1.GetOverviewResponse, error) {
+	past, err := s.ReadMoment(ctx, &nodev1.ReadMomentRequest{Name: q.Name, At: q.At})
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.GetOverview(ctx, &nodev1.GetOverviewRequest{Name: q.Name})
+	if err == nil {
+		a.Overview = past.Overview
+	}
+	return a, err
 }
 
-// pastPlan returns the plan with which a job has run last.
-func (s *Server) pastPlan(ctx context.Context, name string) (*nodev1.Plan, error) {
-	m, err := askHistory(ctx, s, &nodev1.ReadMomentRequest{Name: name}, history.Part.ReadMoment)
-	if err == nil && m.Plan == nil {
-		err = connect.NewError(connect.CodeNotFound, errors.New("the history no longer has a plan"))
+// pastPlan returns the plan with which a job has run last, or nil.
+func (s services) pastPlan(ctx context.Context, name string) *nodev1.Plan {
+	m, _ := s.ReadMoment(ctx, &nodev1.ReadMomentRequest{Name: name}) // the caller has a better error
+	return m.GetPlan()
+}
+
+// recordAction records an action with each job that it concerns. The function that it returns records its failure.
+func (s services) recordAction(ctx context.Context, a action) (failed func(why string)) {
+	jobs := []string{a.job}
+	switch h := s.server.Histories; {
+	case h != nil && a.node != "":
+		jobs = h.JobsOn(a.node)
+	case s.server.Cluster == nil: // a program that runs alone ignores the name
+		jobs = []string{""}
 	}
-	return m.GetPlan(), err
+	record := func(summary, detail string) {
+		for _, job := range jobs {
+			s.server.Record(ctx, job, &nodev1.JobEvent{
+				Kind: nodev1.JobEvent_KIND_ACTION, Action: a.method, Caller: access.Of(ctx).Who, Summary: summary,
+				Detail: detail,
+			})
+		}
+	}
+	record(a.summary+" requested", "")
+	return func(why string) { record(a.summary+" has failed", why) }
 }

@@ -22,7 +22,7 @@ var (
 	// beforeName matches text that the quoted name of a part of the flow or of its surroundings follows.
 	beforeName = regexp.MustCompile(`\b(?:flow|step|job|node|host|state|sink|source|topic|table|column|field|read) $`)
 	// noValue matches what follows such a word in a sentence, or in an error of a file or connection.
-	noValue = regexp.MustCompile(`^(?:/|(?:has|is|was|of|in|to|that|per|groups?|tcp|unix|manifest|checkpoint)\b)`)
+	noValue = regexp.MustCompile(`^(?:/|(?:has|had|is|was|of|in|to|that|per|groups?|tcp|unix|manifest|checkpoint)\b)`)
 	number  = regexp.MustCompile(`^-?[0-9][0-9.e+]*(?:[:;, ]|$)`)
 )
 
@@ -71,7 +71,8 @@ func valueLength(text, before string, followsWord bool) (n int, isValue bool) {
 	case number.MatchString(text) && !strings.HasSuffix(before, "rows "): // two of them follow
 		return len(strings.TrimRight(number.FindString(text), ":;, ")), true
 	}
-	if end := strings.LastIndex(text, ": "); end >= 0 && !strings.ContainsAny(text[end:], "}]") {
+	isVerb := strings.HasSuffix(before, "write ") || strings.HasSuffix(before, "encode ") // then a cause follows
+	if end := strings.LastIndex(text, ": "); isVerb && end >= 0 && !strings.ContainsAny(text[end:], "}]") {
 		return end, true
 	}
 	return len(text), true

@@ -52,7 +52,9 @@ func WriteHistory(w io.Writer, h *nodev1.ReadHistoryResponse, events []*nodev1.J
 }
 
 // oneCell replaces line breaks, tabs and the control characters of terminals.
-func oneCell(text string) string { return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ") }
+func oneCell(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
 
 // figureRow describes a series from one of its points on. The chart begins at 0, and is blank in gaps.
 func figureRow(s *nodev1.HistorySeries, samples []uint32, first int) string {
