@@ -63,7 +63,7 @@ func (r *runner) newServer() *apiserver.Server {
 	r.trend.Store(&report.Trend{})
 	return apiserver.New(apiserver.Config{
 		Process: service{runner: r, began: r.now()}, Name: r.plan.Graph.Flow, Log: r.logger(),
-		Guard: r.guard, Release: node.Release(),
+		Guard: r.guard, Release: node.Release(), Histories: ownHistory{r.plan.Graph.Flow, r.history},
 	})
 }
 

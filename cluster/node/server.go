@@ -29,7 +29,7 @@ func (n *Node) serve() {
 	n.server = api.New(api.Config{
 		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.internal,
 		Guard: guard, Release: Release(), Context: n.ctx, Log: n.Log,
-		Tiers: newTierService(n),
+		Tiers: newTierService(n), Histories: histories{n},
 	})
 
 	nodes := n.network.Listen(apiService)

@@ -154,5 +154,5 @@ func (s services) begin(ctx context.Context, a action, h http.Header) (failed fu
 				"submitted again since; look at it, and repeat the action if you still want it", a.summary, r.Job.Name))
 		}
 	}
-	return func(string) {}, nil
+	return s.recordAction(ctx, a), nil
 }

@@ -18,6 +18,8 @@ import (
 type Config struct {
 	Process Process
 	Cluster Cluster // nil for a program that runs alone
+	// Histories may be nil.
+	Histories Histories
 	// Tiers measures the places of a node. It is nil for a program that runs alone.
 	Tiers nodev1connect.TierServiceHandler
 	// Name is that of the node, or of the flow that runs alone.
