@@ -40,7 +40,7 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	return a.viewCheckpoint(id, func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) })
 }
 
-// viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It neither locks nor changes the state
+// viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It changes nothing in the state
 // directory.
 func (a *app) viewCheckpoint(id uint64, f func(*restore.Restored) error) (err error) {
 	dir := a.settings.State

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,9 +85,9 @@ func (a *app) printSteps(r *nodev1.ListInspectableResponse) error {
 	w := newTable(a.Stdout)
 	fmt.Fprintln(w, "STEP\tRECORDS\tKEYS\tSTATE")
 	for _, s := range r.Steps {
-		keys, state := strings.TrimSpace(s.KeyType+" "+s.KeyExample), "-"
-		if keys == "" {
-			keys = "-"
+		keys, state := cmp.Or(s.KeyType, "-"), "-"
+		if strings.ContainsAny(s.KeyExample, "{[") {
+			keys += ", such as " + s.KeyExample
 		}
 		if s.HasState {
 			state = "yes"

@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,13 +13,14 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 type stateFlags struct {
-	Limit  int    `default:"50" want:"1 or more" help:"the most keys, or entries of each table; at most 500 entries"`
+	Limit  int    `default:"50" want:"more than 0" help:"the most keys, or entries of each table; at most 500 entries"`
 	Offset int    `want:"0 or more" help:"skip this number of entries of each table"`
 	Only   string `help:"show only this table of the step"`
 }
@@ -87,7 +89,7 @@ func (a *app) showStoredState(ctx context.Context, s subject, f *stateFlags) err
 		return fmt.Errorf("build the flow, which needs the flags that the run had: %w", err)
 	}
 
-	return a.viewCheckpoint(a.settings.From, func(from *restore.Restored) error {
+	err = a.viewCheckpoint(a.settings.From, func(from *restore.Restored) error {
 		if m := from.Manifest; m.Flow != g.Flow {
 			return fmt.Errorf("%s has the state of flow %s, and not of %s", a.settings.State, m.Flow, g.Flow)
 		}
@@ -109,6 +111,10 @@ func (a *app) showStoredState(ctx context.Context, s subject, f *stateFlags) err
 			},
 		})
 	})
+	if errors.Is(err, snapshot.ErrLocked) {
+		err = fmt.Errorf("%w, or ask the running flow (-http or -to)", err)
+	}
+	return err
 }
 
 // printState prints the state of a key, or lists keys.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -41,8 +42,11 @@ func TestUpgrade(t *testing.T) {
 		u.replace(0, after)
 		u.deleteSavepoint(0, "first")  // today's build asks the release
 		u.deleteSavepoint(2, "second") // and the other way round
+		u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
+		u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
 		u.replace(1, after)
 		u.replace(2, after)
+		u.awaitState(after, 0, "acc: 1 entry")
 
 		poll(t, "the output is complete", func() bool { return len(u.output()) >= len(u.want) })
 		u.ask(0, "stop", "running").run(t)
@@ -107,6 +111,18 @@ func (u *upgrade) ask(i int, command string, args ...string) program {
 	return program{
 		path: u.nodes[i].Path, dir: u.dir,
 		args: slices.Concat(strings.Fields(command), []string{"-to", u.address(i)}, args),
+	}
+}
+
+// awaitState has a program ask a node for the state of a key, until it prints some words.
+func (u *upgrade) awaitState(path string, i int, words string) {
+	u.t.Helper()
+	var said []byte
+	if !eventually(func() bool {
+		said, _ = exec.Command(path, "state", "-to", u.address(i), "running", "count", "k0").CombinedOutput()
+		return strings.Contains(string(said), words)
+	}) {
+		u.t.Fatalf("the command state prints %q through node %d, want %q", said, i, words)
 	}
 }
 

@@ -21,16 +21,17 @@ const (
 	Rate = 100
 	// maxTaps is the number of taps of a host. A further one closes the one that was read least lately.
 	maxTaps = 8
-	// timeFactor lets all taps of a host together take half a percent of the time of one processor.
-	timeFactor = 200
+	// timeFactor lets all taps of a host together take a hundredth of the time of one processor. They have
+	// equal shares, so that a search does not starve the tap of a quiet step.
+	timeFactor = 100
 	// maxCost limits what one record is charged, because its task may have lost the processor meanwhile.
 	maxCost = 2 * time.Second
 )
 
 // Taps has the taps of a host. They outlive attempts. Any goroutine may call its methods.
 type Taps struct {
-	clock env.Clock
-	time  Allowance
+	clock  env.Clock
+	shares atomic.Int64 // the number of open taps
 
 	mu     sync.Mutex // never held while a record is rendered
 	points map[string]*Point
@@ -45,10 +46,10 @@ type Point struct {
 
 type tap struct {
 	message.Tap
-	stream *peek.Stream
-	key    *peek.Key // nil for all records
-	text   string    // in lower case
-	rate   Allowance
+	stream     *peek.Stream
+	key        *peek.Key // nil for all records
+	text       string    // in lower case
+	rate, time Allowance
 
 	until, period              atomic.Int64 // the end of the lease; the time for one record
 	passed, selected, examined atomic.Uint64
@@ -124,6 +125,7 @@ func (s *Taps) closeUntil(now int64) {
 
 // publish shows the taps of a step to its tasks.
 func (s *Taps) publish(step string) {
+	s.shares.Store(int64(len(s.open)))
 	if list := s.tapsOf(func(t *tap) bool { return t.Step == step }); list != nil {
 		s.point(step).taps.Store(&list)
 	} else {
@@ -176,12 +178,12 @@ func (s *Taps) sample(t *tap, b operator.Batch, subtask int, now int64) {
 
 // examine keeps record i of a batch if it has the tap's text. It reports false if an allowance is used up.
 func (s *Taps) examine(t *tap, b operator.Batch, i, subtask int, now int64) bool {
-	if !t.rate.Permits(now) || !s.time.Permits(now) {
+	if !t.rate.Permits(now) || !t.time.Permits(now) {
 		return false
 	}
 	began := s.clock.Mono()
 	r, ok := t.stream.Record(b, i, t.text)
-	s.time.Use(now, min(time.Duration(s.clock.Mono()-began)*timeFactor, maxCost))
+	t.time.Use(now, min(time.Duration((s.clock.Mono()-began)*timeFactor*s.shares.Load()), maxCost))
 	t.examined.Add(1)
 	if !ok {
 		return true

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
@@ -57,6 +58,9 @@ func Format(key reflect.Value) (string, error) {
 	}
 	if t.Kind() == reflect.String {
 		return key.Elem().String(), nil
+	}
+	if key.Elem().CanInt() && key.NumMethod() == 0 { // an encoder takes much longer to make
+		return strconv.FormatInt(key.Elem().Int(), 10), nil
 	}
 	text, err := plaintext.NewJSONEncoder(t).Append(nil, key.Interface())
 	return string(text), err
