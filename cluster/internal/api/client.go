@@ -19,6 +19,7 @@ type Client struct {
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
 	nodev1connect.InspectServiceClient
+	nodev1connect.ConsoleServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -33,6 +34,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),
 		nodev1connect.NewInspectServiceClient(c, url, options...),
+		nodev1connect.NewConsoleServiceClient(c, url, options...),
 	}
 }
 
