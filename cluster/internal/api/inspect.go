@@ -3,10 +3,10 @@ package api
 import (
 	"context"
 	"errors"
-	"net/http"
 
 	"connectrpc.com/connect"
 
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 )
@@ -20,7 +20,7 @@ type Inspectable interface {
 
 // registerInspect adds the service that shows records and state. These are the user's data, and keys must come back as
 // they are. So unlike other answers they are not searched for passwords.
-func (s services) registerInspect(mux *http.ServeMux) {
+func (s services) registerInspect(mux *router) {
 	var service nodev1connect.InspectServiceHandler = nodev1connect.UnimplementedInspectServiceHandler{}
 	if p, ok := s.Process.(Inspectable); ok {
 		service = p.InspectService()
@@ -36,16 +36,34 @@ func (s services) interceptInspection(next connect.UnaryFunc) connect.UnaryFunc 
 			return nil, connect.NewError(connect.CodeFailedPrecondition, errors.New("the job does not run here; the "+
 				"command state reads the checkpoints of a state directory (-state DIR)"))
 		}
-		if err := p.CheckInspection(q.Any().(interface{ GetName() string }).GetName()); err != nil {
+		job := q.Any().(interface{ GetName() string }).GetName()
+		if err := p.CheckInspection(job); err != nil {
 			return nil, err
 		}
 		a, err := next(ctx, q)
 		if err != nil {
 			return nil, s.server.convertError(ctx, err)
 		}
-		s.recordInspection(ctx, q.Any())
+		if e := inspectionEvent(q.Any()); e != nil {
+			e.Caller = access.Of(ctx).Who
+			s.server.Record(ctx, job, e)
+		}
 		return a, nil
 	}
 }
 
-func (s services) recordInspection(ctx context.Context, q any) { _ = nodev1.Job{} }
+// inspectionEvent returns the event for a request that shows users' data, or nil. It has no key.
+func inspectionEvent(request any) *nodev1.JobEvent {
+	const tap, read = nodev1.JobEvent_KIND_TAP, nodev1.JobEvent_KIND_STATE_READ
+	switch q := request.(type) {
+	case *nodev1.TapRequest:
+		return &nodev1.JobEvent{Kind: tap, Action: "Tap", Step: q.Step, Summary: "step " + q.Step + " was tapped"}
+	case *nodev1.ListDroppedRequest:
+		return &nodev1.JobEvent{Kind: tap, Action: "ListDropped", Step: q.Step, Summary: "dropped records were read"}
+	case *nodev1.GetStateRequest:
+		return &nodev1.JobEvent{Kind: read, Action: "GetState", Step: q.Step, Summary: "state of " + q.Step + " was read"}
+	case *nodev1.ListStateKeysRequest:
+		return &nodev1.JobEvent{Kind: read, Action: "ListStateKeys", Step: q.Step, Summary: "keys of " + q.Step + " were read"}
+	}
+	return nil
+}

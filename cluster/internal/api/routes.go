@@ -15,7 +15,7 @@ func (s *Server) routes() *router {
 	mux, all := newRouter(), s.services()
 	all.register(mux)
 	all.registerTables(mux)
-	s.services().registerInspect(mux)
+	all.registerInspect(mux)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		warning, err := s.Process.Readiness()
 		writeReadiness(w, warning, err)
