@@ -11,7 +11,7 @@ CONNECTORS := dataflow/kafka dataflow/objects cluster/cmd/flyball-transfer examp
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
-	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
+	./dataflow/codec ./dataflow/internal/raw ./dataflow/internal/render ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
 	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls
 

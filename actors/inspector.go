@@ -44,7 +44,8 @@ func findStep(steps []*peek.Step, name string) (*peek.Step, error) {
 	if i := slices.IndexFunc(steps, func(s *peek.Step) bool { return s.Name == name }); i >= 0 {
 		return steps[i], nil
 	}
-	return nil, fmt.Errorf("%w %.100q; the flow has %s", ErrNoStep, name, namesOf(steps, func(*peek.Step) bool { return true }))
+	all := namesOf(steps, func(*peek.Step) bool { return true })
+	return nil, fmt.Errorf("%w %.100q; the flow has %s", ErrNoStep, name, all)
 }
 
 // namesOf lists the steps that a function accepts.
@@ -82,7 +83,8 @@ func (x Inspector) Tap(ctx context.Context, q message.Tap, cursor string) (s Sam
 	if err != nil || len(id) > 64 {
 		return s, fmt.Errorf("%w %.100q; pass that of the previous answer, or none", ErrBadCursor, cursor)
 	}
-	q.ID, s.Cursor, s.HasRestarted = id, fmt.Sprint(id, ".", uint64(generation)), seen != 0 && seen != uint64(generation)
+	q.ID, s.Cursor = id, fmt.Sprint(id, ".", uint64(generation))
+	s.HasRestarted = seen != 0 && seen != uint64(generation)
 
 	var samples []message.TapSample
 	samples, s.Notes = askAll[message.TapSample](ctx, x.job, hosts, message.ReadTap{Tap: q, Hosts: len(hosts)})

@@ -138,7 +138,8 @@ func (r StateReader) List(ctx context.Context, step, cursor string, limit int) (
 		if err != nil {
 			return nil, "", fmt.Errorf("list keys of step %q: %w", step, err)
 		}
-		if keys, from = append(keys, a.Listing.Keys...), a.Listing.Next; a.Listing.IsDone {
+		keys, from = append(keys, a.Listing.Keys...), a.Listing.Next
+		if a.Listing.IsDone {
 			return keys, "", nil
 		}
 	}

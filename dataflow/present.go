@@ -60,7 +60,8 @@ func (l *listCell) present() {
 	chunks.Name, chunks.Items = l.name, func(entry, values reflect.Value, yield func(state.Item)) {
 		elements(int(entry.Field(0).Int()), values, yield)
 	}
-	if l.expiry.present(l.heads); l.expiry != nil {
+	l.expiry.present(l.heads)
+	if l.expiry != nil {
 		chunks.Expires = func(entry unsafe.Pointer, hash uint64) *int64 {
 			return heads.Expires(unsafe.Add(entry, l.chunkKeys.keyOffset), hash)
 		}

@@ -21,8 +21,8 @@ func (h *Host) FindRow(ctx context.Context, q message.ReadRow) (message.Row, err
 	return As[message.Row](h.Ask(ctx, host, q))
 }
 
-// findOwner returns the number and the host of the task of a step that owns the key group of a hash, or will at the next
-// barrier. It reports false if no attempt runs.
+// findOwner returns the number and the host of the task of a step that owns the key group of a hash, or will at the
+// next barrier. It reports false if no attempt runs.
 func (h *Host) findOwner(step string, hash uint64) (task int, host string, ok bool) {
 	d := h.deployment()
 	if d == nil || d.env.Ctx.Err() != nil {

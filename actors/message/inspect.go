@@ -79,7 +79,8 @@ type (
 	}
 )
 
-// Read sets the tables or the listing of an answer. The backend is that of the step, and owns the key group of the hash.
+// Read sets the tables or the listing of an answer. The backend is that of the step, and owns the key group of the
+// hash.
 func (q *ReadState) Read(b *state.Backend, keys *peek.Keys, a *KeyState) (err error) {
 	if q.IsList {
 		a.Listing, err = keys.List(b, q.Hash, q.Page.Limit)

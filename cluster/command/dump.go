@@ -110,7 +110,8 @@ func (a *app) dumpStep(ctx context.Context, r *restore.Restored, step string) er
 		}
 	}
 	if !printed && a.dumpFlags.Key != "" {
-		a.warn(fmt.Sprintf("no entry has the key %s; without -key, the dump shows how keys are written", a.dumpFlags.Key))
+		a.warn(fmt.Sprintf("no entry has the key %s; without -key, the dump shows how keys are written",
+			a.dumpFlags.Key))
 	}
 	return out.Flush()
 }

@@ -32,8 +32,9 @@ func (a *app) stateCommand() *cli.Command {
 	return &cli.Command{
 		Name: "state", ArgsUsage: subjectArguments,
 		Usage: "show what a step holds for a key: in a job, the program at -http, or a checkpoint",
-		Description: "With -http or -state, leave out JOB. Without KEY, the command lists keys; without STEP, the steps.\n" +
-			"With -state it builds the flow, and needs the flags of the flow that the run had.",
+		Description: "With -http or -state, leave out JOB. Without KEY, the command lists keys;\n" +
+			"without STEP, the steps. With -state it builds the flow, and needs\n" +
+			"the flags of the flow that the run had.",
 		Flags: append(a.yieldingFlags(own, ""), hideFlags(flags(a.flowFlags, ""))...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if err := a.showState(ctx, cmd.Args().Slice(), f); err != nil {
@@ -55,7 +56,8 @@ func (a *app) showState(ctx context.Context, args []string, f *stateFlags) error
 	if err != nil {
 		return err
 	}
-	if s.job == "" && a.settings.State != "" && (a.settings.HTTP == "" || selectParams(a.settingFlags, "state")[0].set) {
+	prefersState := a.settings.HTTP == "" || selectParams(a.settingFlags, "state")[0].set // over the environment
+	if s.job == "" && a.settings.State != "" && prefersState {
 		return a.showStoredState(ctx, s, f)
 	}
 	c, err := a.connectionTo(s.job)
@@ -123,7 +125,8 @@ func (a *app) printState(s subject, f *stateFlags, from stateSource) error {
 		return a.printKeys(s, f, from)
 	}
 	r, err := from.get(&nodev1.GetStateRequest{
-		Name: s.job, Step: s.step, Key: *s.key, Table: f.Only, Offset: uint64(f.Offset), Limit: uint32(min(f.Limit, 1<<30)),
+		Name: s.job, Step: s.step, Key: *s.key, Table: f.Only, Offset: uint64(f.Offset),
+		Limit: uint32(min(f.Limit, 1<<30)),
 	})
 	if err != nil {
 		return err

@@ -82,8 +82,8 @@ type tapping struct {
 	notes                      []string // of the previous read, which are not repeated
 }
 
-// follow prints records until there are enough, ctx ends, or the job does. Once the tap is open, it waits for a job that
-// does not answer.
+// follow prints records until there are enough, ctx ends, or the job does. Once the tap is open, it waits for a job
+// that does not answer.
 func (t *tapping) follow(ctx context.Context, c *connection) error {
 	for ; ctx.Err() == nil; env.Wait(ctx, tapPeriod) {
 		r, err := ask(ctx, c, api.Tap, t.request)

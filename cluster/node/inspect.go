@@ -49,7 +49,9 @@ func (x inspections) Tap(ctx context.Context, q *nodev1.TapRequest) (*nodev1.Tap
 }
 
 // ListDropped lists the latest dropped records.
-func (x inspections) ListDropped(ctx context.Context, q *nodev1.ListDroppedRequest) (*nodev1.ListDroppedResponse, error) {
+func (x inspections) ListDropped(
+	ctx context.Context, q *nodev1.ListDroppedRequest,
+) (*nodev1.ListDroppedResponse, error) {
 	return inspect(ctx, x.node, q, api.Client.ListDropped, api.Inspection.ListDropped)
 }
 

@@ -62,7 +62,8 @@ func testInspectThroughAnyNode(t *testing.T) {
 	}
 	tc.stop(job.Lead)
 	awaitOwners(others[0], 2)
-	if awaitRecord(others[1]); !hasRestarted {
+	awaitRecord(others[1])
+	if !hasRestarted {
 		t.Error("the tap does not mark the restart")
 	}
 	keys, err := tc.client(others[0]).ListStateKeys(t.Context(), &nodev1.ListStateKeysRequest{Name: "x", Step: "count"})

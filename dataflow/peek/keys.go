@@ -29,7 +29,8 @@ type Key struct {
 	value unsafe.Pointer
 }
 
-// newKeys returns nil for a type that the verbs refuse. Hash is a function, or the zero Value for that of package codec.
+// newKeys returns nil for a type that the verbs refuse. Hash is a function, or the zero Value for that of package
+// codec.
 func newKeys(t reflect.Type, hash reflect.Value) *Keys {
 	keyType, err := codec.KeyTypeOf(t)
 	if err != nil {

@@ -21,7 +21,8 @@ type Listing struct {
 const listWork = 32 << 10
 
 // List lists at most limit keys that have state in a backend, from a hash on. The backend must own the key group of the
-// hash. The listing ends before the first group that it does not own. List may be called wherever [state.Table.Scan] may.
+// hash. The listing ends before the first group that it does not own. List may be called wherever [state.Table.Scan]
+// may.
 func (k *Keys) List(b *state.Backend, from uint64, limit int) (l Listing, err error) {
 	groups, tables := uint64(b.Groups()), k.shownTables(b)
 	err = b.Observe(func() {
@@ -62,7 +63,8 @@ func (f *firstKeys) add(key unsafe.Pointer, from uint64) {
 	if _, has := f.byHash[hash]; has || hash < from || hash > f.last {
 		return
 	}
-	if f.byHash[hash] = formatKey(f.of.keyType.Reflect(), key); len(f.byHash) > 2*f.most {
+	f.byHash[hash] = formatKey(f.of.keyType.Reflect(), key)
+	if len(f.byHash) > 2*f.most {
 		f.prune()
 	}
 }

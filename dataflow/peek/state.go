@@ -42,7 +42,8 @@ func (k Key) State(b *state.Backend, p Page) (tables []Table, err error) {
 	err = b.Observe(func() {
 		for _, t := range shown {
 			name := t.Presenter.Name
-			if p.Table != "" && p.Table != name || slices.ContainsFunc(tables, func(t Table) bool { return t.Name == name }) {
+			if p.Table != "" && p.Table != name ||
+				slices.ContainsFunc(tables, func(t Table) bool { return t.Name == name }) {
 				continue
 			}
 			first := firstItems{most: p.Offset + p.Limit}

@@ -12,8 +12,7 @@ import (
 // A Step says what can be shown of a step. It is safe for concurrent use.
 type Step struct {
 	Name string
-	// Stream has the records that the step emits on its first port, or those that a sink takes. So it is for other steps
-	// without outputs.
+	// Stream has the records that the step emits on its first port, or those that it takes; see [ShowsInput].
 	Stream *Stream
 	// Keys are those of the step's state; nil if it has none.
 	Keys *Keys
@@ -56,7 +55,7 @@ func Steps(g *plan.Graph) []*Step {
 	return all
 }
 
-// ShowsInput reports whether the stream of a step is its input.
+// ShowsInput reports whether the stream of a step is its input, because it is a sink or has no output.
 func ShowsInput(s *plan.Step) bool { return s.Sink != nil || len(s.Outputs) == 0 }
 
 // viewOf returns the view of the batches of an output port.

@@ -10,8 +10,8 @@ import (
 //
 // Invariant: they leave no trace. No entry moves, counts as used or is encoded, and they use none of the backend's
 // buffers. So they may be called while the step is in the middle of its work, as when it waits for credit. The caller
-// only reads the entries, and only until the step goes on. Both panic with a *[ReadError] if the disk fails, and must be
-// called within [Backend.Observe].
+// only reads the entries, and only until the step goes on. Both panic with a *[ReadError] if the disk fails, and must
+// be called within [Backend.Observe].
 
 // Observe calls f, which calls Peek and Scan. It returns a failed read as an error, which does not mark the backend.
 func (b *Backend) Observe(f func()) (err error) {
@@ -45,7 +45,8 @@ func (t *Table) Peek(key unsafe.Pointer, hash uint64) unsafe.Pointer {
 	for _, slot := range c.index.find(markOf(uint32(hash))) {
 		r := t.readPage(c.extents[c.index.extent(slot)], c.index.page(slot), &buf)
 		for r.nextWith(uint32(hash), math.MaxUint32) {
-			if t.decodeCold(&r.coldEntry, entry); t.keyType.Equal(entry, key) {
+			t.decodeCold(&r.coldEntry, entry)
+			if t.keyType.Equal(entry, key) {
 				return unsafe.Add(entry, t.valueOffset)
 			}
 		}

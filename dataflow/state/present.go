@@ -17,7 +17,8 @@ type Presenter struct {
 	Name string
 	// EntryOf returns the key of the only entry of a stream key. It is nil if there may be several.
 	EntryOf func(streamKey unsafe.Pointer) (key unsafe.Pointer)
-	// KeyOf returns the stream key of an entry, which is valid until the next call. Value is nil unless KeyInValue is set.
+	// KeyOf returns the stream key of an entry, which is valid until the next call. Value is nil unless KeyInValue is
+	// set.
 	KeyOf      func(key, value unsafe.Pointer) (streamKey unsafe.Pointer)
 	KeyInValue bool
 	// Items yields what an entry has. By default that is its value.

@@ -394,6 +394,8 @@ var pauses = map[string]string{
 	"actors/meter/cpu_test.go":                  "a thread that waits uses no CPU time",
 	"actors/slowstop_test.go":                   "a step is slow",
 	"actors/story_test.go":                      "a story pauses between two faults",
+	"test/inspect/run_test.go":                  "a flow runs, in virtual time",
+	"actors/internal/probe/probe_test.go":       "a record is slow to render, in virtual time",
 	"test/language/tables/flow_test.go":         "a flow runs, in virtual time",
 	"cluster/internal/control/storm_test.go":    "a cut of the network lasts for some time",
 	"cluster/internal/control/cluster_test.go":  "a simulated network has a delay",

@@ -34,7 +34,8 @@ func (n *notebook) Process(c *dataflow.Context[string, int], p payment) error {
 
 var shop = dataflow.Define("shop", dataflow.ExactlyOnce, func(g *dataflow.Graph, p struct{ In string }) {
 	payments := gen.Records(g, "payments", -1, func(i int64) payment { return payment{N: int(i), Card: "4111"} },
-		gen.Splits[payment](1), gen.Rate[payment](200), dataflow.EventTime(func(payment) time.Time { return second(1) }, 0))
+		gen.Splits[payment](1), gen.Rate[payment](200),
+		dataflow.EventTime(func(payment) time.Time { return second(1) }, 0))
 	byLink := dataflow.KeyBy(payments, "by-link", func(payment) string { return link })
 	dataflow.Process(byLink, "notes", func() *notebook { return &notebook{dataflow.NewList[payment]("first")} })
 	dataflow.Sort(byLink, "sort")
@@ -48,7 +49,8 @@ func execute(ctx context.Context, stdout, stderr io.Writer, args ...string) int 
 	})
 }
 
-// expect repeats a command until it exits with a code, and what it prints matches a pattern. It returns standard output.
+// expect repeats a command until it exits with a code, and what it prints matches a pattern. It returns standard
+// output.
 func expect(t *testing.T, code int, pattern string, args ...string) string {
 	t.Helper()
 	for ctx := patient(t); ; {
@@ -78,7 +80,8 @@ func runShop(t *testing.T, args ...string) (address string, stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer stderr.Close()
-		if code := execute(ctx, io.Discard, stderr, append(args, "-http", "127.0.0.1:0", "-stop-timeout", "5m")...); code != 0 {
+		args = append(args, "-http", "127.0.0.1:0", "-stop-timeout", "5m")
+		if code := execute(ctx, io.Discard, stderr, args...); code != 0 {
 			t.Errorf("the flow exits with %d", code)
 		}
 	})
@@ -107,8 +110,10 @@ func TestCommands(t *testing.T) {
 
 	const entries = `first: 3 entries\n  1 +\{"N":1,"Card":"\*\*\*","Rate":0\}\n  and 1 more: -only first -offset 2\n`
 	live(0, `notes +int +string +yes`, "tap")
-	live(0, `^(1970-01-01T00:00:01Z  "https://ann:pw@[^\n]*"  \{"N":\d+,[^\n]*\n){2}showed 2 of`, "tap", "-n", "2", "by-link", link)
-	live(0, `^\{"eventTime":[^\n]*"record":\{"N":\d*7,"Card"`, "tap", "-n", "1", "-o", "json", "-text", `7,"card`, "payments")
+	live(0, `^(1970-01-01T00:00:01Z  "https://ann:pw@[^\n]*"  \{"N":\d+,[^\n]*\n){2}showed 2 of`, "tap", "-n", "2",
+		"by-link", link)
+	live(0, `^\{"eventTime":[^\n]*"record":\{"N":\d*7,"Card"`, "tap", "-n", "1", "-o", "json", "-text", `7,"card`,
+		"payments")
 	live(0, `^showed 0 of [1-9].* 0 had the key`, "tap", "-for", "1s", "by-link", "nobody")
 	live(0, `lines: unreadable at \S*in.json, line 2: .*\n  "x"\n`, "tap", "-dropped")
 	live(0, `not yet committed.*`+entries, "state", "-offset", "1", "-limit", "1", "notes", link)
@@ -130,6 +135,7 @@ func TestCommands(t *testing.T) {
 	stored(1, `no keys; steps with state: notes, sort`, "payments", "x")
 
 	quoted, _ := json.Marshal(link)
-	expect(t, 0, `^\{"state":"held/0"`, "checkpoints", "dump", "-state", state, "-key", string(quoted), "latest", "sort")
+	expect(t, 0, `^\{"state":"held/0"`, "checkpoints", "dump", "-state", state, "-key", string(quoted), "latest",
+		"sort")
 	expect(t, 0, `no entry has the key 7`, "checkpoints", "dump", "-state", state, "-key", "7", "latest", "sort")
 }

@@ -102,10 +102,12 @@ func read(t *testing.T, r actors.StateReader, step, key string) []peek.Table {
 	must(t, err)
 	for i := range s.Tables {
 		for all := &s.Tables[i]; len(all.Entries) < all.Total; {
-			more, err := r.Get(patient(t), step, key, peek.Page{Table: all.Name, Offset: len(all.Entries), Limit: limit})
+			more, err := r.Get(patient(t), step, key,
+				peek.Page{Table: all.Name, Offset: len(all.Entries), Limit: limit})
 			must(t, err)
 			if len(more.Tables[0].Entries) == 0 {
-				t.Fatalf("step %s, key %s: table %s ends after %d of %d entries", step, key, all.Name, len(all.Entries), all.Total)
+				t.Fatalf("step %s, key %s: table %s ends after %d of %d entries", step, key, all.Name,
+					len(all.Entries), all.Total)
 			}
 			all.Entries = append(all.Entries, more.Tables[0].Entries...)
 		}
@@ -122,7 +124,8 @@ func list(t *testing.T, r actors.StateReader, step string, limit int) (all []str
 		if len(some) > limit {
 			t.Fatalf("step %s: got %d keys, want at most %d", step, len(some), limit)
 		}
-		if all, cursor = append(all, some...), next; next == "" {
+		all, cursor = append(all, some...), next
+		if next == "" {
 			return all
 		}
 	}

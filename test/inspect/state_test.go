@@ -96,7 +96,8 @@ func TestLookingChangesNoOutput(t *testing.T) {
 
 func testLooking(t *testing.T, hosts int) {
 	x := &trial{}
-	cfg := actors.Config{Parallelism: 2, Hosts: hosts, Fabric: fabric.Connect, CheckpointInterval: 200 * time.Millisecond}
+	cfg := actors.Config{Parallelism: 2, Hosts: hosts, Fabric: fabric.Connect,
+		CheckpointInterval: 200 * time.Millisecond}
 	x.run = start(t, cfg, x.build)
 	for _, subtasks := range []int{5, 2, 4} {
 		x.look(330*time.Millisecond, false)
@@ -114,7 +115,8 @@ func testLooking(t *testing.T, hosts int) {
 	for _, e := range slices.SortedFunc(slices.Values(x.counts.Values()), func(a, b dataflow.Entry[int, int64]) int {
 		return int(a.Value - b.Value)
 	}) {
-		if counted[e.Key]++; e.Value != counted[e.Key] {
+		counted[e.Key]++
+		if e.Value != counted[e.Key] {
 			t.Fatalf("key %d has the count %d in place of %d", e.Key, e.Value, counted[e.Key])
 		}
 	}
@@ -131,15 +133,16 @@ func testLooking(t *testing.T, hosts int) {
 	}
 }
 
-// TestStateUnderBackpressure stops a sink, so that the step before it waits for credit in the middle of a batch, and the
-// barrier of a move cannot pass.
+// TestStateUnderBackpressure stops a sink, so that the step before it waits for credit in the middle of a batch, and
+// the barrier of a move cannot pass.
 func TestStateUnderBackpressure(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var isStuck atomic.Bool
 		free := make(chan struct{})
 		defer close(free)
 		r := start(t, actors.Config{Parallelism: 2, Hosts: 2, Fabric: fabric.Connect}, func(g *dataflow.Graph) {
-			all := gen.Records(g, "source", -1, func(i int64) event { return event{N: int(i)} }, gen.Rate[event](20_000))
+			all := gen.Records(g, "source", -1, func(i int64) event { return event{N: int(i)} },
+				gen.Rate[event](20_000))
 			counts := dataflow.Rolling(dataflow.KeyBy(all, "by key", keyOf), "count", agg.Count[event]())
 			again := dataflow.KeyBy(counts, "again", func(e dataflow.Entry[int, int64]) int { return e.Key })
 			dataflow.Map(dataflow.Rolling(again, "recount", agg.Count[dataflow.Entry[int, int64]]()), "stuck",
@@ -233,7 +236,10 @@ func TestListedKeysCanBeRead(t *testing.T) {
 				}
 				for _, key := range keys {
 					tables := read(t, r.State(), step, key)
-					if !slices.ContainsFunc(tables, func(t peek.Table) bool { return t.Name == "acc" && t.Total == 1 }) {
+					if !slices.ContainsFunc(tables, func(t peek.Table) bool {
+						return t.Name == "acc" &&
+							t.Total == 1
+					}) {
 						t.Errorf("step %s has %v for the key %s", step, tables, key)
 					}
 				}

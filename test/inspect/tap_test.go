@@ -56,7 +56,8 @@ func TestTapSelects(t *testing.T) {
 			t.Errorf("a tap of a sink shows %d of %d records in %d seconds", n, s[0].Passed, duration)
 		}
 		for i, a := range s[1:] {
-			if len(a.Records) < rate*(duration-1)/rare || len(a.Notes) > 0 || i < 2 && int(a.Selected) != len(a.Records) {
+			if len(a.Records) < rate*(duration-1)/rare || len(a.Notes) > 0 || i < 2 &&
+				int(a.Selected) != len(a.Records) {
 				t.Fatalf("tap %d shows %+v", i+1, a)
 			}
 			first := int(a.Records[0].At.Time().Unix())
@@ -196,7 +197,8 @@ func TestDroppedRecordsAreKept(t *testing.T) {
 			}
 		}
 		all, _, err := r.Dropped(t.Context(), "")
-		if err != nil || len(all) != 91 || !slices.IsSortedFunc(all, func(a, b message.Dropped) int { return int(b.Time - a.Time) }) {
+		if err != nil || len(all) != 91 ||
+			!slices.IsSortedFunc(all, func(a, b message.Dropped) int { return int(b.Time - a.Time) }) {
 			t.Errorf("all steps: got %d records, %v; want 91, the latest first", len(all), err)
 		}
 	})

@@ -38,7 +38,8 @@ const ttl = 1000
 
 func newHandles() *handles {
 	return &handles{
-		dataflow.NewValue[event]("last", dataflow.TTL(seconds(ttl))), dataflow.NewList[string]("list", dataflow.TTL(seconds(ttl))),
+		dataflow.NewValue[event]("last", dataflow.TTL(seconds(ttl))),
+		dataflow.NewList[string]("list", dataflow.TTL(seconds(ttl))),
 		dataflow.NewMapState[int, string]("tags", dataflow.TTL(seconds(ttl))),
 	}
 }
@@ -62,7 +63,8 @@ func addWindows(all dataflow.Stream[event], k dataflow.Keyed[int, event]) {
 	} {
 		dataflow.Aggregate(dataflow.Window(k, spec), name, tags)
 	}
-	bursts := dataflow.KeyBy(dataflow.Filter(all, "bursts", func(e event) bool { return e.N%200 < 100 }), "by burst", keyOf)
+	bursts := dataflow.KeyBy(dataflow.Filter(all, "bursts", func(e event) bool { return e.N%200 < 100 }), "by burst",
+		keyOf)
 	dataflow.Aggregate(dataflow.Window(bursts, window.Session(seconds(60))), "session", tags)
 	dataflow.AggregateEarly(dataflow.Window(k, tumbling), "early", tags, dataflow.Every(time.Hour))
 	dataflow.Join(dataflow.Window(k, tumbling), "join", dataflow.Window(k, tumbling), pair)
@@ -112,7 +114,8 @@ func allVerbs(g *dataflow.Graph) {
 	dataflow.Over(k, "over", dataflow.LastRows(3), tags, tagged)
 	dataflow.Within(k, "within", k, 0, seconds(10), both)
 	dataflow.Match(k, "match", k, pair)
-	dataflow.Attach(dataflow.KeyBy(dataflow.Filter(all, "first", func(e event) bool { return e.N < keys }), "by first", keyOf),
+	dataflow.Attach(dataflow.KeyBy(dataflow.Filter(all, "first", func(e event) bool { return e.N < keys }), "by first",
+		keyOf),
 		"attach", k, pair)
 	pattern.Find(k, "pattern", pattern.Begin("a", isAny).Then("b", func(event) bool { return false }), seconds(30))
 }
@@ -169,7 +172,8 @@ func checkVerbs(t *testing.T, r actors.StateReader) map[[2]string][]peek.Table {
 					want = append(want, newEvent(n).Tag)
 				}
 			}
-			if seen[key] = true; !slices.Equal(got, want) {
+			seen[key] = true
+			if !slices.Equal(got, want) {
 				t.Errorf("step %s, key %s: got %.200s, want %.200s", s.Name, text, fmt.Sprint(got), fmt.Sprint(want))
 			}
 		}
@@ -188,7 +192,8 @@ func at(n int) operator.Timestamp { return operator.TimestampOf(second(n)) }
 func checkEntries(t *testing.T, all map[[2]string][]peek.Table) {
 	want := map[[2]string][]peek.Entry{} // by step and table
 	add := func(step, table string, e peek.Entry) {
-		e.Start, e.End, e.At, e.Expires = cmp.Or(e.Start, none), cmp.Or(e.End, none), cmp.Or(e.At, none), cmp.Or(e.Expires, none)
+		e.Start, e.End = cmp.Or(e.Start, none), cmp.Or(e.End, none)
+		e.At, e.Expires = cmp.Or(e.At, none), cmp.Or(e.Expires, none)
 		want[[2]string{step, table}] = append(want[[2]string{step, table}], e)
 	}
 	const last = events - keys + 1
@@ -213,7 +218,8 @@ func checkEntries(t *testing.T, all map[[2]string][]peek.Table) {
 
 	for name, entries := range want {
 		tables := all[[2]string{name[0], "1"}]
-		got := slices.Clone(tables[slices.IndexFunc(tables, func(t peek.Table) bool { return t.Name == name[1] })].Entries)
+		table := slices.IndexFunc(tables, func(t peek.Table) bool { return t.Name == name[1] })
+		got := slices.Clone(tables[table].Entries)
 		for i := range got {
 			if name[1] == "windows" {
 				got[i].JSON = "" // checkVerbs has looked at the accumulator
@@ -249,8 +255,8 @@ func TestStateOfEachVerb(t *testing.T) {
 	})
 }
 
-// checkSpilled restores each step into a backend that keeps nothing in memory. Reads must find the same state there, and
-// leave it on the disk.
+// checkSpilled restores each step into a backend that keeps nothing in memory. Reads must find the same state there,
+// and leave it on the disk.
 func checkSpilled(t *testing.T, r *run, stored *restore.Restored, want map[[2]string][]peek.Table) {
 	for _, s := range r.Steps() {
 		if s.Keys == nil {

@@ -83,7 +83,8 @@ func (s *Taps) Read(q message.ReadTap, stream *peek.Stream, key *peek.Key) (a me
 	now := s.clock.Mono()
 	s.closeUntil(now)
 	t := s.open[q.Tap]
-	if a.WasOpen = t != nil; t == nil {
+	a.WasOpen = t != nil
+	if t == nil {
 		t = &tap{Tap: q.Tap, stream: stream, key: key, text: strings.ToLower(q.Text)}
 		s.add(t)
 	}

@@ -27,7 +27,6 @@ func (s *stage) process(port int, b operator.Batch) error {
 		if err := s.processCall(port, part); err != nil {
 			return err
 		}
-		s.task.answerWaiting()
 	}
 	b.Release()
 	return nil
@@ -43,6 +42,7 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 		return message.AtStep(err, s.step.Name, s.kind)
 	}
 
+	s.task.answerWaiting()
 	if s.tapsInput && s.tap.IsOpen() {
 		s.tap.Pass(b, s.subtask)
 	}

@@ -45,7 +45,8 @@ func (s *stage) Late(b operator.Batch, i, port int) {
 	}
 	reason := "it came after the end of event time"
 	if watermark < operator.MaxTimestamp {
-		reason = fmt.Sprintf("it came %v behind the watermark %s", watermark.Time().Sub(r.At.Time()), timeText(watermark))
+		reason = fmt.Sprintf("it came %v behind the watermark %s", watermark.Time().Sub(r.At.Time()),
+			timeText(watermark))
 	}
 	s.late.Add(message.Dropped{Record: r, Subtask: s.subtask, Reason: reason, IsDiverted: s.hasConsumer(port)})
 }

@@ -18,7 +18,7 @@ import (
 //
 // State has no lock, so its task reads it. People look when a job is slow, and the mailbox is then long, or the task
 // waits for credit in the middle of a batch. So questions have a channel of their own, at which the task looks before
-// each message, between two calls of a step, and wherever it waits for credit or for a service.
+// each message, before each call of a step, and wherever it waits for credit or for a service.
 //
 // Invariant: a read changes nothing; see [state.Table.Scan]. That is why it may interrupt a step. It then sees the
 // state in the middle of a batch. A task answers only for the key groups that its backend has, which no other task has
@@ -79,7 +79,8 @@ func (t *Task) ReadState(ctx context.Context, m message.ReadState, keys *peek.Ke
 		return a.KeyState, a.err
 	case <-ctx.Done():
 		step := t.env.Plan.Graph.Steps[t.Vertex.Steps[t.Meter.Step.Load()]]
-		return message.KeyState{Busy: fmt.Sprintf("task %v is in a call of step %q that has not returned", t, step.Name)}, nil
+		busy := fmt.Sprintf("task %v is in a call of step %q that has not returned", t, step.Name)
+		return message.KeyState{Busy: busy}, nil
 	}
 }
 

@@ -54,16 +54,19 @@ func (s services) interceptInspection(next connect.UnaryFunc) connect.UnaryFunc 
 
 // inspectionEvent returns the event for a request that shows users' data, or nil. It has no key.
 func inspectionEvent(request any) *nodev1.JobEvent {
-	const tap, read = nodev1.JobEvent_KIND_TAP, nodev1.JobEvent_KIND_STATE_READ
+	e := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_STATE_READ}
 	switch q := request.(type) {
 	case *nodev1.TapRequest:
-		return &nodev1.JobEvent{Kind: tap, Action: "Tap", Step: q.Step, Summary: "step " + q.Step + " was tapped"}
+		e.Kind, e.Action, e.Step, e.Summary = nodev1.JobEvent_KIND_TAP, "Tap", q.Step, "step "+q.Step+" was tapped"
 	case *nodev1.ListDroppedRequest:
-		return &nodev1.JobEvent{Kind: tap, Action: "ListDropped", Step: q.Step, Summary: "dropped records were read"}
+		e.Kind, e.Action, e.Step = nodev1.JobEvent_KIND_TAP, "ListDropped", q.Step
+		e.Summary = "dropped records were read"
 	case *nodev1.GetStateRequest:
-		return &nodev1.JobEvent{Kind: read, Action: "GetState", Step: q.Step, Summary: "state of " + q.Step + " was read"}
+		e.Action, e.Step, e.Summary = "GetState", q.Step, "state of step "+q.Step+" was read"
 	case *nodev1.ListStateKeysRequest:
-		return &nodev1.JobEvent{Kind: read, Action: "ListStateKeys", Step: q.Step, Summary: "keys of " + q.Step + " were read"}
+		e.Action, e.Step, e.Summary = "ListStateKeys", q.Step, "keys of step "+q.Step+" were listed"
+	default:
+		return nil
 	}
-	return nil
+	return e
 }

@@ -62,7 +62,8 @@ func (x Inspection) Tap(ctx context.Context, q *nodev1.TapRequest) (*nodev1.TapR
 	}
 	for _, r := range s.Records {
 		a.Records = append(a.Records, &nodev1.TappedRecord{
-			Time: optionalTime(r.Time), EventTime: optionalTime(r.At), Subtask: int32(r.Subtask), Key: optionalKey(r.Record),
+			Time: optionalTime(r.Time), EventTime: optionalTime(r.At), Subtask: int32(r.Subtask),
+			Key:  optionalKey(r.Record),
 			Json: r.JSON, Cut: r.IsCut,
 		})
 	}
@@ -70,7 +71,9 @@ func (x Inspection) Tap(ctx context.Context, q *nodev1.TapRequest) (*nodev1.TapR
 }
 
 // ListDropped lists the latest dropped records.
-func (x Inspection) ListDropped(ctx context.Context, q *nodev1.ListDroppedRequest) (*nodev1.ListDroppedResponse, error) {
+func (x Inspection) ListDropped(
+	ctx context.Context, q *nodev1.ListDroppedRequest,
+) (*nodev1.ListDroppedResponse, error) {
 	records, notes, err := actors.InspectorOf(x.Job).Dropped(ctx, q.Step)
 	if err != nil {
 		return nil, inspectionError(err)
@@ -104,19 +107,23 @@ func (x Inspection) ListStateKeys(
 
 // GetState answers a request for the state of a key.
 func GetState(ctx context.Context, r actors.StateReader, q *nodev1.GetStateRequest) (*nodev1.GetStateResponse, error) {
-	page := peek.Page{Table: q.Table, Offset: int(min(q.Offset, math.MaxInt32/4)), Limit: int(min(q.Limit, math.MaxInt16))}
+	page := peek.Page{
+		Table: q.Table, Offset: int(min(q.Offset, math.MaxInt32/4)), Limit: int(min(q.Limit, math.MaxInt16)),
+	}
 	s, err := r.Get(ctx, q.Step, q.Key, page)
 	if err != nil {
 		return nil, inspectionError(err)
 	}
 	a := &nodev1.GetStateResponse{
-		Key: s.Key, KeyGroup: int32(s.Group), Subtask: int32(s.Subtask), Node: s.Host, Watermark: optionalTime(s.Watermark),
+		Key: s.Key, KeyGroup: int32(s.Group), Subtask: int32(s.Subtask), Node: s.Host,
+		Watermark: optionalTime(s.Watermark),
 	}
 	for _, t := range s.Tables {
 		table := &nodev1.StateTable{Name: t.Name, Total: uint64(t.Total), Offset: uint64(t.Offset)}
 		for _, e := range t.Entries {
 			table.Entries = append(table.Entries, &nodev1.StateEntry{
-				Label: e.Label, WindowStart: optionalTime(e.Start), WindowEnd: optionalTime(e.End), Time: optionalTime(e.At),
+				Label: e.Label, WindowStart: optionalTime(e.Start), WindowEnd: optionalTime(e.End),
+				Time:    optionalTime(e.At),
 				Expires: optionalTime(e.Expires), Json: e.JSON, Cut: e.IsCut,
 			})
 		}

@@ -14,8 +14,8 @@ import (
 type form struct {
 	fields []field // of a struct
 	method method
-	// isShared says that a struct has a lock. Another goroutine may be changing it, and reading a map then would end the
-	// process.
+	// isShared says that a struct has a lock. Another goroutine may be changing it, and reading a map then would end
+	// the process.
 	isShared bool
 	contents
 }
@@ -57,7 +57,11 @@ func formOf(t reflect.Type) *form {
 	f, isOpaque := &form{}, true
 	f.contents.add(t, map[reflect.Type]bool{})
 	if t.Kind() == reflect.Struct {
+		isMessage := t.NumField() > 0 && strings.HasPrefix(t.Field(0).Type.PkgPath(), "google.golang.org/protobuf/")
 		for s := range t.Fields() {
+			if isMessage && !s.IsExported() { // the caches of the library
+				continue
+			}
 			isOpaque = isOpaque && !s.IsExported()
 			f.isShared = f.isShared || isLock(s.Type)
 			if s.Name != "_" && s.Tag.Get("flyball") != "-" {

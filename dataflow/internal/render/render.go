@@ -176,7 +176,8 @@ func (p *printer) list(v reflect.Value, depth int) {
 		return
 	}
 	b := v.Bytes()
-	if b = b[:min(len(b), Limit)]; v.Kind() == reflect.Array { // such as a checksum or an ID
+	b = b[:min(len(b), Limit)]
+	if v.Kind() == reflect.Array { // such as a checksum or an ID
 		p.string(hex.EncodeToString(b), depth)
 	} else {
 		p.string(string(b), depth)

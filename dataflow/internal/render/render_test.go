@@ -50,7 +50,8 @@ func TestValue(t *testing.T) {
 			d    int `flyball:"-"`
 		}{1, 2, new(time.Unix(0, 0).UTC()), 0, 3}, `{"a":1,"B":2,"c":"1970-01-01T00:00:00Z"}`},
 		{[]float64{math.NaN(), math.Inf(-1), 0.1, 1e21}, `["NaN","-Inf",0.1,1e+21]`},
-		{[]any{int64(73314510714175488), uint64(1 << 53), math.MinInt64}, `["73314510714175488",9007199254740992,"-9223372036854775808"]`},
+		{[]any{int64(73314510714175488), uint64(1 << 53), math.MinInt64},
+			`["73314510714175488",9007199254740992,"-9223372036854775808"]`},
 		{"a\xff\x1b[2J\u202e<b>\"\n😀", `"a\\xff\u001b[2J\u202e<b>\"\n😀"`},
 		{[]any{[]byte("ab\x80"), [2]byte{1, 255}, 1 + 2i, func() {}}, `["ab\\x80","01ff","(1+2i)","(func)"]`},
 		{map[[2]int]bool{{10, 1}: true, {9, 2}: false}, `{"[9,2]":false,"[10,1]":true}`},
@@ -68,7 +69,8 @@ func TestValue(t *testing.T) {
 		}{}, `"…"`},
 	} {
 		got := Value(reflect.ValueOf(c.v))
-		if got.JSON != c.want || got.IsCut != strings.Contains(c.want, "…") || got.IsMasked != strings.Contains(c.want, "***") {
+		if got.JSON != c.want || got.IsCut != strings.Contains(c.want, "…") ||
+			got.IsMasked != strings.Contains(c.want, "***") {
 			t.Errorf("%T: got %+v, want %s", c.v, got, c.want)
 		}
 	}
@@ -102,7 +104,8 @@ func TestTextIsBoundedJSON(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 1000 {
 		got := Value(reflect.ValueOf(tree(r, i%100))).JSON
-		if len(got) > Limit || !json.Valid([]byte(got)) || strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		if len(got) > Limit || !json.Valid([]byte(got)) ||
+			strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) }) {
 			t.Fatalf("%d bytes: %s", len(got), got)
 		}
 	}

@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/peek"
 )
 
 func TestErrorsMaskSecrets(t *testing.T) {
@@ -17,6 +20,12 @@ func TestErrorsMaskSecrets(t *testing.T) {
 	}
 	if got := operator.Describe(struct{ Key any }{event{1, "a"}}); got != "{Key:{N:1 Tag:a}}" {
 		t.Errorf("a record without secrets is described as %s", got)
+	}
+}
+
+func TestProtobufMessageShowsItsFields(t *testing.T) {
+	if got := peek.Value(&timestamppb.Timestamp{Seconds: 5}); got.JSON != `{"Seconds":5,"Nanos":0}` || got.IsCut {
+		t.Errorf("got %+v", got)
 	}
 }
 
