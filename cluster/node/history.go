@@ -75,6 +75,16 @@ func (h histories) History(ctx context.Context, name string) (history.Whole, err
 	return w, nil
 }
 
+// JobsOn returns the names of the jobs that run on a node.
+func (h histories) JobsOn(node string) (names []string) {
+	for name, j := range h.n.control.State().GetJobs() {
+		if !isOver(j.Job) && slices.Contains(j.Job.Nodes, node) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // otherHistories returns the other nodes. Any of them may have led a job, or recorded an action.
 func (n *Node) otherHistories() (others map[string]history.Part, absent []string) {
 	others = map[string]history.Part{}

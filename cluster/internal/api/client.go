@@ -15,6 +15,7 @@ type Client struct {
 	nodev1connect.ScaleServiceClient
 	nodev1connect.TuneServiceClient
 	nodev1connect.DeployServiceClient
+	nodev1connect.HistoryServiceClient
 	nodev1connect.StatusServiceClient
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
@@ -30,6 +31,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewScaleServiceClient(c, url, options...),
 		nodev1connect.NewTuneServiceClient(c, url, options...),
 		nodev1connect.NewDeployServiceClient(c, url, options...),
+		nodev1connect.NewHistoryServiceClient(c, url, options...),
 		nodev1connect.NewStatusServiceClient(c, url, options...),
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),

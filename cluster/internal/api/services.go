@@ -50,6 +50,7 @@ func (s services) register(mux *router) {
 	mux.Handle(nodev1connect.NewTuneServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewTierServiceHandler(s.server.Tiers, options))
 	mux.Handle(nodev1connect.NewDeployServiceHandler(s, options))
+	mux.Handle(nodev1connect.NewHistoryServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewStatusServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewConsoleServiceHandler(s, options))
 }
