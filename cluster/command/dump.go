@@ -40,7 +40,7 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	return a.viewCheckpoint(id, func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) })
 }
 
-// viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It neither locks nor changes the state
+// viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It changes nothing in the state
 // directory.
 func (a *app) viewCheckpoint(id uint64, f func(*restore.Restored) error) (err error) {
 	dir := a.settings.State
@@ -110,7 +110,8 @@ func (a *app) dumpStep(ctx context.Context, r *restore.Restored, step string) er
 		}
 	}
 	if !printed && a.dumpFlags.Key != "" {
-		a.warn(fmt.Sprintf("no entry has the key %s; without -key, the dump shows how keys are written", a.dumpFlags.Key))
+		a.warn(fmt.Sprintf("no entry has the key %s; without -key, the dump shows how keys are written",
+			a.dumpFlags.Key))
 	}
 	return out.Flush()
 }

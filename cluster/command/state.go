@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,13 +13,14 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 type stateFlags struct {
-	Limit  int    `default:"50" want:"1 or more" help:"the most keys, or entries of each table; at most 500 entries"`
+	Limit  int    `default:"50" want:"more than 0" help:"the most keys, or entries of each table; at most 500 entries"`
 	Offset int    `want:"0 or more" help:"skip this number of entries of each table"`
 	Only   string `help:"show only this table of the step"`
 }
@@ -30,8 +32,9 @@ func (a *app) stateCommand() *cli.Command {
 	return &cli.Command{
 		Name: "state", ArgsUsage: subjectArguments,
 		Usage: "show what a step holds for a key: in a job, the program at -http, or a checkpoint",
-		Description: "With -http or -state, leave out JOB. Without KEY, the command lists keys; without STEP, the steps.\n" +
-			"With -state it builds the flow, and needs the flags of the flow that the run had.",
+		Description: "With -http or -state, leave out JOB. Without KEY, the command lists keys;\n" +
+			"without STEP, the steps. With -state it builds the flow, and needs\n" +
+			"the flags of the flow that the run had.",
 		Flags: append(a.yieldingFlags(own, ""), hideFlags(flags(a.flowFlags, ""))...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if err := a.showState(ctx, cmd.Args().Slice(), f); err != nil {
@@ -53,7 +56,8 @@ func (a *app) showState(ctx context.Context, args []string, f *stateFlags) error
 	if err != nil {
 		return err
 	}
-	if s.job == "" && a.settings.State != "" && (a.settings.HTTP == "" || selectParams(a.settingFlags, "state")[0].set) {
+	prefersState := a.settings.HTTP == "" || selectParams(a.settingFlags, "state")[0].set // over the environment
+	if s.job == "" && a.settings.State != "" && prefersState {
 		return a.showStoredState(ctx, s, f)
 	}
 	c, err := a.connectionTo(s.job)
@@ -87,7 +91,7 @@ func (a *app) showStoredState(ctx context.Context, s subject, f *stateFlags) err
 		return fmt.Errorf("build the flow, which needs the flags that the run had: %w", err)
 	}
 
-	return a.viewCheckpoint(a.settings.From, func(from *restore.Restored) error {
+	err = a.viewCheckpoint(a.settings.From, func(from *restore.Restored) error {
 		if m := from.Manifest; m.Flow != g.Flow {
 			return fmt.Errorf("%s has the state of flow %s, and not of %s", a.settings.State, m.Flow, g.Flow)
 		}
@@ -109,6 +113,10 @@ func (a *app) showStoredState(ctx context.Context, s subject, f *stateFlags) err
 			},
 		})
 	})
+	if errors.Is(err, snapshot.ErrLocked) {
+		err = fmt.Errorf("%w, or ask the running flow (-http or -to)", err)
+	}
+	return err
 }
 
 // printState prints the state of a key, or lists keys.
@@ -117,7 +125,8 @@ func (a *app) printState(s subject, f *stateFlags, from stateSource) error {
 		return a.printKeys(s, f, from)
 	}
 	r, err := from.get(&nodev1.GetStateRequest{
-		Name: s.job, Step: s.step, Key: *s.key, Table: f.Only, Offset: uint64(f.Offset), Limit: uint32(min(f.Limit, 1<<30)),
+		Name: s.job, Step: s.step, Key: *s.key, Table: f.Only, Offset: uint64(f.Offset),
+		Limit: uint32(min(f.Limit, 1<<30)),
 	})
 	if err != nil {
 		return err

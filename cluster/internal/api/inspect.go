@@ -6,6 +6,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/flyball-stream/flyball/cluster/internal/access"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 )
@@ -35,16 +36,37 @@ func (s services) interceptInspection(next connect.UnaryFunc) connect.UnaryFunc 
 			return nil, connect.NewError(connect.CodeFailedPrecondition, errors.New("the job does not run here; the "+
 				"command state reads the checkpoints of a state directory (-state DIR)"))
 		}
-		if err := p.CheckInspection(q.Any().(interface{ GetName() string }).GetName()); err != nil {
+		job := q.Any().(interface{ GetName() string }).GetName()
+		if err := p.CheckInspection(job); err != nil {
 			return nil, err
 		}
 		a, err := next(ctx, q)
 		if err != nil {
 			return nil, s.server.convertError(ctx, err)
 		}
-		s.recordInspection(ctx, q.Any())
+		if e := inspectionEvent(q.Any()); e != nil {
+			e.Caller = access.Of(ctx).Who
+			s.server.Record(ctx, job, e)
+		}
 		return a, nil
 	}
 }
 
-func (s services) recordInspection(ctx context.Context, q any) { _ = nodev1.Job{} }
+// inspectionEvent returns the event for a request that shows users' data, or nil. It has no key.
+func inspectionEvent(request any) *nodev1.JobEvent {
+	e := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_STATE_READ}
+	switch q := request.(type) {
+	case *nodev1.TapRequest:
+		e.Kind, e.Action, e.Step, e.Summary = nodev1.JobEvent_KIND_TAP, "Tap", q.Step, "step "+q.Step+" was tapped"
+	case *nodev1.ListDroppedRequest:
+		e.Kind, e.Action, e.Step = nodev1.JobEvent_KIND_TAP, "ListDropped", q.Step
+		e.Summary = "dropped records were read"
+	case *nodev1.GetStateRequest:
+		e.Action, e.Step, e.Summary = "GetState", q.Step, "state of step "+q.Step+" was read"
+	case *nodev1.ListStateKeysRequest:
+		e.Action, e.Step, e.Summary = "ListStateKeys", q.Step, "keys of step "+q.Step+" were listed"
+	default:
+		return nil
+	}
+	return e
+}

@@ -14,7 +14,7 @@ func (s *Server) routes() *router {
 	all.register(mux)
 	all.registerTables(mux)
 	all.registerPages(mux)
-	s.services().registerInspect(mux)
+	all.registerInspect(mux)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		warning, err := s.Process.Readiness()
 		writeReadiness(w, warning, err)

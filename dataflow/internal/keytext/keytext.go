@@ -1,5 +1,3 @@
-// Package keytext converts the keys of streams from and to the text that requests have: the text itself for strings
-// and for types with a text form, and otherwise JSON.
 package keytext
 
 import (
@@ -8,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
@@ -57,6 +56,9 @@ func Format(key reflect.Value) (string, error) {
 	}
 	if t.Kind() == reflect.String {
 		return key.Elem().String(), nil
+	}
+	if key.Elem().CanInt() && key.NumMethod() == 0 { // an encoder takes much longer to make
+		return strconv.FormatInt(key.Elem().Int(), 10), nil
 	}
 	text, err := plaintext.NewJSONEncoder(t).Append(nil, key.Interface())
 	return string(text), err
