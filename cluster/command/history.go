@@ -50,8 +50,16 @@ func (a *app) showHistory(ctx context.Context, job string) error {
 	if err != nil {
 		return err
 	}
+	from, first := figures.Start, figures.First
+	hasSamples := slices.ContainsFunc(figures.Samples, func(n uint32) bool { return n > 0 })
+	if a.cluster.Output != "json" && hasSamples && first.AsTime().After(from.AsTime()) {
+		q.From = first // a short history fills the charts, too
+		if finer, err := h.ReadHistory(ctx, q); err == nil {
+			figures = finer
+		}
+	}
 	events, err := h.ListEvents(ctx, &nodev1.ListEventsRequest{
-		Name: job, From: figures.Start, To: q.To, Limit: uint32(min(a.historyFlags.N, 1<<30)),
+		Name: job, From: from, To: q.To, Limit: uint32(min(a.historyFlags.N, 1<<30)),
 	})
 	if err != nil {
 		return err

@@ -103,7 +103,8 @@ func (p pastRun) GetJob(ctx context.Context, _ *nodev1.GetJobRequest) (*nodev1.G
 		return nil, err
 	}
 	list, err := p.store.ListEvents(ctx, &nodev1.ListEventsRequest{Limit: 1000, Kinds: []nodev1.JobEvent_Kind{
-		nodev1.JobEvent_KIND_STARTED, nodev1.JobEvent_KIND_ENDED, nodev1.JobEvent_KIND_FAILED, nodev1.JobEvent_KIND_LOST,
+		nodev1.JobEvent_KIND_STARTED, nodev1.JobEvent_KIND_ENDED,
+		nodev1.JobEvent_KIND_FAILED, nodev1.JobEvent_KIND_LOST,
 	}})
 	if err != nil {
 		return nil, err
@@ -112,7 +113,8 @@ func (p pastRun) GetJob(ctx context.Context, _ *nodev1.GetJobRequest) (*nodev1.G
 	t := last.Overview.GetTiles()
 	j := &nodev1.Job{Name: p.job, Flow: last.Flow, State: nodev1.Job_STATE_RUNNING, Figures: &nodev1.Figures{
 		RecordsRead: uint64(t.GetRecordsRead()), RecordsWritten: uint64(t.GetRecordsWritten()),
-		Watermark: t.GetWatermark(), StateBytes: uint64(t.GetStateBytes()), Restarts: uint64(last.Overview.GetRestarts()),
+		Watermark: t.GetWatermark(), StateBytes: uint64(t.GetStateBytes()),
+		Restarts: uint64(last.Overview.GetRestarts()),
 	}}
 	for _, e := range list.Events {
 		switch e.Kind {

@@ -23,7 +23,8 @@ func TestHistory(t *testing.T) {
 			"minutes":     {"-since", "5h"},
 			"checkpoints": {"-checkpoints"},
 		} {
-			text := flows(append([]string{"history", "-state", filepath.Join(dir, "state"), "-o", "json"}, flags...)...).run(t)
+			args := []string{"history", "-state", filepath.Join(dir, "state"), "-o", "json"}
+			text := flows(append(args, flags...)...).run(t)
 			stored, err := os.ReadFile(filepath.Join(dir, "answers", name+".json"))
 			var got, want any
 			if err != nil || json.Unmarshal(stored, &want) != nil || json.Unmarshal([]byte(text), &got) != nil {

@@ -51,7 +51,8 @@ func (l *Leader) reportCourse(err error) {
 	}
 	p.course.isReported = true
 	r := stats.CheckpointRun{ID: p.Checkpoint, Started: p.started, Savepoint: p.Savepoint != nil, Err: err}
-	if took := l.cfg.Clock.Wall().Sub(p.started); p.course.durable.ID == 0 {
+	took := l.cfg.Clock.Wall().Sub(p.started)
+	if p.course.durable.ID == 0 {
 		l.describeFailed(&r, took)
 	} else {
 		l.describeDurable(&r, took)

@@ -28,7 +28,9 @@ func scrapeAll() string {
 	}
 	record := &nodev1.Job{Name: "x", State: nodev1.Job_STATE_RUNNING}
 	m := status.New(record, s, &plan.Plan{Graph: &plan.Graph{}}, actors.Bound{}, time.Unix(1, 0))
-	node := report.NodeCollector(func() report.NodeMetrics { return report.NodeMetrics{CertificateEnd: time.Unix(1, 0)} })
+	node := report.NodeCollector(func() report.NodeMetrics {
+		return report.NodeMetrics{CertificateEnd: time.Unix(1, 0)}
+	})
 	w := httptest.NewRecorder()
 	metrics(func() []*nodev1.Status { return []*nodev1.Status{m} }, true, node).
 		ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))

@@ -59,7 +59,8 @@ func (p point) within(q period) (point, bool) {
 	all := p.stretches
 	p.stretches = nil
 	for _, s := range all {
-		if s.period = s.intersect(q); !s.isEmpty() {
+		s.period = s.intersect(q)
+		if !s.isEmpty() {
 			p.stretches = append(p.stretches, s)
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/cluster/internal/overview"
-	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	historyv1 "github.com/flyball-stream/flyball/proto/history/v1"
@@ -101,12 +99,12 @@ func (r *Recorder) Start(l Lead) {
 	r.end = r.began
 	r.store.countLeads(1)
 
-	started := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_STARTED, Summary: "started"}
+	started := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_STARTED, Summary: "the program has started"}
 	switch node := r.store.Node; {
 	case l.TakesOver:
 		started.Summary = fmt.Sprintf("node %s has taken the running job over", node)
 	case node != "":
-		started.Summary = fmt.Sprintf("started under node %s", node)
+		started.Summary = fmt.Sprintf("node %s leads the job", node)
 	}
 	r.record(started)
 	if l.Restart != "" {
@@ -114,7 +112,7 @@ func (r *Recorder) Start(l Lead) {
 			Kind: nodev1.JobEvent_KIND_RESTARTED, Summary: "the cluster has restarted the job", Detail: l.Restart,
 		})
 	}
-	r.guard(func() { r.observe() })
+	r.guard(func() { r.look() })
 
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(context.Background())
@@ -141,7 +139,7 @@ func (r *Recorder) compareWithPast(ctx context.Context, plan *nodev1.Plan) {
 			pause := time.Duration(r.began - nanos(a.Events[0].Time, 0))
 			r.record(&nodev1.JobEvent{
 				Kind:    nodev1.JobEvent_KIND_RESTARTED,
-				Summary: fmt.Sprintf("a new process runs the job, %s after the last one was lost", report.Duration(pause)),
+				Summary: fmt.Sprintf("a new process runs the job, %s after the loss", report.Duration(pause)),
 			})
 		}
 	}
@@ -176,17 +174,17 @@ func (r *Recorder) keepSampling(ctx context.Context) {
 const settleTime = 3 * time.Second
 
 func (r *Recorder) takeSample(at period) {
-	before := r.observe()
+	before := r.look()
 	if r.lead.TakesOver && at.from-r.began < int64(settleTime) {
 		before = observation{}
 	}
 	r.add(sample(at, before, r.before))
 }
 
-// observe looks at the job, and records what has changed. It returns the observation before.
-func (r *Recorder) observe() observation {
+// look observes the job, and records what has changed. It returns the observation before.
+func (r *Recorder) look() observation {
 	before, m := r.before, r.lead.Status()
-	r.before = observation{m, redact.Message(overview.Of(overview.Public(m)))}
+	r.before = observe(m)
 	if before.status != nil {
 		for _, e := range changes(before.status, m) {
 			r.record(e)
@@ -224,11 +222,11 @@ func (r *Recorder) Stop(outcome string, err error) {
 func (r *Recorder) finishSampling() {
 	switch rest := (period{r.end, r.store.clock.Wall().UnixNano()}); {
 	case rest.isEmpty() || rest.length() > int64(maxPause):
-		r.observe()
+		r.look()
 	case r.latest == nil:
 		r.takeSample(rest)
 	default:
-		r.observe()
+		r.look()
 		p, s := *r.latest, r.latest.stretches[0]
 		s.period = rest
 		p.stretches = []stretch{s}

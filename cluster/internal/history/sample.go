@@ -2,9 +2,12 @@ package history
 
 import (
 	"math"
+	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
+	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -15,6 +18,23 @@ const maxKeys = 1000
 type observation struct {
 	status   *nodev1.Status
 	overview *nodev1.Overview
+}
+
+func observe(m *nodev1.Status) observation {
+	o := redact.Message(overview.Of(overview.Public(m)))
+	for _, f := range o.Findings {
+		if f.Evidence == stats.Hidden {
+			f.Evidence = "" // an event has the error
+		}
+		f.Evidence = strings.ReplaceAll(f.Evidence, stats.Hidden, "(not stored)") // no right would show it
+	}
+	return observation{m, o}
+}
+
+// hasRates reports whether rates and shares are known. They are 0 while no attempt runs, and unknown in the first
+// seconds of one.
+func (o observation) hasRates() bool {
+	return o.overview.MeasuredSeconds > 0 || o.status.Stats.GetPhase() != string(stats.Running)
 }
 
 // sample returns the point of an observation. Rates of counters need the observation before, which may be empty.
@@ -28,16 +48,16 @@ func sample(at period, before, now observation) *point {
 	p := &point{stretches: []stretch{{at, l, marshal(o)}}}
 
 	elapsed := now.status.GetTime().AsTime().Sub(before.status.GetTime().AsTime()).Seconds()
-	hasRates := before.status != nil && elapsed > 0
+	hasCounts := before.status != nil && elapsed > 0
 	p.addJob(now)
-	if hasRates {
+	if hasCounts {
 		p.set("dropped", "", float64(max(0, o.Tiles.GetDropped()-before.overview.Tiles.GetDropped()))/elapsed)
 	}
 	p.addVertices(now)
 	for _, g := range now.status.GetStats().GetGauges() {
 		p.set("gauge:"+g.Name, g.Step, g.Value)
 	}
-	if hasRates {
+	if hasCounts {
 		counted := map[key]int64{}
 		for _, c := range before.status.GetStats().GetCounters() {
 			counted[key{c.Name, c.Step}] = c.Value
@@ -62,10 +82,6 @@ func (p *point) addJob(now observation) {
 	if t == nil {
 		return
 	}
-	p.set("read", "", t.ReadPerSecond)
-	p.set("written", "", t.WrittenPerSecond)
-	p.set("busy", "", t.Busy)
-	p.set("memory", "", float64(t.MemoryBytes))
 	p.set("state", "", float64(t.StateBytes))
 	p.set("state_disk", "", float64(t.SpilledBytes))
 
@@ -76,8 +92,16 @@ func (p *point) addJob(now observation) {
 			cpus += host.Used
 		}
 	}
-	p.set("cpus", "", cpus)
+	if now.hasRates() {
+		p.set("read", "", t.ReadPerSecond)
+		p.set("written", "", t.WrittenPerSecond)
+		p.set("busy", "", t.Busy)
+		p.set("cpus", "", cpus)
+	}
 
+	if t.MemoryBytes > 0 {
+		p.set("memory", "", float64(t.MemoryBytes))
+	}
 	if t.MemoryBoundBytes > 0 {
 		p.set("memory_bound", "", float64(t.MemoryBoundBytes))
 	}
@@ -104,11 +128,13 @@ func (p *point) addVertices(now observation) {
 		if !ok {
 			continue
 		}
-		p.set("in", step, v.InPerSecond)
-		p.set("out", step, v.OutPerSecond)
-		p.set("busy", step, v.Busy)
-		p.set("blocked", step, v.Blocked)
-		p.set("mean_busy", step, v.MeanBusy)
+		if now.hasRates() {
+			p.set("in", step, v.InPerSecond)
+			p.set("out", step, v.OutPerSecond)
+			p.set("busy", step, v.Busy)
+			p.set("blocked", step, v.Blocked)
+			p.set("mean_busy", step, v.MeanBusy)
+		}
 		p.set("state", step, float64(v.StateBytes))
 		p.set("entries", step, float64(v.Entries))
 		p.set("parallelism", step, float64(v.Parallelism))

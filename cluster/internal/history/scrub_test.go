@@ -50,10 +50,10 @@ func TestScrub(t *testing.T) {
 		"load 12 key groups: the record has no event time":        "",
 		"record ": "",
 
-		"record {ID:7 User:ann}: the service is closed":             "record …: the service is closed",
-		`read "a.csv": line 3: Atoi: parsing "ann": invalid syntax`: `read "a.csv": line 3: Atoi: parsing …: invalid syntax`,
-		"Key (mail)=(ann@example.com) already exists":               "Key (mail)=… already exists",
-		"dial postgres://app:hunter2@db/shop: refused":              "dial postgres://app:xxxxx@db/shop: refused",
+		"record {ID:7 User:ann}: the service is closed":       "record …: the service is closed",
+		`read "a.csv": line 3: parsing "ann": invalid syntax`: `read "a.csv": line 3: parsing …: invalid syntax`,
+		"Key (mail)=(ann@example.com) already exists":         "Key (mail)=… already exists",
+		"dial postgres://app:hunter2@db/shop: refused":        "dial postgres://app:xxxxx@db/shop: refused",
 	} {
 		if want == "" {
 			want = text

@@ -116,7 +116,8 @@ func openAppender(dir string, of stream) (*appender, error) {
 		return nil, err
 	}
 	valid, keys := parse(b, func(record) {})
-	if last.size, a.keys = int64(valid), keys; valid < len(b) {
+	last.size, a.keys = int64(valid), keys
+	if valid < len(b) {
 		err = os.Truncate(last.path(dir), last.size)
 	}
 	return a, err

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -127,7 +128,8 @@ func TestSamples(t *testing.T) {
 			for range 1 + r.IntN(1500) {
 				o[now] = float64(r.IntN(1000))
 				f.sample(now, "keeps up", o[now])
-				if now += second; r.IntN(400) == 0 {
+				now += second
+				if r.IntN(400) == 0 {
 					now += r.Int64N(30) * second
 				}
 			}
@@ -145,7 +147,8 @@ func TestSamples(t *testing.T) {
 		}
 
 		a := read(t, Open(Config{Dir: dir}), midnight, now, 2000)
-		if o.check(t, a); nanos(a.First, 0) != midnight || len(a.Warnings) > 0 || a.StepNanos < 300*second {
+		o.check(t, a)
+		if nanos(a.First, 0) != midnight || len(a.Warnings) > 0 || a.StepNanos < 300*second {
 			t.Errorf("got a history from %v in steps of %d ns with %q", a.First.AsTime(), a.StepNanos, a.Warnings)
 		}
 	})
@@ -169,7 +172,8 @@ func TestOldTimesInFineSteps(t *testing.T) {
 		t.Errorf("got the verdicts %v, want behind from second 13 on", a.Verdicts)
 	}
 	for at, want := range map[int64]string{11: "keeps up 12", 14: "behind 19", 21: ""} {
-		m, err := Whole{Own: f.store}.ReadMoment(t.Context(), &nodev1.ReadMomentRequest{At: timestamp(midnight + at*second)})
+		q := &nodev1.ReadMomentRequest{At: timestamp(midnight + at*second)}
+		m, err := Whole{Own: f.store}.ReadMoment(t.Context(), q)
 		if got := m.GetOverview().GetSentence(); got != want || (err != nil) != (want == "") {
 			t.Errorf("second %d: got %q, %v, want %q", at, got, err, want)
 		}
@@ -310,7 +314,8 @@ func TestBound(t *testing.T) {
 		t.Errorf("got %d bytes, want a little less than %d", got, limit)
 	}
 	f.store.add(events, record{time: midnight + int64(32*day), data: []byte("x")})
-	if f.finish(); size() != headerBytes+1 {
+	f.finish()
+	if size() != headerBytes+1 {
 		t.Errorf("got %d bytes after a month, want one frame", size())
 	}
 }
@@ -355,10 +360,11 @@ func testFailingDisk(t *testing.T, fault string) {
 		for range n {
 			now := time.Now()
 			o[now.UnixNano()] = float64(len(o))
-			if f.sample(now.UnixNano(), "keeps up", o[now.UnixNano()]); time.Since(now) > 0 {
+			f.sample(now.UnixNano(), "keeps up", o[now.UnixNano()])
+			if time.Since(now) > 0 {
 				t.Fatal("a sample has waited for the disk")
 			}
-			<-time.After(time.Second)
+			env.Wait(t.Context(), time.Second)
 		}
 	}
 
@@ -368,7 +374,8 @@ func testFailingDisk(t *testing.T, fault string) {
 	for i := range 5 {
 		asked := time.Now()
 		a := read(t, f.store, start+20*second, start+80*second, 60)
-		if o.check(t, a); len(a.Warnings) == 0 || i > 1 && time.Since(asked) > 0 {
+		o.check(t, a)
+		if len(a.Warnings) == 0 || i > 1 && time.Since(asked) > 0 {
 			t.Errorf("query %d took %v and has the warnings %q", i, time.Since(asked), a.Warnings)
 		}
 	}
@@ -395,7 +402,8 @@ func TestCloseOnHangingDisk(t *testing.T) {
 			s.add(events, record{time: midnight + i*second, data: make([]byte, 10_000)})
 		}
 		began := time.Now()
-		if s.Close(); time.Since(began) > closeTime || s.queues[events].bytes > queueBytes {
+		s.Close()
+		if time.Since(began) > closeTime || s.queues[events].bytes > queueBytes {
 			t.Errorf("Close took %v, and left %d bytes", time.Since(began), s.queues[events].bytes)
 		}
 		close(mended)

@@ -66,7 +66,8 @@ func gather[Q, A any](
 			errs[i] = add(answers[i])
 		}
 		if errs[i] != nil {
-			warnings = append(warnings, validText(fmt.Sprintf("what node %s has recorded is missing: %v", name, errs[i])))
+			text := fmt.Sprintf("what node %s has recorded is missing: %v", name, errs[i])
+			warnings = append(warnings, validText(text))
 		}
 	}
 	return warnings, add(own)

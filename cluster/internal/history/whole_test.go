@@ -41,7 +41,8 @@ func TestLeaders(t *testing.T) {
 		w := Whole{Own: nodes[1].store, Others: map[string]Part{"a": nodes[0].store}}
 		for _, points := range []uint32{400, 100, 20, 2} {
 			a := read(t, w, midnight, now, points)
-			if o.check(t, a); len(a.Verdicts) != 3 || len(a.Warnings) > 0 {
+			o.check(t, a)
+			if len(a.Verdicts) != 3 || len(a.Warnings) > 0 {
 				t.Errorf("got the verdicts %v and the warnings %q, want one between two gaps", a.Verdicts, a.Warnings)
 			}
 		}
@@ -79,7 +80,8 @@ func TestPages(t *testing.T) {
 			for _, e := range a.Events {
 				events = append(events, e.Checkpoint)
 			}
-			if q.Cursor = a.Next; a.Next == "" {
+			q.Cursor = a.Next
+			if a.Next == "" {
 				break
 			}
 		}
@@ -91,7 +93,8 @@ func TestPages(t *testing.T) {
 			more = a.More
 		}
 		slices.Sort(events)
-		if slices.Reverse(runs); !slices.Equal(events, want) || !slices.Equal(runs, want) {
+		slices.Reverse(runs)
+		if !slices.Equal(events, want) || !slices.Equal(runs, want) {
 			t.Errorf("got the events %v and the checkpoints %v, want each once", events, runs)
 		}
 	})

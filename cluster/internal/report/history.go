@@ -153,7 +153,8 @@ func WriteCheckpointRuns(w io.Writer, runs []*nodev1.CheckpointRun, zone *time.L
 		if p.GetVertex() != "" {
 			part = fmt.Sprintf("%s[%d]", cmp.Or(p.Step, p.Vertex), p.Subtask)
 		}
-		if part += ", " + p.GetPhase(); r.Failure != "" {
+		part += ", " + p.GetPhase()
+		if r.Failure != "" {
 			part += ": " + r.Failure
 		}
 		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Id, r.Started.AsTime().In(zone).Format(time.DateTime),

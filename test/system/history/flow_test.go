@@ -107,7 +107,7 @@ type count = dataflow.Entry[string, int64]
 // ledger is a sink, its writer and its transaction.
 type ledger struct{ faults }
 
-func (ledger) Delivery() operator.Delivery                      { return operator.ExactlyOnce }
+func (ledger) Delivery() operator.Delivery                      { return operator.Transactional }
 func (ledger) Recover(context.Context, operator.Recovery) error { return nil }
 func (ledger) Close() error                                     { return nil }
 func (l ledger) Prepare(uint64) (operator.Prepared, error)      { return l, nil }
@@ -185,7 +185,8 @@ type event struct {
 // ask executes the command history.
 func ask(t *testing.T, args ...string) (p past) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(succeed(t, append([]string{"history", "-o", "json"}, args...)...)), &p); err != nil {
+	text := succeed(t, append([]string{"history", "-o", "json"}, args...)...)
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -228,8 +229,10 @@ func (p past) events(kind string) (all []event) {
 func histories(t *testing.T, dir string) (files []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
-		if b, _ := os.ReadFile(path); strings.HasSuffix(path, ".frames") {
-			if files = append(files, path); bytes.Contains(b, []byte(customer)) {
+		b, _ := os.ReadFile(path)
+		if strings.HasSuffix(path, ".frames") {
+			files = append(files, path)
+			if bytes.Contains(b, []byte(customer)) {
 				t.Errorf("%s has a key", path)
 			}
 		}

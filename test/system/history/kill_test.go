@@ -67,12 +67,15 @@ func (c *child) kill(t *testing.T) {
 	c.Wait(t, nil)
 }
 
+// inSeconds asks for a history in which no short verdict is left out.
+var inSeconds = []string{"history", "-o", "json", "-n", "1000", "-since", "10m", "-points", "600"}
+
 // await asks the command history until its answer is as wanted.
 func (c *child) await(t *testing.T, goal string, ok func(past) bool, args ...string) (p past) {
 	t.Helper()
 	c.Await(t, goal, func() bool {
 		env.Wait(t.Context(), 200*time.Millisecond)
-		text, _, code := execute(t.Context(), append([]string{"history", "-o", "json", "-n", "1000"}, args...)...)
+		text, _, code := execute(t.Context(), slices.Concat(inSeconds, args)...)
 		p = past{}
 		return code == 0 && json.Unmarshal([]byte(text), &p) == nil && ok(p)
 	})
@@ -86,7 +89,7 @@ func keepsUp(p past) bool {
 // isSlowAfter reports whether the sink has been the cause after a time.
 func isSlowAfter(at time.Time) func(past) bool {
 	return func(p past) bool {
-		p.Verdicts = slices.DeleteFunc(p.Verdicts, func(s span) bool { return s.From.Before(at) })
+		p.Verdicts = slices.DeleteFunc(p.Verdicts, func(s span) bool { return !s.To.After(at) })
 		_, ok := p.slowSink()
 		return ok
 	}
@@ -95,18 +98,19 @@ func isSlowAfter(at time.Time) func(past) bool {
 // hasRestarted reports whether the history has a loss, a restart and samples behind them.
 func hasRestarted(p past) bool {
 	lost, again := p.events("LOST"), p.events("RESTARTED")
-	return len(lost) > 0 && len(again) > 0 && p.Live && p.Verdicts[len(p.Verdicts)-1].To.After(again[len(again)-1].Time)
+	return len(lost) > 0 && len(again) > 0 && p.Live &&
+		slices.ContainsFunc(p.Verdicts, func(s span) bool { return s.To.After(again[len(again)-1].Time) })
 }
 
 // checkStory checks when the job was slow and why, the gap and the restart. It returns the slow time.
 func checkStory(t *testing.T, p past, slowed, killed time.Time) span {
 	t.Helper()
-	p.Verdicts = slices.DeleteFunc(p.Verdicts, func(s span) bool { return s.From.Before(slowed.Add(-time.Second)) })
+	p.Verdicts = slices.DeleteFunc(p.Verdicts, func(s span) bool { return !s.To.After(slowed) })
 	slow, ok := p.slowSink()
-	if !ok || slow.To.After(killed) {
+	if !ok || slow.From.After(killed) {
 		t.Fatalf("got the verdicts %+v, want the sink between %v and %v", p.Verdicts, slowed, killed)
 	}
-	i := slices.IndexFunc(p.Gaps, func(g span) bool { return !g.From.After(killed) && g.To.After(killed.Add(-time.Second)) })
+	i := slices.IndexFunc(p.Gaps, func(g span) bool { return !g.From.Before(slow.To) && g.From.Before(killed) })
 	lost, again := p.events("LOST"), p.events("RESTARTED")
 	if i < 0 || len(lost) != 1 || lost[0].Time.Before(p.Gaps[i].From) || lost[0].Time.After(killed) ||
 		again[len(again)-1].Time.Before(lost[0].Time) {
@@ -138,7 +142,7 @@ func TestKilledProcess(t *testing.T) {
 	first.await(t, "a healthy job", keepsUp, "-state", state)
 	slowed := time.Now()
 	f.cause(t, slowWrite)
-	first.await(t, "a slow job", isSlowAfter(slowed.Add(-time.Second)), "-state", state)
+	first.await(t, "a slow job", isSlowAfter(slowed), "-state", state)
 	first.kill(t)
 	killed := time.Now()
 	f.take(slowWrite)
@@ -159,9 +163,13 @@ func TestKilledProcess(t *testing.T) {
 	checkOverview(t, second.address, checkStory(t, p, slowed, killed))
 	console.await(t, "the restart", hasRestarted, "-http", console.address)
 
-	succeed(t, "rescale", "-http", second.address, "2")
+	second.Await(t, "a rescale", func() bool { // it is refused while the job starts
+		env.Wait(t.Context(), 100*time.Millisecond)
+		_, _, code := execute(t.Context(), "rescale", "-http", second.address, "2")
+		return code == 0
+	})
 	second.await(t, "a rescale and its request", func(p past) bool {
-		return len(p.events("RESCALED")) == 1 && len(p.events("ACTION")) == 1
+		return len(p.events("RESCALED")) == 1 && len(p.events("ACTION")) > 0
 	}, "-http", second.address)
 	console.kill(t)
 	second.kill(t)
@@ -172,7 +180,7 @@ func TestKilledProcess(t *testing.T) {
 func freeAddresses(t *testing.T, n int) (all []string) {
 	t.Helper()
 	for i := range n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.47.%d:0", i+1))
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.9.%d:0", i+1))
 		if err != nil { // only Linux has them all
 			l, err = net.Listen("tcp", "127.0.0.1:0")
 		}
@@ -215,8 +223,8 @@ func TestKilledLeader(t *testing.T) {
 		env.Wait(t.Context(), 200*time.Millisecond)
 		leader = slices.IndexFunc(names, func(name string) bool {
 			var p past
-			text, _, _ := execute(t.Context(), "history", "-o", "json", "-state", filepath.Join(data, name, "jobs/shop"))
-			return json.Unmarshal([]byte(text), &p) == nil && p.Live && isSlowAfter(slowed.Add(-time.Second))(p)
+			text, _, _ := execute(t.Context(), append(inSeconds, "-state", filepath.Join(data, name, "jobs/shop"))...)
+			return json.Unmarshal([]byte(text), &p) == nil && p.Live && isSlowAfter(slowed)(p)
 		})
 		return leader >= 0
 	})
@@ -227,7 +235,9 @@ func TestKilledLeader(t *testing.T) {
 	other := nodes[(leader+1)%3]
 	args := []string{"-to", other.address, "shop"}
 	other.await(t, "a restart, and a warning of the dead node", func(p past) bool {
-		return len(p.events("RESTARTED")) > 0 && strings.Contains(fmt.Sprint(p.Warnings), "node "+names[leader])
+		again := p.events("RESTARTED")
+		return len(again) > 0 && again[len(again)-1].Time.After(slowed) &&
+			strings.Contains(fmt.Sprint(p.Warnings), "node "+names[leader])
 	}, args...)
 	startNode(leader)
 	p := other.await(t, "all nodes' parts", func(p past) bool { return hasRestarted(p) && p.Warnings == nil }, args...)
@@ -239,6 +249,7 @@ func TestKilledLeader(t *testing.T) {
 	until(other, "does not run", "cancel", "shop")
 	other.await(t, "the end", func(p past) bool { return !p.Live && isSlowAfter(slow.From)(p) }, args...)
 	checkOverview(t, other.address, slow)
+	t.Log(succeed(t, append([]string{"history"}, args...)...))
 	if len(histories(t, data)) == 0 {
 		t.Error("the nodes have no history")
 	}

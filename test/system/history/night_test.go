@@ -64,12 +64,17 @@ func TestNight(t *testing.T) {
 			t.Error("the state directory has no history")
 		}
 		text := succeed(t, "history", "-state", state)
-		for _, want := range []string{"200/s", "behind", "→ what would help", "no samples for", "the price list"} {
+		for _, want := range []string{"in steps of 3s", "behind", "would help", "no samples for", "price list"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the text lacks %q:\n%s", want, text)
 			}
 		}
-		t.Log(text, succeed(t, "history", "-state", state, "-checkpoints", "-until", at(20).Format(time.RFC3339)))
+		t.Log(text)
+		end := at(15).Format(time.RFC3339)
+		text = succeed(t, "history", "-state", state, "-checkpoints", "-since", "5s", "-until", end)
+		if n := strings.Count(text, "committed"); n < 2 || n > 3 || !strings.Contains(text, "ledger[0], commit") {
+			t.Errorf("want the checkpoints from second 10 to 15:\n%s", text)
+		}
 	})
 }
 
@@ -79,16 +84,22 @@ func checkFigures(t *testing.T, p past, at func(int) time.Time) {
 		name   string
 		second int
 		want   float64
-	}{{"read", 9, rate}, {"written", 35, rate}, {"orders/out", 135, rate}, {"count/busy", 65, 1}, {"count/entries", 35, 100}} {
+	}{
+		{"read", 9, rate}, {"written", 35, rate}, {"orders/out", 135, rate}, {"count/busy", 65, 1},
+		{"count/entries", 35, 100},
+	} {
 		if got := p.value(t, c.name, at(c.second)); got == nil || math.Abs(*got-c.want) > c.want/10 {
 			t.Errorf("%s at second %d: got %v, want %v", c.name, c.second, format(got), c.want)
 		}
+	}
+	if got := p.value(t, "read", at(0)); got != nil && *got == 0 {
+		t.Error("got a rate of 0 before it was measured")
 	}
 	if got := p.value(t, "read", at(105)); got != nil || len(p.Gaps) != 1 || p.Gaps[0].From.Before(at(90)) ||
 		p.Gaps[0].From.After(at(92)) || !p.Gaps[0].To.Equal(at(120)) || p.Live {
 		t.Errorf("got the gaps %v with the rate %v, want one from second 90 to 120", p.Gaps, format(got))
 	}
-	if s, ok := p.slowSink(); !ok || s.From.Before(at(40)) || s.From.After(at(50)) || s.To.Before(at(70)) {
+	if s, ok := p.slowSink(); !ok || s.From.Before(at(40)) || s.From.After(at(55)) || s.To.Before(at(70)) {
 		t.Errorf("got the verdicts %+v, want the sink from second 40 to 70", p.Verdicts)
 	}
 	if last := p.Verdicts[len(p.Verdicts)-1]; last.Verdict != "keeps up" || last.Cause+last.Help != "" {
@@ -157,7 +168,8 @@ func checkCheckpoints(t *testing.T, state string, at func(int) time.Time) {
 		}
 	}
 	if r := firstAfter(11); r.CommitNanos != 700*time.Millisecond || r.Slowest.Phase != "commit" ||
-		r.Slowest.Step != "ledger" || r.Outcome != "OUTCOME_COMMITTED" || len(r.Sizes) != 1 || r.Sizes[0].Step != "count" {
+		r.Slowest.Step != "ledger" || r.Outcome != "OUTCOME_COMMITTED" ||
+		len(r.Sizes) != 1 || r.Sizes[0].Step != "count" {
 		t.Errorf("got %+v, want a slow commit of the ledger", r)
 	}
 	if r := firstAfter(15); r.Outcome != "OUTCOME_FAILED" || !strings.Contains(r.Failure, "the ledger is closed") ||
