@@ -199,6 +199,7 @@ var allowances = []allowance{
 	{"examples/shop/tills.go", []power{clock}, "orders come as time passes"},
 	{"examples/shop/trouble.go", []power{lock, clock}, "tasks share what a file says, and are slow by waiting"},
 	{"test/system/console/odd/main.go", []power{clock}, "records come slowly, while a browser looks"},
+	{"examples/fraud/service.go", []power{spawn, clock}, "the example starts a service, whose answers take time"},
 	{"examples/nexmark/generate/pace.go", []power{clock}, "events leave when they are due"},
 	{"test/kit/law/law.go", []power{crash}, "a test with a policy that cannot be must not run"},
 	{"cluster/link/conn.go", []power{lock, atomic, clock}, "any goroutine queues what one writes"},
