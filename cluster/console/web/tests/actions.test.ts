@@ -51,7 +51,7 @@ test('an action on a job that has been submitted again is refused', async ({ pag
 	await page.goto(`${node.url}jobs/shop/`);
 	await carryOut(await choose(page, 'Stop'), 'Stop', 'has stopped');
 	await expect(page.getByTestId('sentence')).toContainText('stopped');
-	const resume = await page.getByRole('region', { name: 'Job' }).getByTestId('command').innerText();
+	const resume = await page.getByRole('region', { name: 'Verdict' }).getByTestId('command').innerText();
 
 	const dialog = await choose(page, 'Forget');
 	await dialog.getByLabel('to confirm').fill('shop');

@@ -11,7 +11,7 @@
 	let width = $state(0);
 	let hovered = $state.raw<CheckpointRunJson>();
 
-	const slot = $derived(Math.min(24, Math.max(0, width - left) / runs.length));
+	const slot = $derived(Math.min(48, Math.max(0, width - left) / runs.length));
 	const bar = $derived(slot > 3 ? slot * 0.75 : slot);
 	const x = (i: number) => left + slot * (runs.length - 1 - i);
 	// A checkpoint that has timed out would flatten all others.

@@ -1,7 +1,7 @@
 <!-- @component The jobs of the cluster with their verdicts, those in trouble first. -->
 <script lang="ts">
 	import { commandLine, type Access } from '../lib/command';
-	import { age, amount, count, duration, exact, none } from '../lib/format';
+	import { age, amount, count, duration, exact, none, shorten } from '../lib/format';
 	import { jobAddress } from '../lib/page';
 	import { causeOf, verdictOf } from '../lib/verdict';
 	import { view } from '../lib/view';
@@ -15,7 +15,7 @@
 	const troubled = $derived(jobs.filter(({ overview }) => causeOf(overview)).length);
 </script>
 
-<Card title="Jobs" note={jobs.length > 0 ? `${exact(jobs.length)}${troubled ? `, ${troubled} in trouble` : ''}` : ''}>
+<Card title="Jobs" note={troubled ? `${troubled} of ${jobs.length} in trouble` : ''}>
 	{#if jobs.length > 0}
 		<Scroll label="List of jobs">
 			<table>
@@ -41,7 +41,11 @@
 							</th>
 							<td class="verdict">
 								<div>
-									<span><span class="pill {tone}">{word}</span></span> <span class="wrap">{overview.sentence}</span>
+									<span><span class="pill {tone}">{word}</span></span>
+									<span class="wrap">
+										{overview.sentence}
+										{#if tone === 'bad'}<span class="dim">{shorten(causeOf(overview)?.evidence ?? '', 160)}</span>{/if}
+									</span>
 								</div>
 							</td>
 							<td class="number">{overview.measuredSeconds ? amount(readPerSecond) : none}</td>

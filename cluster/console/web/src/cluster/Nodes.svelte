@@ -45,7 +45,7 @@
 	}
 </script>
 
-<Card title="Nodes" note="{exact(nodes.length)}{away ? `, ${away} away` : ''}">
+<Card title="Nodes" note="{nodes.length - away} of {nodes.length} connected">
 	<Scroll label="List of nodes">
 		<table>
 			<thead>

@@ -42,8 +42,9 @@ export class Job {
 		return commandLine(this.access, command, this.access.alone ? operands : [this.name, ...operands]);
 	}
 
-	/** The line that submits the job again. */
-	get resubmission(): string {
+	/** The line that resumes a job of a cluster that is over and has input left. It needs the flags. */
+	get resubmission(): string | undefined {
+		if (!this.isOver || this.record?.state === 'STATE_ENDED' || this.access.alone || !this.access.inspect) return;
 		const { directory = '.', flow = '', arguments: flags = [] } = this.record ?? {};
 		const submit = commandLine(this.access, ['submit', '-name', this.name], [flow]);
 		return ['cd', quote(directory), '&&', submit, ...flags.map((flag) => quote(`-${flag}`))].join(' ');

@@ -4,7 +4,6 @@
 	import { quote } from '../lib/command';
 	import { capital, count, dateTime } from '../lib/format';
 	import Card from '../parts/Card.svelte';
-	import Command from '../parts/Command.svelte';
 
 	const { job }: { job: Job } = $props();
 
@@ -13,7 +12,7 @@
 </script>
 
 <Card title="Job">
-	<div class="padded stack">
+	<div class="padded">
 		<dl class="facts">
 			<dt>Flow</dt>
 			<dd>{r.flow}{plan?.guarantee ? `, ${plan.guarantee}` : ''}</dd>
@@ -29,7 +28,7 @@
 			{/if}
 			{#if !job.access.alone && r.nodes}
 				<dt>Nodes</dt>
-				<dd>{r.nodes.map((node) => (node === r.lead ? `${node} (leads)` : node)).join(', ')}</dd>
+				<dd>{r.nodes.map((node) => (node === r.lead && !job.isOver ? `${node} (leads)` : node)).join(', ')}</dd>
 			{/if}
 			{#each r.absences ?? [] as { node, reason }, i (i)}
 				<dt>Without</dt>
@@ -54,10 +53,6 @@
 				<dd class="warn toned">{step ? `${step}: ${text}` : capital(text)}</dd>
 			{/each}
 		</dl>
-		{#if job.isOver && job.record?.state !== 'STATE_ENDED' && job.access.inspect && !job.access.alone}
-			<p class="dim">To resume it:</p>
-			<Command line={job.resubmission} />
-		{/if}
 	</div>
 </Card>
 

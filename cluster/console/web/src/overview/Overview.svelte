@@ -36,7 +36,7 @@
 {/if}
 
 {#if overview}
-	<Verdict {overview} />
+	<Verdict {overview} resume={at ? undefined : job.resubmission} />
 	<Tiles {job} {overview} {at} />
 	<div class={['split', { open: step !== undefined }]}>
 		<div class="stack">

@@ -11,7 +11,7 @@
 
 	const { job, overview, at }: { job: Job; overview: OverviewJson; at: string | undefined } = $props();
 
-	const series = ['read', 'lag', 'backlog', 'checkpoint_age', 'memory', 'dropped'].map((name) => ({ name }));
+	const series = ['read', 'lag', 'backlog', 'checkpoint_duration', 'memory', 'dropped'].map((name) => ({ name }));
 	const history = poll(() => ({ name: job.name, series, to: at, lastNanos: '300000000000', points: 100 }), readHistory);
 	const trend = (name: string) => history.data?.series(name)?.mean;
 
@@ -52,6 +52,8 @@
 		note: `${bytes(t.stateBytes)} of state${t.spilledBytes ? `, ${bytes(t.spilledBytes)} on disk` : ''}`,
 	});
 
+	// The count ends with the job's leader.
+	const knowsDrops = $derived(Boolean(overview.planVersion ?? t.dropped));
 	const drops = $derived(t.drops?.map((d) => `${exact(d.value)} ${d.name} in ${d.step}`).join(', '));
 </script>
 
@@ -61,13 +63,13 @@
 		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
 	</Tile>
 	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
-		<Sparkline values={trend('checkpoint_age')} />
+		<Sparkline values={trend('checkpoint_duration')} />
 	</Tile>
 	<Tile title="Memory" {...memory} href={timeline}><Sparkline values={trend('memory')} /></Tile>
 	<Tile
 		title="Dropped"
-		value={exact(t.dropped)}
-		unit={num(t.dropped) === 1 ? 'record' : 'records'}
+		value={knowsDrops ? exact(t.dropped) : none}
+		unit={knowsDrops ? (num(t.dropped) === 1 ? 'record' : 'records') : undefined}
 		note={drops ?? 'late, unreadable or refused'}
 		tone={t.dropped ? 'bad' : undefined}
 		href={view.to('records', { show: 'dropped' })}

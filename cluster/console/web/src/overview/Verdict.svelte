@@ -3,10 +3,12 @@
 	import { capital, count } from '../lib/format';
 	import { causeOf, toneOf, verdictOf, type Tone } from '../lib/verdict';
 	import { view } from '../lib/view';
+	import Command from '../parts/Command.svelte';
 	import Scroll from '../parts/Scroll.svelte';
 	import type { FindingJson, OverviewJson } from '../schema/node/v1/console_pb';
 
-	const { overview }: { overview: OverviewJson } = $props();
+	/** Resume is the command line that starts a job again that is over. */
+	const { overview, resume }: { overview: OverviewJson; resume: string | undefined } = $props();
 
 	const signs: Record<Tone, string> = {
 		good: 'M9 15.5l4 4 8-9',
@@ -44,6 +46,8 @@
 			{#if cause?.step}<a class="button small push" href={view.with({ step: cause.step })}>Show the step</a>{/if}
 		</div>
 		{#if cause}{@render explanation(cause)}{/if}
+		{#if resume}<p class="dim">To resume it:</p>
+			<Command line={resume} />{/if}
 		{#if overview.moving}<p class="dim">{count(overview.moving, 'key group')} still to move.</p>{/if}
 		{#if others.length > 0}
 			<details>

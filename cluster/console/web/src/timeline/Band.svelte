@@ -52,7 +52,7 @@
 		}
 		return groups.map(({ left, events }, i) => {
 			const kinds = events.map(kindOf);
-			const worst = kinds.find((k) => k.tone === 'bad') ?? kinds.find((k) => k.tone === 'warn') ?? kinds[0];
+			const worst = kinds.find((k) => k.tone === 'bad') ?? kinds.find((k) => k.tone === 'warn') ?? kinds.at(-1);
 			const label = `${worst?.word}${events.length > 1 ? ` +${events.length - 1}` : ''}`;
 			const room = (groups[i + 1]?.left ?? width + inset.right) - left;
 			const title = events.slice(0, 10).map((e) => `${moment(e.time)} ${e.summary}`);

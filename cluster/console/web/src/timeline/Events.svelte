@@ -56,7 +56,9 @@
 						{capital(latest.summary)}
 						{#if count > 1}<strong>{count} times since {moment(earliest.time)}</strong>{/if}
 						<span class="dim">
-							{[latest.node && `on ${latest.node}`, latest.caller && `by ${latest.caller}`].filter(Boolean).join(', ')}
+							{[latest.node && `on node ${latest.node}`, latest.caller && `by ${latest.caller}`]
+								.filter(Boolean)
+								.join(', ')}
 						</span>
 						{#if latest.detail}<pre class={['dim', { cut: brief }]}>{latest.detail}</pre>{/if}
 					</div>

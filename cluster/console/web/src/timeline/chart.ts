@@ -13,7 +13,7 @@ export interface Line {
 	max?: Values;
 	/** A color of app.css, such as "--accent". */
 	color: string;
-	/** A joined line goes on through missing values. */
+	/** A line without a shape is dashed, so that it hides no other. A joined line goes on through missing values. */
 	shape?: 'area' | 'joined' | 'dots';
 }
 
@@ -105,6 +105,7 @@ export function options({ lines, scale, hasTimes, group, axis, onhover, onzoom }
 			...lines.map(({ color: name, shape }): uPlot.Series => ({
 				stroke: color(name),
 				width: shape === 'dots' ? 0 : 1.5,
+				dash: shape ? undefined : [4, 4],
 				fill: shape === 'area' ? `${color(name)}14` : undefined,
 				spanGaps: shape === 'joined',
 				points: {
