@@ -1,4 +1,4 @@
-// Package cluster turns flows into a program with a command line, logs, metrics and a status page. The program runs its
+// Package cluster turns flows into a program with a command line, logs, metrics and a console. The program runs its
 // flow in one process or, with other instances of itself, on a cluster.
 //
 //   - [Main] is the whole main function of most programs.
@@ -25,7 +25,7 @@
 //	late -in 2008.csv.gz -state ./state -parallelism 2   run, or resume from the latest checkpoint
 //	late plan -format dot                                show how the flow would run
 //	late checkpoints list -state ./state                 list checkpoints and savepoints
-//	late -http localhost:8080                            serve metrics, a status page and profiles
+//	late -http localhost:8080                            serve the console, metrics and profiles
 //	late -latency 100ms -recovery 10s -memory 1GiB       set goals for the governor
 //	late -governor none                                  use fixed windows in place of the governor
 //	late stop -drain -http localhost:8080                end the input, fire open windows and finish
@@ -95,7 +95,7 @@
 //
 // With -http the process serves:
 //
-//	GET  /                      a status page
+//	GET  /                      the console
 //	GET  /metrics               metrics for Prometheus
 //	GET  /why                   what limits the flow
 //	GET  /healthz               200 while the flow runs

@@ -37,7 +37,7 @@ func (w Wait) Compare(other Wait) int {
 const (
 	// minExplainedWait is the shortest wait that an [Answer] mentions.
 	minExplainedWait = time.Second
-	// MinReportedWait is the shortest wait that the log, the status page and /readyz mention.
+	// MinReportedWait is the shortest wait that the log, the console and /readyz mention.
 	MinReportedWait = 5 * time.Second
 )
 

@@ -11,5 +11,5 @@
 //
 // The flag -kafka-brokers tells where the brokers are, and -topic the topic. Both programs resume where they stopped.
 // Each takes the flags and commands of every Flyball program after its name, such as "flyball-transfer up -http
-// localhost:8080" for a status page and "flyball-transfer up why".
+// localhost:8080" for the console and "flyball-transfer up why".
 package main

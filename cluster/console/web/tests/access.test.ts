@@ -37,10 +37,11 @@ test('axe-core finds nothing on any screen in either theme, and all fit a phone'
 	};
 
 	for (const [path, part] of screens) {
+		await page.goto('about:blank');
 		await page.goto(node.url + path);
 		await expect(part.first()).toBeVisible();
 		// Axe takes its time, and would find rows that have left the page.
-		if (path.includes('#records')) await page.getByRole('button', { name: 'Pause' }).click();
+		if (path.includes('#records')) await part.first().dispatchEvent('pointerdown');
 		await check(path);
 
 		await page.setViewportSize({ width: 375, height: 700 });

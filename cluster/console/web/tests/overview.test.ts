@@ -82,7 +82,10 @@ test('the panel of a spatial step draws its partitions, and that of a source its
 	programs,
 }) => {
 	await page.goto((await programs.run('odd', '-flow', 'mapped', '-parallelism', '2')).url);
-	await page.getByRole('group', { name: 'Graph of the flow' }).getByRole('link', { name: 'within' }).click();
+	await page
+		.getByRole('group', { name: 'Graph of the flow' })
+		.getByRole('link', { name: /^within:/ })
+		.click();
 	const map = page.getByRole('img', { name: 'Partitions' });
 	for (const text of ['[0]', '[1]', '-180', '90']) await expect(map).toContainText(text);
 
@@ -124,6 +127,6 @@ test('focus, selection and scrolling survive updates, and a link restores the vi
 	await expect.poll(async () => [1, 2].includes((inBerlin + 24 - (await hour())) % 24)).toBe(true);
 
 	await server.kill();
-	await expect(page.getByTestId('stale')).toContainText(/does not answer\.\s+This is how it was [2-9]\d*s ago/);
+	await expect(page.getByTestId('stale')).toContainText(/does not answer\.\s+This is how it was (\d+m )?[1-9]\d*s ago/);
 	await expect(page.getByTestId('chart').first()).toBeVisible();
 });

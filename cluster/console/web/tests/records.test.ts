@@ -1,7 +1,8 @@
 import { expect, openTab, test, tile, updates } from './fixtures';
 
 test('a record leads to the state of its key, and that to the records of the key', async ({ page, programs }) => {
-	const server = await programs.run('shop', '-rate', '200', '-hot', '0.5', '-late', '0.05', '-parallelism', '2');
+	const flags = ['-rate', '200', '-hot', '0.5', '-late', '0.05', '-parallelism', '2', '-restart-attempts', '100'];
+	const server = await programs.run('shop', ...flags);
 	await page.goto(server.url);
 	await openTab(page, 'Records');
 	await page.getByRole('navigation', { name: 'Steps' }).getByRole('link', { name: 'by-customer' }).click();
@@ -30,7 +31,7 @@ test('a record leads to the state of its key, and that to the records of the key
 	programs.trouble('error');
 	await expect.poll(() => server.output).toContain('503');
 	programs.trouble('');
-	await expect(page.getByText('The job has restarted here').first()).toBeAttached();
+	await expect(page.getByText(/restarts? meanwhile/)).toBeVisible();
 
 	await openTab(page, 'State');
 	await page.getByRole('navigation', { name: 'Steps' }).getByRole('link', { name: 'sales' }).click();

@@ -3,13 +3,13 @@ import { ask, expect, openTab, test, tile } from './fixtures';
 import type { Programs, Server } from './programs';
 
 /** Waits until the history has had a verdict for some seconds, and returns its beginning. No page is open. */
-async function lasts(server: Server, verdict: string, step?: string): Promise<number> {
+async function lasts(server: Server, verdict: string, cause?: string): Promise<number> {
 	let since = 0;
 	await expect
 		.poll(async () => {
 			const latest = (await ask(server, 'HistoryService/ReadHistory', { name: 'shop' })).verdicts?.at(-1);
 			since = Date.parse(latest?.from ?? '');
-			return latest?.verdict === verdict && latest.step === step && Date.parse(latest.to ?? '') - since >= 3000;
+			return latest?.verdict === verdict && latest.cause === cause && Date.parse(latest.to ?? '') - since >= 3000;
 		})
 		.toBe(true);
 	return since;
@@ -20,7 +20,7 @@ async function slowDown(programs: Programs, server: Server) {
 	await lasts(server, 'keeps up');
 	const slowed = Date.now();
 	programs.trouble('sink');
-	expect(await lasts(server, 'behind', 'warehouse')).toBeGreaterThan(slowed - 1000);
+	expect(await lasts(server, 'behind', 'sink')).toBeGreaterThan(slowed - 1000);
 }
 
 async function left(part: Locator): Promise<number> {
@@ -29,8 +29,8 @@ async function left(part: Locator): Promise<number> {
 
 /** Checks that the timeline shows the slow sink, and leads to the overview of that time. */
 async function showsSlowSink(page: Page) {
-	const slow = page.getByTestId('span').and(page.getByRole('link', { name: 'behind: warehouse' }));
-	await slow.first().click();
+	const slow = page.getByTestId('span').and(page.getByRole('link', { name: 'behind: warehouse (sink)' }));
+	await slow.first().press('Enter');
 	await expect(page.getByText('This is the job as it was')).toBeVisible();
 	await expect(page.getByTestId('sentence')).toContainText('"warehouse" is slow');
 	await expect(page.getByTestId('cause')).toContainText('warehouse');
@@ -42,7 +42,7 @@ async function showsLoss(page: Page) {
 	const spans = page.getByTestId('span');
 	const gap = page.getByTestId('gap').last();
 	const wellBefore = spans.and(page.getByRole('link', { name: /^keeps up/ })).first();
-	const slow = spans.and(page.getByRole('link', { name: 'behind: warehouse' })).first();
+	const slow = spans.and(page.getByRole('link', { name: 'behind: warehouse (sink)' })).first();
 	await expect(async () => {
 		const lefts = await Promise.all([wellBefore, slow, gap, spans.last()].map(left));
 		for (let i = 1; i < lefts.length; i++) expect(lefts[i]).toBeGreaterThan(lefts[i - 1] ?? NaN);
@@ -56,9 +56,10 @@ test('the timeline shows a slow sink that nobody watched, a kill, the gap and th
 	page,
 	programs,
 }) => {
-	const first = await programs.run('shop', '-rate', '1500');
+	const first = await programs.run('shop', '-rate', '1300');
 	await slowDown(programs, first);
 	await first.kill();
+	const killed = Date.now();
 
 	// The state directory of the dead run tells the same.
 	const dead = await programs.start('shop', 'console', '-state', 'state', '-http', '127.0.0.1:0');
@@ -67,8 +68,9 @@ test('the timeline shows a slow sink that nobody watched, a kill, the gap and th
 	await showsSlowSink(page);
 	await page.goto('about:blank');
 
+	await expect.poll(() => Date.now() - killed).toBeGreaterThan(4000); // a gap of several points
 	programs.trouble('');
-	const second = await programs.run('shop', '-rate', '1500');
+	const second = await programs.run('shop', '-rate', '1300');
 	await page.goto(`${second.url}#timeline`);
 	await showsLoss(page);
 
@@ -90,7 +92,7 @@ test('the timeline shows a slow sink that nobody watched, a kill, the gap and th
 test('the timeline of a cluster outlasts the leader of the job', async ({ page, programs }) => {
 	const nodes = await programs.cluster('shop', ['a', 'b', 'c']);
 	const node = (name = '') => nodes.get(name) ?? test.abort(`there is no node ${name}`);
-	const flags = ['-rate', '1500', '-interval', '1s', '-trouble', `${programs.dir}/trouble`];
+	const flags = ['-rate', '1300', '-interval', '1s', '-trouble', `${programs.dir}/trouble`];
 	await programs.command('shop', 'submit', '-detach', '-to', node('a').address, 'shop', ...flags);
 	await slowDown(programs, node('a'));
 

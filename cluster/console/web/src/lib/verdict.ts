@@ -21,9 +21,16 @@ export function verdictOf(overview: OverviewJson | undefined): { word: string; t
 	return verdicts[overview?.verdict ?? 'VERDICT_UNSPECIFIED'] ?? verdicts.VERDICT_UNSPECIFIED;
 }
 
-/** Returns the finding that is the cause of the verdict, if the job is in trouble. */
+/** Returns the finding that the sentence names. A job may have one although it keeps up. */
 export function causeOf(overview: OverviewJson | undefined): FindingJson | undefined {
-	return ['warn', 'bad'].includes(verdictOf(overview).tone) ? overview?.findings?.[0] : undefined;
+	const first = overview?.findings?.[0];
+	return first && toneOf(first) !== 'quiet' ? first : undefined;
+}
+
+/** Returns the tone of the sentence: that of the verdict or, if that is no trouble, of the cause. */
+export function troubleOf(overview: OverviewJson | undefined): Tone {
+	const [{ tone }, cause] = [verdictOf(overview), causeOf(overview)];
+	return cause && (tone === 'good' || tone === 'quiet') ? toneOf(cause) : tone;
 }
 
 export function toneOf(finding: FindingJson): Tone {

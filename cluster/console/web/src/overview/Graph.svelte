@@ -2,7 +2,7 @@
 <script lang="ts">
 	import { untrack } from 'svelte';
 	import { num, percent, rate, shorten } from '../lib/format';
-	import { causeOf, verdictOf } from '../lib/verdict';
+	import { causeOf, troubleOf } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import type { GetPlanResponseJson, OverviewJson } from '../schema/node/v1/console_pb';
 	import { stepsOf } from './plan';
@@ -46,7 +46,7 @@
 	/** Returns the kind of a step if it has room beside the name. */
 	function kindBeside(name = '', kind = '', width: number): string {
 		const room = Math.floor((width - 24) / letterWidth) - name.length - 1;
-		return kind.length <= room ? kind : (kind.split(' ').findLast((w) => w.length <= room && /^[a-z]+$/.test(w)) ?? '');
+		return room < 4 || kind === name ? '' : shorten(kind, room);
 	}
 
 	// A wide graph scrolls once to the step of interest. After that the reader decides.
@@ -63,7 +63,7 @@
 	});
 </script>
 
-<div bind:this={frame} class="frame {verdictOf(overview).tone}">
+<div bind:this={frame} class="frame {troubleOf(overview)}">
 	<svg
 		viewBox="{-margin} {-margin} {width} {height}"
 		style:min-width="{0.72 * width}px"

@@ -41,7 +41,7 @@
 
 	const checkpoint = $derived.by(() => {
 		if (t.checkpointAgeSeconds === undefined) return { value: none, note: 'none yet' };
-		const took = t.checkpointDurationSeconds ? `took ${duration(t.checkpointDurationSeconds)}` : '';
+		const took = t.checkpointDurationSeconds ? `was durable after ${duration(t.checkpointDurationSeconds)}` : '';
 		const note = [t.checkpoint && `#${t.checkpoint}`, took].filter(Boolean).join(' ');
 		return { value: age(t.checkpointAgeSeconds), unit: 'ago', note };
 	});

@@ -1,7 +1,7 @@
 <!-- @component The sentence, one cause and one remedy. Other findings are folded. -->
 <script lang="ts">
 	import { capital, count } from '../lib/format';
-	import { causeOf, toneOf, verdictOf, type Tone } from '../lib/verdict';
+	import { causeOf, toneOf, troubleOf, type Tone } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import Command from '../parts/Command.svelte';
 	import Scroll from '../parts/Scroll.svelte';
@@ -16,11 +16,12 @@
 		bad: 'M10.5 10.5l9 9M19.5 10.5l-9 9',
 		quiet: 'M12 10.5v9M18 10.5v9',
 	};
-	const tone = $derived(verdictOf(overview).tone);
-	const sign = $derived(
-		{ VERDICT_ENDED: signs.good, VERDICT_STARTING: 'M9.5 15v.1M15 15v.1M20.5 15v.1' }[overview.verdict as string] ??
-			signs[tone],
-	);
+	const calmSigns: Record<string, string> = {
+		VERDICT_ENDED: signs.good,
+		VERDICT_STARTING: 'M9.5 15v.1M15 15v.1M20.5 15v.1',
+	};
+	const tone = $derived(troubleOf(overview));
+	const sign = $derived((tone === 'quiet' && calmSigns[overview.verdict ?? '']) || signs[tone]);
 	const cause = $derived(causeOf(overview));
 	const others = $derived(overview.findings?.slice(cause ? 1 : 0) ?? []);
 </script>

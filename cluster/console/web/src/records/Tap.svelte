@@ -1,7 +1,7 @@
 <!-- @component A sample of the records that a step emits. The list holds still while somebody reads it. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
-	import { amount, dateTime, preciseClock } from '../lib/format';
+	import { amount, count, dateTime, preciseClock } from '../lib/format';
 	import { poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
 	import Card from '../parts/Card.svelte';
@@ -45,8 +45,13 @@
 
 	const tally = $derived.by(() => {
 		if (!tapped.data) return '';
-		const { shown, examined, passed } = tapped.data;
-		return `showed ${amount(shown)} of ${amount(passed)}${text ? `, searched ${amount(examined)}` : ''}`;
+		const { shown, examined, passed, restarts } = tapped.data;
+		const parts = [
+			`showed ${amount(shown)} of ${amount(passed)}`,
+			text && `searched ${amount(examined)}`,
+			restarts && `${count(restarts, 'restart')} meanwhile`,
+		];
+		return parts.filter(Boolean).join(', ');
 	});
 </script>
 

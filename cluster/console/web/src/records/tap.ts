@@ -18,6 +18,7 @@ export interface Tapped {
 	shown: number;
 	examined: number;
 	passed: number;
+	restarts: number;
 	notes: string[];
 }
 
@@ -35,6 +36,7 @@ export async function tap(
 		shown: num(previous?.shown) + fresh.length,
 		examined: num(previous?.examined) + num(response.examined),
 		passed: num(previous?.passed) + num(response.passed),
+		restarts: num(previous?.restarts) + Number(response.restarted ?? false),
 		notes: response.notes ?? [],
 	};
 }

@@ -37,7 +37,7 @@
 				width: Math.max(2, x(to) - x(from)),
 				label: cause ? `${span.verdict}: ${cause}` : span.verdict,
 				title: `${moment(span.from)} to ${clock(span.to)}: ${span.sentence ?? span.verdict}`,
-				middle: iso(Math.round((from + to) / 2)),
+				middle: iso((from + to) / 2),
 			};
 		}),
 	);

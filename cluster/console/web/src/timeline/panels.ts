@@ -29,7 +29,7 @@ const ofJob: Panel[] = [
 	{ title: 'Busy', scale: shares, lines: [first('busy', 'busiest subtask')] },
 	{ title: 'Memory', scale: sizes, lines: [first('memory', 'in use'), second('state', 'state')] },
 	{ title: 'State on disk', scale: sizes, lines: [first('state_disk', 'spilled')], isRare: true },
-	{ title: 'Checkpoints', scale: seconds, lines: [first('checkpoint_duration', 'duration')] },
+	{ title: 'Checkpoints', scale: seconds, lines: [first('checkpoint_duration', 'until durable')] },
 	{ title: 'Dropped', scale: amounts, lines: [{ ...first('dropped', 'a second'), color: '--bad' }], isRare: true },
 ];
 
