@@ -228,6 +228,7 @@ func (a *app) commands() []*cli.Command {
 		withFlags(a.askCommand("stop [JOB]", "stop a job, or the program at -http, with a final checkpoint",
 			a.stopJob, "http"), &a.stopFlags),
 		a.askCommand("why [JOB]", "show what limits a job, or the program at -http", a.explainJob, "http"),
+		a.topCommand(),
 		withFlags(a.askCommand("savepoint [JOB]", "take a checkpoint of a job, or of the program at -http, that is "+
 			"kept until it is deleted", a.savepoint, "http"), &a.savepointFlags),
 		a.rescaleCommand(),

@@ -144,7 +144,7 @@ func isRepeatable(q any) bool {
 	switch q.(type) {
 	case *nodev1.ListJobsRequest, *nodev1.GetJobRequest, *nodev1.ListNodesRequest, *nodev1.ReadLogsRequest,
 		*nodev1.ExplainJobRequest, *nodev1.ListCheckpointsRequest, *nodev1.RescaleJobRequest,
-		*nodev1.DrainNodeRequest, *nodev1.ApplyJobRequest:
+		*nodev1.DrainNodeRequest, *nodev1.ApplyJobRequest, *nodev1.GetOverviewRequest, *nodev1.GetClusterRequest:
 		return true
 	}
 	return false

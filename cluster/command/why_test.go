@@ -55,15 +55,20 @@ checkpoints every 3s, as the recovery says; restoring the state exceeds the reco
 		t.Errorf("with a slow disk: got %s", got.stdout)
 	}
 	job.stats.Phase, job.stats.Attempt, job.stats.Failure = stats.Running, 2, "step \"files\": no space\nstack"
+	if got = try(t, job, Options{}, "why -http "+address); !strings.HasPrefix(got.stdout, "Job copy is behind: ") ||
+		!strings.HasSuffix(got.stdout, "\nan earlier attempt failed: step \"files\": no space\n") {
+		t.Errorf("after a failure that has passed: got %s", got.stdout)
+	}
+	job.stats.Trouble = stats.HadToRestart + job.stats.Failure
 	job.stats.Checkpoints.Failed, job.stats.Checkpoints.Failure = 3, "not all tasks acknowledged"
 	got = try(t, job, Options{}, "why -http "+address)
-	if !strings.HasPrefix(got.stdout, "flow copy has failed and is running, attempt 2: step \"files\": no space\n"+
+	if !strings.Contains(got.stdout, ".\nflow copy has restarted, attempt 2: step \"files\": no space\n"+
 		"the last checkpoint failed, and 3 in all: not all tasks acknowledged\n") {
 		t.Errorf("after failures: got %s", got.stdout)
 	}
 	job.stats.Phase, job.stats.Failure = stats.Waiting, "waiting for b: it is closing"
 	got = try(t, job, Options{}, "why -http "+address)
-	if !strings.HasPrefix(got.stdout, "flow copy is not running: waiting for b: it is closing\n") {
+	if !strings.Contains(got.stdout, ".\nflow copy is not running: waiting for b: it is closing\n") {
 		t.Errorf("during a wait for a host: got %s", got.stdout)
 	}
 	got = try(t, job, Options{}, "why -o json -http "+address)

@@ -205,7 +205,7 @@ func (j *jury) addWaits() {
 		case w.IsProblem():
 			j.add(nodev1.Verdict_VERDICT_WAITING, f)
 		case w.Normal && w.Lasted >= stats.MinReportedWait:
-			f.Severity, f.Title, f.Remedy = note, fmt.Sprintf("%q has nothing to do", w.Step), ""
+			f.Severity, f.Title, f.Remedy = note, fmt.Sprintf("%q waits for more input", w.Step), ""
 			j.add(noVerdict, f)
 		}
 	}

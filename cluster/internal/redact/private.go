@@ -88,3 +88,9 @@ func hideValue(v protoreflect.Value, hide func(string) string) protoreflect.Valu
 	hideFields(v.Message())
 	return v
 }
+
+// IsPrivate reports whether [Private] hides a field.
+func IsPrivate(f protoreflect.FieldDescriptor) bool {
+	_, ok := private[f.FullName()]
+	return ok
+}

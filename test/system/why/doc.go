@@ -5,10 +5,7 @@
 //	go test -tags system ./test/system/why -long
 //	make measure NAME=why
 //
-// The main types, both in test files:
-//
-//   - A bottleneck is a flow with one slow part, and the expected answer.
-//   - A verdict is an answer without its numbers.
+// The flows are those of test/kit/bottleneck.
 //
 // # Guarantees
 //

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/test/kit/bottleneck"
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
@@ -21,13 +22,14 @@ func TestComputing(t *testing.T) {
 	if !*all {
 		long.Only(t)
 	}
-	for _, b := range bottlenecks() {
+	for _, b := range bottleneck.All() {
+		mayMiss := 0
 		if !*all {
 			// Other programs that start or end during a window leave figures that fit neither them nor the flow.
-			b.mayMiss = 2 * questions
+			mayMiss = 2 * questions
 		}
-		if b.computes || *all {
-			t.Run(b.name, func(t *testing.T) { b.ask(t, *period, func(*stats.Job) {}) })
+		if b.Computes || *all {
+			t.Run(b.Name, func(t *testing.T) { ask(t, b, *period, mayMiss, func(*stats.Job) {}) })
 		}
 	}
 }

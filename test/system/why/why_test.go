@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/test/kit/bottleneck"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -17,14 +17,14 @@ const questions = 10
 
 // TestWaiting tests the bottlenecks that wait, in virtual time.
 func TestWaiting(t *testing.T) {
-	for _, b := range bottlenecks() {
-		if b.computes {
+	for _, b := range bottleneck.All() {
+		if b.Computes {
 			continue
 		}
-		t.Run(b.name, func(t *testing.T) {
+		t.Run(b.Name, func(t *testing.T) {
 			t.Parallel()
 			virtual.Test(t, func(t *testing.T) {
-				b.ask(t, 100*time.Millisecond, func(s *stats.Job) {
+				ask(t, b, 100*time.Millisecond, 0, func(s *stats.Job) {
 					// CPU times are real, so they say nothing about a window of virtual time.
 					s.Process = stats.Process{Machine: -1}
 				})
@@ -37,8 +37,8 @@ func TestWaiting(t *testing.T) {
 func TestAnswersDuringRun(t *testing.T) {
 	virtual.TestOrLive(t, func(t *testing.T) {
 		// Virtual time passes only while the flow waits.
-		slow := bottleneck{parallelism: 2, read: func(context.Context, int64) { pause(waiting) }}
-		job, stop := slow.start(t, time.Millisecond)
+		slow := bottleneck.Case{Parallelism: 2, Read: func(context.Context, int64) { <-time.After(2 * time.Millisecond) }}
+		job, stop := slow.Start(t, time.Millisecond)
 		for !t.Failed() && len(job.Stats().Why().Paths) == 0 {
 			<-time.After(time.Millisecond)
 		}
@@ -47,22 +47,23 @@ func TestAnswersDuringRun(t *testing.T) {
 }
 
 // ask runs the flow until its statistics cover a whole window, and then asks. Adjust may change the statistics before.
-func (b bottleneck) ask(t *testing.T, period time.Duration, adjust func(*stats.Job)) {
-	if b.prepare != nil {
-		b.prepare(t)
+// MayMiss is the number of wrong answers that the test allows.
+func ask(t *testing.T, b bottleneck.Case, period time.Duration, mayMiss int, adjust func(*stats.Job)) {
+	if b.Prepare != nil {
+		b.Prepare(t)
 	}
-	job, stop := b.start(t, period)
+	job, stop := b.Start(t, period)
 	step := 10 * period // between two updates of the statistics
-	for !t.Failed() && !b.measured(job.Stats(), step) {
+	for !t.Failed() && !b.IsMeasured(job.Stats(), step) {
 		<-time.After(step / 4)
 	}
 	for right, wrong := 0, 0; right < questions && !t.Failed(); <-time.After(step) {
 		s := job.Stats()
 		adjust(&s)
-		switch err := b.check(s); {
+		switch err := check(b, s); {
 		case err == nil:
 			right++
-		case wrong < b.mayMiss:
+		case wrong < mayMiss:
 			wrong++
 			t.Log(err)
 		default:
@@ -73,58 +74,16 @@ func (b bottleneck) ask(t *testing.T, period time.Duration, adjust func(*stats.J
 	stop()
 }
 
-// start runs the flow until stop is called.
-func (b bottleneck) start(t *testing.T, period time.Duration) (job *actors.Job, stop func()) {
-	t.Helper()
-	f := b.flow()
-	g, err := f.Build(f.Params())
-	if err != nil {
-		t.Fatal(err)
-	}
-	job, err = actors.New(g, actors.Config{
-		Dir: t.TempDir(), Parallelism: max(1, b.parallelism), ControlPeriod: period,
-		CheckpointInterval: interval, StopTimeout: 5 * time.Minute, Faults: b.faults,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() {
-		err := job.Run(ctx)
-		if ctx.Err() == nil {
-			t.Errorf("the flow has ended: %v", err)
-		}
-		done <- err
-	}()
-	return job, func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("run: %v", err)
-		}
-		if err := job.Close(); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// measured reports whether the statistics cover a whole window, and a checkpoint if the answer is about checkpoints.
-func (b bottleneck) measured(s stats.Job, step time.Duration) bool {
-	c := &s.Checkpoints
-	return s.Measured > 9*step && (b.want.hops > 0 || c.Completed > 1 || b.stuck && c.Pending > 3*c.Interval)
-}
-
 // check compares the answer for some statistics with the expected one.
-func (b bottleneck) check(s stats.Job) error {
+func check(b bottleneck.Case, s stats.Job) error {
 	a := s.Why()
 	if len(a.Paths) != 1 {
 		return fmt.Errorf("got %d chains, want one for the source", len(a.Paths))
 	}
 	chain := a.Paths[0]
 	last := chain[len(chain)-1]
-	got := verdict{last.Cause, last.Step, len(chain)}
-	if b.want.hops == 0 {
+	got := bottleneck.Verdict{Cause: last.Cause, Step: last.Step, Hops: len(chain)}
+	if b.Want.Hops == 0 {
 		if last.Cause != stats.CauseInput {
 			return fmt.Errorf("got %v, want that nothing limits the source", got)
 		}
@@ -132,20 +91,20 @@ func (b bottleneck) check(s stats.Job) error {
 			return fmt.Errorf("no answer about checkpoints, the last of which is %+v", s.Checkpoints.Last)
 		}
 		last = *a.Checkpoint
-		got = verdict{last.Cause, last.Step, 0}
+		got = bottleneck.Verdict{Cause: last.Cause, Step: last.Step}
 	}
 
 	othersCompute := s.Process.Machine >= 0.9 && s.Process.Used < 0.9*float64(s.Process.May)
-	if b.computes && othersCompute && last.Cause == stats.CauseCPU {
+	if b.Computes && othersCompute && last.Cause == stats.CauseCPU {
 		return nil
 	}
-	if b.want.cause == stats.CauseHotKey && last.Subtask == 0 {
+	if b.Want.Cause == stats.CauseHotKey && last.Subtask == 0 {
 		return fmt.Errorf("got subtask 0, which does not have the hot key: %v", chain)
 	}
-	if got != b.want || last.Why == "" || last.Help == "" && last.Cause != stats.CauseInput ||
-		!strings.Contains(last.Help, b.help) {
+	if got != b.Want || last.Why == "" || last.Help == "" && last.Cause != stats.CauseInput ||
+		!strings.Contains(last.Help, b.Help) {
 		return fmt.Errorf("got %v after %d hops, want %v after %d: %+v %v",
-			got, len(chain), b.want, b.want.hops, last, chain)
+			got, len(chain), b.Want, b.Want.Hops, last, chain)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package why
+package bottleneck
 
 import (
 	"context"
@@ -9,34 +9,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A bottleneck is a flow with one slow part.
-type bottleneck struct {
-	name        string
-	computes    bool // its slow part uses CPUs, so other programs matter
-	parallelism int
-	read        func(ctx context.Context, i int64) // called by the source for each record
-	key         func(i int64) uint64
-	work        func(i int64) int64 // called by the keyed step for each record
-	write       func(records int)   // called by the sink for each batch
-	faults      func(point string)
-	prepare     func(t *testing.T)
-	stuck       bool    // no checkpoint completes
-	want        verdict // about a task, or about checkpoints
-	mayMiss     int     // wrong answers that the test allows
-	help        string  // part of the expected advice
+// A Case is a flow with one slow part.
+type Case struct {
+	Name        string
+	Computes    bool // its slow part uses CPUs, so other programs matter
+	Parallelism int
+	Read        func(ctx context.Context, i int64) // called by the source for each record
+	Key         func(i int64) uint64
+	Work        func(i int64) int64 // called by the keyed step for each record
+	Write       func(records int)   // called by the sink for each batch
+	Faults      func(point string)
+	Prepare     func(t *testing.T)
+	Stuck       bool    // no checkpoint completes
+	Want        Verdict // about a task, or about checkpoints
+	Help        string  // part of the expected advice
 }
 
-// A verdict is an answer without its numbers.
-type verdict struct {
-	cause stats.Cause
-	step  string
-	hops  int // length of the chain; 0 for an answer about checkpoints
+// A Verdict is an answer without its numbers.
+type Verdict struct {
+	Cause stats.Cause
+	Step  string
+	Hops  int // length of the chain; 0 for an answer about checkpoints
 }
 
 const (
@@ -44,46 +44,47 @@ const (
 	waiting  = 2 * time.Millisecond
 )
 
-func bottlenecks() []bottleneck {
+// All returns all cases.
+func All() []Case {
 	cpus := runtime.GOMAXPROCS(0)
-	return []bottleneck{
-		{name: "slow sink", write: func(n int) { pause(time.Duration(n) * waiting) },
-			want: verdict{stats.CauseSink, "out", 2}},
-		{name: "hot key", parallelism: 4, key: mostlyOne, work: func(i int64) int64 { pause(waiting); return i },
-			want: verdict{stats.CauseHotKey, "work", 2}},
-		{name: "slow step", work: func(i int64) int64 { pause(waiting); return i },
-			want: verdict{stats.CauseService, "work", 2}},
-		{name: "slow source", read: func(ctx context.Context, _ int64) { pause(10 * time.Millisecond) },
-			want: verdict{stats.CauseInput, "in", 1}},
-		{name: "slow disk", read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
-			faults: func(point string) {
+	return []Case{
+		{Name: "slow sink", Write: func(n int) { pause(time.Duration(n) * waiting) },
+			Want: Verdict{stats.CauseSink, "out", 2}},
+		{Name: "hot key", Parallelism: 4, Key: mostlyOne, Work: func(i int64) int64 { pause(waiting); return i },
+			Want: Verdict{stats.CauseHotKey, "work", 2}},
+		{Name: "slow step", Work: func(i int64) int64 { pause(waiting); return i },
+			Want: Verdict{stats.CauseService, "work", 2}},
+		{Name: "slow source", Read: func(ctx context.Context, _ int64) { pause(10 * time.Millisecond) },
+			Want: Verdict{stats.CauseInput, "in", 1}},
+		{Name: "slow disk", Read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
+			Faults: func(point string) {
 				if point == "flush" {
 					pause(600 * time.Millisecond)
 				}
-			}, want: verdict{stats.CauseDisk, "", 0}},
-		{name: "slow commit", read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
-			faults: func(point string) {
+			}, Want: Verdict{stats.CauseDisk, "", 0}},
+		{Name: "slow commit", Read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
+			Faults: func(point string) {
 				if point == "commit" {
 					pause(700 * time.Millisecond)
 				}
-			}, want: verdict{stats.CauseSink, "out", 0}},
-		{name: "stuck sink", read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
-			faults: func(point string) {
+			}, Want: Verdict{stats.CauseSink, "out", 0}},
+		{Name: "stuck sink", Read: func(ctx context.Context, _ int64) { pause(time.Millisecond) },
+			Faults: func(point string) {
 				if point == "persist" {
 					pause(30 * time.Second)
 				}
-			}, stuck: true, want: verdict{stats.CauseSink, "out", 0}},
-		{name: "slow encoding", computes: true, write: func(n int) {
+			}, Stuck: true, Want: Verdict{stats.CauseSink, "out", 0}},
+		{Name: "slow encoding", Computes: true, Write: func(n int) {
 			for i := range n {
 				runtime.KeepAlive(burn(int64(i)))
 			}
-		}, help: "a cheaper encoding", want: verdict{stats.CauseSink, "out", 2}},
-		{name: "slow parse", computes: true, read: func(_ context.Context, i int64) { runtime.KeepAlive(burn(i)) },
-			want: verdict{stats.CauseReader, "in", 1}},
-		{name: "processors", computes: true, parallelism: cpus, work: burn,
-			want: verdict{stats.CauseCPU, "work", 2}},
-		{name: "collector", computes: true, work: litter, prepare: clutter,
-			want: verdict{stats.CauseCollector, "work", 2}},
+		}, Help: "a cheaper encoding", Want: Verdict{stats.CauseSink, "out", 2}},
+		{Name: "slow parse", Computes: true, Read: func(_ context.Context, i int64) { runtime.KeepAlive(burn(i)) },
+			Want: Verdict{stats.CauseReader, "in", 1}},
+		{Name: "processors", Computes: true, Parallelism: cpus, Work: burn,
+			Want: Verdict{stats.CauseCPU, "work", 2}},
+		{Name: "collector", Computes: true, Work: litter, Prepare: clutter,
+			Want: Verdict{stats.CauseCollector, "work", 2}},
 	}
 }
 
@@ -136,23 +137,66 @@ func clutter(t *testing.T) {
 }
 
 // flow returns a flow of a source, a keyed step and a sink, one of which is slow.
-func (b bottleneck) flow() *dataflow.Flow {
-	key := b.key
+func (b Case) flow() *dataflow.Flow {
+	key := b.Key
 	if key == nil {
 		key = func(i int64) uint64 { return uint64(i) % 1000 }
 	}
 	return dataflow.Define("why", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		in := dataflow.Read(g, "in", source{b.read})
+		in := dataflow.Read(g, "in", source{b.Read})
 		byKey := dataflow.KeyBy(in, "by-key", key)
 		counts := dataflow.Rolling(byKey, "count", agg.Count[int64]())
 		worked := dataflow.Map(counts, "work", func(e operator.Entry[uint64, int64]) int64 {
-			if b.work != nil {
-				return b.work(int64(e.Key))
+			if b.Work != nil {
+				return b.Work(int64(e.Key))
 			}
 			return e.Value
 		})
-		dataflow.Write(worked, "out", sink{b.write})
+		dataflow.Write(worked, "out", sink{b.Write})
 	})
+}
+
+// Start runs the flow until stop is called.
+func (b Case) Start(t *testing.T, period time.Duration) (job *actors.Job, stop func()) {
+	t.Helper()
+	f := b.flow()
+	g, err := f.Build(f.Params())
+	if err != nil {
+		t.Fatal(err)
+	}
+	job, err = actors.New(g, actors.Config{
+		Dir: t.TempDir(), Parallelism: max(1, b.Parallelism), ControlPeriod: period,
+		CheckpointInterval: interval, StopTimeout: 5 * time.Minute, Faults: b.Faults,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() {
+		err := job.Run(ctx)
+		if ctx.Err() == nil {
+			t.Errorf("the flow has ended: %v", err)
+		}
+		done <- err
+	}()
+	return job, func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Errorf("run: %v", err)
+		}
+		if err := job.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// IsMeasured reports whether the statistics cover a whole window of ten steps, and a checkpoint if the answer is about
+// checkpoints.
+func (b Case) IsMeasured(s stats.Job, step time.Duration) bool {
+	c := &s.Checkpoints
+	return s.Measured > 9*step && (b.Want.Hops > 0 || c.Completed > 1 || b.Stuck && c.Pending > 3*c.Interval)
 }
 
 // source emits the numbers from 0 on, without an end.
@@ -213,6 +257,6 @@ func (s sink) Prepare(uint64) (operator.Prepared, error) { return s, nil }
 func (s sink) Persist(context.Context) ([]byte, error)   { return nil, nil }
 func (s sink) Close() error                              { return nil }
 
-func (v verdict) String() string {
-	return string(v.cause) + " in " + strconv.Quote(v.step)
+func (v Verdict) String() string {
+	return string(v.Cause) + " in " + strconv.Quote(v.Step)
 }

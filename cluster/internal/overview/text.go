@@ -1,0 +1,163 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/flyball-stream/flyball/cluster/internal/report"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+)
+
+// Plain returns a text as one line without control characters, which a terminal would obey.
+func Plain(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.TrimSpace(text))
+}
+
+// A table writes rows with aligned columns.
+type table struct{ *tabwriter.Writer }
+
+func newTable(b *strings.Builder) table { return table{tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)} }
+
+func (t table) row(cells ...string) {
+	for i := range cells {
+		cells[i] = Plain(cells[i])
+	}
+	fmt.Fprintln(t, strings.TrimRight(strings.Join(cells, "\t"), "\t"))
+}
+
+func (t table) end() { _ = t.Flush() } // a Builder returns no errors
+
+// Text returns an overview for a terminal: the sentence, the first cause with its remedy, the titles of other findings,
+// the main figures, and a row for each vertex.
+func Text(o *nodev1.Overview) string {
+	var b strings.Builder
+	fmt.Fprintln(&b, Plain(o.Sentence))
+	var path []string
+	for i, f := range o.Findings {
+		if i > 0 || f.Severity == note {
+			fmt.Fprintf(&b, "  also: %s\n", Plain(f.Title))
+			continue
+		}
+		if path = f.Path; f.Evidence != "" {
+			fmt.Fprintf(&b, "  %s\n", Plain(f.Evidence))
+		}
+		if f.Remedy != "" {
+			fmt.Fprintf(&b, "  → what would help: %s\n", Plain(f.Remedy))
+		}
+	}
+	b.WriteString("\n")
+	writeTiles(&b, o)
+	if len(o.Vertices) > 0 {
+		b.WriteString("\n")
+		writeVertices(&b, o.Vertices, path)
+	}
+	return b.String()
+}
+
+func writeTiles(b *strings.Builder, o *nodev1.Overview) {
+	t, rows := o.Tiles, newTable(b)
+	defer rows.end()
+	records := fmt.Sprintf("%s read, %s written", report.Number(t.RecordsRead), report.Number(t.RecordsWritten))
+	if o.MeasuredSeconds > 0 {
+		rows.row("a second", fmt.Sprintf("%s read, %s written", perSecond(t.ReadPerSecond), perSecond(t.WrittenPerSecond)))
+	}
+	rows.row("in all", records+", "+report.Number(t.Dropped)+" dropped, "+report.Count(o.Restarts, "restart"))
+	if lag := lagOf(t); lag != "" {
+		rows.row("lag", lag)
+	}
+	if t.CheckpointAgeSeconds != nil {
+		rows.row("checkpoint", fmt.Sprintf("%d, %s ago, took %s", t.Checkpoint, duration(*t.CheckpointAgeSeconds),
+			duration(t.CheckpointDurationSeconds)))
+	}
+	if t.MemoryBytes > 0 {
+		rows.row("memory", fmt.Sprintf("%s of %s, state %s", report.Bytes(t.MemoryBytes),
+			report.Bytes(t.MemoryBoundBytes), stateSize(t.StateBytes, t.SpilledBytes)))
+	}
+}
+
+func writeVertices(b *strings.Builder, vertices []*nodev1.VertexFigures, path []string) {
+	rows := newTable(b)
+	defer rows.end()
+	rows.row("STEPS", "TASKS", "IN/S", "OUT/S", "BUSY", "BLOCKED", "STATE")
+	for _, v := range vertices {
+		remark := ""
+		switch at := slices.Index(path, v.Name); {
+		case at >= 0 && at == len(path)-1:
+			remark = "← the cause"
+		case v.Ended:
+			remark = "ended"
+		}
+		rows.row(v.Name, fmt.Sprint(v.Parallelism), perSecond(v.InPerSecond), perSecond(v.OutPerSecond),
+			percent(v.Busy), percent(v.Blocked), strings.TrimSpace(stateSize(v.StateBytes, v.SpilledBytes)+"  "+remark))
+	}
+}
+
+// ClusterText returns a row for each job, for a terminal.
+func ClusterText(c *nodev1.GetClusterResponse) string {
+	var b strings.Builder
+	if c.Trouble != "" {
+		fmt.Fprintf(&b, "not ready: %s\n\n", Plain(c.Trouble))
+	}
+	rows := newTable(&b)
+	rows.row("JOB", "VERDICT", "READ/S", "LAG", "CHECKPOINT", "DROPPED", "CAUSE")
+	for _, j := range c.Jobs {
+		o, t := j.Overview, j.Overview.GetTiles()
+		age, cause := "", ""
+		if t.CheckpointAgeSeconds != nil {
+			age = duration(*t.CheckpointAgeSeconds) + " ago"
+		}
+		if len(o.Findings) > 0 {
+			cause = o.Findings[0].Title
+		}
+		rows.row(j.Job.Name, Word(o.Verdict), perSecond(t.ReadPerSecond), cmp.Or(lagOf(t), none), cmp.Or(age, none),
+			report.Number(t.Dropped), cmp.Or(cause, none))
+	}
+	rows.end()
+	return b.String()
+}
+
+// none fills a cell without a value.
+const none = "–"
+
+func lagOf(t *nodev1.Tiles) string {
+	var parts []string
+	if t.LagRecords != nil {
+		parts = append(parts, report.Number(math.Round(*t.LagRecords))+" records")
+	}
+	if t.LagSeconds != nil {
+		parts = append(parts, duration(*t.LagSeconds)+" in event time")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func stateSize(memory, disk int64) string {
+	if disk == 0 {
+		return report.Bytes(memory)
+	}
+	return report.Bytes(memory) + " and " + report.Bytes(disk) + " on disk"
+}
+
+func perSecond(rate float64) string {
+	if rate < 10 {
+		return report.Number(math.Round(10*rate) / 10)
+	}
+	return report.Number(math.Round(rate))
+}
+
+func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
+
+func duration(seconds float64) string {
+	const longest = 9e9 // a Duration has no more
+	return report.Duration(time.Duration(min(seconds, longest) * float64(time.Second)))
+}
