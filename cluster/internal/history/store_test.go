@@ -146,7 +146,7 @@ func TestSamples(t *testing.T) {
 			now += []int64{0, 3, 400, 3 * 3600, 20 * 3600}[r.IntN(5)] * second
 		}
 
-		a := read(t, Open(Config{Dir: dir}), midnight, now, 2000)
+		a := read(t, Open(Config{Dir: dir, ReadOnly: true}), midnight, now, 2000)
 		o.check(t, a)
 		if nanos(a.First, 0) != midnight || len(a.Warnings) > 0 || a.StepNanos < 300*second {
 			t.Errorf("got a history from %v in steps of %d ns with %q", a.First.AsTime(), a.StepNanos, a.Warnings)
@@ -254,7 +254,7 @@ func TestDamage(t *testing.T) {
 	if err := os.WriteFile(name, b, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	a := read(t, Open(Config{Dir: dir}), midnight, midnight+310*second, 310)
+	a := read(t, Open(Config{Dir: dir, ReadOnly: true}), midnight, midnight+310*second, 310)
 	if len(a.Gaps) != 1 || nanos(a.Gaps[0].To, 0) != midnight+300*second || len(a.Warnings) != 1 ||
 		!strings.Contains(a.Warnings[0], name+" is damaged") {
 		t.Errorf("got the gaps %v and the warnings %q", a.Gaps, a.Warnings)
@@ -276,7 +276,7 @@ func TestClockSetBack(t *testing.T) {
 		o.check(t, read(t, f.store, midnight+start*second, midnight+(start+30)*second, 30))
 		f.finish()
 	}
-	o.check(t, read(t, Open(Config{Dir: dir}), midnight+7200*second, midnight+7260*second, 6))
+	o.check(t, read(t, Open(Config{Dir: dir, ReadOnly: true}), midnight+7200*second, midnight+7260*second, 6))
 
 	now := time.Unix(0, midnight)
 	for last, want := range map[int64]int64{-2: 2, -3600: 1, 3600: 1, 0: 0} {
@@ -384,7 +384,7 @@ func testFailingDisk(t *testing.T, fault string) {
 	run(20)
 	f.kill()
 
-	a := read(t, Open(Config{Dir: dir}), start, time.Now().UnixNano(), 300)
+	a := read(t, Open(Config{Dir: dir, ReadOnly: true}), start, time.Now().UnixNano(), 300)
 	o.check(t, a)
 	want := map[bool]int{true: 0, false: 1}[fault == "hangs"]
 	if got := strings.Count(log.String(), "\n"); got != want || len(a.Warnings) > 0 {
