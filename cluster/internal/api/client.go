@@ -20,6 +20,7 @@ type Client struct {
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
 	nodev1connect.ConsoleServiceClient
+	nodev1connect.InspectServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -35,6 +36,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),
 		nodev1connect.NewConsoleServiceClient(c, url, options...),
+		nodev1connect.NewInspectServiceClient(c, url, options...),
 	}
 }
 
