@@ -42,6 +42,11 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 		return message.AtStep(err, s.step.Name, s.kind)
 	}
 
+	s.task.answerWaiting()
+	if s.tapsInput && s.tap.IsOpen() {
+		s.tap.Pass(b, s.subtask)
+	}
+
 	size, began := b.Len(), s.workTime()
 	s.received += int64(size)
 	before, outer := s.enter(), s.meter.Calls.Swap(meter.NewCall(s.env.Conditions.Now.Load(), size))

@@ -74,6 +74,9 @@ func (s services) runningStatus(ctx context.Context, name string) (*nodev1.Statu
 
 // GetOverview says whether a job is well.
 func (s services) GetOverview(ctx context.Context, q *nodev1.GetOverviewRequest) (*nodev1.GetOverviewResponse, error) {
+	if q.At != nil {
+		return s.overviewAt(ctx, q)
+	}
 	m, err := s.anyStatus(ctx, q.Name)
 	if err != nil {
 		return nil, err
@@ -88,6 +91,11 @@ func withoutPasswords(m *nodev1.Status) *nodev1.Status { return redact.Message(m
 // GetPlan returns the plan of a job with its layout.
 func (s services) GetPlan(ctx context.Context, q *nodev1.GetPlanRequest) (*nodev1.GetPlanResponse, error) {
 	m, err := s.runningStatus(ctx, q.Name)
+	if err != nil {
+		if plan := s.pastPlan(ctx, q.Name); plan != nil {
+			m, err = &nodev1.Status{Plan: plan}, nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
