@@ -148,7 +148,8 @@ func isRepeatable(q any) bool {
 		*nodev1.ListInspectableRequest, *nodev1.TapRequest, *nodev1.ListDroppedRequest, *nodev1.GetStateRequest,
 		*nodev1.ListStateKeysRequest:
 		return true
-	case *nodev1.ReadHistoryRequest, *nodev1.ListEventsRequest, *nodev1.ListCheckpointRunsRequest:
+	case *nodev1.ReadHistoryRequest, *nodev1.ListEventsRequest, *nodev1.ListCheckpointRunsRequest,
+		*nodev1.GetOverviewRequest, *nodev1.GetClusterRequest:
 		return true
 	}
 	return false
