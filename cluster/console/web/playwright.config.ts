@@ -11,7 +11,7 @@ export default defineConfig({
 	fullyParallel: true,
 	workers: 3,
 	timeout: 360_000,
-	globalTimeout: 900_000,
+	globalTimeout: 1_080_000,
 	expect: { timeout: 120_000 },
 	forbidOnly: true,
 	reporter: 'list',

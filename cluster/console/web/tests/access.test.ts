@@ -10,6 +10,7 @@ async function violations(page: Page): Promise<string[]> {
 }
 
 test('axe-core finds nothing on any screen in either theme, and all fit a phone', async ({ page, programs }) => {
+	test.slow(); // it computes more than it waits
 	const [node] = (await programs.cluster('shop', ['a'])).values();
 	if (!node) throw new Error('there is no node');
 	programs.trouble('sink');
@@ -21,7 +22,7 @@ test('axe-core finds nothing on any screen in either theme, and all fit a phone'
 	const job = 'jobs/shop/';
 	const screens = [
 		['', page.getByTestId('node')],
-		[`${job}#records?step=by-product&key=kettle`, page.getByTestId('record')],
+		[`${job}#records?step=by-product&key=kettle&text=customer-00`, page.getByTestId('record')],
 		[`${job}#records?show=dropped`, page.getByTestId('dropped')],
 		[`${job}#state?step=sales&key=kettle`, page.getByRole('columnheader', { name: 'Window' })],
 		[`${job}#checkpoints`, page.getByTestId('checkpoint')],

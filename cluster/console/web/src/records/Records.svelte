@@ -4,6 +4,7 @@
 	import { exact } from '../lib/format';
 	import { view } from '../lib/view';
 	import StepList from '../parts/StepList.svelte';
+	import type { InspectableStepJson } from '../schema/node/v1/inspect_pb';
 	import Dropped from './Dropped.svelte';
 	import Inspectable from './Inspectable.svelte';
 	import Tap from './Tap.svelte';
@@ -15,7 +16,7 @@
 </script>
 
 <Inspectable {job} what="records">
-	{#snippet children(steps)}
+	{#snippet children(steps: InspectableStepJson[])}
 		{const name = $derived(view.get('step') ?? steps[0]?.name)}
 		<div>
 			<nav class="segments" aria-label="Kind of records">

@@ -6,7 +6,7 @@
 	import { view } from '../lib/view';
 	import Card from '../parts/Card.svelte';
 	import Problem from '../parts/Problem.svelte';
-	import Table, { pageSize } from './Table.svelte';
+	import Table from './Table.svelte';
 
 	interface Props {
 		job: Job;
@@ -17,7 +17,7 @@
 	}
 	const { job, step, key, tap }: Props = $props();
 
-	const request = $derived({ name: job.name, step, key, limit: pageSize });
+	const request = $derived({ name: job.name, step, key, limit: 20 });
 	const isTimers = ({ name }: { name?: string }) => Number(name?.startsWith('timers/'));
 	const held = watch('InspectService/GetState', () => request);
 </script>

@@ -29,7 +29,7 @@
 </script>
 
 <Inspectable {job} what="state">
-	{#snippet children(steps)}
+	{#snippet children(steps: InspectableStepJson[])}
 		{const step = $derived(chosen(steps))}
 		{#if step}
 			<StepList

@@ -1,8 +1,4 @@
 <!-- @component The entries of one table for a key: a value, windows, timers, or the elements of a list or map. -->
-<script lang="ts" module>
-	export const pageSize = 20;
-</script>
-
 <script lang="ts">
 	import { clock, count, date, moment, num } from '../lib/format';
 	import { watch } from '../lib/poll.svelte';
@@ -75,7 +71,7 @@
 			</table>
 		</Scroll>
 	{/if}
-	<Pager bind:offset size={pageSize} total={num(table.total)} />
+	<Pager bind:offset size={num(request.limit)} total={num(table.total)} />
 </section>
 
 <style>
