@@ -90,6 +90,8 @@ func addRates(r *message.Report, samples []sample, cpus int) {
 		before, known := from.tasks[t.ID]
 		if now, ok := to.tasks[t.ID]; ok && known {
 			t.Lately = now.Since(&before, window)
+		} else if ok { // it has joined since: it has no shares yet, but its records count
+			t.Lately = now.Counts()
 		}
 	}
 }

@@ -174,7 +174,7 @@ func TestCommandsAtSingleRun(t *testing.T) {
 	whileServing(t, "-http 127.0.0.1:0", func(address string) {
 		expect(t, "jobs -to "+address, ExitOK, sampleStats().Flow)
 		for _, command := range []string{
-			"nodes", "logs x", "drain a", "checkpoints list x", "submit count -out x", "submit -apply count -out x",
+			"nodes", "drain a", "submit count -out x", "submit -apply count -out x",
 		} {
 			expect(t, "-to "+address+" "+command, ExitFailure, "runs alone there (-http)")
 		}

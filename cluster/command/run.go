@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
+	"github.com/flyball-stream/flyball/cluster/internal/journal"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -89,7 +90,7 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	cfg.Garbage, cfg.Faults = r.gcBudget.garbage, a.faults
-	cfg.Logger = a.logger()
+	cfg.Logger = r.jobLogger()
 	if cfg.Bucket, err = a.bucket(&a.settings); err != nil {
 		return &usageError{err}
 	}
@@ -123,6 +124,7 @@ type runner struct {
 	picture  *pictureFile
 	copies   *actors.Bucket               // nil without -copies-url
 	guard    access.Guard                 // of -http
+	journal  *journal.Journal             // nil without -http
 	newState bool                         // there was no state directory before
 	restored atomic.Uint64                // the checkpoint that the run started from; 0 for none
 	drained  atomic.Bool                  // the input was ended on request

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
+	"github.com/flyball-stream/flyball/cluster/internal/journal"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -22,7 +23,7 @@ import (
 // that it leads, or a host in an epoch that another node leads.
 type job struct {
 	node    *Node
-	journal *journal
+	journal *journal.Journal
 	// lock is a semaphore: the job is locked while it has an element. Only the goroutine that holds the lock begins
 	// or ends an epoch, or this node's part in one. It is a channel because that may take long, and callers give up
 	// waiting.
@@ -54,7 +55,7 @@ func (n *Node) job(name string) *job {
 	j := n.jobs[name]
 	if j == nil {
 		j = &job{
-			node: n, journal: newJournal(n.Link.Name, n.clock.Wall()), lock: make(chan struct{}, 1),
+			node: n, journal: journal.New(n.Link.Name, n.clock.Wall()), lock: make(chan struct{}, 1),
 			applying: make(chan struct{}, 1), record: &nodev1.Job{Name: name},
 		}
 		n.jobs[name] = j
@@ -102,7 +103,7 @@ func (j *job) doIfDue(due func() bool, do func()) {
 // log returns the logger for entries about the job. Users read them with the command logs.
 func (j *job) log() *slog.Logger {
 	own := j.node.Log.With("job", j.currentRecord().Name)
-	return slog.New(slog.NewMultiHandler(own.Handler(), journalHandler{to: j.journal}))
+	return slog.New(slog.NewMultiHandler(own.Handler(), j.journal.Handler()))
 }
 
 // currentRecord returns the record of the job. It must not be changed.

@@ -44,6 +44,9 @@ func (e *epoch) measure() measurement {
 func (e *epoch) status(trend bool) *nodev1.Status {
 	now := e.measure()
 	m := status.New(e.withProgress(e.record(), now), &now.stats, e.flow.Plan(), e.flow.Bound(), e.job.node.clock.Wall())
+	for _, u := range e.job.node.Uses() {
+		m.NodeMemoryBound += u.Bound.Allowed(u.State)
+	}
 	if trend {
 		e.mu.Lock()
 		defer e.mu.Unlock()

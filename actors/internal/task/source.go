@@ -113,8 +113,10 @@ func (s *source) addSplits(m message.Assign) {
 		s.splits = append(s.splits, o)
 		s.rank(o)
 	}
-	s.isPreloading = m.Preloading
-	s.meter.Preloading.Store(m.Preloading)
+	if s.isPreloading != m.Preloading {
+		s.isPreloading = m.Preloading
+		s.meter.Preloading.Store(m.Preloading)
+	}
 	s.isListed, s.unassigned, s.isHeld = true, m.Unassigned, s.isHeld && !m.Resumes
 	s.requested = s.requested && s.unassigned < operator.MaxTimestamp // without splits the leader drops requests
 }

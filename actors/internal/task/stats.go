@@ -126,6 +126,11 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 	return s
 }
 
+// Counts returns only the records, since the start of the task.
+func (t *Totals) Counts() stats.Lately {
+	return stats.Lately{Records: t.Records, Sent: t.sent, Written: t.written}
+}
+
 // Since returns the shares of the task's activities in a window that began with from.
 func (t *Totals) Since(from *Totals, window time.Duration) (l stats.Lately) {
 	share := func(to, from int64) float64 { return stats.Share(to-from, int64(window)) }

@@ -60,8 +60,7 @@ type Submissions interface {
 
 // History has the logs and checkpoints of jobs, whether they run or not.
 type History interface {
-	ReadLogs(context.Context, *nodev1.ReadLogsRequest) (*nodev1.ReadLogsResponse, error)
-	ListCheckpoints(context.Context, *nodev1.ListCheckpointsRequest) (*nodev1.ListCheckpointsResponse, error)
+	Listings
 	DeleteCheckpoint(context.Context, *nodev1.DeleteCheckpointRequest) (*nodev1.DeleteCheckpointResponse, error)
 }
 
@@ -71,4 +70,10 @@ type Members interface {
 	ListNodes(context.Context, *nodev1.ListNodesRequest) (*nodev1.ListNodesResponse, error)
 	RemoveNode(context.Context, *nodev1.RemoveNodeRequest) (*nodev1.RemoveNodeResponse, error)
 	DrainNode(context.Context, *nodev1.DrainNodeRequest) (*nodev1.DrainNodeResponse, error)
+}
+
+// Listings lists the log and the checkpoints of a job. A program that runs alone may have it, too.
+type Listings interface {
+	ReadLogs(context.Context, *nodev1.ReadLogsRequest) (*nodev1.ReadLogsResponse, error)
+	ListCheckpoints(context.Context, *nodev1.ListCheckpointsRequest) (*nodev1.ListCheckpointsResponse, error)
 }

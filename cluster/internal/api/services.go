@@ -22,17 +22,35 @@ type services struct {
 
 func (s *Server) services() services {
 	if s.Cluster == nil {
-		return services{s.Process, noCluster{}, s}
+		return services{s.Process, noCluster{process: s.Process}, s}
 	}
 	return services{s.Process, s.Cluster, s}
 }
 
-// noCluster is the Cluster of a program that runs alone. It refuses all requests with the code Unimplemented.
+// noCluster is the Cluster of a program that runs alone. It refuses requests with the code Unimplemented, except for
+// those of [Listings] if its process has them.
 type noCluster struct {
+	process Process
 	nodev1connect.UnimplementedNodeServiceHandler
 	nodev1connect.UnimplementedAdminServiceHandler
 	nodev1connect.UnimplementedScaleServiceHandler
 	nodev1connect.UnimplementedDeployServiceHandler
+}
+
+func (c noCluster) ReadLogs(ctx context.Context, q *nodev1.ReadLogsRequest) (*nodev1.ReadLogsResponse, error) {
+	if r, ok := c.process.(Listings); ok {
+		return r.ReadLogs(ctx, q)
+	}
+	return c.UnimplementedNodeServiceHandler.ReadLogs(ctx, q)
+}
+
+func (c noCluster) ListCheckpoints(
+	ctx context.Context, q *nodev1.ListCheckpointsRequest,
+) (*nodev1.ListCheckpointsResponse, error) {
+	if r, ok := c.process.(Listings); ok {
+		return r.ListCheckpoints(ctx, q)
+	}
+	return c.UnimplementedAdminServiceHandler.ListCheckpoints(ctx, q)
 }
 
 func (noCluster) Leader(context.Context, string) (http.RoundTripper, error) { return nil, nil }

@@ -69,10 +69,9 @@ func (j *jury) judgeRecord() {
 	case nodev1.Job_STATE_STOPPED, nodev1.Job_STATE_CANCELED:
 		j.verdict = nodev1.Verdict_VERDICT_STOPPED
 	case nodev1.Job_STATE_FAILED:
-		j.add(nodev1.Verdict_VERDICT_FAILED, &nodev1.Finding{
-			Severity: grave, Cause: "failure", Title: failedTitle, Evidence: r.Reason,
-			Remedy: "whatever removes the error; then start the job again, and it resumes from its latest checkpoint",
-		})
+		f := j.failure(r.Reason, failedTitle)
+		f.Remedy = "remove the cause of the error, then start the job again; it resumes from its latest checkpoint"
+		j.add(nodev1.Verdict_VERDICT_FAILED, f)
 	case nodev1.Job_STATE_WAITING:
 		j.addNodeWait(r.Reason)
 	default:
@@ -103,12 +102,22 @@ func (j *jury) addStartWait() {
 	j.addNodeWait(s.Failure)
 }
 
+// failure returns the finding for an error. It has the given title if the error names no step.
+func (j *jury) failure(text, title string) *nodev1.Finding {
+	f := &nodev1.Finding{Severity: grave, Cause: "failure", Title: title, Evidence: text, Step: stats.FailedStep(text)}
+	if f.Step != "" {
+		f.Title, f.Vertex = fmt.Sprintf("the step %q had an error", f.Step), FindVertex(j.status.Plan, f.Step).GetName()
+	}
+	if f.Vertex != "" {
+		f.Path = []string{f.Vertex}
+	}
+	return f
+}
+
 // addRestart adds the failure of the latest attempt.
 func (j *jury) addRestart(v nodev1.Verdict) {
-	f := &nodev1.Finding{
-		Severity: grave, Cause: "failure", Title: "its latest attempt has failed", Evidence: j.status.Stats.Failure,
-		Remedy: "whatever removes the error, if it comes again; the job resumes from its latest checkpoint by itself",
-	}
+	f := j.failure(j.status.Stats.Failure, "its latest attempt has failed")
+	f.Remedy = "if the error comes again, remove its cause; the job resumes from its latest checkpoint by itself"
 	if v == noVerdict {
 		f.Severity, f.Title = warning, "it has no checkpoint since its restart"
 	}
@@ -275,7 +284,7 @@ func (j *jury) addCheckpointFailure() {
 	}
 	j.add(noVerdict, &nodev1.Finding{
 		Severity: grave, Cause: "checkpoint failure", Title: "its latest checkpoint has failed", Evidence: c.Failure,
-		Remedy: "whatever removes the error; output is committed with the next complete checkpoint",
+		Remedy: "remove the cause of the error; output is committed with the next complete checkpoint",
 	})
 }
 

@@ -274,7 +274,7 @@ func TestRestart(t *testing.T) {
 			return false
 		}
 		if want := []string{
-			"Job j is starting.", "Job j keeps up.", "Job j is restarting: its latest attempt has failed.",
+			"Job j is starting.", "Job j keeps up.", `Job j is restarting: the step "fails" had an error.`,
 			"Job j keeps up, but it has no checkpoint since its restart.", "Job j keeps up.",
 		}; !slices.Equal(sentences, want) {
 			t.Errorf("got %q, want %q", sentences, want)

@@ -117,6 +117,10 @@ var situations = []struct {
 	{func(s *sample) { s.Phase = stats.Stopping }, "Job j is stopping.", ""},
 	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret }, "Job j has failed.", "failure"},
 	{func(s *sample) { s.slowSink(); s.record.State = nodev1.Job_STATE_STOPPED }, "Job j is stopped.", ""},
+	{func(s *sample) {
+		s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, `flow "j": step "s1": `+secret
+	},
+		`Job j has failed: the step "s1" had an error.`, "failure"},
 	{func(s *sample) { s.record.State = nodev1.Job_STATE_ENDED }, "Job j has ended.", ""},
 }
 
@@ -241,5 +245,18 @@ func TestCluster(t *testing.T) {
 	}
 	if a, b := c.Nodes[0], c.Nodes[1]; order != "43210" || a.Tasks != 3 || len(a.Leads) != 3 || b.Tasks != 3 || b.Leads != nil {
 		t.Errorf("got the jobs %s and the nodes %v", order, c.Nodes)
+	}
+}
+
+// TestHotKeyOfHealthyJob wants no word of a hot key that limits nothing.
+func TestHotKeyOfHealthyJob(t *testing.T) {
+	s := newSample(2, 1)
+	s.Tasks[1].Workload = &stats.Workload{Rate: 1, HotKeys: []workload.HotKey{{Key: "k", Share: 0.9}}}
+	if why, json := report.Explain(s.Job); strings.Contains(why, "hot:") || !strings.Contains(json, `the key \"k\"`) {
+		t.Errorf("got %s\n%s", why, json)
+	}
+	s.slowSink()
+	if why, _ := report.Explain(s.Job); !strings.Contains(why, `hot: the key "k"`) {
+		t.Errorf("with a bottleneck: got %s", why)
 	}
 }

@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"fmt"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -21,11 +22,11 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.GetVertexResponse.HotKey.key":        nil,
 	"node.v1.Job.arguments":                       nil,
 	"node.v1.Job.directory":                       nil,
-	"node.v1.Job.reason":                          Hide,
+	"node.v1.Job.reason":                          hideFailure,
 	"node.v1.JobEvent.caller":                     nil,
 	"node.v1.JobEvent.detail":                     nil,
 	"node.v1.JobStats.Wait.for":                   func(string) string { return "something outside the flow" },
-	"node.v1.JobStats.failure":                    Hide,
+	"node.v1.JobStats.failure":                    hideFailure,
 	"node.v1.JobStats.trouble":                    hideTrouble,
 	"node.v1.ListCheckpointRunsResponse.warnings": Hide,
 	"node.v1.ListCheckpointsResponse.warnings":    Hide,
@@ -46,6 +47,14 @@ func Hide(text string) string {
 		return ""
 	}
 	return stats.Hidden
+}
+
+// hideFailure keeps the step that has failed.
+func hideFailure(text string) string {
+	if step := stats.FailedStep(text); step != "" {
+		return fmt.Sprintf("step %q: %s", step, stats.Hidden)
+	}
+	return Hide(text)
 }
 
 func hideTrouble(text string) string {

@@ -23,12 +23,9 @@ var whyText string
 const maxHotspots = 3
 
 var whyFuncs = template.FuncMap{
-	"line": func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
-	"hottest": func(all []stats.Hotspot) []stats.Hotspot {
-		slices.SortStableFunc(all, func(a, b stats.Hotspot) int { return cmp.Compare(b.Share, a.Share) })
-		return all[:min(len(all), maxHotspots)]
-	},
-	"exact": func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
+	"line":    func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
+	"hottest": hottest,
+	"exact":   func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
 
 var whyTemplate = template.Must(template.New("").Funcs(whyFuncs).Parse(whyText))
@@ -56,4 +53,16 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 	b, _ := json.Marshal(fields)                  // numbers and strings cannot fail
 	_ = whyTemplate.ExecuteTemplate(&t, "why", s) // a Builder returns no errors
 	return redact.Text(t.String()) + explainTuning(s.Tuning), redact.Text(string(b)) + "\n"
+}
+
+// hottest returns the largest hotspots of the vertices that limit a job.
+func hottest(s stats.Job) []stats.Hotspot {
+	paths := s.Why().Paths
+	all := slices.DeleteFunc(s.Hotspots(), func(h stats.Hotspot) bool {
+		return !slices.ContainsFunc(paths, func(p stats.WaitPath) bool {
+			return p[len(p)-1].Vertex == h.Vertex && !p[len(p)-1].KeepsUp
+		})
+	})
+	slices.SortStableFunc(all, func(a, b stats.Hotspot) int { return cmp.Compare(b.Share, a.Share) })
+	return all[:min(len(all), maxHotspots)]
 }

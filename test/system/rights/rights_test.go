@@ -201,7 +201,7 @@ func around(text string) string {
 // awaitMarks waits until the flow has failed once, and has a checkpoint and a hot key.
 func (p program) awaitMarks(address string) {
 	for request, m := range map[string]string{
-		"GET /jobs/shop/why": mark + "key", "StatusService/GetStatus": mark + "error",
+		"GET /jobs/shop/why?format=json": mark + "key", "StatusService/GetStatus": mark + "error",
 		"ConsoleService/ListSplits": mark + "offset", "ConsoleService/GetOverview": mark + "wait",
 	} {
 		p.await(m, func() string { _, body := p.ask(address, full, request, "shop"); return body })
@@ -216,7 +216,7 @@ func TestProcess(t *testing.T) {
 	address := p.serve("-http 127.0.0.1:0 -read-only" + tokens + flowFlags + t.TempDir())
 	p.awaitMarks(address)
 	shown := p.checkAll(address, "shop", "GET /why", "GET /workload", "GET /tables/t/k", "POST /stop", "POST /savepoint")
-	if len(shown) < len(marks)-1 { // a program has no log to ask for
+	if len(shown) < len(marks) {
 		t.Errorf("the full token gets only %q", shown)
 	}
 
@@ -230,15 +230,17 @@ func TestProcess(t *testing.T) {
 	}
 	to, alone := " -http "+address+" -token ", "-http 127.0.0.1:0 -out "+t.TempDir()
 	for line, want := range map[string]string{
-		"tune" + to + full:                               "tuning is off",
-		"tune -mode on" + to + full:                      "-read-only",
-		"stop" + to + view:                               "-view-token, which only shows figures",
-		"why" + to + view:                                "Job shop is waiting: the input of \"in\" is unavailable.\n",
-		"top" + to + full:                                " waits for " + mark + "wait",
-		"top" + to + view:                                " waits for something outside the flow",
-		"top -o json" + to + view:                        `"verdict": "VERDICT_WAITING"`,
-		alone + " -token a -view-token a":                "-view-token is the same as -token",
-		alone + " -view-token @" + t.TempDir() + "/none": "-view-token: ",
+		"tune" + to + full: "tuning is off",
+		"logs shop -to " + address + " -token " + full:             mark + "log",
+		"checkpoints list shop -to " + address + " -token " + view: "checkpoint",
+		"tune -mode on" + to + full:                                "-read-only",
+		"stop" + to + view:                                         "-view-token, which only shows figures",
+		"why" + to + view:                                          "Job shop is waiting: the input of \"in\" is unavailable.\n",
+		"top" + to + full:                                          " waits for " + mark + "wait",
+		"top" + to + view:                                          " waits for something outside the flow",
+		"top -o json" + to + view:                                  `"verdict": "VERDICT_WAITING"`,
+		alone + " -token a -view-token a":                          "-view-token is the same as -token",
+		alone + " -view-token @" + t.TempDir() + "/none":           "-view-token: ",
 	} {
 		p.await(regexp.QuoteMeta(want), func() string { return p.run(line) })
 	}
@@ -285,5 +287,9 @@ func TestNodes(t *testing.T) {
 			t.Errorf("%s of an earlier submission: got %s", request, body)
 		}
 	}
+	p.await(`stop[^\n]*with the token`, func() string {
+		_, body := p.ask(a, full, "HistoryService/ListEvents", "shop")
+		return strings.ReplaceAll(body, "\n", "")
+	})
 	p.await(`shop +running`, func() string { return p.run("jobs" + to) })
 }
