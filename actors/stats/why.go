@@ -323,7 +323,8 @@ func (s Job) explainPause(h *Hop) bool {
 			}
 		}
 		h.explain(CausePreload, "nothing if that input is large; otherwise whatever makes it faster, or lets "+
-			"checkpoints complete", "waits until the present input of %s is read and in a checkpoint (dataflow.Preload)",
+			"checkpoints complete",
+			"waits until the present input of %s is read and in a checkpoint (dataflow.Preload)",
 			cmp.Or(strings.Join(names, ", "), "other sources"))
 	default:
 		return false

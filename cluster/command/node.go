@@ -38,7 +38,7 @@ type nodeFlags struct {
 	Insecure           bool          `help:"speak plain text on a network that others can reach"`
 	Token              string        `help:"for requests without a certificate: the token, env:NAME or @FILE"`
 	ViewToken          string        `help:"token that only shows figures: the token, env:NAME or @FILE"`
-	Inspect            string        `want:"on or off" help:"serve records and state; default with credentials, or locally"`
+	Inspect            string        `want:"on or off" help:"serve records and state; default locally or with a token"`
 	ReadOnly           bool          `help:"refuse all actions of clients, such as submit and stop"`
 	AllowHost          []string      `help:"further names by which this machine may ask without a token"`
 	Memory             size          `help:"what all jobs together may use, such as 4GiB; default all there is"`

@@ -32,13 +32,15 @@ func (a *app) tokenFlag() *param { return selectParams(a.clusterFlags, "token")[
 func (a *app) serverGuard() (g access.Guard, err error) {
 	s, token := &a.settings, ""
 	if a.tokenFlag().set {
-		if token = a.cluster.Token; token == "" {
+		token = a.cluster.Token
+		if token == "" {
 			return g, usagef("-token is empty; give a token, env:NAME or @FILE")
 		}
 	}
 	limits := access.Limits{Inspect: s.Inspect, ReadOnly: s.ReadOnly}
 	if selectParams(a.settingFlags, "view-token")[0].set {
-		if limits.ViewToken = s.ViewToken; s.ViewToken == "" {
+		limits.ViewToken = s.ViewToken
+		if s.ViewToken == "" {
 			return g, usagef("-view-token is empty; give a token, env:NAME or @FILE")
 		}
 	}

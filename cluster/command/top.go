@@ -60,7 +60,8 @@ func (a *app) top(ctx context.Context, job string, f *topFlags) error {
 		case !isLost:
 			a.warn("no answer; waiting for one: " + err.Error())
 		}
-		if isLost = err != nil; writeErr != nil || !draws && !f.Follow {
+		isLost = err != nil
+		if writeErr != nil || !draws && !f.Follow {
 			return writeErr
 		}
 

@@ -28,7 +28,8 @@ func TestWhyCommand(t *testing.T) {
 	defer srv.Close()
 	address := strings.TrimPrefix(srv.URL, "http://")
 	got := try(t, job, Options{}, "why -http "+address)
-	want := `in[0]: waits 90% of the time for credit of out[0]
+	want := "Job copy is behind: the sink \"files\" is slow.\n" +
+		`in[0]: waits 90% of the time for credit of out[0]
   out[0]: works 95% of the time and does 1000 records a second while it works; ` +
 		`it computes 10% of the time and waits for the rest
   → what would help: a faster destination, or more subtasks (-parallelism)
@@ -55,10 +56,7 @@ checkpoints every 3s, as the recovery says; restoring the state exceeds the reco
 		t.Errorf("with a slow disk: got %s", got.stdout)
 	}
 	job.stats.Phase, job.stats.Attempt, job.stats.Failure = stats.Running, 2, "step \"files\": no space\nstack"
-	if got = try(t, job, Options{}, "why -http "+address); !strings.HasPrefix(got.stdout, "Job copy is behind: ") ||
-		!strings.HasSuffix(got.stdout, "\nan earlier attempt failed: step \"files\": no space\n") {
-		t.Errorf("after a failure that has passed: got %s", got.stdout)
-	}
+	expect(t, "why -http "+address, ExitOK, "\nan earlier attempt failed: step \"files\": no space\n")
 	job.stats.Trouble = stats.HadToRestart + job.stats.Failure
 	job.stats.Checkpoints.Failed, job.stats.Checkpoints.Failure = 3, "not all tasks acknowledged"
 	got = try(t, job, Options{}, "why -http "+address)

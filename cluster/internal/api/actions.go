@@ -115,7 +115,8 @@ func (s services) act(w http.ResponseWriter, req *http.Request, job string, serv
 		return
 	}
 	noted := &statusWriter{ResponseWriter: w}
-	if serve(noted); noted.code >= http.StatusBadRequest && req.Context().Err() == nil {
+	serve(noted)
+	if noted.code >= http.StatusBadRequest && req.Context().Err() == nil {
 		failed(http.StatusText(noted.code))
 	}
 }

@@ -193,7 +193,8 @@ func (s services) GetCluster(ctx context.Context, _ *nodev1.GetClusterRequest) (
 	}
 	jobs, trouble := s.ListJobs(ctx, &nodev1.ListJobsRequest{})
 	all := s.statuses(ctx, jobs.GetJobs())
-	if asked.Wait(); err != nil {
+	asked.Wait()
+	if err != nil {
 		return nil, err
 	}
 

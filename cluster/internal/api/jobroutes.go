@@ -38,6 +38,7 @@ var jobPatterns = func() *http.ServeMux {
 		mux.Handle(pattern, http.NotFoundHandler())
 	}
 	mux.Handle(profilesRoute, http.NotFoundHandler())
+	mux.Handle("GET /{$}", http.NotFoundHandler()) // the page has its own route; other methods get status 405
 	return mux
 }()
 

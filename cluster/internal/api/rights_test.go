@@ -46,7 +46,8 @@ func TestEveryRouteHasARight(t *testing.T) {
 func TestRouteWithoutARightIsRefused(t *testing.T) {
 	r, w := newRouter(), httptest.NewRecorder()
 	r.HandleFunc("GET /new", func(http.ResponseWriter, *http.Request) { t.Error("it is served") })
-	if r.ServeHTTP(w, httptest.NewRequest("GET", "/new", nil)); w.Code != http.StatusForbidden {
+	r.ServeHTTP(w, httptest.NewRequest("GET", "/new", nil))
+	if w.Code != http.StatusForbidden {
 		t.Errorf("got %d, %s", w.Code, w.Body)
 	}
 }
@@ -92,7 +93,8 @@ func TestWhoMayTap(t *testing.T) {
 		{"", "on", elsewhere, "", true}, {"", "off", here, "", false},
 		{"t", "", elsewhere, "", true}, {"t", "off", here, "", false},
 	} {
-		s := New(Config{Process: &fakeProcess{}, Guard: access.Guard{Token: c.token, Limits: access.Limits{Inspect: c.inspect}}})
+		guard := access.Guard{Token: c.token, Limits: access.Limits{Inspect: c.inspect}}
+		s := New(Config{Process: &fakeProcess{}, Guard: guard})
 		req := httptest.NewRequest("POST", servicePrefix+"ConsoleService/GetAccess", strings.NewReader("{}"))
 		req.RemoteAddr = c.from
 		req.Header = http.Header{

@@ -14,7 +14,7 @@ import (
 
 // TestExamples lays out the plans of the examples, and of all queries of Nexmark.
 func TestExamples(t *testing.T) {
-	for _, name := range []string{"billing", "flights", "quakes", "wordcount"} {
+	for _, name := range []string{"billing", "flights", "fraud", "leaderboard", "quakes", "shop", "wordcount"} {
 		t.Run(name, func(t *testing.T) { check(t, planOf(t, program.Build(t, "examples/"+name))) })
 	}
 	nexmark := program.Build(t, "examples/nexmark")
@@ -26,7 +26,8 @@ func TestExamples(t *testing.T) {
 
 // planOf asks a program for its plan.
 func planOf(t *testing.T, path string, flags ...string) *nodev1.Plan {
-	cmd := exec.Command(path, append([]string{"plan", "-o", "json", "-parallelism", "2", "-out", t.TempDir()}, flags...)...)
+	cmd := exec.Command(path, "plan", "-o", "json", "-parallelism", "2", "-out", t.TempDir())
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Dir, cmd.Env = "../../..", []string{"TMPDIR=" + t.TempDir()}
 	text, err := cmd.Output()
 	if err != nil {

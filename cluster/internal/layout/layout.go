@@ -208,7 +208,8 @@ func (g *grid) port(edge int, isSender bool) int {
 	above, all := 0, 0
 	for i, route := range g.routes {
 		if b, n := ends(route); b == box {
-			if all++; cmp.Or(cmp.Compare(n.y, next.y), cmp.Compare(i, edge)) < 0 {
+			all++
+			if cmp.Or(cmp.Compare(n.y, next.y), cmp.Compare(i, edge)) < 0 {
 				above++
 			}
 		}

@@ -42,7 +42,8 @@ func Vertex(m *nodev1.Status, v *nodev1.Plan_Vertex) *nodev1.GetVertexResponse {
 	a.HotKeys = hotKeysOf(tasks, a.Grid)
 	for _, t := range tasks {
 		for _, p := range t.Workload.GetPartitions() {
-			a.Partitions = append(a.Partitions, &nodev1.GetVertexResponse_Partition{Area: p, Subtask: t.Subtask, Host: t.Host})
+			a.Partitions = append(a.Partitions,
+				&nodev1.GetVertexResponse_Partition{Area: p, Subtask: t.Subtask, Host: t.Host})
 		}
 	}
 	return a
@@ -70,7 +71,8 @@ func shareOfStep(tasks []*nodev1.TaskStats, step int) float64 {
 	var own, all float64
 	for _, t := range tasks {
 		for i, part := range t.Recent.GetSteps() {
-			if all += part; i == step {
+			all += part
+			if i == step {
 				own += part
 			}
 		}
@@ -125,7 +127,8 @@ func hotKeysOf(tasks []*nodev1.TaskStats, g *nodev1.BalanceStats_Grid) (all []*n
 		for _, k := range t.Workload.GetHotKeys() {
 			if share := round(k.Share * float64(t.Workload.Rate) / total); share > 0 {
 				what := stats.DescribeKey(workload.HotKey{Key: k.Key, Group: int(k.Group)}, grid)
-				all = append(all, &nodev1.GetVertexResponse_HotKey{Key: k.Key, What: what, Share: share, Subtask: t.Subtask})
+				all = append(all,
+					&nodev1.GetVertexResponse_HotKey{Key: k.Key, What: what, Share: share, Subtask: t.Subtask})
 			}
 		}
 	}

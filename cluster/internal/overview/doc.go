@@ -1,8 +1,8 @@
 // Package overview judges a job by its status: whether it is well, and why not.
 //
-// [Of] returns a verdict, ranked findings with one cause and one remedy each, and the main figures. The commands why and
-// top, the console and the history all show its result, so they never disagree. [Vertex], [Subtasks] and [Splits] have
-// the details of one step, [Cluster] sums up all jobs, and [Text] is for terminals.
+// [Of] returns a verdict, ranked findings with one cause and one remedy each, and the main figures. The commands why
+// and top, the console and the history all show its result, so they never disagree. [Vertex], [Subtasks] and [Splits]
+// have the details of one step, [Cluster] sums up all jobs, and [Text] is for terminals.
 //
 //	o := overview.Of(status)
 //	fmt.Println(o.Sentence) // Job shop is behind: the sink "orders" is slow.

@@ -182,10 +182,12 @@ func vertexFigures(m *nodev1.Status, v *nodev1.Plan_Vertex) *nodev1.VertexFigure
 	for _, t := range tasks {
 		in, out = in+t.Recent.GetRecords(), out+recentOutput(t)
 		f.MeanBusy += busy(t)
-		f.Entries, f.StateBytes, f.SpilledBytes = f.Entries+t.Entries, f.StateBytes+t.StateBytes, f.SpilledBytes+spilled(t)
+		f.Entries, f.StateBytes = f.Entries+t.Entries, f.StateBytes+t.StateBytes
+		f.SpilledBytes += spilled(t)
 		f.Queued, f.Ended = f.Queued+t.Queued, f.Ended && t.Ended
 	}
-	f.InPerSecond, f.OutPerSecond, f.MeanBusy = rate(m.Stats, in), rate(m.Stats, out), round(f.MeanBusy/float64(len(tasks)))
+	f.InPerSecond, f.OutPerSecond = rate(m.Stats, in), rate(m.Stats, out)
+	f.MeanBusy = round(f.MeanBusy / float64(len(tasks)))
 	shown := cmp.Or(namedTask(m, v), slices.MaxFunc(tasks, byBusy))
 	f.Busy, f.Blocked = busy(shown), blocked(shown)
 	return f

@@ -243,7 +243,7 @@ func (j *jury) addLag(t *nodev1.Tiles) {
 		j.add(nodev1.Verdict_VERDICT_BEHIND, &nodev1.Finding{
 			Severity: warning, Cause: string(stats.CauseInput), Step: g.Step, Vertex: v.Name, Path: []string{v.Name},
 			Title: fmt.Sprintf("the source %q gets its input slowly", g.Step),
-			Evidence: fmt.Sprintf("%q has %s records to read, and reads %.0f a second, although the flow could take more",
+			Evidence: fmt.Sprintf("%q has %s records to read, and reads %.0f a second; the flow could take more",
 				g.Step, humanize.Comma(int64(g.Value)), v.InPerSecond),
 			Remedy: "a faster or nearer service, or more splits at a time (-parallelism)",
 		})

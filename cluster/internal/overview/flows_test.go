@@ -163,7 +163,10 @@ func lastDigit(n int64) int64 { return n % 10 }
 // count counts numbers by their last digit, with a pause for each.
 func count(t *testing.T, s dataflow.Stream[int64], pause time.Duration) {
 	counts := dataflow.Rolling(dataflow.KeyBy(s, "by-digit", lastDigit), "count", agg.Count[int64]())
-	slow := dataflow.Map(counts, "slow", func(e operator.Entry[int64, int64]) int64 { <-time.After(pause); return e.Value })
+	slow := dataflow.Map(counts, "slow", func(e operator.Entry[int64, int64]) int64 {
+		<-time.After(pause)
+		return e.Value
+	})
 	file.WriteJSON(slow, "out", t.TempDir())
 }
 
@@ -183,7 +186,8 @@ func TestRates(t *testing.T) {
 		got := []float64{o.Tiles.ReadPerSecond, o.Tiles.WrittenPerSecond}
 		for _, source := range []string{"a", "b"} {
 			v := FindVertex(m.Plan, source).Name
-			got = append(got, o.Edges[slices.IndexFunc(o.Edges, func(e *nodev1.EdgeFigures) bool { return e.From == v })].PerSecond)
+			i := slices.IndexFunc(o.Edges, func(e *nodev1.EdgeFigures) bool { return e.From == v })
+			got = append(got, o.Edges[i].PerSecond)
 		}
 		isNear := func(a, b float64) bool { return math.Abs(a-b) < b/20 }
 		if want := []float64{450, 250, 200, 50}; !slices.EqualFunc(got, want, isNear) {
@@ -222,7 +226,8 @@ func TestEndedSource(t *testing.T) {
 			return false
 		}
 		why, _ := report.Explain(status.Stats(m))
-		if o.Sentence != "Job j keeps up." || strings.Contains(why, "would help") || !strings.Contains(why, "the end of") {
+		if o.Sentence != "Job j keeps up." || strings.Contains(why, "would help") ||
+			!strings.Contains(why, "the end of") {
 			t.Errorf("got\n%s\nand\n%s", Text(o), why)
 		}
 		return true
@@ -270,7 +275,8 @@ func TestRestart(t *testing.T) {
 			strings.Contains(Of(Public(m)).String(), "out of luck")) {
 			t.Errorf("got %v, and for a viewer %v", o.Findings, Of(Public(m)).Findings)
 		}
-		if sentences = slices.Compact(append(sentences, o.Sentence)); o.Tiles.Checkpoint == 0 {
+		sentences = slices.Compact(append(sentences, o.Sentence))
+		if o.Tiles.Checkpoint == 0 {
 			return false
 		}
 		if want := []string{

@@ -22,7 +22,8 @@ const (
 // Of returns the overview of a job. The status need not have stats.
 func Of(m *nodev1.Status) *nodev1.Overview {
 	o := &nodev1.Overview{Time: m.Time, Tiles: tilesOf(m), Restarts: int64(m.Job.GetFigures().GetRestarts())}
-	if s := m.Stats; isRunning(m) {
+	if isRunning(m) {
+		s := m.Stats
 		o.MeasuredSeconds, o.PlanVersion, o.Moving = seconds(s.MeasuredNanos), PlanVersion(m.Plan), s.Moving
 		o.Gauges = s.Gauges[:min(len(s.Gauges), maxGauges)]
 		if mode := s.Tuning.GetMode(); mode != "off" {

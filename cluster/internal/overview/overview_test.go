@@ -103,7 +103,8 @@ var situations = []struct {
 		`Job j is waiting: the input of "s0" is unavailable.`, "outside"},
 	{func(s *sample) { s.late(); s.Waits = []stats.Wait{{Step: "s0", Lasted: time.Minute, Normal: true}} },
 		`Job j keeps up, but records have come too late for "s1".`, "dropped, outside"},
-	{func(s *sample) { s.Gauges = map[stats.CounterKey]float64{{Step: "s0", Name: "lag"}: 900} }, "Job j keeps up.", ""},
+	{func(s *sample) { s.Gauges = map[stats.CounterKey]float64{{Step: "s0", Name: "lag"}: 900} },
+		"Job j keeps up.", ""},
 	{func(s *sample) { s.Gauges = map[stats.CounterKey]float64{{Step: "s0", Name: "lag"}: math.NaN()} },
 		"Job j keeps up.", ""},
 	{func(s *sample) { s.Gauges = map[stats.CounterKey]float64{{Step: "s0", Name: "lag"}: 1e6} },
@@ -115,7 +116,8 @@ var situations = []struct {
 	{func(s *sample) { s.Phase, s.Failure = stats.Restarting, secret+strings.Repeat("é", 1<<20) },
 		"Job j is restarting: its latest attempt has failed.", "failure"},
 	{func(s *sample) { s.Phase = stats.Stopping }, "Job j is stopping.", ""},
-	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret }, "Job j has failed.", "failure"},
+	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret },
+		"Job j has failed.", "failure"},
 	{func(s *sample) { s.slowSink(); s.record.State = nodev1.Job_STATE_STOPPED }, "Job j is stopped.", ""},
 	{func(s *sample) {
 		s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, `flow "j": step "s1": `+secret
@@ -140,7 +142,8 @@ func TestVerdicts(t *testing.T) {
 			if b, err := protojson.Marshal(o); err != nil || len(b) > 3000 {
 				t.Errorf("%d: got %d bytes, %v", i, len(b), err)
 			}
-			if text := Text(o); strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && unicode.IsControl(r) }) {
+			text := Text(o)
+			if strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && unicode.IsControl(r) }) {
 				t.Errorf("%d: a terminal gets %q", i, text)
 			}
 		}
@@ -243,7 +246,8 @@ func TestCluster(t *testing.T) {
 	for _, j := range c.Jobs {
 		order += j.Job.Name
 	}
-	if a, b := c.Nodes[0], c.Nodes[1]; order != "43210" || a.Tasks != 3 || len(a.Leads) != 3 || b.Tasks != 3 || b.Leads != nil {
+	a, b := c.Nodes[0], c.Nodes[1]
+	if order != "43210" || a.Tasks != 3 || len(a.Leads) != 3 || b.Tasks != 3 || b.Leads != nil {
 		t.Errorf("got the jobs %s and the nodes %v", order, c.Nodes)
 	}
 }

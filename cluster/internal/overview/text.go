@@ -49,7 +49,8 @@ func Text(o *nodev1.Overview) string {
 			fmt.Fprintf(&b, "  also: %s\n", Plain(f.Title))
 			continue
 		}
-		if path = f.Path; f.Evidence != "" {
+		path = f.Path
+		if f.Evidence != "" {
 			fmt.Fprintf(&b, "  %s\n", Plain(f.Evidence))
 		}
 		if f.Remedy != "" {
@@ -70,7 +71,7 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 	defer rows.end()
 	records := fmt.Sprintf("%s read, %s written", report.Number(t.RecordsRead), report.Number(t.RecordsWritten))
 	if o.MeasuredSeconds > 0 {
-		rows.row("a second", fmt.Sprintf("%s read, %s written", perSecond(t.ReadPerSecond), perSecond(t.WrittenPerSecond)))
+		rows.row("a second", perSecond(t.ReadPerSecond)+" read, "+perSecond(t.WrittenPerSecond)+" written")
 	}
 	rows.row("in all", records+", "+report.Number(t.Dropped)+" dropped, "+report.Count(o.Restarts, "restart"))
 	if lag := lagOf(t); lag != "" {

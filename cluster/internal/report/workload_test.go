@@ -26,11 +26,17 @@ func TestWorkloadIsShown(t *testing.T) {
 			Rate: 9, HotKeys: []workload.HotKey{{Key: "<b>", Share: 0.5}},
 		}})
 
+	_, json := Explain(j.stats)
+	for _, want := range []string{
+		"the partition from (0, 10) to (40, 20) has 75% of the work of zones, in zones[1] on b",
+		`the key \"\u003cb\u003e\" has 50% of the records of words`,
+	} {
+		if !strings.Contains(json, want) {
+			t.Errorf("why lacks %q:\n%s", want, json)
+		}
+	}
 	for target, wants := range map[string][]string{
-		"/why": {
-			"hot: the partition from (0, 10) to (40, 20) has 75% of the work of zones, in zones[1] on b\n",
-			`hot: the key "<b>" has 50% of the records of words`, "the latest balance moved 4 tiles\n",
-		},
+		"/why":      {"the latest balance moved 4 tiles\n"},
 		"/workload": {`"moves":2`, `{"column":0,"columns":4,"load":0.6,"points":0,"queries":7,"row":1,"rows":1}`},
 	} {
 		body := show(t, j, target)

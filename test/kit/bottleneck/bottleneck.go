@@ -257,6 +257,7 @@ func (s sink) Prepare(uint64) (operator.Prepared, error) { return s, nil }
 func (s sink) Persist(context.Context) ([]byte, error)   { return nil, nil }
 func (s sink) Close() error                              { return nil }
 
+// String returns the cause and the step.
 func (v Verdict) String() string {
 	return string(v.Cause) + " in " + strconv.Quote(v.Step)
 }

@@ -138,13 +138,16 @@ func (p program) ask(address, token, request, job string, header ...string) (sta
 
 // changes matches the requests that change something, and private those that show what a viewer must not see.
 var (
-	changes = regexp.MustCompile(`^POST |/(Submit|Apply|Stop|Take|Open|Close|Delete|Remove|Rescale|Balance|Drain|Measure|Send)`)
+	changes = regexp.MustCompile(`^POST |/(Submit|Apply|Stop|Take|Open|Close|Delete|Remove|` +
+		`Rescale|Balance|Drain|Measure|Send)`)
 	private = regexp.MustCompile(`pprof|/tables/|^InspectService|/(ReadLogs|GetRow|TuneJob|ListTiers)$`)
 )
 
 // requests returns all routes of a job and of its server, and all methods.
 func requests(job string) []string {
-	all := []string{"GET /", "GET /metrics", "GET /healthz", "GET /readyz", "GET /readyz/node", "GET /debug/pprof/cmdline"}
+	all := []string{
+		"GET /", "GET /metrics", "GET /healthz", "GET /readyz", "GET /readyz/node", "GET /debug/pprof/cmdline",
+	}
 	for _, route := range []string{
 		"GET /", "GET /metrics", "GET /healthz", "GET /why", "GET /why?format=json", "GET /workload",
 		"GET /debug/pprof/cmdline", "GET /tables/t/k", "POST /savepoint", "POST /stop",
@@ -180,7 +183,8 @@ func (p program) checkAll(address, job string, more ...string) (shown []string) 
 		if changes.MatchString(request) {
 			continue
 		}
-		if status, body = p.ask(address, full, request, job); status == http.StatusForbidden || strings.Contains(body, view) {
+		status, body = p.ask(address, full, request, job)
+		if status == http.StatusForbidden || strings.Contains(body, view) {
 			p.Errorf("%s of %s: the full token gets %d, %s", request, job, status, around(body))
 		}
 		for _, m := range marks {
@@ -215,7 +219,8 @@ func TestProcess(t *testing.T) {
 	p := program{t, newFlow()}
 	address := p.serve("-http 127.0.0.1:0 -read-only" + tokens + flowFlags + t.TempDir())
 	p.awaitMarks(address)
-	shown := p.checkAll(address, "shop", "GET /why", "GET /workload", "GET /tables/t/k", "POST /stop", "POST /savepoint")
+	shown := p.checkAll(address, "shop",
+		"GET /why", "GET /workload", "GET /tables/t/k", "POST /stop", "POST /savepoint")
 	if len(shown) < len(marks) {
 		t.Errorf("the full token gets only %q", shown)
 	}
@@ -224,25 +229,27 @@ func TestProcess(t *testing.T) {
 		if !changes.MatchString(request) {
 			continue
 		}
-		if status, body := p.ask(address, full, request, "shop"); status != 403 || !strings.Contains(body, "-read-only") {
+		status, body := p.ask(address, full, request, "shop")
+		if status != http.StatusForbidden || !strings.Contains(body, "-read-only") {
 			t.Errorf("%s with -read-only: got %d, %s", request, status, body)
 		}
 	}
 	to, alone := " -http "+address+" -token ", "-http 127.0.0.1:0 -out "+t.TempDir()
-	for line, want := range map[string]string{
-		"tune" + to + full: "tuning is off",
-		"logs shop -to " + address + " -token " + full:             mark + "log",
-		"checkpoints list shop -to " + address + " -token " + view: "checkpoint",
-		"tune -mode on" + to + full:                                "-read-only",
-		"stop" + to + view:                                         "-view-token, which only shows figures",
-		"why" + to + view:                                          "Job shop is waiting: the input of \"in\" is unavailable.\n",
-		"top" + to + full:                                          " waits for " + mark + "wait",
-		"top" + to + view:                                          " waits for something outside the flow",
-		"top -o json" + to + view:                                  `"verdict": "VERDICT_WAITING"`,
-		alone + " -token a -view-token a":                          "-view-token is the same as -token",
-		alone + " -view-token @" + t.TempDir() + "/none":           "-view-token: ",
+	asNode := " shop -to " + address + " -token "
+	for _, c := range []struct{ line, want string }{
+		{"tune" + to + full, "tuning is off"},
+		{"tune -mode on" + to + full, "-read-only"},
+		{"logs" + asNode + full, mark + "log"},
+		{"checkpoints list" + asNode + view, "  checkpoint  "},
+		{"stop" + to + view, "-view-token, which only shows figures"},
+		{"why" + to + view, "Job shop is waiting: the input of \"in\" is unavailable.\n"},
+		{"top" + to + full, " waits for " + mark + "wait"},
+		{"top" + to + view, " waits for something outside the flow"},
+		{"top -o json" + to + view, `"verdict": "VERDICT_WAITING"`},
+		{alone + " -token a -view-token a", "-view-token is the same as -token"},
+		{alone + " -view-token @" + t.TempDir() + "/none", "-view-token: "},
 	} {
-		p.await(regexp.QuoteMeta(want), func() string { return p.run(line) })
+		p.await(regexp.QuoteMeta(c.want), func() string { return p.run(c.line) })
 	}
 }
 
@@ -257,11 +264,13 @@ func TestNodes(t *testing.T) {
 	p.await(`(?m)^b .*connected`, func() string { return p.run("nodes" + to) })
 	submit := "submit -detach" + to + " shop" + flowFlags + t.TempDir()
 	p.await("job shop runs", func() string { return p.run(submit) })
-	p.await(mark+"error", func() string { return p.run("submit -name lost" + to + " shop -fatal" + flowFlags + t.TempDir()) })
+	fatal := "submit -name lost" + to + " shop -fatal" + flowFlags + t.TempDir()
+	p.await(mark+"error", func() string { return p.run(fatal) })
 	p.awaitMarks(a)
 
 	for _, address := range []string{a, b} {
-		p.await(`(?s)lost +failed .*shop +waiting`, func() string { return p.run("top -to " + address + " -token " + view) })
+		top := "top -to " + address + " -token " + view
+		p.await(`(?s)lost +failed .*shop +waiting`, func() string { return p.run(top) })
 		if shown := p.checkAll(address, "shop"); len(shown) < len(marks) {
 			t.Errorf("the full token gets only %q", shown)
 		}

@@ -37,7 +37,9 @@ func TestWaiting(t *testing.T) {
 func TestAnswersDuringRun(t *testing.T) {
 	virtual.TestOrLive(t, func(t *testing.T) {
 		// Virtual time passes only while the flow waits.
-		slow := bottleneck.Case{Parallelism: 2, Read: func(context.Context, int64) { <-time.After(2 * time.Millisecond) }}
+		slow := bottleneck.Case{Parallelism: 2, Read: func(context.Context, int64) {
+			<-time.After(2 * time.Millisecond)
+		}}
 		job, stop := slow.Start(t, time.Millisecond)
 		for !t.Failed() && len(job.Stats().Why().Paths) == 0 {
 			<-time.After(time.Millisecond)
