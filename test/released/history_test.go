@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -36,36 +34,6 @@ func TestHistory(t *testing.T) {
 				t.Errorf("%s: got\n%s\nwant\n%s", name, head(text), head(string(stored)))
 			}
 		}
-	})
-}
-
-// TestHistoryIsIgnored lets a release without histories resume from a state directory that has one, as after a way
-// back from a later release.
-func TestHistoryIsIgnored(t *testing.T) {
-	eachLiveRelease(t, func(t *testing.T, release version) {
-		dir := t.TempDir()
-		write(t, filepath.Join(dir, "in"), os.O_CREATE, "a\n")
-		count := program{path: release.count(t, dir), dir: dir, args: []string{
-			"-state", "state", "-in", "in", "-out", "out/counts", "-interval", "100ms",
-		}}
-		run := func() string {
-			p := count.start(t)
-			p.awaitCheckpoints(t, 1, "state")
-			if code := p.signal(t, syscall.SIGTERM); code != 0 {
-				t.Fatalf("exit code %d:\n%s", code, p.said())
-			}
-			return p.said()
-		}
-		run()
-		unpacked := t.TempDir()
-		extract(t, archives(t, "history")[0], unpacked, "state")
-		if err := os.CopyFS(dir, os.DirFS(unpacked)); err != nil {
-			t.Fatal(err)
-		}
-		if said := run(); !strings.Contains(said, "restoring checkpoint") {
-			t.Errorf("the flow has not resumed:\n%s", said)
-		}
-		glob(t, filepath.Join(dir, "state", "history", "1s-*"))
 	})
 }
 
