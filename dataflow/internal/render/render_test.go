@@ -3,6 +3,7 @@ package render
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"math/big"
 	"math/rand/v2"
@@ -30,8 +31,8 @@ type (
 
 func (panicky) String() string   { panic("no text") }
 func (hidden) String() string    { return "hidden" }
-func (n node) String() string    { return "a" + n.next.String() }
-func (a account) String() string { return "the PIN is revealed" }
+func (n node) String() string    { return fmt.Sprint(n.next) }
+func (a account) String() string { return fmt.Sprint(a.name, a.pin) }
 func (s *sorter) String() string { s.values[0] = 0; return "changed" }
 
 func TestValue(t *testing.T) {
