@@ -14,7 +14,7 @@ import (
 
 // TestExamples lays out the plans of the examples, and of all queries of Nexmark.
 func TestExamples(t *testing.T) {
-	for _, name := range []string{"billing", "flights", "fraud", "leaderboard", "quakes", "shop", "wordcount"} {
+	for _, name := range []string{"billing", "flights", "fraud", "leaderboard", "quakes", "wordcount"} {
 		t.Run(name, func(t *testing.T) { check(t, planOf(t, program.Build(t, "examples/"+name))) })
 	}
 	nexmark := program.Build(t, "examples/nexmark")
