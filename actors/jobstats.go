@@ -75,7 +75,7 @@ func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	j.lastFailure = err.Error()
 	j.job.Phase, j.job.Failure = stats.Restarting, j.lastFailure
 	j.job.Restarted = attempt - 1
-	j.job.Trouble = fmt.Sprintf("it had to restart: %v", err)
+	j.job.Trouble = stats.HadToRestart + j.lastFailure
 	j.mu.Unlock()
 	if j.events.Restarting != nil {
 		j.events.Restarting(attempt, wait, err)
@@ -137,6 +137,7 @@ func (j *jobStats) Durable(c stats.Checkpoint) {
 	j.job.Checkpoints.Completed++
 	j.job.Checkpoints.Failure, j.job.Trouble = "", ""
 	j.job.Checkpoints.Last = c
+	j.job.Checkpoints.Durations = j.job.Checkpoints.Durations.With(c.Duration)
 	j.mu.Unlock()
 	if j.events.Checkpoint != nil {
 		j.events.Checkpoint(c)

@@ -57,6 +57,7 @@ type app struct {
 	cancelFlags    cancelFlags
 	drainFlags     drainFlags
 	logFlags       logFlags
+	historyFlags   historyFlags
 	submitFlags    submitFlags
 	devFlags       devFlags
 	confirmFlags   confirmFlags // of the commands that delete state
@@ -192,7 +193,7 @@ func (a *app) root() *cli.Command {
 		Flags: slices.Concat(
 			runFlags, a.yieldingFlags(paramsIn(&a.rootFlags), ""), hideFlags(a.yieldingFlags(askFlags, "")),
 		),
-		Commands: a.commands(),
+		Commands: a.withoutTaken(a.commands()),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if a.rootFlags.Version {
 				return a.version(ctx, cmd)
@@ -228,12 +229,17 @@ func (a *app) commands() []*cli.Command {
 		withFlags(a.askCommand("stop [JOB]", "stop a job, or the program at -http, with a final checkpoint",
 			a.stopJob, "http"), &a.stopFlags),
 		a.askCommand("why [JOB]", "show what limits a job, or the program at -http", a.explainJob, "http"),
+		a.topCommand(),
 		withFlags(a.askCommand("savepoint [JOB]", "take a checkpoint of a job, or of the program at -http, that is "+
 			"kept until it is deleted", a.savepoint, "http"), &a.savepointFlags),
+		a.tapCommand(),
+		a.stateCommand(),
 		a.rescaleCommand(),
 		a.balanceCommand(),
 		a.tuneCommand(),
 		a.tiersCommand(),
+		a.historyCommand(),
+		a.consoleCommand(),
 		a.simulateCommand(),
 		a.devCommand(),
 		a.nodeCommand(),

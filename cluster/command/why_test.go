@@ -28,7 +28,8 @@ func TestWhyCommand(t *testing.T) {
 	defer srv.Close()
 	address := strings.TrimPrefix(srv.URL, "http://")
 	got := try(t, job, Options{}, "why -http "+address)
-	want := `in[0]: waits 90% of the time for credit of out[0]
+	want := "Job copy is behind: the sink \"files\" is slow.\n" +
+		`in[0]: waits 90% of the time for credit of out[0]
   out[0]: works 95% of the time and does 1000 records a second while it works; ` +
 		`it computes 10% of the time and waits for the rest
   → what would help: a faster destination, or more subtasks (-parallelism)
@@ -55,15 +56,17 @@ checkpoints every 3s, as the recovery says; restoring the state exceeds the reco
 		t.Errorf("with a slow disk: got %s", got.stdout)
 	}
 	job.stats.Phase, job.stats.Attempt, job.stats.Failure = stats.Running, 2, "step \"files\": no space\nstack"
+	expect(t, "why -http "+address, ExitOK, "\nan earlier attempt failed: step \"files\": no space\n")
+	job.stats.Trouble = stats.HadToRestart + job.stats.Failure
 	job.stats.Checkpoints.Failed, job.stats.Checkpoints.Failure = 3, "not all tasks acknowledged"
 	got = try(t, job, Options{}, "why -http "+address)
-	if !strings.HasPrefix(got.stdout, "flow copy has failed and is running, attempt 2: step \"files\": no space\n"+
+	if !strings.Contains(got.stdout, ".\nflow copy has restarted, attempt 2: step \"files\": no space\n"+
 		"the last checkpoint failed, and 3 in all: not all tasks acknowledged\n") {
 		t.Errorf("after failures: got %s", got.stdout)
 	}
 	job.stats.Phase, job.stats.Failure = stats.Waiting, "waiting for b: it is closing"
 	got = try(t, job, Options{}, "why -http "+address)
-	if !strings.HasPrefix(got.stdout, "flow copy is not running: waiting for b: it is closing\n") {
+	if !strings.Contains(got.stdout, ".\nflow copy is not running: waiting for b: it is closing\n") {
 		t.Errorf("during a wait for a host: got %s", got.stdout)
 	}
 	got = try(t, job, Options{}, "why -o json -http "+address)

@@ -113,7 +113,10 @@ func (s *source) addSplits(m message.Assign) {
 		s.splits = append(s.splits, o)
 		s.rank(o)
 	}
-	s.isPreloading = m.Preloading
+	if s.isPreloading != m.Preloading {
+		s.isPreloading = m.Preloading
+		s.meter.Preloading.Store(m.Preloading)
+	}
 	s.isListed, s.unassigned, s.isHeld = true, m.Unassigned, s.isHeld && !m.Resumes
 	s.requested = s.requested && s.unassigned < operator.MaxTimestamp // without splits the leader drops requests
 }
@@ -298,6 +301,7 @@ func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 func (s *source) emitToChain(b, late operator.Batch) error {
 	if late != nil {
 		s.env.Counters.Add(s.step.Name, "late", int64(late.Len()))
+		s.chain.head().keepBehind(late)
 		if err := s.chain.head().Emit(plan.LatePort, late); err != nil {
 			return err
 		}
@@ -322,6 +326,7 @@ func (s *source) emitRefused(
 ) error {
 	n, step := refused.Len(), s.step.Name
 	split.recordActivity(s.env.Conditions.Up.Load())
+	s.chain.head().keepUnreadable(split.ID, refused.Values)
 	if s.spec.OnError == plan.Drop {
 		s.env.Counters.Add(step, "dropped", int64(n))
 		refused.Release()

@@ -15,9 +15,12 @@ type Client struct {
 	nodev1connect.ScaleServiceClient
 	nodev1connect.TuneServiceClient
 	nodev1connect.DeployServiceClient
+	nodev1connect.HistoryServiceClient
 	nodev1connect.StatusServiceClient
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
+	nodev1connect.ConsoleServiceClient
+	nodev1connect.InspectServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -28,9 +31,12 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewScaleServiceClient(c, url, options...),
 		nodev1connect.NewTuneServiceClient(c, url, options...),
 		nodev1connect.NewDeployServiceClient(c, url, options...),
+		nodev1connect.NewHistoryServiceClient(c, url, options...),
 		nodev1connect.NewStatusServiceClient(c, url, options...),
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),
+		nodev1connect.NewConsoleServiceClient(c, url, options...),
+		nodev1connect.NewInspectServiceClient(c, url, options...),
 	}
 }
 

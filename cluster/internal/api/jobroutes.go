@@ -18,9 +18,8 @@ import (
 
 const metricsRoute = "GET /metrics"
 
-// jobRoutes has the routes of a running job, below /jobs/NAME.
+// jobRoutes has the routes of a running job, below /jobs/NAME. Its page is not among them; see pages.go.
 var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
-	"GET /{$}":        runningJob.servePage,
 	metricsRoute:      runningJob.serveMetrics,
 	"GET /healthz":    runningJob.servePhase,
 	"GET /why":        runningJob.serveWhy,
@@ -29,70 +28,73 @@ var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
 	"POST /stop":      runningJob.stop,
 }
 
-// serveJob serves the routes below /jobs/NAME. They come from the job's leader, because its profiles and the metrics of
-// its process are among them.
+// profilesRoute is a route of the process, and of a job for the process of its leader.
+const profilesRoute = "GET /debug/pprof/"
+
+// jobPatterns finds the patterns of the routes below /jobs/NAME.
+var jobPatterns = func() *http.ServeMux {
+	mux := http.NewServeMux()
+	for pattern := range jobRoutes {
+		mux.Handle(pattern, http.NotFoundHandler())
+	}
+	mux.Handle(profilesRoute, http.NotFoundHandler())
+	mux.Handle("GET /{$}", http.NotFoundHandler()) // the page has its own route; other methods get status 405
+	return mux
+}()
+
+// serveJob serves the routes below /jobs/NAME, each with its own right.
 func (s services) serveJob(w http.ResponseWriter, req *http.Request) {
 	name, path := req.PathValue("name"), "/"+req.PathValue("page")
 	local := req.Clone(req.Context())
 	local.URL.Path, local.URL.RawPath = path, ""
 
+	var other http.Handler
+	if other, local.Pattern = jobPatterns.Handler(local); local.Pattern == "" {
+		other.ServeHTTP(w, local) // not found, or another method
+	} else if permit(w, req, local.Pattern) {
+		s.act(w, local, name, func(w http.ResponseWriter) { s.serveFromLeader(w, req, local) })
+	}
+}
+
+// serveFromLeader serves a route of a job, whose own request is local. Answers come from the job's leader, because its
+// profiles and the metrics of its process are among them. But the leader gives this node all rights, so answers that
+// depend on them are made here.
+func (s services) serveFromLeader(w http.ResponseWriter, req, local *http.Request) {
+	name := req.PathValue("name")
 	switch leader, err := s.Leader(req.Context(), name); {
 	case err != nil:
 		writeError(w, http.StatusNotFound, err)
-	case leader != nil:
+	case leader != nil && (!isViewer(req.Context()) || local.Pattern == metricsRoute):
 		p := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodeHost})
 		p.Transport, p.ErrorLog = leader, s.server.clients.ErrorLog
-		p.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) { s.serveRecord(w, local, name, err) }
+		p.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) {
+			writeError(w, http.StatusNotFound, err)
+		}
 		p.ServeHTTP(w, req)
 	default:
 		s.serveLedJob(w, local, name)
 	}
 }
 
-// serveLedJob serves one of jobRoutes for a job that no other node leads.
+// serveLedJob serves one of jobRoutes from the status of a job.
 func (s services) serveLedJob(w http.ResponseWriter, req *http.Request, name string) {
-	m, err := s.Status(req.Context(), &nodev1.GetStatusRequest{Name: name, Trend: req.URL.Path == "/"}, false)
+	m, err := s.Status(req.Context(), &nodev1.GetStatusRequest{Name: name}, false)
 	if err != nil {
-		s.serveRecord(w, req, name, err)
+		writeError(w, http.StatusNotFound, err)
 		return
 	}
 	mux := http.NewServeMux()
 	for pattern, serve := range jobRoutes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { serve(runningJob{s, m}, w, req) })
 	}
-	mux.Handle("GET /debug/pprof/", profiles())
+	mux.Handle(profilesRoute, profiles())
 	mux.ServeHTTP(w, req)
-}
-
-// serveRecord serves the page of a job that does not run, or whose leader does not answer. Such a job has no other
-// routes.
-func (s services) serveRecord(w http.ResponseWriter, req *http.Request, name string, why error) {
-	if req.URL.Path != "/" || req.Method != http.MethodGet || connect.CodeOf(why) == connect.CodeNotFound {
-		writeError(w, http.StatusNotFound, why)
-		return
-	}
-	m, err := s.recordOnly(req.Context(), name, why)
-	if err != nil {
-		writeError(w, http.StatusNotFound, err)
-		return
-	}
-	code := http.StatusOK
-	if !isOver(m.Job) {
-		code, m.Job = http.StatusBadGateway, report.WithoutLeader(m.Job, Plain(why))
-	}
-	page, err := report.JobPage(m, s.about(req.Context(), m.Job))
-	writePage(w, code, page, err)
 }
 
 // A runningJob serves the routes of a job from its status.
 type runningJob struct {
 	services
 	status *nodev1.Status
-}
-
-func (j runningJob) servePage(w http.ResponseWriter, req *http.Request) {
-	page, err := report.JobPage(j.status, j.about(req.Context(), j.status.Job))
-	writePage(w, http.StatusOK, page, err)
 }
 
 func (j runningJob) serveMetrics(w http.ResponseWriter, req *http.Request) {
@@ -109,7 +111,7 @@ func (j runningJob) servePhase(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (j runningJob) serveWhy(w http.ResponseWriter, req *http.Request) {
-	text, json := report.Explain(status.Stats(j.status))
+	text, json := explain(j.status)
 	if req.URL.Query().Get("format") == "json" {
 		write(w, http.StatusOK, jsonText, json)
 		return
