@@ -21,10 +21,10 @@ const (
 	Rate = 100
 	// maxTaps is the number of taps of a host. A further one closes the one that was read least lately.
 	maxTaps = 8
-	// timeFactor lets all taps of a host together take a hundredth of the time of one processor. They have
+	// timeFactor lets all taps of a host together take a hundredth of the time of one CPU. They have
 	// equal shares, so that a search does not starve the tap of a quiet step.
 	timeFactor = 100
-	// maxCost limits what one record is charged, because its task may have lost the processor meanwhile.
+	// maxCost limits what one record is charged, because its task may have lost the CPU meanwhile.
 	maxCost = 2 * time.Second
 )
 
