@@ -15,14 +15,7 @@ import (
 // TestWhyCommand explains a job whose sink is the bottleneck.
 func TestWhyCommand(t *testing.T) {
 	job := &fakeJob{}
-	job.stats = stats.Job{Flow: "copy", Tasks: []stats.Task{
-		{Vertex: "in", Source: true, Outputs: [][]int{{1}},
-			Lately: stats.Lately{Blocked: 0.9, BlockedByOutput: [][]float64{{0.9}}}},
-		{Vertex: "out", Sink: true, Steps: []string{"files"}, Sinks: []bool{true},
-			Lately: stats.Lately{Working: 0.95, Records: 9500, CPUs: 0.1, Steps: []float64{0.95}}},
-	}, Measured: 10 * time.Second, Schedule: governor.Proposal{
-		Interval: 3 * time.Second, Bound: governor.IntervalRecovery, Conflict: governor.RecoveryBelowRestore,
-	}}
+	job.stats = slowCopy()
 	a := &app{Options: Options{}.withDefaults(), invocation: &invocation{}}
 	srv := httptest.NewServer((&runner{app: a, job: job, plan: &plan.Plan{Graph: &plan.Graph{}}}).newServer())
 	defer srv.Close()
@@ -131,4 +124,16 @@ func TestBatchFlags(t *testing.T) {
 			t.Errorf("%s: got %+v, want batches of a second", name, cfg.MicroBatch)
 		}
 	}
+}
+
+// slowCopy returns the stats of a job whose sink is slow.
+func slowCopy() stats.Job {
+	return stats.Job{Flow: "copy", Tasks: []stats.Task{
+		{Vertex: "in", Source: true, Outputs: [][]int{{1}},
+			Lately: stats.Lately{Blocked: 0.9, BlockedByOutput: [][]float64{{0.9}}}},
+		{Vertex: "out", Sink: true, Steps: []string{"files"}, Sinks: []bool{true},
+			Lately: stats.Lately{Working: 0.95, Records: 9500, CPUs: 0.1, Steps: []float64{0.95}}},
+	}, Measured: 10 * time.Second, Schedule: governor.Proposal{
+		Interval: 3 * time.Second, Bound: governor.IntervalRecovery, Conflict: governor.RecoveryBelowRestore,
+	}}
 }
