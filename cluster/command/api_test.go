@@ -105,7 +105,7 @@ func testRoutes(t *testing.T, url string) {
 	}{
 		{"GET /readyz/node", "", 200, "ok"},
 		{"GET /metrics", "", 200, `flyball_task_records_in_total{flow="count",`},
-		{"GET /jobs/count/", "", 200, ">by-digit</text>"},
+		{"GET /jobs/count/", "", 200, "by-digit: "},
 		{"GET /jobs/count/healthz", "", 200, "running"},
 		{"GET /jobs/count/metrics", "", 200, `flyball_tuner_mode{flow="count",mode="advise"} 1`},
 		{"GET /jobs/count/why?format=json", "", 200, `"flow":"count"`},

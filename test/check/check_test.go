@@ -54,7 +54,9 @@ func walk(root fs.FS) (paths []string, err error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && p != "." && (p[0] == '.' && p != ".ci" || p == "bin" || p == "out" || d.Name() == "node_modules"):
+		case d.IsDir() && p != "." && (p[0] == '.' && p != ".ci" || p == "bin" || p == "out"):
+			return fs.SkipDir
+		case d.IsDir() && d.Name() == "node_modules":
 			return fs.SkipDir
 		case d.Type().IsRegular():
 			paths = append(paths, p)

@@ -50,7 +50,8 @@ test('the tuner', async ({ page, programs }) => {
 		'3000',
 	);
 	await hasRunFor(server, 130);
-	await page.setViewportSize({ width: 1100, height: 900 });
+	await page.setViewportSize({ width: 1200, height: 1800 });
 	await page.goto(`${server.url}#timeline`);
+	await expect(page.getByTestId('event').first()).toBeVisible(); // the list moves what is below it
 	await page.getByRole('region', { name: 'Tuner' }).screenshot({ path: `${docs}tuning.png` });
 });

@@ -49,7 +49,8 @@ var marked = dataflow.Define("flow"+markup, dataflow.ExactlyOnce, func(g *datafl
 
 var mapped = dataflow.Define("mapped", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ params) {
 	numbers := ticks[int](func(i int) (int, error) { return i, nil })
-	in := dataflow.Read(g, "in", numbers, dataflow.EventTime(func(i int) time.Time { return time.Unix(int64(i), 0) }, 0))
+	second := func(i int) time.Time { return time.Unix(int64(i), 0) }
+	in := dataflow.Read(g, "in", numbers, dataflow.EventTime(second, 0))
 	points := spatial.Locate(in, "points", spatial.World(), func(i int) spatial.Point {
 		return spatial.LonLat(float64(i*7%360-180), float64(i*3%180-90))
 	})

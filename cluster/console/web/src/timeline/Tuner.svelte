@@ -1,7 +1,7 @@
 <!-- @component The tuner's measurements, knobs, steps and trials. It shows nothing if the tuner has never been on. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
-	import { amount, capital, count, duration, moment, num, percent, unix, type Numeric } from '../lib/format';
+	import { amount, count, duration, moment, num, percent, unix, type Numeric } from '../lib/format';
 	import { watch } from '../lib/poll.svelte';
 	import Card from '../parts/Card.svelte';
 	import Problem from '../parts/Problem.svelte';
@@ -104,7 +104,7 @@
 								<tr>
 									<td class="dim">{moment(at)}</td>
 									<td><span class="pill {tone}">{outcome}</span></td>
-									<td class="wrap">{change} <span class="dim">{capital(why)}</span></td>
+									<td class="wrap">{change} <span class="dim">({why})</span></td>
 								</tr>
 							{/each}
 						</tbody>
