@@ -325,6 +325,10 @@ func (a *app) endJob(ctx context.Context, c *connection, name string, how nodev1
 func (a *app) connectionTo(job string) (*connection, error) {
 	switch {
 	case job != "":
+		if a.settings.HTTP != "" && selectParams(a.settingFlags, "http")[0].set {
+			a.warn(fmt.Sprintf("%q names a job of the cluster at -to, so -http has no effect; leave the name out to "+
+				"ask the program at %s", job, a.settings.HTTP))
+		}
 		return &a.cluster, nil
 	case a.settings.HTTP == "":
 		return nil, usagef("name a job of a cluster, or give the address of a program that runs alone, such as " +

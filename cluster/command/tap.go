@@ -177,7 +177,9 @@ func (a *app) printDropped(ctx context.Context, c *connection, s subject, f *tap
 	for _, note := range r.Notes {
 		a.warn(note)
 	}
-	if len(r.Records) == 0 {
+	if len(r.Records) == 0 && s.step != "" {
+		a.printf("step %q has dropped no record since the job last started", s.step)
+	} else if len(r.Records) == 0 {
 		a.printf("no record was dropped since the job last started")
 	}
 	if f.N > 0 {

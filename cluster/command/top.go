@@ -38,8 +38,8 @@ func (a *app) top(ctx context.Context, job string, f *topFlags) error {
 		return usagef("-f, -once: leave one out")
 	}
 	c := &a.cluster
-	if job == "" && a.settings.HTTP != "" {
-		c, _ = a.connectionTo("") // it has an address
+	if a.settings.HTTP != "" {
+		c, _ = a.connectionTo(job) // it has an address
 	}
 	answer, text, err := askOverview(ctx, c, job)
 	if err != nil {

@@ -73,7 +73,10 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 	if o.MeasuredSeconds > 0 {
 		rows.row("a second", perSecond(t.ReadPerSecond)+" read, "+perSecond(t.WrittenPerSecond)+" written")
 	}
-	rows.row("in all", records+", "+report.Number(t.Dropped)+" dropped, "+report.Count(o.Restarts, "restart"))
+	if o.PlanVersion != "" || t.Dropped > 0 { // the record of a job that is over does not count them
+		records += ", " + report.Number(t.Dropped) + " dropped"
+	}
+	rows.row("in all", records+", "+report.Count(o.Restarts, "restart"))
 	if lag := lagOf(t); lag != "" {
 		rows.row("lag", lag)
 	}

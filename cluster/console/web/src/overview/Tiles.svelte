@@ -40,7 +40,9 @@
 	});
 
 	const checkpoint = $derived.by(() => {
-		if (t.checkpointAgeSeconds === undefined) return { value: none, note: 'none yet' };
+		if (t.checkpointAgeSeconds === undefined) {
+			return { value: none, note: overview.planVersion ? 'none yet' : 'see Checkpoints' };
+		}
 		const took = t.checkpointDurationSeconds ? `was durable after ${duration(t.checkpointDurationSeconds)}` : '';
 		const note = [t.checkpoint && `#${t.checkpoint}`, took].filter(Boolean).join(' ');
 		return { value: age(t.checkpointAgeSeconds), unit: 'ago', note };
