@@ -9,7 +9,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// probe asks a node for its own readiness, without credentials.
+// probe asks a node for its own readiness.
 func (tc *testCluster) probe(name string) (ready bool, text string) {
 	status, text := call(tc.t, tc.http, "GET http://"+tc.address(name)+"/readyz/node", "", "Authorization", "Bearer secret")
 	return status == http.StatusOK, text

@@ -206,6 +206,9 @@ func (b *bench) derived() (bytes int64) {
 // bytes for a key that the manual gives.
 func TestAccounts(t *testing.T) {
 	const n = 5000
+	// The goroutine of a subtest may outlive t.Run. Its bench must not be freed while the next one is measured.
+	var benches []*bench
+	defer runtime.KeepAlive(&benches)
 	for _, c := range []struct {
 		name       string
 		build      func(a, b marks)
@@ -235,7 +238,7 @@ func TestAccounts(t *testing.T) {
 				b.disk.EvictAll(t, b.backends...)
 			}
 			derivetest.CheckAccounts(t, derivetest.Heap()-before-b.disk.Stored, max(c.a, c.b), b.backends...)
-			runtime.KeepAlive(b)
+			benches = append(benches, b)
 		})
 	}
 }
