@@ -26,6 +26,10 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 BUF := github.com/bufbuild/buf/cmd/buf@v1.75.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 
+# WEB has the sources of the console. Npm writes WEB_TOOLS when it has installed their tools.
+WEB := cluster/console/web
+WEB_TOOLS := $(WEB)/node_modules/.package-lock.json
+
 # The command line may set the following variables.
 
 # NAME selects what `stress` and `measure` run, and FLAGS are passed on to it.
@@ -47,7 +51,7 @@ RECORD :=
 # list prints the targets that match a pattern with their comments.
 list = awk -F ':.*\#\# ' '/^$(1)[a-z-]+:.*\#\# / { sub(/.*\//, "", $$1); printf "%-16s %s\n", $$1, $$2 }' Makefile
 
-.PHONY: help build test system connectors race lint generate servers stress measure pin data
+.PHONY: help build test system connectors race lint generate console servers stress measure pin data
 
 help: ## List the targets
 	@$(call list,)
@@ -71,7 +75,7 @@ export GORACE ?= atexit_sleep_ms=0
 test: ## Run the quick tests
 	go test ./...
 
-system: ## Run the tests with processes, kills, disk errors and a power cut; needs strace, and root for some
+system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
 	$(LEVEL) system \
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
 		'go test -C test/measure ./...' \
@@ -88,11 +92,18 @@ connectors: ## Test the connectors on real servers; needs Java, Maven, micromamb
 race: ## Run the short tests of packages that share memory under the race detector
 	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)'
 
-lint: ## Check format, vet, staticcheck, schemas, generated code, other platforms and the house rules
+lint: $(WEB_TOOLS) ## Check format, vet, staticcheck, schemas, generated code, the console, other platforms and the house rules
 	STATICCHECK=$(STATICCHECK) BUF=$(BUF) test/kit/lint $(MODULES)
 
 generate: ## Regenerate Go from the schemas in proto/
 	go run $(BUF) generate --template proto/buf.gen.yaml
+
+console: $(WEB_TOOLS) ## Format the sources of the console, and build cluster/console/dist from them; needs Node 20.19
+	npm --prefix $(WEB) run -s format
+	npm --prefix $(WEB) run -s build
+
+$(WEB_TOOLS): $(WEB)/package-lock.json
+	npm --prefix $(WEB) ci --loglevel error
 
 servers: ## Start the servers that tests of connectors and examples use, on loopback; needs Java, Maven and micromamba
 	@brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); echo "export KAFKA_BROKERS=$$brokers"
