@@ -25,10 +25,7 @@ type (
 	// Limit sets the event time to which a source may advance before the other sources have followed.
 	Limit struct{ At operator.Timestamp }
 	// Inject makes a source send a checkpoint barrier.
-	Inject struct {
-		Barrier
-		Final bool // the source reads no more behind the barrier
-	}
+	Inject struct{ Barrier }
 	// Drain makes a source end its input at its current position.
 	Drain struct{}
 	// Durable says that a checkpoint is durable, so that sinks commit the output that they prepared for it.
@@ -50,6 +47,8 @@ type Barrier struct {
 	Durable    uint64 // the latest durable checkpoint
 	Extent     Extent
 	Assignment uint64 // version of the assignment behind the barrier
+	Final      bool   // sources read no more behind the barrier
+	Savepoint  bool
 }
 
 // Extent says how much of the state a checkpoint captures.

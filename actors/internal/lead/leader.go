@@ -353,8 +353,8 @@ func (l *Leader) injectBarriers(c inject) {
 		l.sendTask(t, message.Inject{
 			Barrier: message.Barrier{
 				Checkpoint: c.Checkpoint, Durable: l.durable, Extent: extent, Assignment: l.mover.version(),
+				Final: c.Final, Savepoint: c.Savepoint != nil,
 			},
-			Final: c.Final,
 		})
 	}
 }

@@ -132,7 +132,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	}()
 
 	t.env.Fault(env.BeforeCapture)
-	if err := c.captureSteps(p, b.Extent); err != nil {
+	if err := c.captureSteps(p, b); err != nil {
 		return err
 	}
 	persister := c.newPersister(p)
@@ -151,16 +151,16 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 }
 
 // captureSteps captures the state and the transaction of each step.
-func (c *checkpoints) captureSteps(p *part, extent message.Extent) error {
+func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
 	p.groups, p.stepGroups = c.task.groupTimes(), c.task.stepGroupTimes()
 	for _, s := range c.task.chain.stages {
 		p.watermarks = append(p.watermarks, int64(s.watermark))
 		if s.state != nil && !p.isStateless {
-			if err := s.state.Capture(c.blockSink(s.step.Name), extent == message.All); err != nil {
+			if err := s.state.Capture(c.blockSink(s.step.Name), b.Extent == message.All); err != nil {
 				return message.AtStep(err, s.step.Name, message.State)
 			}
 		}
-		if err := c.prepareSink(s, p.id); err != nil {
+		if err := c.prepareSink(s, b); err != nil {
 			return message.AtStep(err, s.step.Name, s.kind)
 		}
 	}
@@ -206,15 +206,11 @@ func (s *stage) listTimes(groups []int, all bool) (times []snapshot.GroupTime) {
 }
 
 // prepareSink ends the transaction of a sink at the barrier.
-func (c *checkpoints) prepareSink(s *stage, checkpoint uint64) error {
+func (c *checkpoints) prepareSink(s *stage, b message.Barrier) error {
 	if s.sink == nil {
 		return nil
 	}
-	var p operator.Prepared
-	err := operator.Call(func() (err error) {
-		p, err = s.sink.Prepare(checkpoint)
-		return err
-	})
+	p, err := c.task.prepareWriter(s, b)
 	if err != nil || p == nil {
 		return err
 	}
