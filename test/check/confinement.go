@@ -183,7 +183,7 @@ var allowances = []allowance{
 	{"cluster/main.go", []power{exit}, "the exit status is the command's answer"},
 	{"cluster/cmd/flyball/main.go", []power{exit}, "a command"},
 	{"dataflow/file/stdin.go", []power{spawn}, "a read of standard input cannot be interrupted"},
-	{"dataflow/file/internal/paths/each.go", []power{spawn, atomic}, "a listing opens several files at a time"},
+	{"dataflow/internal/paths/each.go", []power{spawn, atomic}, "a listing opens several files at a time"},
 	{"dataflow/file/internal/follow/watch.go", []power{clock}, "not every file system reports changes"},
 	{"dataflow/file/internal/follow/registry.go", []power{lock}, "the listing and the readers share it"},
 	{"dataflow/file/internal/follow/directory.go", []power{lock}, "many readers share one reading of a directory"},
