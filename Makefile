@@ -6,8 +6,9 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 .DEFAULT_GOAL := help
 
 # MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
-MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer
-CONNECTORS := dataflow/kafka dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
+MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
+	dataflow/postgres
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
@@ -97,6 +98,8 @@ generate: ## Regenerate Go from the schemas in proto/
 servers: ## Start the servers that tests of connectors and examples use, on loopback; needs Java, Maven and micromamba
 	@brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); echo "export KAFKA_BROKERS=$$brokers"
 	@stores=$$(test/servers/objects.sh start "$(SERVERS)/objects"); echo "export OBJECT_STORES='$$stores'"
+	@url=$$(test/servers/postgres.sh start "$(SERVERS)/postgres"); echo "export POSTGRES_URL=$$url"
+	@programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); echo "export POSTGRES_PROGRAMS=$$programs"
 
 stress: ## Search for rare faults: NAME=crash [N=500 SEED=1]; without NAME, list the searches
 measure: ## Measure speed or memory: NAME=flink [FLAGS=-quick]; without NAME, list the measurements

@@ -16,6 +16,7 @@ var layers = []layer{
 		"users' tests run flows on the real engine; nothing but tests imports it"},
 	{"dataflow/kafka/transactions", []string{"dataflow/kafka", "cluster"},
 		"commands of a connector are apart from it, for programs without a command line"},
+	{"dataflow/postgres/internal/pgtest", []string{"test/kit/pgserver"}, "only tests import it"},
 	{"dataflow/**", []string{"dataflow/**"}, "what the user says does not depend on how it is run"},
 	{"governor/simulate", []string{"governor/**", "dataflow/heap"}, "simulated events are ordered as timers are"},
 	{"governor/**", []string{"governor/**"}, "regulation knows no plan, task or message"},
@@ -89,6 +90,8 @@ var dependencies = []dependency{
 		"one package knows the formats of chunks in topics"},
 	{[]string{"github.com/minio/minio-go"}, []string{"dataflow/objects"},
 		"it is the client of S3-compatible stores, in a module of its own"},
+	{[]string{"github.com/jackc"}, []string{"dataflow/postgres/**"},
+		"they are the clients of PostgreSQL, in a module of their own"},
 	{[]string{"github.com/twmb/avro"}, []string{"dataflow/registry/avro"}, "one package knows Avro"},
 	{[]string{"github.com/jhump/protoreflect", "github.com/bufbuild/protocompile"},
 		[]string{"dataflow/registry/protobuf"}, "schemas in registries are texts"},
@@ -128,7 +131,7 @@ type ban struct {
 
 var bans = []ban{
 	{"dataflow/**", []string{"dataflow/file/**", "dataflow/kafka/**", "dataflow/objects", "dataflow/registry/**",
-		"dataflow/remote", "dataflow/secret", "dataflow/blob",
+		"dataflow/remote", "dataflow/secret", "dataflow/blob", "dataflow/postgres/**",
 		"dataflow/transfer/**", "dataflow/durable", "dataflow/dataflowtest"},
 		[]string{"os", "net", "syscall"},
 		"the graph and its operators are values; connectors do the I/O"},

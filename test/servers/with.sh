@@ -3,8 +3,8 @@
 #
 #   with.sh DIR COMMAND...
 #
-# The command gets $KAFKA_BROKERS, $OBJECT_STORES, $OPENMSISTREAM and $CONFLUENT_PYTHON. Servers whose variable is not
-# set are installed below DIR, started, and stopped at the end.
+# The command gets $KAFKA_BROKERS, $OBJECT_STORES, $POSTGRES_URL, $POSTGRES_PROGRAMS, $OPENMSISTREAM and
+# $CONFLUENT_PYTHON. Servers whose variable is not set are installed below DIR, started, and stopped at the end.
 set -euo pipefail
 dir=${1:?a directory}
 shift
@@ -26,7 +26,12 @@ if [[ -z ${OBJECT_STORES:-} ]]; then
 	started+=(objects)
 	OBJECT_STORES=$("$here/objects.sh" start "$dir/objects")
 fi
+if [[ -z ${POSTGRES_URL:-} ]]; then
+	started+=(postgres)
+	POSTGRES_URL=$("$here/postgres.sh" start "$dir/postgres")
+fi
+POSTGRES_PROGRAMS=${POSTGRES_PROGRAMS:-$("$here/postgres.sh" programs "$dir/postgres")}
 OPENMSISTREAM=${OPENMSISTREAM:-$("$here/openmsistream.sh" "$dir/openmsistream")}
 CONFLUENT_PYTHON=${CONFLUENT_PYTHON:-$("$here/confluent.sh" "$dir/confluent")}
-export KAFKA_BROKERS OBJECT_STORES OPENMSISTREAM CONFLUENT_PYTHON
+export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS OPENMSISTREAM CONFLUENT_PYTHON
 "$@"
