@@ -11,7 +11,7 @@ import (
 type (
 	// Schedule says when the next checkpoint is due. The policies of tasks take it into account.
 	Schedule struct {
-		Injected uint64        // the latest checkpoint whose barriers have been sent
+		Injected uint64        // the latest checkpoint whose barriers have been sent, or for which sources wait
 		Next     time.Time     // zero if none is scheduled
 		Interval time.Duration // between checkpoints; 0 for none
 		Knobs    Knobs

@@ -110,6 +110,9 @@ type (
 		Checkpoint uint64
 		Took       stats.PartTime // the longest commit
 	}
+	// Filled asks for a checkpoint, because a writer of the task is full. Captured is the latest checkpoint whose
+	// barrier has passed the task.
+	Filled struct{ Captured uint64 }
 	// BatchRead says that a source has read its part of a micro-batch.
 	BatchRead struct {
 		Batch   uint64

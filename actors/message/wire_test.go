@@ -52,6 +52,7 @@ func messages() []any {
 		Schedule{}, Schedule{8, time.Unix(5, 6).UTC(), time.Minute, Knobs{time.Millisecond}, Stopping},
 		SplitsRequested{TaskID{}, 2}, EventTimeReached{task, 3, operator.MinTimestamp, true}, Ended{}, Ended{task},
 		Acked{Task: task, Checkpoint: 5, Part: part, Dirty: 7, State: 8, Alignment: 9, Disk: took},
+		Filled{4},
 		Committed{task, 2, took}, BatchRead{1, 2}, BatchPassed{3}, StateOverLimit{"b", 1 << 50, 7, "full"},
 		SplitsGone{"in", "b", []string{"a", "c"}},
 		SplitsFound{"in", "b", []Split{{Split: operator.Split{ID: "a"}, Host: "b"}}},

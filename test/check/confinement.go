@@ -97,6 +97,7 @@ var allowances = []allowance{
 	{"dataflow/kafka/sink.go", []power{lock}, "writers and commits share producers"},
 	{"dataflow/kafka/transactions/commands.go", []power{clock}, "the age of a transaction is shown"},
 	{"dataflow/kafka/writer.go", []power{clock}, "a topic may take only records of a certain age"},
+	{"test/kit/pgserver/pgserver.go", []power{clock}, "a server is asked again until it has started"},
 	{"dataflow/blob/dir.go", []power{spawn, atomic}, "a call to a file server that is away cannot be interrupted"},
 	{"dataflow/blob/blobtest/*.go", []power{spawn, lock}, "stores get several requests at a time"},
 	{"dataflow/objects/blobs.go", []power{atomic}, "requests share what is known of the bucket"},

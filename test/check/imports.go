@@ -22,8 +22,8 @@ var layers = []layer{
 	{"governor/**", []string{"governor/**"}, "regulation knows no plan, task or message"},
 	{"actors/stats", []string{"actors/stats", "dataflow/**", "governor/**"},
 		"what was measured is judged without what measured it"},
-	{"actors/internal/lead", []string{"actors/env", "actors/internal/lead", "actors/message", "actors/snapshot",
-		"actors/stats", "dataflow/**", "governor/**"},
+	{"actors/internal/lead", []string{"actors/env", "actors/internal/lead", "actors/message", "actors/restore",
+		"actors/snapshot", "actors/stats", "dataflow/**", "governor/**"},
 		"the leader reaches tasks by messages alone: they may run in another process"},
 	{"actors/internal/tuner", []string{"actors/env", "actors/stats", "dataflow/**", "governor/**"},
 		"the tuner knows its job by an interface"},
@@ -131,7 +131,7 @@ type ban struct {
 
 var bans = []ban{
 	{"dataflow/**", []string{"dataflow/file/**", "dataflow/kafka/**", "dataflow/objects", "dataflow/registry/**",
-		"dataflow/remote", "dataflow/secret", "dataflow/blob", "dataflow/postgres/**",
+		"dataflow/remote", "dataflow/secret", "dataflow/blob", "dataflow/postgres/**", "dataflow/outbox",
 		"dataflow/transfer/**", "dataflow/durable", "dataflow/dataflowtest"},
 		[]string{"os", "net", "syscall"},
 		"the graph and its operators are values; connectors do the I/O"},

@@ -38,7 +38,7 @@ type coordinator struct {
 	isHeld     bool        // only switchAssignment starts a checkpoint
 	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
 	isSwitch   bool        // the latest checkpoint puts another assignment in force
-	requested  bool        // a micro-batch needs a checkpoint
+	requested  bool        // a micro-batch or a full sink needs a checkpoint
 	savepoints []Savepoint // that are requested and have not started, in order
 }
 

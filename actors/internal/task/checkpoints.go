@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -32,6 +33,7 @@ type checkpoints struct {
 	captured uint64 // latest checkpoint whose barrier has passed
 	durable  uint64 // latest durable checkpoint, as far as the task knows
 	aborted  uint64 // this and all earlier checkpoints have ended without success, or are durable
+	isFilled bool   // a writer has asked for a checkpoint since the latest barrier
 
 	alignBegan int64 // monotonic
 	alignTime  int64 // nanoseconds from the first barrier to the last
@@ -85,7 +87,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 		}
 	}
 
-	c.captured = b.Checkpoint
+	c.captured, c.isFilled = b.Checkpoint, false
 	if b.Checkpoint > c.aborted {
 		if err := c.begin(b, splits); err != nil {
 			return err
@@ -319,7 +321,7 @@ func (c *checkpoints) commit(checkpoint uint64) error {
 func (t *Task) commitTransactions(checkpoint uint64, transactions []*transaction) {
 	slowest := stats.PartTime{Vertex: t.Vertex.Name, Subtask: t.subtask}
 	for _, x := range transactions {
-		if x.token == nil {
+		if x.token == nil || restore.IsGrouped(x.sink) { // the leader commits groups
 			continue
 		}
 		began := t.env.Clock.Mono()

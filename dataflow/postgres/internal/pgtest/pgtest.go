@@ -1,6 +1,5 @@
 //go:build linux
 
-// Package pgtest connects the tests of the connector to real servers.
 package pgtest
 
 import (
@@ -61,7 +60,8 @@ func (db DB) Exec(sql string, args ...any) {
 	}
 }
 
-// Rows returns the rows of a query in the server's text, with "|" between columns and "NULL" for null. Times are in UTC.
+// Rows returns the rows of a query in the server's text, with "|" between columns and "NULL" for null. Times are in
+// UTC.
 func (db DB) Rows(sql string, args ...any) []string {
 	db.t.Helper()
 	ctx := context.Background()

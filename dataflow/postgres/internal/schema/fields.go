@@ -1,4 +1,3 @@
-// Package schema describes tables, and matches the fields of structs with their columns.
 package schema
 
 import (
@@ -36,7 +35,8 @@ var timeType = reflect.TypeFor[time.Time]()
 func appendFields(fields []Field, t reflect.Type, path string, offset uintptr) (_ []Field, err error) {
 	for f := range t.Fields() {
 		tag := f.Tag.Get("db")
-		field := Field{Name: f.Name, Path: strings.TrimPrefix(path+"."+f.Name, "."), Type: f.Type, Offset: offset + f.Offset}
+		field := Field{Name: f.Name, Type: f.Type, Offset: offset + f.Offset}
+		field.Path = strings.TrimPrefix(path+"."+f.Name, ".")
 		embedded := f.Anonymous && tag == "" && f.Type != timeType
 		switch {
 		case tag == "-":

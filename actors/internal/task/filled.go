@@ -1,0 +1,14 @@
+package task
+
+import (
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// reportFilled asks the leader for a checkpoint if the writer of a sink has become full, once for each transaction.
+func (c *checkpoints) reportFilled(writer operator.Filler) {
+	if !c.isFilled && writer.Filled() {
+		c.isFilled = true
+		c.task.env.SendToLeader(message.Filled{Captured: c.captured})
+	}
+}
