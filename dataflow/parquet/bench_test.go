@@ -11,6 +11,7 @@ import (
 	"time"
 
 	pq "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
@@ -55,7 +56,7 @@ var texts = func() (all []string) {
 func orderOf(i int64) order {
 	h := uint64(i) * 0x9e3779b97f4a7c15
 	o := order{
-		i, int64(h >> 44), time.UnixMilli(1.7e12 + i), texts[h>>60], texts[h>>48], int32(h >> 58), float64(h>>50) / 100, nil,
+		i, int64(h >> 44), time.UnixMilli(1.7e12 + i), texts[h>>60], texts[uint16(i)], int32(h >> 58), float64(h>>50) / 100, nil,
 	}
 	if i%4 == 0 {
 		o.Discount = &discount
@@ -86,13 +87,13 @@ func compareCPU(b *testing.B, flow func(*dataflow.Graph), loop func()) {
 	b.ReportMetric(ours/bare, "ratio")
 }
 
-func writeBare(b *testing.B, path string) {
+func writeBare(b *testing.B, path string, codec compress.Codec) {
 	out, err := os.Create(path)
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer out.Close()
-	w := pq.NewGenericWriter[bareOrder](out, pq.Compression(&pq.Snappy), pq.DataPageVersion(1),
+	w := pq.NewGenericWriter[bareOrder](out, pq.Compression(codec), pq.DataPageVersion(1),
 		pq.DictionaryMaxBytes(dictionaryBytes), pq.MaxRowsPerRowGroup(groupRows))
 	batch := make([]bareOrder, 500)
 	for i := 0; i < benchOrders; i += len(batch) {
@@ -108,15 +109,20 @@ func writeBare(b *testing.B, path string) {
 	}
 }
 
+// BenchmarkWrite compares the sink with the library as it comes, and with the library and the sink's faster Snappy.
 func BenchmarkWrite(b *testing.B) {
-	compareCPU(b,
-		func(g *dataflow.Graph) { Write(gen.Records(g, "in", benchOrders, orderOf), "out", b.TempDir()+"/") },
-		func() { writeBare(b, b.TempDir()+"/bare.parquet") })
+	for name, codec := range map[string]compress.Codec{"library": &pq.Snappy, "same-codec": codecs[Snappy]} {
+		b.Run(name, func(b *testing.B) {
+			compareCPU(b,
+				func(g *dataflow.Graph) { Write(gen.Records(g, "in", benchOrders, orderOf), "out", b.TempDir()+"/") },
+				func() { writeBare(b, b.TempDir()+"/bare.parquet", codec) })
+		})
+	}
 }
 
 func BenchmarkRead(b *testing.B) {
 	path := b.TempDir() + "/orders.parquet"
-	writeBare(b, path)
+	writeBare(b, path, &pq.Snappy)
 	compareCPU(b, func(g *dataflow.Graph) {
 		none := dataflow.Filter(Read[order](g, "in", path), "none", func(o order) bool { return o.ID < 0 })
 		dataflowtest.Collect(none, "out")

@@ -7,7 +7,6 @@ import (
 	"unsafe"
 
 	pq "github.com/parquet-go/parquet-go"
-	meta "github.com/parquet-go/parquet-go/format"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -85,8 +84,7 @@ func (s *shape) open(in *io.SectionReader, at container.Position) (_ container.D
 	for _, g := range d.groups[:min(at.Section, len(d.groups))] {
 		d.before += g.NumRows()
 	}
-	elements := []meta.SchemaElement(f.Metadata().Schema)
-	if d.fill, err = d.bindStruct(s, nodeOf(f.Root(), &elements)); err != nil {
+	if d.fill, err = d.bindStruct(s, rootOf(f)); err != nil {
 		return nil, err
 	}
 	return d, nil

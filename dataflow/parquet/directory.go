@@ -25,11 +25,13 @@ func (directory) Start(context.Context, operator.Site) error { return nil }
 
 func (d directory) String() string { return fmt.Sprintf("%q", string(d)) }
 
-func (d directory) Covers(name string) bool {
-	if base, ok := strings.CutSuffix(name, ".parquet"); ok && paths.Covers(string(d), base+"-0001-00000001-000.parquet") {
-		return true // the resource of a sink, whose files have such numbers
-	}
-	return paths.Covers(string(d), filepath.FromSlash(name))
+func (d directory) Covers(name string) bool { return paths.Covers(string(d), filepath.FromSlash(name)) }
+
+// Reads reports whether the path stands for the files of a sink, which have numbers before their extension.
+func (d directory) Reads(resource string) bool {
+	path, err := paths.Resolve(string(d))
+	base, ok := strings.CutSuffix(resource, ".parquet")
+	return err == nil && ok && paths.Covers(path, base+"-0001-00000001-000.parquet")
 }
 
 func (d directory) List(ctx context.Context) (files []container.File, err error) {

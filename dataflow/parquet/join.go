@@ -2,7 +2,7 @@ package parquet
 
 import (
 	"io"
-	"slices"
+	"math"
 
 	pq "github.com/parquet-go/parquet-go"
 
@@ -12,79 +12,69 @@ import (
 // Sizes of row groups, in bytes before compression. Large groups are copied as they are. Small ones are decoded and
 // merged, because each costs readers a request for each column.
 const (
-	largeGroup  = 2 << 20
-	mergedGroup = 16 << 20
+	largeGroup  = 1 << 20
+	mergedGroup = 8 << 20
 )
 
 // join writes the rows of pieces as one file. It takes the schema from the pieces.
-func (e *encoder) join(out io.Writer, pieces []*io.SectionReader) error {
+func (e *encoder) join(out io.Writer, pieces []*io.SectionReader) (err error) {
 	if len(pieces) == 1 {
 		return container.Copy(out, pieces[0])
 	}
-	var j joiner
+	defer recoverDamage(&err)
+	var w *fileWriter
+	var merged *buffer
 	for _, piece := range pieces {
-		f, err := pq.OpenFile(piece, piece.Size())
+		f, err := openFooter(piece)
 		if err != nil {
 			return err
 		}
-		if j.file == nil {
-			j.file = e.newWriter(out, f.Schema())
+		if w == nil {
+			w = layoutOf(f, e.codec).newFile(out)
+			merged = w.newBuffer(nil)
 		}
-		for i, group := range f.RowGroups() {
-			if err := j.add(group, f.Metadata().RowGroups[i].TotalByteSize); err != nil {
-				return err
+		for i, g := range f.Metadata().RowGroups {
+			if g.TotalByteSize >= largeGroup || g.NumRows >= largeGroup/8 {
+				w.addGroup(merged)
+				w.copyGroup(f, g)
+			} else if merged.addGroup(w.leaves, f.RowGroups()[i], i); merged.Size() >= mergedGroup {
+				w.addGroup(merged)
 			}
 		}
 	}
-	return j.file.Close()
+	w.addGroup(merged)
+	return w.close()
 }
 
-// A joiner adds row groups to a file.
-type joiner struct {
-	file   *pq.Writer
-	merged int64 // bytes in the open row group
-	values []pq.Value
+// addGroup adds the rows of the row group with an index in a file of the same layout.
+func (b *buffer) addGroup(leaves []*node, group pq.RowGroup, index int) {
+	var c cursor
+	defer c.close()
+	for i, n := range leaves {
+		c.node = n
+		for c.open(group, index); c.hasMore(); c.next++ {
+			b.vectors[i].addValue(c.peek())
+		}
+	}
+	b.rows += int(group.NumRows())
 }
 
-func (j *joiner) add(group pq.RowGroup, size int64) error {
-	if size >= largeGroup {
-		j.merged = 0
-		_, err := j.file.WriteRowGroup(group)
-		return err
+func (v *vector) addValue(value *pq.Value) {
+	v.addLevels(byte(value.DefinitionLevel()), byte(value.RepetitionLevel()))
+	n := uint64(0)
+	switch {
+	case value.IsNull():
+		return
+	case v.hasBytes():
+		v.bytes, n = append(v.bytes, value.ByteArray()...), uint64(len(value.ByteArray()))
+	case v.kind == pq.Double:
+		n = math.Float64bits(value.Double())
+	case v.kind == pq.Float:
+		n = uint64(math.Float32bits(value.Float()))
+	case v.kind != pq.Boolean:
+		n = uint64(integerOf(value, false)) // an extended sign keeps the order of unsigned numbers, too
+	case value.Boolean():
+		n = 1
 	}
-	for i, chunk := range group.ColumnChunks() {
-		if err := j.addColumn(j.file.ColumnWriters()[i], chunk); err != nil {
-			return err
-		}
-	}
-	if j.merged += size; j.merged < mergedGroup {
-		return nil
-	}
-	j.merged = 0
-	return j.file.Flush()
-}
-
-// addColumn relies on pages that have whole rows, as those of pieces do.
-func (j *joiner) addColumn(out *pq.ColumnWriter, chunk pq.ColumnChunk) error {
-	pages := chunk.Pages()
-	defer pages.Close()
-	for {
-		page, err := pages.ReadPage()
-		if err == io.EOF {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		j.values = slices.Grow(j.values[:0], int(page.NumValues()))[:page.NumValues()]
-		for in, rest := page.Values(), j.values; len(rest) > 0; {
-			n, err := in.ReadValues(rest)
-			if rest = rest[n:]; err != nil && len(rest) > 0 {
-				return err
-			}
-		}
-		if _, err := out.WriteRowValues(j.values); err != nil {
-			return err
-		}
-		pq.Release(page)
-	}
+	v.numbers = append(v.numbers, n)
 }

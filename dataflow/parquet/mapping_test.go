@@ -280,7 +280,7 @@ func TestDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused := 0
-	for i := len(magic); i < int(f.Metadata().RowGroups[0].Columns[0].ColumnIndexOffset); i++ {
+	for i := len(magic); i < len(magic)+int(f.Metadata().RowGroups[0].TotalCompressedSize); i++ {
 		damaged := slices.Clone(file)
 		damaged[i] ^= 0x10
 		got, err := decode[nested](damaged, container.Position{})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/klauspost/compress/s2"
 	pq "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
 
@@ -25,7 +26,14 @@ const (
 	Uncompressed
 )
 
-var codecs = []compress.Codec{Snappy: &pq.Snappy, Zstd: &pq.Zstd, Gzip: &pq.Gzip, Uncompressed: &pq.Uncompressed}
+var codecs = []compress.Codec{
+	Snappy: fastSnappy{&pq.Snappy}, Zstd: &pq.Zstd, Gzip: &pq.Gzip, Uncompressed: &pq.Uncompressed,
+}
+
+// fastSnappy searches as little as the original Snappy does. The library's codec takes half of all time for writing.
+type fastSnappy struct{ compress.Codec }
+
+func (fastSnappy) Encode(dst, src []byte) ([]byte, error) { return s2.EncodeSnappy(dst, src), nil }
 
 // An Option is an option of [Format].
 type Option func(*options)
@@ -40,11 +48,10 @@ func Format[T any](opts ...Option) format.File[T] {
 	return format.File[T](container.HandleOf(newFormat(reflect.TypeFor[T](), opts)))
 }
 
-// The usual memory for a column. A reader holds a buffer and a page, for which most writers choose up to 1 MiB. A writer
-// holds a page and a dictionary.
+// The usual memory of a reader for a column, which is a buffer and a page, and that of a writer, which merges row groups.
 const (
-	columnReadBytes  = readBufferBytes + 1<<20
-	columnWriteBytes = 256<<10 + dictionaryBytes
+	columnReadBytes = readBufferBytes + 1<<20
+	writeBytes      = 2*mergedGroup + 4*dictionaryBytes
 )
 
 func newFormat(record reflect.Type, opts []Option) *container.Format {
@@ -70,7 +77,8 @@ func newFormat(record reflect.Type, opts []Option) *container.Format {
 	if f.CannotWrite = errors.Join(invalid, err); f.CannotWrite == nil {
 		var e *encoder
 		e, f.CannotWrite = newEncoder(written, codecs[o.compression])
-		f.NewBuffer, f.Join, f.WriteBytes = e.newBuffer, e.join, int64(written.leaves())*columnWriteBytes
+		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.shred) }
+		f.Join, f.WriteBytes = e.join, writeBytes
 	}
 	return f
 }

@@ -331,7 +331,7 @@ func TestPeersFilter(t *testing.T) {
 	}
 
 	queries := []string{"query", fmt.Sprintf("SELECT p FROM '%s/parts/*/*.parquet' ORDER BY U", dir)}
-	for _, condition := range []string{"U > 10", "U < 2", "F = 2", "F < 2", "Price < 0", "Price > 1", "S = '" + long + "z'"} {
+	for _, condition := range []string{"U > 10", "U < 2", "F > 5", "F < 2", "Price < 0", "Price > 1", "S = '" + long + "z'"} {
 		queries = append(queries, fmt.Sprintf("SELECT count(*) FROM '%s/flat.parquet' WHERE %s", dir, condition))
 	}
 	tables := runPeers(t, queries...)
@@ -345,6 +345,53 @@ func TestPeersFilter(t *testing.T) {
 	for _, got := range tables[1:] {
 		if fmt.Sprint(got.Rows) != "[[1]]" {
 			t.Errorf("%.200s: got %v, want 1", got.Name, got.Rows)
+		}
+	}
+}
+
+// A varied row has columns with and without a dictionary, nulls and lists.
+type varied struct {
+	N      int32
+	U      uint32
+	Flag   *bool
+	F      float32
+	Few    *string
+	Many   string
+	Same   string
+	Never  *string
+	Groups [][]int64
+}
+
+// TestPeersPages writes columns with several pages, in row groups that are copied and merged. DuckDB computes the same rows,
+// and finds single ones by the statistics.
+func TestPeersPages(t *testing.T) {
+	t.Parallel()
+	var rows []varied
+	for i := range 80_000 {
+		r := varied{N: int32(i - 40_000), U: uint32(i) * 50_000, F: float32(-i), Many: fmt.Sprint("many many ", i), Same: "x"}
+		if i%3 > 0 {
+			r.Flag, r.Few = new(i%5 == 0), new(fmt.Sprint(i%100))
+			r.Groups = slices.Repeat([][]int64{{int64(i), 7}}, i%4)
+		}
+		rows = append(rows, r)
+	}
+	path := t.TempDir() + "/varied.parquet"
+	writeFile(t, path, join[varied](t, encode(t, rows[:5]...), encode(t, rows[5:900]...), encode(t, rows[900:79_000]...),
+		encode(t, rows[79_000:]...)))
+	want := `SELECT i-40000, i*50000, if(i%3>0, i%5=0, NULL), -i::FLOAT, if(i%3>0, (i%100)::TEXT, NULL), 'many many '||i, 'x',
+		NULL, if(i%3>0, [[i, 7] FOR _ IN range(i%4)], NULL) FROM range(80000) t(i)`
+	queries := []string{"query"}
+	for _, from := range []string{"'" + path + "'", "arrow:" + path} {
+		queries = append(queries, fmt.Sprintf("SELECT count(*) = 80000 FROM (%s INTERSECT ALL FROM %s )", want, from))
+	}
+	for _, i := range []int{0, 899, 900, 78_999, 79_000, 79_999} {
+		queries = append(queries, fmt.Sprintf("SELECT count(*) = 1 FROM '%s' WHERE N = %d AND U = %d AND F = %v AND Many = '%s'",
+			path, rows[i].N, rows[i].U, rows[i].F, rows[i].Many))
+	}
+	queries = append(queries, fmt.Sprintf("SELECT count(*) = 26667 FROM '%s' WHERE Few IS NULL", path))
+	for _, got := range runPeers(t, queries...) {
+		if fmt.Sprint(got.Rows) != "[[true]]" {
+			t.Errorf("%s: got %v", got.Name, got.Rows)
 		}
 	}
 }

@@ -33,9 +33,9 @@ func putterOf(s *shape) (pq.Node, putter, error) {
 		node, put := decimalPutter(s)
 		return node, put, nil
 	case isUUID(t):
-		return pq.Encoded(pq.UUID(), &pq.Plain), arrayPutter(t.Len()), nil
+		return pq.UUID(), arrayPutter(t.Len()), nil
 	case s.hasText:
-		return pq.Encoded(pq.String(), &pq.RLEDictionary), func(v *vector, p unsafe.Pointer) error {
+		return pq.String(), func(v *vector, p unsafe.Pointer) error {
 			text, err := marshal(t, p)
 			if err != nil {
 				return err
@@ -43,15 +43,15 @@ func putterOf(s *shape) (pq.Node, putter, error) {
 			return v.addText(string(text))
 		}, nil
 	case t.Kind() == reflect.String:
-		return pq.Encoded(pq.String(), &pq.RLEDictionary), func(v *vector, p unsafe.Pointer) error {
+		return pq.String(), func(v *vector, p unsafe.Pointer) error {
 			return v.addText(*(*string)(p))
 		}, nil
 	case t.Kind() == reflect.Slice:
-		return pq.Encoded(pq.Leaf(pq.ByteArrayType), &pq.Plain), func(v *vector, p unsafe.Pointer) error {
+		return pq.Leaf(pq.ByteArrayType), func(v *vector, p unsafe.Pointer) error {
 			return v.addBytes(*(*[]byte)(p))
 		}, nil
 	case t.Kind() == reflect.Array:
-		return pq.Encoded(pq.Leaf(pq.FixedLenByteArrayType(t.Len())), &pq.Plain), arrayPutter(t.Len()), nil
+		return pq.Leaf(pq.FixedLenByteArrayType(t.Len())), arrayPutter(t.Len()), nil
 	}
 	node, put := numberPutter(s.typ)
 	return node, put, nil
@@ -155,7 +155,7 @@ func decimalPutter(s *shape) (pq.Node, putter) {
 	} else if precision <= maxInt64Digits {
 		stored = pq.Int64Type
 	}
-	return pq.Encoded(pq.Decimal(scale, precision, stored), &pq.Plain), func(v *vector, p unsafe.Pointer) error {
+	return pq.Decimal(scale, precision, stored), func(v *vector, p unsafe.Pointer) error {
 		var textBuf, digitBuf [64]byte
 		text, err := appendNumber(textBuf[:0], s, p)
 		if err != nil {
@@ -207,8 +207,9 @@ func (v *vector) addBytes(b []byte) error {
 }
 
 func (v *vector) addText(s string) error {
-	if !utf8.ValidString(s) {
+	b := unsafe.Slice(unsafe.StringData(s), len(s))
+	if !utf8.Valid(b) {
 		return fmt.Errorf("the string %.40q is not UTF-8; clean it with strings.ToValidUTF8, or use []byte", s)
 	}
-	return v.addBytes(unsafe.Slice(unsafe.StringData(s), len(s)))
+	return v.addBytes(b)
 }

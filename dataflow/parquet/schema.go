@@ -39,6 +39,22 @@ const (
 	isAlwaysNull
 )
 
+func rootOf(f *pq.File) *node {
+	elements := []meta.SchemaElement(f.Metadata().Schema)
+	return nodeOf(f.Root(), &elements)
+}
+
+// appendLeaves appends the columns below a node.
+func (n *node) appendLeaves(leaves []*node) []*node {
+	if n.Leaf() {
+		return append(leaves, n)
+	}
+	for _, c := range n.children {
+		leaves = c.appendLeaves(leaves)
+	}
+	return leaves
+}
+
 // nodeOf returns the tree below a column. Elements is the rest of the file's schema, which lists nodes depth first.
 func nodeOf(c *pq.Column, elements *[]meta.SchemaElement) *node {
 	e, n := &(*elements)[0], &node{Column: c}

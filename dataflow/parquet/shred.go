@@ -21,14 +21,8 @@ type shredder func(b *buffer, p unsafe.Pointer, repetition byte) error
 
 // A schemaWalk makes the schema of a shape and its shredder.
 type schemaWalk struct {
-	columns []column
+	columns int
 	errs    []error
-}
-
-// A column is a leaf of a written schema.
-type column struct {
-	levels
-	kind pq.Kind
 }
 
 // node returns the node of a field or an element, which is optional if its type can be null.
@@ -36,9 +30,9 @@ func (w *schemaWalk) node(s *shape, at levels) (pq.Node, shredder) {
 	if !s.isNullable() {
 		return w.present(s, at)
 	}
-	first := len(w.columns)
+	first := w.columns
 	node, shred := w.present(s, levels{at.definition + 1, at.repetition})
-	end, isNull := len(w.columns), s.nullTest()
+	end, isNull := w.columns, s.nullTest()
 	return pq.Optional(node), func(b *buffer, p unsafe.Pointer, repetition byte) error {
 		if !isNull(p) {
 			return shred(b, p, repetition)
@@ -84,15 +78,22 @@ func (w *schemaWalk) group(s *shape, at levels) (pq.Node, shredder) {
 	type member struct {
 		offset uintptr
 		shred  shredder
+		word   int // the column of a number that is copied as it is, or -1
 	}
 	g, members := orderedGroup{Group: pq.Group{}}, make([]member, len(s.fields))
 	for i, f := range s.fields {
 		node, shred := w.node(f.shape, at)
-		g.Group[f.name], g.fields, members[i] = node, append(g.fields, namedNode{node, f.name}), member{f.offset, shred}
+		g.Group[f.name], g.fields, members[i] = node, append(g.fields, namedNode{node, f.name}), member{f.offset, shred, -1}
+		if at == (levels{}) && f.isWord() {
+			members[i].word = w.columns - 1
+		}
 	}
 	return g, func(b *buffer, p unsafe.Pointer, repetition byte) error {
-		for _, m := range members {
-			if err := m.shred(b, unsafe.Add(p, m.offset), repetition); err != nil {
+		for i := range members {
+			if m := &members[i]; m.word >= 0 {
+				v := &b.vectors[m.word]
+				v.numbers = append(v.numbers, *(*uint64)(unsafe.Add(p, m.offset)))
+			} else if err := m.shred(b, unsafe.Add(p, m.offset), repetition); err != nil {
 				return err
 			}
 		}
@@ -100,10 +101,16 @@ func (w *schemaWalk) group(s *shape, at levels) (pq.Node, shredder) {
 	}
 }
 
+// isWord reports whether a shape is a plain number of 64 bits.
+func (s *shape) isWord() bool {
+	return s.kind == scalarKind && s.typ.Size() == 8 && integerStore(s.typ) != nil && !s.hasText &&
+		s.flags.unit == 0 && s.flags.precision == 0
+}
+
 func (w *schemaWalk) list(s *shape, at levels) (pq.Node, shredder) {
-	first, inner := len(w.columns), levels{at.definition + 1, at.repetition + 1}
+	first, inner := w.columns, levels{at.definition + 1, at.repetition + 1}
 	node, shred := w.node(s.elem, inner)
-	end, size := len(w.columns), s.elem.typ.Size()
+	end, size := w.columns, s.elem.typ.Size()
 	return pq.List(node), func(b *buffer, p unsafe.Pointer, repetition byte) error {
 		elements := *(*[]struct{})(p)
 		if len(elements) == 0 {
@@ -120,10 +127,10 @@ func (w *schemaWalk) list(s *shape, at levels) (pq.Node, shredder) {
 }
 
 func (w *schemaWalk) entries(s *shape, at levels) (pq.Node, shredder) {
-	first, inner := len(w.columns), levels{at.definition + 1, at.repetition + 1}
+	first, inner := w.columns, levels{at.definition + 1, at.repetition + 1}
 	keyNode, shredKey := w.present(s.key, inner)
 	valueNode, shredValue := w.node(s.elem, inner)
-	end := len(w.columns)
+	end := w.columns
 	return pq.Map(keyNode, valueNode), func(b *buffer, p unsafe.Pointer, repetition byte) error {
 		m := reflect.NewAt(s.typ, p).Elem()
 		if m.Len() == 0 {
@@ -151,8 +158,8 @@ func (w *schemaWalk) leaf(s *shape, at levels) (pq.Node, shredder) {
 		w.errs = append(w.errs, fmt.Errorf("field %s: %w", s.path, err))
 		return pq.String(), nil
 	}
-	i := len(w.columns)
-	w.columns = append(w.columns, column{at, node.Type().Kind()})
+	i := w.columns
+	w.columns++
 	return node, func(b *buffer, p unsafe.Pointer, repetition byte) error {
 		v := &b.vectors[i]
 		if err := put(v, p); err != nil {

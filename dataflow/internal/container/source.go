@@ -21,7 +21,7 @@ type File struct {
 	Size    int64  `json:"size"`
 }
 
-// A Store has files.
+// A Store has files. It may be an [operator.ResourceReader].
 type Store interface {
 	// Start connects to the store for an attempt.
 	Start(ctx context.Context, site operator.Site) error
@@ -123,7 +123,10 @@ func (s *Source) Replayable() bool { return true }
 func (s *Source) Unordered() bool { return s.Cuts }
 
 // Reads reports whether the source would read the files of a sink.
-func (s *Source) Reads(resource string) bool { return s.Store.Covers(resource) }
+func (s *Source) Reads(resource string) bool {
+	r, ok := s.Store.(operator.ResourceReader)
+	return ok && r.Reads(resource)
+}
 
 // maxReaders is the number of splits that a task reads at the same time.
 const maxReaders = 32

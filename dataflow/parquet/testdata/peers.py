@@ -2,7 +2,7 @@
 
     peers.py write DIR     write files in many forms
     peers.py dump DIR      print the files of a directory as pyarrow reads them
-    peers.py query SQL...  print the results of DuckDB's queries
+    peers.py query SQL...  print the results of DuckDB's queries; the table arrow:PATH is read by pyarrow
 
 Each table is a line of JSON. Scalars are strings in a form that loses nothing.
 """
@@ -11,6 +11,7 @@ import datetime as dt
 import decimal
 import json
 import pathlib
+import re
 import struct
 import sys
 import uuid
@@ -88,7 +89,9 @@ def dump(directory):
 
 def query(*statements):
     for sql in statements:
-        result = duckdb.sql(sql)
+        for path in re.findall(r"arrow:(\S+)", sql):
+            duckdb.register("by_pyarrow", pq.read_table(path, page_checksum_verification=True))
+        result = duckdb.sql(re.sub(r"arrow:\S+", "by_pyarrow", sql))
         show(sql, result.to_arrow_table(), [f"{c}: {t}" for c, t in zip(result.columns, result.types)])
 
 
