@@ -97,6 +97,7 @@ type (
 		Dirty, State int64
 		Alignment    time.Duration  // from the first barrier to the last
 		Disk         stats.PartTime // the longest wait
+		Acknowledges bool           // the task has readers to tell, and sends [Committed] even without output
 	}
 	// Declined says that a task's part of a checkpoint cannot be made durable.
 	Declined struct {

@@ -72,6 +72,7 @@ type SplitOffset struct {
 	Watermark int64  // event time, in nanoseconds since the Unix epoch
 	Host      string // the only host that can read the split; empty if any host can
 	Preloaded bool   // the source is preloaded, and the checkpoint has all that the others have waited for
+	Reserved  string // what the service of the source keeps for the split; see operator.Reserver
 }
 
 // IsPreloaded reports whether the splits of a source say that it has been preloaded.

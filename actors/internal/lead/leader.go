@@ -369,7 +369,7 @@ func (l *Leader) handleAcked(m message.Acked) {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
 		}
 	}
-	l.carryOut(l.coordinator.handleAcked(m.Task, m.Checkpoint, len(m.Part.Commits) > 0))
+	l.carryOut(l.coordinator.handleAcked(m.Task, m.Checkpoint, len(m.Part.Commits) > 0 || m.Acknowledges))
 }
 
 // manifest puts the parts of the checkpoint under way together.
@@ -392,6 +392,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 	if p.isPreloaded {
 		markPreloaded(m, g)
 	}
+	markReserved(m, g)
 	l.listSegments(m)
 	return m
 }

@@ -50,6 +50,7 @@ type part struct {
 	isEncoded   bool
 	isStateless bool // the checkpoint contains no state
 	splits      []snapshot.SplitOffset
+	readers     []acknowledgement
 	watermarks  []int64              // of the steps
 	groups      []snapshot.GroupTime // key groups ahead of the watermark
 	stepGroups  [][]snapshot.GroupTime
@@ -117,6 +118,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 		capturedAt: began, memory: t.size.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
+	p.readers = t.source.acknowledgements()
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
@@ -255,7 +257,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Disk: disk,
+		Alignment: p.cost.Align, Disk: disk, Acknowledges: len(p.readers) > 0,
 	})
 }
 
@@ -308,8 +310,11 @@ func (c *checkpoints) commit(checkpoint uint64) error {
 
 	transactions := c.transactions
 	c.transactions = nil
-	if len(transactions) > 0 {
-		t.env.Go(func() { t.commitTransactions(checkpoint, transactions) })
+	if acknowledge := t.source.acknowledge(p.readers); len(transactions) > 0 || len(p.readers) > 0 {
+		t.env.Go(func() {
+			acknowledge()
+			t.commitTransactions(checkpoint, transactions)
+		})
 	}
 	return nil
 }

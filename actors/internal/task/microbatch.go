@@ -41,6 +41,9 @@ func (s *source) mayEmit() bool {
 	if s.awaitsPreload() {
 		return false
 	}
+	if s.awaitsUnits() {
+		return s.rate.MayRead(s.env.Clock.Now())
+	}
 	if s.microBatch.isEnabled {
 		if !s.microBatch.isOpen || s.microBatch.left <= 0 {
 			return false
@@ -82,7 +85,7 @@ func (s *source) endBatch() error {
 
 	b.deadline = operator.MaxTimestamp
 	b.left = min(b.left, 0)
-	if b.endsWithBarrier && len(b.injected) == 0 {
+	if !s.mayCut() || b.endsWithBarrier && len(b.injected) == 0 {
 		return nil
 	}
 	b.isOpen, b.endsWithBarrier = false, false
