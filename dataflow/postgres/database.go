@@ -123,11 +123,16 @@ func (d Database) connectionString() (string, error) {
 	if d.URL != "" && place.UnmarshalText([]byte(d.URL)) == nil {
 		return place.Value()
 	}
+	return d.URL, d.checkURL()
+}
+
+// checkURL refuses a URL with a password. It reads no secret, so it can run when a flow is built.
+func (d Database) checkURL() error {
 	if inlinePassword.MatchString(d.URL) {
-		return "", errors.New("the URL of the database has a password, which others could read there; give the " +
+		return errors.New("the URL of the database has a password, which others could read there; give the " +
 			"password, or the whole URL, as env:NAME or @FILE")
 	}
-	return d.URL, nil
+	return nil
 }
 
 // address returns the hosts and the database for messages, such as "db1:5432,db2:5432/shop". It has no secret.
