@@ -112,7 +112,9 @@ func isInteger(c schema.Column) bool {
 
 // shape returns what the rows of the flow depend on.
 func (b *binding) shape(p *catalog.Publication) position.Shape {
-	s := position.Shape{OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}}
+	s := position.Shape{
+		OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}, IsKept: b.keepsRows,
+	}
 	for _, l := range b.table.Leaves {
 		s.Files[l.OID] = l.File
 	}

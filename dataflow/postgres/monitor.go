@@ -45,9 +45,9 @@ type mark struct {
 
 const monitorPeriod = time.Second
 
-func startMonitor(s *source, slot string) *monitor {
+func startMonitor(s *source, slot string, isLoading bool) *monitor {
 	ctx, cancel := context.WithCancel(context.Background())
-	m := &monitor{db: s.db, site: s.site, slot: slot, cancel: cancel, endWait: func() {}}
+	m := &monitor{db: s.db, site: s.site, slot: slot, cancel: cancel, wasLoading: isLoading, endWait: func() {}}
 	m.site.Gauge("retained_wal_bytes", func() float64 { return float64(m.retained.Load()) })
 	m.site.Gauge("consistent", func() float64 {
 		if m.isConsistent.Load() {

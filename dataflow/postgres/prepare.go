@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
@@ -59,7 +60,7 @@ func (r *reader) warnOfSettings() {
 
 // broken returns the error for a flow that cannot go on from its position.
 func (r *reader) broken(format string, args ...any) error {
-	return operator.Permanent(fmt.Errorf("database %s: %w; %s", r.db.address(), fmt.Errorf(format, args...), forgetRemedy))
+	return operator.Permanent(fmt.Errorf("%w; %s", fmt.Errorf(format, args...), forgetRemedy))
 }
 
 // checkHistory returns an error unless the server has the WAL that the flow has seen.
@@ -89,7 +90,15 @@ func (r *reader) checkHistory() error {
 }
 
 func (r *reader) bindTables() ([]*binding, error) {
-	all, err := r.bindAll(r.session.ctx, r.session.conn, r.session.server)
+	c := r.session
+	if c.conn.PgConn().TxStatus() == 'I' { // a column's definition and the table's files must be of one moment
+		tx, err := c.conn.BeginTx(c.ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = tx.Rollback(c.ctx) }() // a failure closes the connection
+	}
+	all, err := r.bindAll(c.ctx, c.conn, c.server)
 	if errors.Is(err, schema.ErrNoTable) && len(r.at.Tables) > 0 {
 		return nil, fmt.Errorf("%w; if the flow has read it and it was dropped: %s", err, forgetRemedy)
 	}
@@ -227,7 +236,16 @@ func (r *reader) awaitTransactions() (position.LSN, error) {
 }
 
 // review compares the tables with the catalog, because the stream does not report all that happens to them.
+// A verdict counts only the second time, because a statement may have committed between the queries.
 func (r *reader) review() error {
+	err := r.reviewOnce()
+	if err != nil && r.awaited(err) == "" && r.session.conn.PgConn().TxStatus() != 'E' {
+		return r.reviewOnce()
+	}
+	return err
+}
+
+func (r *reader) reviewOnce() error {
 	all, err := r.bindTables()
 	if err != nil {
 		return err

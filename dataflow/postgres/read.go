@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"errors"
 	"reflect"
 	"time"
 	"unsafe"
@@ -118,7 +119,7 @@ func (f *Feed) add(t *followed, change reflect.Type, opts []TableOption) int {
 			o(t)
 		}
 	}
-	if err := t.setType(change); err != nil {
+	if err := errors.Join(t.setType(change), checkTableName(f.source.db, t.name)); err != nil {
 		g.Fail(t.step, err)
 	}
 	f.source.tables = append(f.source.tables, t)

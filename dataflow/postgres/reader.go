@@ -40,7 +40,8 @@ type reader struct {
 
 func newReader(s *source, slot string, at *position.Position) *reader {
 	return &reader{
-		source: s, site: s.site, slot: slot, at: at, outage: remote.NewOutage(s.site.Wait), monitor: startMonitor(s, slot),
+		source: s, site: s.site, slot: slot, at: at, outage: remote.NewOutage(s.site.Wait),
+		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
 	}
 }
 
@@ -59,9 +60,10 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 			if r.catchUp() || in.Len() > 0 || r.at.Head != before {
 				return nil
 			}
-		case errors.Is(err, wal.ErrNoPublication):
-			return r.broken("%w", err)
 		case r.awaited(err) == "":
+			if errors.Is(err, wal.ErrNoPublication) {
+				err = r.broken("%w", err)
+			}
 			return fmt.Errorf("read database %s: %w", r.db.address(), lasting(err))
 		default:
 			r.site.Count("reconnects", 1)

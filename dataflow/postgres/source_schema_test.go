@@ -117,20 +117,8 @@ func TestColumnsChange(t *testing.T) {
 	f.Exec("ALTER TABLE items ADD gone text, ADD extra int DEFAULT 7; UPDATE items SET n = 1; ALTER TABLE items DROP gone")
 	f.Exec("VACUUM FULL items")
 	f.changeItems()
-
-	reread := func(label string) {
-		f.tables = nil
-		feedTable[int, wider](f, "items", postgres.Reread(label))
-	}
 	f.stop()
-	f.config.DropState = true // the type of the rows has another name
-	reread("")
-	f.start()
-	f.awaitFailure(`column "extra" is new`, "Reread")
-	f.config.DropState = false
 
-	f.tables = nil
-	feedTable[int, feedItem](f, "items")
 	for _, c := range []struct{ change, want string }{
 		{"ALTER n TYPE int8", "another type"},
 		{"ALTER n TYPE int8 USING n * 10", "rewritten"},
@@ -146,7 +134,15 @@ func TestColumnsChange(t *testing.T) {
 		f.changeItems()
 		f.stop()
 	}
+
+	f.tables = nil
+	feedTable[int, wider](f, "items", postgres.Reread("replaced"))
+	f.start()
+	f.awaitFailure(`column "extra" is new`, "Reread")
+	f.tables = nil
+	feedTable[int, wider](f, "items", postgres.Reread("wider"))
 	f.startConsistent()
+	f.awaitRows("items", "SELECT id, n, extra FROM items")
 	f.Exec("ALTER TABLE items DROP n")
 	f.awaitFailure("matches none of the columns")
 }
@@ -156,7 +152,7 @@ func TestChangesThatCannotBeMended(t *testing.T) {
 		"truncated":   {"TRUNCATE items", "truncated"},
 		"dropped":     {"DROP TABLE items", "does not exist"},
 		"made again":  {"DROP TABLE items;" + feedItems, "is another table"},
-		"another key": {"ALTER TABLE items DROP CONSTRAINT items_pkey; UPDATE items SET n = 0 WHERE false", "no primary key"},
+		"another key": {"ALTER TABLE items DROP CONSTRAINT items_pkey", "no primary key"},
 		"unpublished": {"ALTER PUBLICATION SLOT DROP TABLE items; ALTER PUBLICATION SLOT ADD TABLE items", "publication"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -206,14 +206,7 @@ func TestOtherServers(t *testing.T) {
 	f.Exec("SELECT pg_switch_wal(); UPDATE items SET n = 1; SELECT pg_switch_wal()")
 	f.changeItems()
 
-	pgserver.SQL(t, standby.URL(), "ALTER SYSTEM SET primary_conninfo = '"+primary.URL()+"'", "SELECT pg_reload_conf()")
-	f.awaitThat("copy of the slot", func() bool {
-		f.Exec("SELECT pg_log_standby_snapshot()")
-		conn := pgtest.At(t, standby.URL()).Connect()
-		defer conn.Close(t.Context())
-		_, _ = conn.Exec(t.Context(), "SELECT pg_sync_replication_slots()") // it fails until the standby has reloaded
-		return pgserver.SQL(t, standby.URL(), "SELECT count(*) FROM pg_replication_slots WHERE synced AND NOT temporary") == "1"
-	})
+	f.CopySlots(pgtest.At(t, standby.URL()))
 	f.stop()
 	f.Exec("UPDATE items SET n = n + 1")
 	primary.Stop() // it waits for the standby

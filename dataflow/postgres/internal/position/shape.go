@@ -12,7 +12,8 @@ type Shape struct {
 	Member  uint32            `json:"member"` // OID of the entry that has it published
 	Files   map[uint32]uint32 `json:"files"`  // the file node of the table, or of each partition, by OID
 	Key     []Column          `json:"key"`
-	Columns []Column          `json:"columns"` // that have fields
+	Columns []Column          `json:"columns"`        // that have fields
+	IsKept  bool              `json:"kept,omitempty"` // the flow stores the rows
 }
 
 // A Column is a column that the flow reads.
@@ -41,6 +42,8 @@ func (s *Shape) Compare(now *Shape) Difference {
 		return Difference{Broken: "has been removed from the publication, so changes are missing"}
 	case !slices.EqualFunc(s.Key, now.Key, func(a, b Column) bool { return a.Number == b.Number }):
 		return Difference{Broken: "has another key than before"}
+	case now.IsKept && !s.IsKept:
+		return Difference{Stale: "the flow has not stored its rows so far"}
 	}
 
 	isRewritten := false
