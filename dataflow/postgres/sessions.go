@@ -33,14 +33,14 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 	}
 	context.AfterFunc(ctx, func() {
 		for range n {
-			hangUp(<-s.idle)
+			disconnect(<-s.idle)
 		}
 	})
 	return s
 }
 
-// hangUp closes a connection, which may be nil. That also ends its transaction.
-func hangUp(conn *pgx.Conn) {
+// disconnect closes a connection, which may be nil. That also ends its transaction.
+func disconnect(conn *pgx.Conn) {
 	if conn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
@@ -51,7 +51,7 @@ func hangUp(conn *pgx.Conn) {
 // do calls f with a connection. It repeats that, with a new one, while the server is away or another transaction is in
 // the way.
 func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
-	return lasting(s.outage.Retry(ctx, func() error { return s.try(ctx, f) }, func(err error) string {
+	return markLasting(s.outage.Retry(ctx, func() error { return s.try(ctx, f) }, func(err error) string {
 		switch sqlState(err) {
 		case "40001", "40P01", "55P03", "57014":
 			return "another session of the database " + s.db.address() + ", which holds a lock or cancels statements"
@@ -72,7 +72,7 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	var isSound bool
 	defer func() {
 		if !isSound {
-			hangUp(conn)
+			disconnect(conn)
 			conn = nil
 		}
 		s.idle <- conn
@@ -93,17 +93,17 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 func (d Database) inspect(ctx context.Context, connect connectFunc, f func(*pgx.Conn) error) error {
 	conn, err := connect(ctx)
 	if err == nil {
-		defer hangUp(conn)
+		defer disconnect(conn)
 		err = f(conn)
 	}
 	if d.awaited(err) != "" {
 		return operator.Unavailable(err)
 	}
-	return lasting(err)
+	return markLasting(err)
 }
 
-// lasting marks errors as permanent that only a user can mend: a wrong password, database, name or privilege.
-func lasting(err error) error {
+// markLasting marks errors as permanent that only a user can mend: a wrong password, database, name or privilege.
+func markLasting(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || !strings.Contains("0A 28 3D 3F 42", e.Code[:2]) {
 		return err
