@@ -76,6 +76,7 @@ func (s *sink) open(p operator.Place) *writer {
 		sink: s, site: s.site, limit: limit,
 		open: transaction{
 			State: p.State, Step: p.Step, Generation: p.Generation, Subtask: p.Subtask, Header: s.header,
+			spare: make(chan []byte, piecesInLimit/2),
 		},
 	}
 	if s.files == nil || s.site.Host == "" {

@@ -21,7 +21,9 @@ type transaction struct {
 	Header      []byte
 	Spilled     int // pieces in the store
 
-	pieces [][]byte // those after the spilled ones
+	pieces [][]byte    // those after the spilled ones
+	token  []byte      // has replaced the pieces after Persist
+	spare  chan []byte // takes their memory back to the writer
 }
 
 const tokenMagic = "outbox 1\n"
@@ -51,12 +53,27 @@ func (x *transaction) appendPieces(pieces []Piece, store Store) []Piece {
 
 // Persist returns the token. It needs no service, so a checkpoint becomes durable during an outage, too.
 func (x *transaction) Persist(context.Context) ([]byte, error) {
-	fields, err := json.Marshal(x)
+	if x.token != nil {
+		return x.token, nil
+	}
+	fields, _ := json.Marshal(x) // it has only strings, bytes and numbers
 	parts := [][]byte{[]byte(tokenMagic)}
 	for _, part := range append([][]byte{fields}, x.pieces...) {
 		parts = append(parts, binary.LittleEndian.AppendUint32(nil, uint32(len(part))), part)
 	}
-	return bytes.Join(parts, nil), err
+	x.token = bytes.Join(parts, nil)
+
+	for _, piece := range x.pieces {
+		if cap(piece) > mostLimit/4 { // it had a large record
+			continue
+		}
+		select {
+		case x.spare <- piece[:0]:
+		default:
+		}
+	}
+	x.pieces = nil
+	return x.token, nil
 }
 
 var errToken = errors.New("the checkpoint has output of another kind of sink; stop the earlier version of the flow " +

@@ -24,8 +24,10 @@ type writer struct {
 	held int    // bytes in the pieces of open
 }
 
+const piecesInLimit = 8
+
 // pieceBytes returns the size at which a piece ends.
-func (w *writer) pieceBytes() int { return w.limit / 8 }
+func (w *writer) pieceBytes() int { return w.limit / piecesInLimit }
 
 func (w *writer) add(ctx context.Context, record unsafe.Pointer) error {
 	start := len(w.last)
@@ -43,7 +45,9 @@ func (w *writer) add(ctx context.Context, record unsafe.Pointer) error {
 	}
 
 	w.endPiece()
-	w.last = make([]byte, 0, w.pieceBytes()+w.pieceBytes()/16)
+	if w.last == nil {
+		w.last = make([]byte, 0, w.pieceBytes()+w.pieceBytes()/16)
+	}
 	if w.held+w.pieceBytes() <= w.limit {
 		return nil
 	}
@@ -52,6 +56,10 @@ func (w *writer) add(ctx context.Context, record unsafe.Pointer) error {
 
 func (w *writer) endPiece() {
 	w.open.pieces, w.held, w.last = append(w.open.pieces, w.last), w.held+len(w.last), nil
+	select {
+	case w.last = <-w.open.spare:
+	default:
+	}
 }
 
 // spill stores the oldest pieces until the next one has room.

@@ -2,9 +2,11 @@ package encode
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 	"unicode/utf8"
 	"unsafe"
 
@@ -29,7 +31,8 @@ func Cells(fields []schema.Field, columns []schema.Column) ([]Cell, error) {
 	for i, f := range fields {
 		c := columns[i]
 		cells[i] = Cell{Field: f, Column: c, append: appenderOf(f.Type, c.Base)}
-		cells[i].isPlain = f.Type.PkgPath() == "" && f.Type.Kind() <= reflect.Float64
+		cells[i].isPlain = f.Type.PkgPath() == "" && f.Type.Kind() <= reflect.Float64 ||
+			f.Type == reflect.TypeFor[time.Time]()
 		if cells[i].append == nil {
 			errs = append(errs, fmt.Errorf("%s of type %v does not suit column %s of type %s; change one of the two; "+
 				"a string suits any column", f.Path, f.Type, c.SQL, c.TypeSQL))
@@ -71,6 +74,9 @@ var escapes = [256]byte{'\\': '\\', '\n': 'n', '\r': 'r', '\t': 't'}
 
 // escape checks and escapes dst[start:].
 func escape(dst []byte, start int) ([]byte, error) {
+	for len(dst)-start >= 8 && isHarmless(binary.LittleEndian.Uint64(dst[start:])) {
+		start += 8
+	}
 	for i, c := range dst[start:] {
 		if c >= ' ' && c < utf8.RuneSelf && c != '\\' {
 			continue
@@ -89,6 +95,12 @@ func escape(dst []byte, start int) ([]byte, error) {
 		break
 	}
 	return dst, nil
+}
+
+// isHarmless reports whether eight bytes are ASCII without control characters and backslashes.
+func isHarmless(word uint64) bool {
+	const ones, highBits = 0x0101010101010101, 0x8080808080808080
+	return (word|(word-' '*ones)|((word^'\\'*ones)-ones))&highBits == 0
 }
 
 func checkText(text []byte) error {

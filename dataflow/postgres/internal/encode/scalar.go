@@ -26,7 +26,11 @@ func appendUint[T uint | uint8 | uint16 | uint32 | uint64](dst []byte, p unsafe.
 }
 
 func appendFloat[T float32 | float64](dst []byte, p unsafe.Pointer) ([]byte, error) {
-	switch v := float64(*(*T)(p)); {
+	v := float64(*(*T)(p))
+	switch hundredths := math.RoundToEven(v * 100); {
+	case v > 0 && v < 1e13 && hundredths/100 == v: // most amounts; with 15 digits at most the text is the shortest
+		n := uint64(hundredths)
+		return appendFraction(strconv.AppendUint(dst, n/100, 10), pairs[n%100][:]), nil
 	case math.IsInf(v, 1):
 		return append(dst, "Infinity"...), nil
 	case math.IsInf(v, -1):
@@ -34,6 +38,25 @@ func appendFloat[T float32 | float64](dst []byte, p unsafe.Pointer) ([]byte, err
 	default:
 		return strconv.AppendFloat(dst, v, 'g', -1, 8*int(unsafe.Sizeof(T(0)))), nil
 	}
+}
+
+// pairs has the two digits of each number below 100.
+var pairs = func() (all [100][2]byte) {
+	for i := range all {
+		all[i] = [2]byte{byte('0' + i/10), byte('0' + i%10)}
+	}
+	return all
+}()
+
+// appendFraction appends a point and digits without their last zeros, unless all are zeros.
+func appendFraction(dst, digits []byte) []byte {
+	for len(digits) > 0 && digits[len(digits)-1] == '0' {
+		digits = digits[:len(digits)-1]
+	}
+	if len(digits) == 0 {
+		return dst
+	}
+	return append(append(dst, '.'), digits...)
 }
 
 func appendBool(dst []byte, p unsafe.Pointer) ([]byte, error) {
@@ -64,10 +87,21 @@ func appendUUID(dst []byte, p unsafe.Pointer) ([]byte, error) {
 func appendTime(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	t := (*time.Time)(p).UTC()
 	const first, end = -62135596800, 253402300800 // of the years 1 to 9999
-	if seconds := t.Unix(); first <= seconds && seconds < end {
-		return t.AppendFormat(dst, time.RFC3339Nano), nil
+	seconds := t.Unix()
+	if seconds < first || seconds >= end {
+		return appendWithEra(dst, t, "-01-02 15:04:05.999999999Z"), nil
 	}
-	return appendWithEra(dst, t, "-01-02 15:04:05.999999999Z"), nil
+
+	// This is RFC3339Nano, several times as fast as AppendFormat.
+	year, month, day := t.Date()
+	clock, ns := int((seconds-first)%86400), t.Nanosecond()
+	c, y, mo, d := pairs[year/100], pairs[year%100], pairs[month], pairs[day]
+	h, m, s := pairs[clock/3600], pairs[clock/60%60], pairs[clock%60]
+	dst = append(dst, c[0], c[1], y[0], y[1], '-', mo[0], mo[1], '-', d[0], d[1], 'T', h[0], h[1], ':', m[0], m[1], ':',
+		s[0], s[1])
+	f1, f2, f3, f4 := pairs[ns/1e7], pairs[ns/1e5%100], pairs[ns/1e3%100], pairs[ns/10%100]
+	fraction := [...]byte{f1[0], f1[1], f2[0], f2[1], f3[0], f3[1], f4[0], f4[1], byte('0' + ns%10)}
+	return append(appendFraction(dst, fraction[:]), 'Z'), nil
 }
 
 // appendDate appends the day that a time has in its own zone.
