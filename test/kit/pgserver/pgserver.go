@@ -103,7 +103,7 @@ func newServer(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Dir: dir, Port: reservePort(t), t: t}
+	s := &Server{Dir: dir, Port: ReservePort(t), t: t}
 	t.Cleanup(func() {
 		s.Crash()
 		os.RemoveAll(dir)
@@ -116,9 +116,9 @@ func newServer(t testing.TB) *Server {
 	return s
 }
 
-// reservePort returns a port that the kernel gives to nobody else during the test, also while the server is stopped.
+// ReservePort returns a port that the kernel gives to nobody else during the test, also while the server is stopped.
 // A socket that is bound and does not listen holds it; SO_REUSEADDR lets the server bind it, too.
-func reservePort(t testing.TB) int {
+func ReservePort(t testing.TB) int {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		t.Fatal(err)

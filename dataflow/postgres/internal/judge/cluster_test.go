@@ -5,8 +5,8 @@ package judge
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
 func execute(ctx context.Context, out io.Writer, args ...string) int {
@@ -66,12 +67,7 @@ func TestForgetDropsTheSlot(t *testing.T) {
 	run("1", append([]string{"plan"}, local...)...)
 	run("0", append([]string{"forget", "-yes"}, local...)...)
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	l.Close()
+	address := fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
 	background(t, "node", "-name", "a", "-listen", address, "-data", t.TempDir())
 	await("job", func() bool {
 		return execute(t.Context(), t.Output(), append([]string{"submit", "-to", address, "-apply"}, flags...)...) == 0
