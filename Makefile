@@ -7,11 +7,12 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
 MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
-	dataflow/postgres
-CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
+	dataflow/parquet test/lake dataflow/postgres
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./examples/fraud ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
+	./dataflow/internal/container ./dataflow/internal/paths ./dataflow/internal/text \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
 	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls

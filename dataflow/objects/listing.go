@@ -117,7 +117,8 @@ func (in *objectInput) ReadAt(ctx context.Context, b []byte, at int64) error {
 	return nil
 }
 
-var errReplaced = container.Unreadable{Err: errors.New("the object was replaced after it was listed")}
+// errReplaced does not say which, because SeaweedFS gives the same answer for both.
+var errReplaced = container.Unreadable{Err: errors.New("the object was replaced or deleted after it was listed")}
 
 // get reads a range. If a body ends early, it asks for the rest.
 func (in *objectInput) get(ctx context.Context, b []byte, at int64) error {
@@ -142,12 +143,11 @@ func (in *objectInput) get(ctx context.Context, b []byte, at int64) error {
 		b, at = b[n:], at+int64(n)
 		return err
 	})
-	switch status := statusOf(err); {
-	case errors.Is(err, errReplaced), status == http.StatusPreconditionFailed, codeOf(err) == "InvalidRange":
+	switch code := codeOf(err); {
+	case errors.Is(err, errReplaced), statusOf(err) == http.StatusPreconditionFailed, code == "InvalidRange",
+		code == "NoSuchKey":
 		return errReplaced
-	case codeOf(err) == "NoSuchKey":
-		return container.Unreadable{Err: errors.New("the object was deleted after it was listed")}
-	case codeOf(err) == "InvalidObjectState":
+	case code == "InvalidObjectState":
 		return container.Unreadable{Err: errors.New("the object is archived; restore it")}
 	}
 	return storeError(fmt.Sprintf("read %q in", in.key), s.bucket, err)
