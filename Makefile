@@ -7,8 +7,8 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
 MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
-	dataflow/parquet test/lake dataflow/postgres
-CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake dataflow/registry
+	dataflow/parquet test/lake dataflow/postgres examples/shop
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake examples/shop dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./examples/fraud ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
@@ -153,6 +153,10 @@ stress/spill: ## With state on disk: N (50) kills, two failed reads and a move f
 stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cluster 5 times, each with all disks deleted
 	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
+
+stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
+		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
 
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)

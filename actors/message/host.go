@@ -16,6 +16,7 @@ type (
 		Interval time.Duration // between checkpoints; 0 for none
 		Knobs    Knobs
 		Haste    Haste
+		Full     bool // a sink is full, and Injected has not begun
 	}
 	// StateOverLimit says that the keyed state of a host has no more room.
 	StateOverLimit struct {

@@ -49,7 +49,7 @@ func messages() []any {
 		Drain{}, Durable{4}, Aborted{5}, Release{6, -7, true},
 		Summarize{}, Summary{[]byte{1}}, Propose{7, 1, []workload.Request{{Task: 2, Mean: 0.5}}},
 		Proposed{[]workload.Proposal{{Task: 2, Transfers: []workload.Transfer{{To: 1}}}}},
-		Schedule{}, Schedule{8, time.Unix(5, 6).UTC(), time.Minute, Knobs{time.Millisecond}, Stopping},
+		Schedule{}, Schedule{8, time.Unix(5, 6).UTC(), time.Minute, Knobs{time.Millisecond}, Stopping, true},
 		SplitsRequested{TaskID{}, 2}, EventTimeReached{task, 3, operator.MinTimestamp, true}, Ended{}, Ended{task},
 		Acked{Task: task, Checkpoint: 5, Part: part, Dirty: 7, State: 8, Alignment: 9, Disk: took},
 		Filled{4},

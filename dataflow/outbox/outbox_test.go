@@ -103,8 +103,11 @@ func TestOutage(t *testing.T) {
 		if read := stats.Total().Read; read*pad > 24<<20 {
 			t.Errorf("the source has read %d records during the outage", read)
 		}
-		if why := stats.Why().Checkpoint; why == nil || !strings.Contains(why.Why, "the service of the test") {
-			t.Errorf("why says %+v", why)
+		const cause = "the service of the test"
+		why := stats.Why()
+		if why.Checkpoint == nil || !strings.Contains(why.Checkpoint.Why, cause) ||
+			!strings.Contains(why.Paths[0].String(), cause) {
+			t.Errorf("why says %v and %+v", why.Paths, why.Checkpoint)
 		}
 		back()
 		j.finish(t)

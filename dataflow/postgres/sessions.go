@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -33,19 +32,10 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 	}
 	context.AfterFunc(ctx, func() {
 		for range n {
-			disconnect(<-s.idle)
+			hangUp(<-s.idle)
 		}
 	})
 	return s
-}
-
-// disconnect closes a connection, which may be nil. That also ends its transaction.
-func disconnect(conn *pgx.Conn) {
-	if conn != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_ = conn.Close(ctx)
-	}
 }
 
 // do calls f with a connection. It repeats that, with a new one, while the server is away or another transaction is in
@@ -72,7 +62,7 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	var isSound bool
 	defer func() {
 		if !isSound {
-			disconnect(conn)
+			hangUp(conn)
 			conn = nil
 		}
 		s.idle <- conn
@@ -93,7 +83,7 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 func (d Database) inspect(ctx context.Context, connect connectFunc, f func(*pgx.Conn) error) error {
 	conn, err := connect(ctx)
 	if err == nil {
-		defer disconnect(conn)
+		defer hangUp(conn)
 		err = f(conn)
 	}
 	if d.awaited(err) != "" {

@@ -49,7 +49,7 @@ func (d Database) connectDurably(ctx context.Context) (*pgx.Conn, error) {
 	_, err = conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false)
 		WHERE current_setting('synchronous_commit') = 'off'`)
 	if err != nil {
-		disconnect(conn)
+		hangUp(conn)
 		return nil, err
 	}
 	return conn, nil

@@ -98,7 +98,6 @@ var allowances = []allowance{
 	{"dataflow/kafka/transactions/commands.go", []power{clock}, "the age of a transaction is shown"},
 	{"dataflow/kafka/writer.go", []power{clock}, "a topic may take only records of a certain age"},
 	{"test/kit/pgserver/pgserver.go", []power{clock}, "a server is asked again until it has started"},
-	{"dataflow/postgres/sessions.go", []power{clock}, "a server that does not answer is not waited for at the end"},
 	{"dataflow/postgres/lookup.go", []power{clock}, "rows expire, and a query times out"},
 	{"dataflow/postgres/internal/lookup/cache.go", []power{lock}, "the calls of all subtasks share the rows"},
 	{"dataflow/blob/dir.go", []power{spawn, atomic}, "a call to a file server that is away cannot be interrupted"},

@@ -91,7 +91,7 @@ var dependencies = []dependency{
 		"one package knows the formats of chunks in topics"},
 	{[]string{"github.com/minio/minio-go"}, []string{"dataflow/objects"},
 		"it is the client of S3-compatible stores, in a module of its own"},
-	{[]string{"github.com/jackc"}, []string{"dataflow/postgres/**"},
+	{[]string{"github.com/jackc"}, []string{"dataflow/postgres/**", "examples/shop"},
 		"they are the clients of PostgreSQL, in a module of their own"},
 	{[]string{"github.com/parquet-go"}, []string{"dataflow/parquet"}, "one package knows Parquet, in a module of its own"},
 	{[]string{"github.com/twmb/avro"}, []string{"dataflow/registry/avro"}, "one package knows Avro"},

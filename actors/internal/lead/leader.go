@@ -328,7 +328,7 @@ func (l *Leader) sendSchedule() {
 		s.Injected = l.pending.Checkpoint
 	}
 	if c := l.coordinator; c.requested && l.batcher == nil { // a sink is full, so sources wait for the next barrier
-		s.Injected = c.cfg.Next
+		s.Injected, s.Full = c.cfg.Next, true
 	}
 	if b := l.cfg.Batches; b != nil {
 		s.Interval = time.Duration(b.Every) * b.Interval

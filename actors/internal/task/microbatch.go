@@ -56,9 +56,9 @@ func (s *source) mayEmit() bool {
 	return s.rate.MayRead(s.env.Clock.Now())
 }
 
-// hasThrottle reports whether it is a rate or a micro-batch that keeps the source from emitting.
+// hasThrottle reports whether it is a rate, a micro-batch or a full sink that keeps the source from emitting.
 func (s *source) hasThrottle() bool {
-	return s.microBatch.isEnabled || s.rate.Resume < operator.MaxTimestamp
+	return s.microBatch.isEnabled || s.rate.Resume < operator.MaxTimestamp || s.env.Conditions.Full.Load()
 }
 
 // startBatch starts a micro-batch.

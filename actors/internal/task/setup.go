@@ -223,7 +223,7 @@ func (t *Task) openSink(s *stage) error {
 	}
 	s.emitter, _ = s.sink.(operator.Emitter)
 	if f, ok := operator.As[operator.Filler](s.sink); ok {
-		s.written = func() { t.checkpoints.reportFilled(f) }
+		s.written = func() { t.checkpoints.reportFilled(s.step.Name, f) }
 	}
 	return nil
 }
