@@ -114,6 +114,8 @@ type (
 	// Filled asks for a checkpoint, because a writer of the task is full. Captured is the latest checkpoint whose
 	// barrier has passed the task.
 	Filled struct{ Captured uint64 }
+	// Urged is like Filled, for a reader whose senders wait. It holds no source back.
+	Urged struct{ Captured uint64 }
 	// BatchRead says that a source has read its part of a micro-batch.
 	BatchRead struct {
 		Batch   uint64

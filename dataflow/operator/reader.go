@@ -22,6 +22,14 @@ type Acknowledger interface {
 	Acknowledge(ctx context.Context, offset []byte) error
 }
 
+// An Urger is an [Acknowledger] whose senders wait for their acknowledgement.
+type Urger interface {
+	// Urgent is called after each Read. If it returns true, the flow takes a checkpoint
+	// behind the batch as soon as possible, unless it works in micro-batches. Reading goes
+	// on meanwhile.
+	Urgent() bool
+}
+
 // A Continuer is a reader whose records form units, such as the transactions of a
 // database. Checkpoints are taken between units, so a transactional sink shows all of a
 // unit or nothing.

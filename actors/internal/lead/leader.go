@@ -264,6 +264,8 @@ func (l *Leader) handleCheckpoint(msg any) {
 		l.handleGroupCommitted(m)
 	case message.Filled:
 		l.handleFilled(m)
+	case message.Urged:
+		l.handleUrged(m)
 	}
 }
 

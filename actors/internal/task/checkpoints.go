@@ -34,6 +34,7 @@ type checkpoints struct {
 	durable  uint64 // latest durable checkpoint, as far as the task knows
 	aborted  uint64 // this and all earlier checkpoints have ended without success, or are durable
 	isFilled bool   // a writer has asked for a checkpoint since the latest barrier
+	isUrgent bool   // a reader has
 
 	alignBegan int64 // monotonic
 	alignTime  int64 // nanoseconds from the first barrier to the last
@@ -88,7 +89,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 		}
 	}
 
-	c.captured, c.isFilled = b.Checkpoint, false
+	c.captured, c.isFilled, c.isUrgent = b.Checkpoint, false, false
 	if b.Checkpoint > c.aborted {
 		if err := c.begin(b, splits); err != nil {
 			return err

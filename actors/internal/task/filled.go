@@ -12,3 +12,11 @@ func (c *checkpoints) reportFilled(writer operator.Filler) {
 		c.task.env.SendToLeader(message.Filled{Captured: c.captured})
 	}
 }
+
+// reportUrgent asks the leader for a checkpoint for an [operator.Urger], once between two barriers.
+func (c *checkpoints) reportUrgent() {
+	if !c.isUrgent {
+		c.isUrgent = true
+		c.task.env.SendToLeader(message.Urged{Captured: c.captured})
+	}
+}

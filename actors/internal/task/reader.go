@@ -70,6 +70,7 @@ type fetched struct {
 	acknowledger *acknowledger
 	continues    time.Duration      // see [operator.Continuer]
 	reached      operator.Timestamp // see [operator.Advancer]
+	isUrgent     bool               // see [operator.Urger]
 }
 
 // readerClosed is the last message of a reader that was told to close.
@@ -175,12 +176,13 @@ func (s *source) reportClosed(hasEnded bool) {
 func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f *fetched) (hasEnded bool) {
 	continuer, _ := operator.As[operator.Continuer](in)
 	advancer, _ := operator.As[operator.Advancer](in)
+	urger, _ := operator.As[operator.Urger](in)
 	shape, now := s.step.Outputs[0], s.env.Clock.Now // a method value allocates
 	for isLoading := r.isLoading; ; {
 		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now, Loading: isLoading}
 		s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
 		f.reopenCost, f.arrived = reopenCost(in), now()
-		f.describeEnd(continuer, advancer)
+		f.describeEnd(continuer, advancer, urger)
 		if ctx.Err() != nil {
 			f.Release()
 			return false
@@ -198,16 +200,17 @@ func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f 
 	}
 }
 
-// describeEnd asks the reader about the end of the batch. Either interface may be nil.
-func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer) {
+// describeEnd asks the reader about the end of the batch. Each interface may be nil.
+func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer, u operator.Urger) {
 	f.continues, f.reached = 0, operator.MinTimestamp
-	if c == nil && a == nil || f.err != nil && f.err != io.EOF {
+	if c == nil && a == nil && u == nil || f.err != nil && f.err != io.EOF {
 		return
 	}
 	err := operator.Call(func() error {
 		if c != nil && f.err == nil {
 			f.continues = c.Continues()
 		}
+		f.isUrgent = u != nil && u.Urgent()
 		if a != nil {
 			f.reached = min(a.Reached(), operator.MaxTimestamp-1) // the highest one would end the input
 		}

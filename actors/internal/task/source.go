@@ -235,6 +235,9 @@ func (s *source) emit(split *openSplit) error {
 	split.wasEmpty = b.Len() == 0 && refused == nil
 	s.setContinues(split, f.continues)
 	s.recordEmitted(f)
+	if f.isUrgent {
+		s.checkpoints.reportUrgent()
+	}
 	reached := f.reached
 	s.countFull(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
