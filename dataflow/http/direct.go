@@ -15,7 +15,9 @@ type directSink[T any] struct {
 	encode func(dst []byte, v *T) ([]byte, error)
 }
 
-func (s directSink[T]) Open(context.Context, operator.Place) (dataflow.Writer[T], error) { return s, nil }
+func (s directSink[T]) Open(context.Context, operator.Place) (dataflow.Writer[T], error) {
+	return s, nil
+}
 
 func (s directSink[T]) Write(ctx context.Context, b *operator.Records[T]) error {
 	records := make([][]byte, 0, len(b.Values))
