@@ -132,7 +132,7 @@ type ban struct {
 var bans = []ban{
 	{"dataflow/**", []string{"dataflow/file/**", "dataflow/kafka/**", "dataflow/objects", "dataflow/registry/**",
 		"dataflow/remote", "dataflow/secret", "dataflow/blob", "dataflow/postgres/**", "dataflow/outbox",
-		"dataflow/transfer/**", "dataflow/durable", "dataflow/dataflowtest"},
+		"dataflow/transfer/**", "dataflow/durable", "dataflow/dataflowtest", "dataflow/http"},
 		[]string{"os", "net", "syscall"},
 		"the graph and its operators are values; connectors do the I/O"},
 	{"governor/**", nil, []string{"os", "net", "syscall", "context", "sync", "log"},
