@@ -13,7 +13,7 @@ CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyb
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
-	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
+	./dataflow/http ./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls
 
 # LONG are the packages whose tests run more cases with the flag -long.
@@ -155,6 +155,9 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)
+
+stress/webhooks: ## Take webhooks and post them on, through N (50) kills and three lost disks of a cluster
+	$(SEARCH) -v ./test/system/webhooks -kills=$(or $(N),50) -disks=3 -seed=$(SEED) $(FLAGS)
 
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
 	$(SEARCH) ./test/system/stack -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)

@@ -31,6 +31,8 @@ if [[ -z ${POSTGRES_URL:-} ]]; then
 	POSTGRES_URL=$("$here/postgres.sh" start "$dir/postgres")
 fi
 POSTGRES_PROGRAMS=${POSTGRES_PROGRAMS:-$("$here/postgres.sh" programs "$dir/postgres")}
+WEBHOOKS_PYTHON=${WEBHOOKS_PYTHON:-$("$here/webhooks.sh" "$dir/webhooks")}
+export WEBHOOKS_PYTHON
 OPENMSISTREAM=${OPENMSISTREAM:-$("$here/openmsistream.sh" "$dir/openmsistream")}
 CONFLUENT_PYTHON=${CONFLUENT_PYTHON:-$("$here/confluent.sh" "$dir/confluent")}
 export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS OPENMSISTREAM CONFLUENT_PYTHON
