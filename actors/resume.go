@@ -97,7 +97,7 @@ func findCheckpoint(
 
 // prepareAttempt stops earlier attempts from writing, finds the checkpoint to restore, and recovers the sinks by it.
 // It returns the order for the hosts, and whether the flow is finished. A run that is stopped while it starts still
-// takes a final checkpoint, so stop ends only the waits for a bucket.
+// takes a final checkpoint, so stop ends at once only the waits for a bucket.
 func (j *Job) prepareAttempt(
 	stop context.Context, number int, l *layout,
 ) (order message.Deploy, finished bool, err error) {
@@ -136,11 +136,27 @@ func (j *Job) prepareAttempt(
 	if j.cfg.Epoch != nil || j.bucket != nil { // another process may run a later attempt already
 		recovery.Generation = order.Generation
 	}
-	if err := r.RecoverSinks(ctx, g, recovery); err != nil {
+	if err := j.recoverSinks(stop, r, recovery); err != nil {
 		return order, false, err
 	}
 	j.reportRestored(r)
 	return order, r.Finished(), nil
+}
+
+// recoverSinks gives the sinks the time of a final checkpoint after a stop, because they may wait for a service.
+func (j *Job) recoverSinks(stop context.Context, r *restore.Restored, recovery restore.SinkRecovery) error {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
+	defer cancel()
+	defer context.AfterFunc(j.canceled, cancel)()
+	defer context.AfterFunc(stop, func() {
+		env.Wait(ctx, j.cfg.StopTimeout)
+		cancel()
+	})()
+	err := r.RecoverSinks(ctx, j.graph, recovery)
+	if err != nil && ctx.Err() != nil {
+		return j.unfinishedError()
+	}
+	return err
 }
 
 // beginGeneration makes an attempt the owner of the store and the bucket, and sets its generation and the identity of

@@ -325,6 +325,9 @@ func TestStopWhileAway(t *testing.T) {
 		for range 2 {
 			j := start(t, cfg, r.post(100, inMemory))
 			time.Sleep(time.Minute)
+			if why := j.Stats().Why(); !strings.Contains(fmt.Sprintf("%+v %+v", why, why.Checkpoint), "receiver.test") {
+				t.Errorf("why says %+v", why)
+			}
 			began := time.Now()
 			if err := j.stop(); err == nil || time.Since(began) > time.Minute {
 				t.Errorf("the stop has ended with %v after %v", err, time.Since(began))

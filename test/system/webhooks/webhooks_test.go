@@ -54,7 +54,7 @@ var relay = dataflow.Define("relay", dataflow.ExactlyOnce, func(g *dataflow.Grap
 
 func run(args []string, stderr io.Writer) int {
 	return cluster.Run(context.Background(), cluster.Options{
-		Flows: []*dataflow.Flow{relay}, Args: args, Stdout: stderr, Stderr: stderr,
+		Flows: []*dataflow.Flow{relay}, Args: append([]string{"relay"}, args...), Stdout: stderr, Stderr: stderr,
 	})
 }
 
