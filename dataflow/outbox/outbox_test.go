@@ -214,7 +214,8 @@ func TestSpill(t *testing.T) {
 			case "checksum is wrong":
 				os.Truncate(spilled()[0], 1000)
 			}
-			if err := run(); damage != "" {
+			err := run()
+			if damage != "" {
 				if !operator.IsPermanent(err) || !strings.Contains(err.Error(), damage) {
 					t.Errorf("got %v, want a permanent error with %q", err, damage)
 				}

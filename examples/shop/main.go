@@ -2,11 +2,13 @@
 package main
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/parquet"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 )
@@ -57,13 +59,14 @@ var Shop = dataflow.Define("shop", dataflow.ExactlyOnce, func(g *dataflow.Graph,
 
 	entries := dataflow.Map(orders.Updates(), "entry", entry)
 	parquet.Write(entries, "archive", p.Archive)
-	alert(dataflow.Filter(entries, "large", isLarge), p.Alerts)
+	http.PostJSON(dataflow.Filter(entries, "large", isLarge), "alerts", http.Endpoint{URL: p.Alerts}, buyer)
 })
 
 func customerOf(o Order) int64        { return o.Customer }
 func regionOf(_ int64, s Sale) string { return s.Region }
 func cents(s Sale) int64              { return s.Cents }
 func total(n, cents int64) Total      { return Total{n, cents} }
+func buyer(e Entry) string            { return strconv.FormatInt(e.Customer, 10) }
 func isLarge(e Entry) bool            { return e.Change == "insert" && e.Cents >= largeCents }
 
 // sale leaves out an order whose customer has not been read yet.
