@@ -98,7 +98,8 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) er
 	if _, err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'"); err != nil {
 		return err
 	}
-	if _, err := conn.Exec(ctx, "SELECT set_config('application_name', $1, true)", c.name(c.site.Generation)); err != nil {
+	const rename = "SELECT set_config('application_name', $1, true)"
+	if _, err := conn.Exec(ctx, rename, c.name(c.site.Generation)); err != nil {
 		return err
 	}
 	var writes []apply.Write
@@ -145,8 +146,8 @@ func (c *commit) name(generation uint64) string {
 	return fmt.Sprintf("flyball commit %x %016x", sum[:12], generation)
 }
 
-// endOthers ends the sessions of the user in which this or an earlier attempt still commits. Their process may be frozen
-// or cut off, and they would keep the ledger locked.
+// endOthers ends the sessions of the user in which this or an earlier attempt still commits. Their process may be
+// frozen or cut off, and they would keep the ledger locked.
 const endOthers = `
 SELECT pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
 WHERE usename = current_user AND datname = current_database() AND pid <> pg_backend_pid()

@@ -26,9 +26,9 @@ type Target struct {
 // Write appends a row to a table for each record, exactly once. T is a struct with a field for each column that it
 // sets, or the value of the only column that has no default.
 //
-// Rows become visible when their checkpoint is durable. All sinks of a flow with the same [Database] commit a checkpoint
-// in one transaction. They record it in the table flyball_ledger, which they create next to their target. While the
-// server is away, the flow waits.
+// Rows become visible when their checkpoint is durable. All sinks of a flow with the same [Database] commit a
+// checkpoint in one transaction. They record it in the table flyball_ledger, which they create next to their target.
+// While the server is away, the flow waits.
 //
 // A record that the table does not take goes to the policy of [dataflow.OnRefused].
 func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow.Option) {
@@ -42,8 +42,8 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 // leaves the rows of other keys alone.
 //
 // K is the value of one column, or a struct with a field for each. These columns need a unique index. V is a struct
-// with a field for each column that it sets, or the value of the only other column that has no default. If V has a field
-// for a column of the key, the two must be equal.
+// with a field for each column that it sets, or the value of the only other column that has no default. If V has a
+// field for a column of the key, the two must be equal.
 //
 // The sink has the parallelism of the step that makes t, which keeps the updates of a key in order.
 func WriteTable[K comparable, V any](t dataflow.Table[K, V], name string, to Target, opts ...dataflow.Option) {
@@ -95,7 +95,7 @@ func keyOf(t reflect.Type, column string) (*schema.Key, error) {
 		return key, nil
 	}
 	if column != "" {
-		return key, fmt.Errorf("Key is %q, but the fields of %v name the columns of the key; leave Key empty", column, t)
+		return key, fmt.Errorf("the fields of %v name the columns of the key; leave Key empty", t)
 	}
 	_, err := schema.Fields(t)
 	return key, err

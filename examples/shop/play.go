@@ -77,7 +77,8 @@ func trade(ctx context.Context, conn *pgx.Conn, n int) (err error) {
 		region := []string{"east", "north", "south", "west"}[rand.N(4)]
 		_, err = conn.Exec(ctx, "UPDATE customers SET region = $2 WHERE id = $1", customer, region)
 	case n%9 == 0:
-		_, err = conn.Exec(ctx, "DELETE FROM orders WHERE id = (SELECT min(id) FROM orders WHERE customer = $1)", customer)
+		_, err = conn.Exec(ctx, "DELETE FROM orders WHERE id = (SELECT min(id) FROM orders WHERE customer = $1)",
+			customer)
 	default:
 		_, err = conn.Exec(ctx, place, customer, 100+rand.N(20_000))
 	}
@@ -96,8 +97,8 @@ func printAlerts(out io.Writer) http.HandlerFunc {
 }
 
 func printTotals(ctx context.Context, conn *pgx.Conn, out io.Writer) error {
-	const query = `SELECT coalesce(string_agg(format('%s %s in %s orders', region, round(cents / 100.0, 2), orders), ', '
-		ORDER BY region), 'none yet; start the flow') FROM totals`
+	const query = `SELECT coalesce(string_agg(format('%s %s in %s orders', region, round(cents / 100.0, 2), orders),
+		', ' ORDER BY region), 'none yet; start the flow') FROM totals`
 	var text string
 	if err := conn.QueryRow(ctx, query).Scan(&text); err != nil {
 		return err

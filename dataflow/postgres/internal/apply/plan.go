@@ -39,7 +39,8 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 		i := slices.IndexFunc(t.Columns, func(c schema.Column) bool { return c.Name == name })
 		if i < 0 {
 			return nil, operator.Permanent(fmt.Errorf("table %s has lost its column %q, for which a checkpoint has "+
-				"values; add the column again, and start the flow; stop the flow before you drop a column", t.SQL, name))
+				"values; add the column again, and start the flow; stop the flow before you drop a column",
+				t.SQL, name))
 		}
 		p.columns = append(p.columns, t.Columns[i])
 	}
@@ -82,8 +83,8 @@ func (p *Plan) planChanges(slot int) {
 	p.delete = fmt.Sprintf("DELETE FROM %s t USING %s WHERE s.deletes AND %s", p.Table.SQL, last,
 		strings.Join(equal, " AND "))
 	p.upsert = fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s WHERE NOT deletes "+
-		"ORDER BY %s ON CONFLICT (%s) DO %s", p.Table.SQL, schema.List(p.columns), strings.Join(staged, ", "), last, key,
-		schema.List(p.columns[:p.keys]), onConflict)
+		"ORDER BY %s ON CONFLICT (%s) DO %s", p.Table.SQL, schema.List(p.columns), strings.Join(staged, ", "),
+		last, key, schema.List(p.columns[:p.keys]), onConflict)
 }
 
 // describe returns a record for messages.

@@ -28,7 +28,8 @@ type Care int
 
 // The degrees of care.
 const (
-	// Bulk deletes from all tables, the last first, and then inserts into all. That suits foreign keys to earlier tables.
+	// Bulk deletes from all tables, the last first, and then inserts into all. That suits foreign keys to earlier
+	// tables.
 	Bulk Care = iota
 	// Halving writes each piece under a savepoint. If that fails, it writes each half so, down to the record.
 	Halving

@@ -35,7 +35,8 @@ func Create(ctx context.Context, conn *pgx.Conn, schema string) (missing []strin
 		switch {
 		case !exists && mayCreate:
 			// Without the lock, one of two hosts that start together would fail in spite of IF NOT EXISTS.
-			if _, err := conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "+create); err != nil {
+			const lock = "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "
+			if _, err := conn.Exec(ctx, lock+create); err != nil {
 				return nil, err
 			}
 		case !exists:

@@ -219,5 +219,6 @@ func (q *Query) Decode(key []byte, row Row, to unsafe.Pointer) error {
 }
 
 func (q *Query) describe(key string) string {
-	return fmt.Sprintf("key %.80q of %s", strings.ReplaceAll(strings.TrimSuffix(key, "\x00"), "\x00", ", "), q.table.SQL)
+	text := strings.ReplaceAll(strings.TrimSuffix(key, "\x00"), "\x00", ", ")
+	return fmt.Sprintf("key %.80q of %s", text, q.table.SQL)
 }

@@ -73,7 +73,8 @@ func newRelay(t *testing.T, db pgtest.DB, interfere func(client, server net.Conn
 const (
 	itemsTable = "CREATE TABLE t (id bigint, name text)"
 	// waitsForLock counts the sessions of the database that wait for a lock.
-	waitsForLock = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+	waitsForLock = `SELECT count(*) FROM pg_stat_activity
+		WHERE datname = current_database() AND wait_event_type = 'Lock'`
 )
 
 func TestLostAnswer(t *testing.T) {
@@ -267,8 +268,8 @@ func TestSpill(t *testing.T) {
 	}
 }
 
-// TestTransfers writes payments and the balances that they add up to, through failures, lost sessions and changes of the
-// parallelism. The two tables must agree in every read.
+// TestTransfers writes payments and the balances that they add up to, through failures, lost sessions and changes of
+// the parallelism. The two tables must agree in every read.
 func TestTransfers(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, `CREATE TABLE payments (id bigint, account bigint, cents bigint);

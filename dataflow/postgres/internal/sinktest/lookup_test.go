@@ -43,7 +43,8 @@ func TestLookupKeys(t *testing.T) {
 	db := pgtest.New(t, `CREATE EXTENSION citext;
 		CREATE TABLE t (id int PRIMARY KEY, name text, code varchar(3) UNIQUE, mail citext UNIQUE, a int, b text,
 			UNIQUE (a, b));
-		INSERT INTO t VALUES (1, 'one', 'abc', 'Ann@x', 1, 'NULL'), (2, '', '"\,', 'bo@x', 1, ''), (3, NULL, '', '', 2, '');
+		INSERT INTO t VALUES (1, 'one', 'abc', 'Ann@x', 1, 'NULL'), (2, '', '"\,', 'bo@x', 1, ''),
+			(3, NULL, '', '', 2, '');
 		CREATE VIEW v AS SELECT a, name, 1 / (id - 1) AS ratio FROM t`)
 	want := func(names ...string) func([]string, error) {
 		return func(got []string, err error) {

@@ -32,7 +32,8 @@ func TestTypes(t *testing.T) {
 			'01020000-0000-0000-0000-0000000000ff', 0, '', '::1', '{"a": [1, "\\"]}', '[1,  2]',
 			ARRAY['NULL', NULL, 'a,"b\}', ''], '{{1,2},{3,4}}', '{glad}', ARRAY['\x22'::bytea], 12.35, 'sad', 'x'),
 		(false, 0, 0, 'NaN', '-Infinity', '', NULL, '0044-03-15 00:00:00Z BC', '12000-01-01', '0001-01-01', '0',
-			'00000000-0000-0000-0000-000000000000', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 0, 'glad', '')`)
+			'00000000-0000-0000-0000-000000000000', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 0,
+			'glad', '')`)
 	type row struct {
 		B              bool
 		I              int64
@@ -104,7 +105,8 @@ func TestKeys(t *testing.T) {
 	t.Run("all columns are the key", func(t *testing.T) {
 		type key struct{ A, B int }
 		db.Exec("CREATE TABLE e (a int, b int, UNIQUE (b, a)); INSERT INTO e VALUES (1, 2), (2, 1)")
-		must(t, upsert(t, target(db, "e"), set(key{1, 2}, struct{}{}), del[struct{}](key{2, 1}), set(key{3, 3}, struct{}{})))
+		must(t, upsert(t, target(db, "e"), set(key{1, 2}, struct{}{}), del[struct{}](key{2, 1}),
+			set(key{3, 3}, struct{}{})))
 		must(t, upsert(t, target(db, "e"), set(key{3, 3}, key{3, 3})))
 		wantRows(t, db, "TABLE e ORDER BY a", "1|2", "3|3")
 	})

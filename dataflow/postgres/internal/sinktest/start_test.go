@@ -63,7 +63,7 @@ func TestUnfitTables(t *testing.T) {
 		"TABLE t (id date PRIMARY KEY, name text)":                                     "does not suit column id",
 		"TABLE t (id int PRIMARY KEY DEFERRABLE, name text)":                           "is deferrable",
 		"TABLE t (id int PRIMARY KEY, name text GENERATED ALWAYS AS ('a') STORED)":     "is generated",
-		"TABLE t (id int PRIMARY KEY, name int GENERATED ALWAYS AS IDENTITY)":          "can only be updated to DEFAULT",
+		"TABLE t (id int PRIMARY KEY, name int GENERATED ALWAYS AS IDENTITY)":          "only be updated to DEFAULT",
 		"TABLE t (id int, name text); CREATE UNIQUE INDEX ON t (id) WHERE name <> 'a'": "no primary key",
 	} {
 		db.Exec("DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE " + definition)
@@ -77,10 +77,12 @@ func TestMistakes(t *testing.T) {
 		"table is empty": func(g *dataflow.Graph) { postgres.Write(numbers(g), "out", postgres.Target{}) },
 		"only appends":   func(g *dataflow.Graph) { postgres.Write(numbers(g), "out", postgres.Target{Key: "id"}) },
 		"has a password": func(g *dataflow.Graph) {
-			postgres.Write(numbers(g), "out", postgres.Target{Database: postgres.Database{URL: "password=x"}, Table: "t"})
+			db := postgres.Database{URL: "password=x"}
+			postgres.Write(numbers(g), "out", postgres.Target{Database: db, Table: "t"})
 		},
 		"mix up the updates": func(g *dataflow.Graph) {
-			postgres.WriteTable(tableOf(g, "in", set(1, "")), "out", postgres.Target{Table: "t"}, dataflow.Parallelism(3))
+			postgres.WriteTable(tableOf(g, "in", set(1, "")), "out", postgres.Target{Table: "t"},
+				dataflow.Parallelism(3))
 		},
 	} {
 		f := graphOf(build)
