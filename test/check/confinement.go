@@ -105,6 +105,7 @@ var allowances = []allowance{
 	{"test/kit/pgserver/pgserver.go", []power{clock}, "a server is asked again until it has started"},
 	{"dataflow/postgres/lookup.go", []power{clock}, "rows expire, and a query times out"},
 	{"dataflow/postgres/internal/lookup/cache.go", []power{lock}, "the calls of all subtasks share the rows"},
+	{"examples/shop/play.go", []power{spawn, clock, random}, "it trades at random, and receives alerts meanwhile"},
 	{"dataflow/blob/dir.go", []power{spawn, atomic}, "a call to a file server that is away cannot be interrupted"},
 	{"dataflow/blob/blobtest/*.go", []power{spawn, lock}, "stores get several requests at a time"},
 	{"dataflow/objects/blobs.go", []power{atomic}, "requests share what is known of the bucket"},
