@@ -196,7 +196,7 @@ func TestOtherServers(t *testing.T) {
 	primary := pgserver.Start(t)
 	f := newItemFlow(t, pgtest.At(t, primary.URL()))
 	behind := primary.Standby("behind")
-	standby := primary.Standby("standby", "hot_standby_feedback = on")
+	standby := primary.Standby("standby", "hot_standby_feedback = on", "sync_replication_slots = on")
 	f.startConsistent()
 	if !strings.Contains(f.log.String(), "synchronized_standby_slots") {
 		t.Errorf("no warning of failovers in:\n%s", &f.log)

@@ -160,8 +160,8 @@ func (b *bench) repeat(f func(context.Context)) (stop func()) {
 const clients = 2
 
 // pay runs pgbench for a while. It fails while the server is away.
-func (b *bench) pay(context.Context) {
-	_ = exec.Command(pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300", "-T", "1",
+func (b *bench) pay(ctx context.Context) {
+	_ = exec.CommandContext(ctx, pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300", "-T", "1",
 		*b.url.Load()).Run()
 }
 
@@ -235,7 +235,8 @@ func (b *bench) move() {
 func (b *bench) promote() {
 	b.slots++
 	name := fmt.Sprint("standby", b.slots)
-	standby := b.server.Standby(name, "hot_standby_feedback = on", "cluster_name = "+name)
+	standby := b.server.Standby(name, "hot_standby_feedback = on", "sync_replication_slots = on",
+		"cluster_name = "+name)
 	pgserver.SQL(b.t, b.server.URL(), "ALTER SYSTEM SET synchronized_standby_slots = "+name,
 		"ALTER SYSTEM SET synchronous_standby_names = "+name, "SELECT pg_reload_conf()")
 	b.await("the standby", func() bool {
