@@ -7,11 +7,12 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
 MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
-	dataflow/postgres
-CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
+	dataflow/parquet test/lake dataflow/postgres examples/shop
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake examples/shop dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./examples/fraud ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
+	./dataflow/internal/container ./dataflow/internal/paths ./dataflow/internal/text \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
 	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls
@@ -153,9 +154,15 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
 
+<<<<<<< HEAD
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
 		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
+=======
+stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
+		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
+>>>>>>> refs/heads/pgsink
 
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)

@@ -328,7 +328,7 @@ func (l *Leader) sendSchedule() {
 		s.Injected = l.pending.Checkpoint
 	}
 	if c := l.coordinator; c.requested && l.batcher == nil { // a sink is full, so sources wait for the next barrier
-		s.Injected = c.cfg.Next
+		s.Injected, s.Full = c.cfg.Next, true
 	}
 	if b := l.cfg.Batches; b != nil {
 		s.Interval = time.Duration(b.Every) * b.Interval
@@ -365,8 +365,8 @@ func (l *Leader) injectBarriers(c inject) {
 		l.sendTask(t, message.Inject{
 			Barrier: message.Barrier{
 				Checkpoint: c.Checkpoint, Durable: l.durable, Extent: extent, Assignment: l.mover.version(),
+				Final: c.Final, Savepoint: c.Savepoint != nil,
 			},
-			Final: c.Final,
 		})
 	}
 }

@@ -1,4 +1,3 @@
-// Package wal is the client of logical replication with the plugin pgoutput.
 package wal
 
 import (
