@@ -154,15 +154,13 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
 
-<<<<<<< HEAD
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
 		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
-=======
+
 stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
 		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
->>>>>>> refs/heads/pgsink
 
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)

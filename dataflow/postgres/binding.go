@@ -65,7 +65,8 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 		return nil, err
 	}
 	if err := server.Check(table, catalog.Needs{
-		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0, WholeRows: t.keepsRows && !t.hasFixedKeys,
+		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0, WholeRows: t.keepsRows &&
+			!t.hasFixedKeys,
 	}); err != nil {
 		return nil, err
 	}

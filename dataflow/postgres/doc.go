@@ -1,6 +1,6 @@
 // Package postgres reads and writes the tables of PostgreSQL. It is a Go module of its own.
 //
-// A [Database] says how to connect.
+// A [Database] says how to connect. [Follow] reads its changes, of which [ReadTable] and [ReadChanges] choose tables.
 //
 // # Rows
 //

@@ -34,7 +34,8 @@ func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOp
 	s := newSource(db)
 	single := func(r *dataflow.Reading[Event]) error {
 		if r.Step.Parallelism > 1 {
-			return errors.New("option ReadParallelism: the changes of a database are one sequence, which one task reads")
+			return errors.New("option ReadParallelism: the changes of a database are one sequence, which one task " +
+				"reads")
 		}
 		r.Step.Parallelism = 1
 		return nil

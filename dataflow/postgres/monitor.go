@@ -176,7 +176,8 @@ func (m *monitor) confirm(at position.Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.wasLoading && !at.Loading {
-		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment", "lsn", at.LSN)
+		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment",
+			"lsn", at.LSN)
 	}
 	m.wasLoading = at.Loading
 	m.isConsistent.Store(!at.Loading)

@@ -216,8 +216,9 @@ func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
 	return nil
 }
 
-// awaitTransactions waits until all transactions that are open now have ended, and returns a place behind their commits.
-// The stream may lack changes that they have made before their table was published, so the snapshot must see them.
+// awaitTransactions waits until all transactions that are open now have ended, and returns a place behind their
+// commits. The stream may lack changes that they have made before their table was published, so the snapshot must see
+// them.
 func (r *reader) awaitTransactions() (position.LSN, error) {
 	c := r.session
 	xid, _, err := catalog.Flush(c.ctx, c.stream.PgConn)

@@ -77,8 +77,8 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 	return ctx.Err()
 }
 
-// during calls f with a session, which it interrupts if ctx ends, and closes after another error. An interrupted session
-// stays, because it may still have to acknowledge a checkpoint.
+// during calls f with a session, which it interrupts if ctx ends, and closes after another error. An interrupted
+// session stays, because it may still have to acknowledge a checkpoint.
 func (r *reader) during(ctx context.Context, f func() error) error {
 	if r.session == nil {
 		r.session = newSession(context.Background())
@@ -120,7 +120,9 @@ func (r *reader) start() error {
 
 // unread returns a table whose snapshot is due, or nil.
 func (r *reader) unread() *binding {
-	i := slices.IndexFunc(r.bindings, func(b *binding) bool { return !b.progress.Done && r.at.LSN >= b.progress.Resume })
+	i := slices.IndexFunc(r.bindings, func(b *binding) bool {
+		return !b.progress.Done && r.at.LSN >= b.progress.Resume
+	})
 	if i < 0 {
 		return nil
 	}

@@ -59,7 +59,8 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
 			err = fmt.Errorf("column %s was not in the key; %s", c.SQL, forgetRemedy)
 		case i < 0 && l.skipsSnapshot:
-			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change", c.SQL)
+			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
+				c.SQL)
 		case i < 0 || !isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type:
 			err = fmt.Errorf("column %s was missing or had another type; %s", c.SQL, rereadRemedy)
 		}
@@ -111,7 +112,8 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 func (r *reader) skipOther(rel *relation, oid uint32) error {
 	for _, b := range r.bindings {
 		if _, isPartition := b.progress.Shape.Files[oid]; isPartition && r.stream.commit >= b.progress.End {
-			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name, forgetRemedy))
+			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name,
+				forgetRemedy))
 		}
 	}
 	r.site.Count("other_changes", 1)

@@ -270,7 +270,9 @@ func (f *feedFlow) startConsistent() {
 func (f *feedFlow) awaitWait(text string) {
 	f.t.Helper()
 	f.awaitThat("wait for "+text, func() bool {
-		return slices.ContainsFunc(f.job.Stats().Waits, func(w stats.Wait) bool { return strings.Contains(w.For, text) })
+		return slices.ContainsFunc(f.job.Stats().Waits, func(w stats.Wait) bool {
+			return strings.Contains(w.For, text)
+		})
 	})
 }
 

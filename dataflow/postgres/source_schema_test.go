@@ -21,14 +21,16 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 		{"CREATE TABLE items (id int, n int)", "has no primary key"},
 		{"CREATE TABLE items (id int PRIMARY KEY DEFERRABLE, n int)", "deferrable"},
 		{"CREATE TABLE items (id int, n int, PRIMARY KEY (id, n))", "its key is (id, n)"},
-		{"CREATE TABLE items (id int PRIMARY KEY, n text); ALTER TABLE items REPLICA IDENTITY FULL", "cannot hold column n"},
+		{"CREATE TABLE items (id int PRIMARY KEY, n text); ALTER TABLE items REPLICA IDENTITY FULL",
+			"cannot hold column n"},
 		{"CREATE TABLE items (id int PRIMARY KEY)", "matches none of the columns"},
 		{"CREATE TABLE items (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id) VIRTUAL)", "generated column n"},
 		{plain + "ALTER TABLE items ADD v int GENERATED ALWAYS AS (id), REPLICA IDENTITY FULL", "virtual column v"},
 		{plain + "CREATE TABLE child () INHERITS (items)", "inheritance"},
 		{"CREATE VIEW items AS SELECT 1 id, 1 n", "is a view"},
 		{"SELECT", "does not exist"},
-		{plain + "ALTER TABLE items REPLICA IDENTITY NOTHING", "run: ALTER TABLE public.items REPLICA IDENTITY DEFAULT"},
+		{plain + "ALTER TABLE items REPLICA IDENTITY NOTHING",
+			"run: ALTER TABLE public.items REPLICA IDENTITY DEFAULT"},
 		{plain + "ALTER TABLE items SET UNLOGGED", "run: ALTER TABLE public.items SET LOGGED"},
 	} {
 		db.Exec("DROP SCHEMA public CASCADE; CREATE SCHEMA public;" + c.create)
@@ -99,7 +101,8 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 
 func TestGeneratedColumn(t *testing.T) {
 	t.Parallel()
-	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id * 2) STORED)",
+	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id * 2) "+
+		"STORED)",
 		"ALTER TABLE items REPLICA IDENTITY FULL", "INSERT INTO items VALUES (1)"))
 	feedTable[int, feedItem](f, "items")
 	f.startConsistent()
@@ -114,7 +117,8 @@ func TestColumnsChange(t *testing.T) {
 	f := newItemFlow(t, pgtest.New(t))
 	f.Exec("INSERT INTO items SELECT i, i FROM generate_series(3, 300) i")
 	f.startConsistent()
-	f.Exec("ALTER TABLE items ADD gone text, ADD extra int DEFAULT 7; UPDATE items SET n = 1; ALTER TABLE items DROP gone")
+	f.Exec("ALTER TABLE items ADD gone text, ADD extra int DEFAULT 7; UPDATE items SET n = 1; ALTER TABLE items " +
+		"DROP gone")
 	f.Exec("VACUUM FULL items")
 	f.changeItems()
 	f.stop()
@@ -153,7 +157,8 @@ func TestChangesThatCannotBeMended(t *testing.T) {
 		"dropped":     {"DROP TABLE items", "does not exist"},
 		"made again":  {"DROP TABLE items;" + feedItems, "is another table"},
 		"another key": {"ALTER TABLE items DROP CONSTRAINT items_pkey", "no primary key"},
-		"unpublished": {"ALTER PUBLICATION SLOT DROP TABLE items; ALTER PUBLICATION SLOT ADD TABLE items", "publication"},
+		"unpublished": {"ALTER PUBLICATION SLOT DROP TABLE items; ALTER PUBLICATION SLOT ADD TABLE items",
+			"publication"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -171,7 +176,8 @@ func TestPartitions(t *testing.T) {
 	t.Parallel()
 	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)",
 		"CREATE TABLE low PARTITION OF items FOR VALUES FROM (0) TO (10)", "INSERT INTO items VALUES (1, 0), (2, 0)",
-		"CREATE TABLE high (n int, id int PRIMARY KEY); ALTER TABLE items ATTACH PARTITION high FOR VALUES FROM (10) TO (20)",
+		"CREATE TABLE high (n int, id int PRIMARY KEY); ALTER TABLE items ATTACH PARTITION high FOR VALUES FROM "+
+			"(10) TO (20)",
 		"CREATE PUBLICATION leaves FOR TABLE items"))
 	feedTable[int, feedItem](f, "items")
 	f.opts = append(f.opts, postgres.Publication("leaves"))

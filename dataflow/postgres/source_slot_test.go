@@ -71,7 +71,8 @@ func TestQuietTablesMoveTheSlot(t *testing.T) {
 // newBlockedFlow returns a flow that is in a step with more changes behind it than all buffers hold.
 func newBlockedFlow(t *testing.T, db pgtest.DB, url string) (f *feedFlow, release func()) {
 	const rows = 300
-	db.Exec("CREATE TABLE items (id int PRIMARY KEY, n int, filler text); ALTER TABLE items ALTER filler SET STORAGE EXTERNAL")
+	db.Exec("CREATE TABLE items (id int PRIMARY KEY, n int, filler text); ALTER TABLE items ALTER filler SET " +
+		"STORAGE EXTERNAL")
 	f = newFeedFlow(t, db)
 	f.from.URL = url
 	entered, released := make(chan struct{}), make(chan struct{})
@@ -115,7 +116,9 @@ func TestServerIsAway(t *testing.T) {
 			f.start()
 		}
 		if i == 2 {
-			f.awaitThat("answer of why", func() bool { return strings.Contains(fmt.Sprint(f.job.Stats().Why()), server.Address()) })
+			f.awaitThat("answer of why", func() bool {
+				return strings.Contains(fmt.Sprint(f.job.Stats().Why()), server.Address())
+			})
 		}
 		server.Start()
 		f.changeItems()
@@ -215,7 +218,8 @@ func TestOtherServers(t *testing.T) {
 	behind.Start()
 	behind.Promote()
 	for want, url := range map[string]string{
-		"restored from a backup": backup.URL(), "lost in a failover": behind.URL(), "system identifier": pgtest.New(t).URL,
+		"restored from a backup": backup.URL(), "lost in a failover": behind.URL(),
+		"system identifier": pgtest.New(t).URL,
 	} {
 		f.from.URL = url
 		f.start()

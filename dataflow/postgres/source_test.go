@@ -131,7 +131,8 @@ func feedWriters(t *testing.T, db pgtest.DB) (stop func()) {
 
 func TestFeedChanges(t *testing.T) {
 	t.Parallel()
-	f := newFeedFlow(t, pgtest.New(t, feedItems, "CREATE TABLE notes (id int, n int)", "INSERT INTO notes VALUES (0, 0)",
+	f := newFeedFlow(t, pgtest.New(t, feedItems, "CREATE TABLE notes (id int, n int)",
+		"INSERT INTO notes VALUES (0, 0)",
 		"ALTER TABLE notes REPLICA IDENTITY FULL"))
 	feedChanges[int, feedItem](f, "items", nil)
 	feedChanges[struct{}, feedItem](f, "notes", nil, postgres.NoSnapshot())
@@ -239,7 +240,8 @@ func TestFeedValues(t *testing.T) {
 	var refused *dataflowtest.Collected[dataflow.DeadLetter]
 	f.opts = append(f.opts, dataflow.OnError[postgres.Event](dataflow.To(&letters)))
 	f.tables = append(f.tables, func(feed *postgres.Feed) {
-		got = dataflowtest.Collect(postgres.ReadChanges[int, feedValues](feed, "v", "v"), "out", dataflow.Parallelism(1))
+		got = dataflowtest.Collect(postgres.ReadChanges[int, feedValues](feed, "v", "v"), "out",
+			dataflow.Parallelism(1))
 		refused = dataflowtest.Collect(letters, "letters", dataflow.Parallelism(1))
 	})
 	f.startConsistent()
@@ -357,7 +359,8 @@ func TestLastWindowCloses(t *testing.T) {
 	f.tables = append(f.tables, func(feed *postgres.Feed) {
 		all := dataflow.WindowAll(postgres.ReadChanges[int, feedItem](feed, "items", "items"), "all",
 			window.Tumbling(100*time.Millisecond))
-		panes = dataflowtest.Collect(dataflow.Aggregate(all, "count", agg.Count[postgres.Change[int, feedItem]]()), "out")
+		panes = dataflowtest.Collect(dataflow.Aggregate(all, "count", agg.Count[postgres.Change[int, feedItem]]()),
+			"out")
 	})
 	f.start()
 	f.awaitThat("window of the snapshot", func() bool { return len(panes.Values()) == 1 })

@@ -132,8 +132,8 @@ func (r *reader) commit(message []byte) error {
 	return nil
 }
 
-// applySteps takes those steps of a message that the position lacks, as far as the batch has room. A step makes a record
-// for each reader of the table at most: the first removes the old key, and the second sets the new one.
+// applySteps takes those steps of a message that the position lacks, as far as the batch has room. A step makes a
+// record for each reader of the table at most: the first removes the old key, and the second sets the new one.
 func (r *reader) applySteps(message []byte) (isDone bool, err error) {
 	s := r.stream
 	if message[0] != 'T' {

@@ -385,6 +385,14 @@ func Unused(t *Tree) (unused []string) {
 
 // pauses has the test files that may wait for some time in real time, each with the reason.
 var pauses = map[string]string{
+	"dataflow/postgres/internal/judge/child_test.go":   "a step is slow",
+	"dataflow/postgres/internal/judge/cluster_test.go": "a server is polled",
+	"dataflow/postgres/internal/judge/large_test.go":   "a server is polled",
+	"dataflow/postgres/internal/judge/pgbench_test.go": "a server is polled, and faults come at any time",
+	"dataflow/postgres/internal/judge/speed_test.go":   "a gauge is polled",
+	"dataflow/postgres/source_test.go":                 "a step is slow",
+	"test/system/readers/source_test.go":               "output is polled, in virtual time",
+
 	"test/system/bucket/behind_test.go":         "the bucket falls behind, in virtual time",
 	"test/system/bucket/costs_test.go":          "a flow runs or idles, in virtual time",
 	"test/system/bucket/faults_test.go":         "faults come at any time, in virtual time",

@@ -57,7 +57,9 @@ func testUnits(t *testing.T, end string) {
 		cfg.Hosts, cfg.Fabric = 2, fabric.Connect
 	case "micro-batches":
 		cfg.MicroBatch = &actors.MicroBatch{
-			Interval: 20 * time.Millisecond, Every: 1, Policy: func() governor.BatchPolicy { return governor.FixedBatch(50) },
+			Interval: 20 * time.Millisecond, Every: 1, Policy: func() governor.BatchPolicy {
+				return governor.FixedBatch(50)
+			},
 		}
 	}
 	j := start(t, cfg, copyTo(out, s))
@@ -124,7 +126,8 @@ func TestQuietSplitClosesWindows(t *testing.T) {
 		start(t, actors.Config{Dir: t.TempDir()}, func(g *dataflow.Graph) {
 			in := dataflow.Read(g, "in", s, dataflow.EventTime(func(record) time.Time { return at }, 0))
 			all := dataflow.KeyBy(in, "all", func(record) int { return 0 })
-			panes := dataflow.Aggregate(dataflow.Window(all, window.Tumbling(time.Second)), "count", agg.Count[record]())
+			panes := dataflow.Aggregate(dataflow.Window(all, window.Tumbling(time.Second)), "count",
+				agg.Count[record]())
 			n := dataflow.Map(panes, "n", func(p window.Pane[int, int64]) int64 { return p.Value })
 			dataflow.Write(n, "out", out.Sink())
 		})
@@ -182,7 +185,8 @@ func TestForgetCommand(t *testing.T) {
 	}
 
 	s.failure = errors.New("the service is away")
-	if out, code := execute(flow, "forget", "-state", dir); code != 1 || !strings.Contains(out, "is away") || !hasState() {
+	if out, code := execute(flow, "forget", "-state", dir); code != 1 || !strings.Contains(out,
+		"is away") || !hasState() {
 		t.Errorf("while the service is away: exit code %d, state kept: %v: %s", code, hasState(), out)
 	}
 	s.failure, s.forgotten = nil, nil

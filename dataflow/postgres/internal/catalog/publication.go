@@ -112,7 +112,8 @@ func (s *Server) CheckOwner(tables []*Table) error {
 			byOwner+statement)
 	}
 	if !s.MayCreate {
-		return refuse("user %s may not create a publication; run: GRANT CREATE ON DATABASE %s TO %[1]s", s.User, s.Database)
+		return refuse("user %s may not create a publication; run: GRANT CREATE ON DATABASE %s TO %[1]s", s.User,
+			s.Database)
 	}
 	return nil
 }
@@ -126,7 +127,8 @@ func (s *Server) CheckMember(p *Publication, t *Table, columns []schema.Column) 
 	})
 	switch {
 	case p.Exists && !p.IsWhole, !isMember && hasPartition, missing >= 0 && columns[missing].Generated:
-		return refuse("publication %s lacks changes of table %s; run: ALTER PUBLICATION %[1]s SET %[3]s", p.sql(), t.SQL,
+		return refuse("publication %s lacks changes of table %s; run: ALTER PUBLICATION %[1]s SET %[3]s", p.sql(),
+			t.SQL,
 			s.options())
 	case !isMember:
 		return refuse("publication %s does not have table %s under its own name; unless it is a partition of a table "+

@@ -46,7 +46,8 @@ func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
 	case s.Version < minVersion:
 		return nil, refuse("the server has version %d; changes can be read from version %d on", s.Version, minVersion)
 	case s.WALLevel != "logical":
-		return nil, refuse("the server has wal_level = %s; restart it after you run: ALTER SYSTEM SET wal_level = logical",
+		return nil, refuse("the server has wal_level = %s; restart it after you run: ALTER SYSTEM SET wal_level = "+
+			"logical",
 			s.WALLevel)
 	case s.MaxSenders == 0:
 		return nil, refuse("the server allows no replication; restart it after you run: " +

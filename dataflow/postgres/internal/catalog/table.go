@@ -128,7 +128,8 @@ func (s *Server) Check(t *Table, n Needs) error {
 		"changes; run: ALTER ROLE %s BYPASSRLS", s.User)
 	problem(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
 		"the key anew without DEFERRABLE")
-	problem(len(t.Key) == 0 && n.Key && !t.IsDeferrable, "has no primary key; run: ALTER TABLE %s ADD PRIMARY KEY (...)",
+	problem(len(t.Key) == 0 && n.Key && !t.IsDeferrable,
+		"has no primary key; run: ALTER TABLE %s ADD PRIMARY KEY (...)",
 		t.SQL)
 	problem(t.Identity == 'n', "logs no keys, so its updates would fail; run: ALTER TABLE %s REPLICA IDENTITY DEFAULT",
 		t.SQL)
@@ -142,8 +143,9 @@ func (s *Server) Check(t *Table, n Needs) error {
 
 	for _, c := range t.Columns {
 		isVirtual, isRead := t.Details[c.Number].IsVirtual, slices.Contains(n.Columns, c) || slices.Contains(t.Key, c)
-		problem(isRead && c.Generated && (isVirtual || s.Version < 18), "has the generated column %s, which the server "+
-			"does not send; remove its field", c.SQL)
+		problem(isRead && c.Generated && (isVirtual || s.Version < 18),
+			"has the generated column %s, which the server "+
+				"does not send; remove its field", c.SQL)
 		problem(isVirtual && t.Identity == 'f', "has the virtual column %s and REPLICA IDENTITY FULL, so its updates "+
 			"would fail; make the column STORED", c.SQL)
 	}

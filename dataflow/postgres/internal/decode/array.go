@@ -31,7 +31,8 @@ func arraySetter(t reflect.Type, oid uint32) setter {
 		return nil
 	}
 	set, isNested := setterOf(t.Elem(), element), false
-	if e := t.Elem(); e.Kind() == reflect.Slice && e.Elem().Kind() != reflect.Uint8 && (set == nil || element == unknown) {
+	if e := t.Elem(); e.Kind() == reflect.Slice && e.Elem().Kind() != reflect.Uint8 &&
+		(set == nil || element == unknown) {
 		set, isNested = setterOf(e, oid), true
 	}
 	if set == nil {

@@ -43,7 +43,8 @@ func setTime(text []byte, p unsafe.Pointer) error {
 	if isBC {
 		parts[0] = 1 - parts[0]
 	}
-	*(*time.Time)(p) = time.Date(parts[0], time.Month(parts[1]), parts[2], parts[3], parts[4], parts[5], parts[6], time.UTC)
+	*(*time.Time)(p) = time.Date(parts[0], time.Month(parts[1]), parts[2], parts[3], parts[4], parts[5], parts[6],
+		time.UTC)
 	return nil
 }
 

@@ -67,10 +67,14 @@ func copyBench(g *dataflow.Graph, s spec) {
 			return a, true
 		})
 	postgres.WriteTable(accounts, "accounts-out", to("accounts"))
-	postgres.WriteTable(postgres.ReadTable[int, teller](feed, "tellers", "pgbench_tellers"), "tellers-out", to("tellers"))
-	postgres.WriteTable(postgres.ReadTable[int, branch](feed, "branches", "pgbench_branches"), "branches-out", to("branches"))
+	postgres.WriteTable(postgres.ReadTable[int, teller](feed, "tellers", "pgbench_tellers"), "tellers-out",
+		to("tellers"))
+	postgres.WriteTable(postgres.ReadTable[int, branch](feed, "branches", "pgbench_branches"), "branches-out",
+		to("branches"))
 	history := postgres.ReadChanges[struct{}, payment](feed, "history", "pgbench_history", postgres.NoSnapshot())
-	postgres.Write(dataflow.Map(history, "payment", func(c postgres.Change[struct{}, payment]) payment { return c.Row }),
+	postgres.Write(dataflow.Map(history, "payment", func(c postgres.Change[struct{}, payment]) payment {
+		return c.Row
+	}),
 		"history-out", to("history"))
 }
 

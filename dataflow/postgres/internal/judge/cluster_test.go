@@ -70,7 +70,8 @@ func TestForgetDropsTheSlot(t *testing.T) {
 	address := fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
 	background(t, "node", "-name", "a", "-listen", address, "-data", t.TempDir())
 	await("job", func() bool {
-		return execute(t.Context(), t.Output(), append([]string{"submit", "-to", address, "-apply", "copy"}, flags...)...) == 0
+		return execute(t.Context(), t.Output(), append([]string{"submit", "-to", address, "-apply", "copy"},
+			flags...)...) == 0
 	})
 	await("row", hasRow)
 	run("1", "cancel", "-to", address, "copy")

@@ -13,7 +13,8 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
-var rows = flag.Int("rows", 30_000, "rows of the transaction in TestLargeTransaction; from a million on, it checks memory")
+var rows = flag.Int("rows", 30_000, "rows of the transaction in TestLargeTransaction; from a million on, it checks "+
+	"memory")
 
 func TestLargeTransaction(t *testing.T) {
 	t.Parallel()

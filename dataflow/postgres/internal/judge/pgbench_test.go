@@ -53,12 +53,16 @@ func TestPgbench(t *testing.T) {
 	b := newBench(t)
 	b.spec.IsSlow = true
 	b.start()
-	b.await("the slot", func() bool { return b.number("SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") > 0 })
+	b.await("the slot", func() bool {
+		return b.number("SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") > 0
+	})
 	stopLoad := b.repeat(b.pay)
 
 	for range 2 + *faults/20 {
 		before := b.number("SELECT count(*) FROM copy.accounts")
-		b.await("more rows", func() bool { return b.number("SELECT count(*) FROM copy.accounts") > min(before, 99_999) })
+		b.await("more rows", func() bool {
+			return b.number("SELECT count(*) FROM copy.accounts") > min(before, 99_999)
+		})
 		t.Logf("kill with %d of 100000 accounts in the copy", b.number("SELECT count(*) FROM copy.accounts"))
 		b.kill()
 	}
@@ -76,17 +80,20 @@ func TestPgbench(t *testing.T) {
 
 	for table, columns := range tables {
 		source, copied := "SELECT "+columns+" FROM pgbench_"+table, "TABLE copy."+table
-		if rows := b.db().Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " + source + ")"); rows != nil {
+		if rows := b.db().Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " +
+			"" + source + ")"); rows != nil {
 			t.Errorf("%d rows of %s differ, such as %s", len(rows), table, rows[0])
 		}
 	}
-	t.Logf("%d transactions; the balances agreed in %d reads", b.number("SELECT count(*) FROM copy.history"), reads.Load())
+	t.Logf("%d transactions; the balances agreed in %d reads", b.number("SELECT count(*) FROM copy.history"),
+		reads.Load())
 }
 
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, spec: spec{URL: "@" + filepath.Join(t.TempDir(), "url"), Dir: t.TempDir()}}
 	b.use(pgserver.Start(t, "max_wal_size = 128MB", "min_wal_size = 32MB"))
-	if out, err := exec.Command(pgserver.Program(t, "pgbench"), "-iq", "-I", "dtGp", b.server.URL()).CombinedOutput(); err != nil {
+	if out, err := exec.Command(pgserver.Program(t, "pgbench"), "-iq", "-I", "dtGp",
+		b.server.URL()).CombinedOutput(); err != nil {
 		t.Fatalf("pgbench: %v\n%s", err, out)
 	}
 	b.db().Exec("CREATE SCHEMA copy; ALTER TABLE pgbench_history REPLICA IDENTITY FULL")
@@ -161,7 +168,8 @@ const clients = 2
 
 // pay runs pgbench for a while. It fails while the server is away.
 func (b *bench) pay(ctx context.Context) {
-	_ = exec.CommandContext(ctx, pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300", "-T", "1",
+	_ = exec.CommandContext(ctx, pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300",
+		"-T", "1",
 		*b.url.Load()).Run()
 }
 

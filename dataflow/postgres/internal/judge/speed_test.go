@@ -29,8 +29,8 @@ type order struct {
 	Status       string
 }
 
-// BenchmarkChanges compares the CPU time of a flow that reads changes with that of a loop on pglogrepl, which decodes the
-// same changes into the same struct. Run it with -benchtime 1x.
+// BenchmarkChanges compares the CPU time of a flow that reads changes with that of a loop on pglogrepl, which decodes
+// the same changes into the same struct. Run it with -benchtime 1x.
 func BenchmarkChanges(b *testing.B) {
 	const changes = 400_000
 	for _, size := range []int{1000, 4} {
@@ -41,7 +41,8 @@ func BenchmarkChanges(b *testing.B) {
 			dir := b.TempDir()
 			readByFlow(b, db, dir, 0)
 			db.Exec(fmt.Sprintf(`DO $$ BEGIN FOR t IN 0..%d LOOP
-				INSERT INTO orders SELECT i, i %% 1000, i / 8.0, 'shipped' FROM generate_series(t * %d + 1, (t + 1) * %[2]d) i;
+				INSERT INTO orders SELECT i, i %% 1000, i / 8.0, 'shipped'
+				FROM generate_series(t * %d + 1, (t + 1) * %[2]d) i;
 				COMMIT; END LOOP; END $$`, changes/size-1, size))
 
 			bare := cpuTime(func() { readByLoop(b, db, changes) })
@@ -67,7 +68,8 @@ func readByFlow(b *testing.B, db pgtest.DB, dir string, last int64) {
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	flow := dataflow.Define("read", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		changes := postgres.ReadChanges[int64, order](postgres.Follow(g, "feed", postgres.Database{URL: db.URL}), "orders", "orders")
+		changes := postgres.ReadChanges[int64, order](postgres.Follow(g, "feed", postgres.Database{URL: db.URL}),
+			"orders", "orders")
 		dataflowtest.Collect(dataflow.Filter(changes, "last", func(c postgres.Change[int64, order]) bool {
 			if c.Row.ID == last {
 				stop()
@@ -79,7 +81,8 @@ func readByFlow(b *testing.B, db pgtest.DB, dir string, last int64) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	j, err := actors.New(g, actors.Config{Dir: dir, Parallelism: 1, CheckpointInterval: time.Second, Logger: slog.New(slog.DiscardHandler)})
+	j, err := actors.New(g, actors.Config{Dir: dir, Parallelism: 1, CheckpointInterval: time.Second,
+		Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -63,7 +63,8 @@ func (s *Shape) Compare(now *Shape) Difference {
 		return Difference{Suspect: "partitions have come or gone; the stream has neither the rows that were attached " +
 			"nor those that were detached"}
 	case isRewritten:
-		return Difference{Suspect: "files have been replaced; that is harmless after VACUUM FULL, but the stream does " +
+		return Difference{Suspect: "files have been replaced; that is harmless after VACUUM FULL, but the stream " +
+			"does " +
 			"not report that a partition was truncated"}
 	}
 	return Difference{}

@@ -46,7 +46,8 @@ func Connect(ctx context.Context, config *pgconn.Config) (*Conn, error) {
 func (c *Conn) Start(ctx context.Context, slot, publication string, from position.LSN, period time.Duration) error {
 	names := strings.ReplaceAll(pgx.Identifier{publication}.Sanitize(), "'", "''")
 	err := pglogrepl.StartReplication(ctx, c.PgConn, pgx.Identifier{slot}.Sanitize(), pglogrepl.LSN(from),
-		pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + names + "'"}})
+		pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'",
+			"publication_names '" + names + "'"}})
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,8 @@ func (c *Conn) Confirm(at position.LSN) error {
 // appendStatus appends a standby status update. Package pglogrepl would send the received place if flushed is 0.
 func (c *Conn) appendStatus(b []byte, flushed position.LSN, wantsReply bool) []byte {
 	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
-	for _, n := range []uint64{c.received.Load(), uint64(flushed), uint64(flushed), uint64(time.Now().UnixMicro() - epoch)} {
+	for _, n := range []uint64{c.received.Load(), uint64(flushed), uint64(flushed),
+		uint64(time.Now().UnixMicro() - epoch)} {
 		data = binary.BigEndian.AppendUint64(data, n)
 	}
 	if data = append(data, 0); wantsReply {
