@@ -53,6 +53,7 @@ func TestPgbench(t *testing.T) {
 	b := newBench(t)
 	b.spec.IsSlow = true
 	b.start()
+	defer func() { _ = b.child.Signal(syscall.SIGKILL); b.child.Broken(t, &report{}) }()
 	b.await("the slot", func() bool {
 		return b.number("SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") > 0
 	})
@@ -103,7 +104,6 @@ func newBench(t *testing.T) *bench {
 			b.db().Exec("ALTER TABLE copy." + table + " ADD PRIMARY KEY (" + columns[:3] + ")")
 		}
 	}
-	t.Cleanup(func() { _ = b.child.Signal(syscall.SIGKILL); b.child.Broken(t, &report{}) })
 	return b
 }
 
