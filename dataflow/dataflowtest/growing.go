@@ -186,7 +186,8 @@ func (f *follower[T]) read(c operator.Committed) {
 		f.mu.Lock()
 		f.reached[c.Split.ID], f.got = c, append(f.got, in.Values()...)
 		f.readers[c.Split.ID] = r
-		if delete(f.inUnit, c.Split.ID); !c.Done && isInUnit(r) {
+		delete(f.inUnit, c.Split.ID)
+		if !c.Done && isInUnit(r) {
 			f.inUnit[c.Split.ID] = true
 		}
 		f.mu.Unlock()

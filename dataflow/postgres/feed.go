@@ -47,7 +47,8 @@ func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOp
 // drops it.
 func Publication(name string) dataflow.ReadOption[Event] {
 	return feedOption("Publication", func(s *source, _ *plan.SourceSpec) error {
-		if s.publication = name; name == "" {
+		s.publication = name
+		if name == "" {
 			return errors.New("the name is empty")
 		}
 		return nil
@@ -69,7 +70,8 @@ func CommitTime() dataflow.ReadOption[Event] {
 // fit this time into -stop-timeout.
 func MaxTransactionWait(d time.Duration) dataflow.ReadOption[Event] {
 	return feedOption("MaxTransactionWait", func(s *source, _ *plan.SourceSpec) error {
-		if s.transactionWait = d; d <= 0 {
+		s.transactionWait = d
+		if d <= 0 {
 			return fmt.Errorf("%v; want more than 0", d)
 		}
 		return nil

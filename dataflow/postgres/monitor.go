@@ -150,7 +150,8 @@ func (m *monitor) showAwaited(name string) {
 		return
 	}
 	m.endWait()
-	if m.awaited, m.endWait = name, func() {}; name != "" {
+	m.awaited, m.endWait = name, func() {}
+	if name != "" {
 		m.endWait = m.site.Wait("the end of the open transaction of " + name + " in " + m.db.address())
 	}
 }

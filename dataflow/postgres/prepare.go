@@ -145,7 +145,8 @@ func (r *reader) createSlot(isPublicationNew bool) error {
 	if err == nil && slot == nil {
 		done := r.monitor.nameTransactions()
 		err = c.server.CreateSlot(c.ctx, c.conn, r.slot)
-		if done(); err == nil {
+		done()
+		if err == nil {
 			slot, err = catalog.DescribeSlot(c.ctx, c.conn, r.slot)
 		}
 	}
@@ -200,7 +201,8 @@ func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
 	}
 
 	for _, b := range all {
-		if b.progress = r.at.Tables[b.step]; isUnread(b) {
+		b.progress = r.at.Tables[b.step]
+		if isUnread(b) {
 			t := &position.Table{Shape: b.shape(p), Label: b.label, Done: b.skipsSnapshot}
 			if b.progress != nil && !b.skipsSnapshot {
 				t.Resume = end

@@ -25,7 +25,8 @@ func (s *source) setContinues(split *openSplit, limit time.Duration) {
 	if split.continues > 0 {
 		s.cut.openUnits--
 	}
-	if split.continues = limit; limit > 0 {
+	split.continues = limit
+	if limit > 0 {
 		s.cut.openUnits++
 	}
 }

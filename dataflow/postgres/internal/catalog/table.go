@@ -118,7 +118,8 @@ func (s *Server) Check(t *Table, n Needs) error {
 			errs = append(errs, refuse("table %s %s", t.SQL, fmt.Sprintf(format, args...)))
 		}
 	}
-	if problem(t.Kind != 'r' && t.Kind != 'p', "is a view or a foreign table, which has no changes"); errs != nil {
+	problem(t.Kind != 'r' && t.Kind != 'p', "is a view or a foreign table, which has no changes")
+	if errs != nil {
 		return errs[0]
 	}
 

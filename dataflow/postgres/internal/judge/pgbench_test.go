@@ -183,7 +183,8 @@ func (b *bench) checkBalances(ctx context.Context, reads *atomic.Int64) {
 	const query = `SELECT (SELECT sum(abalance) FROM copy.accounts), (SELECT sum(tbalance) FROM copy.tellers),
 		(SELECT sum(bbalance) FROM copy.branches), (SELECT sum(delta) FROM copy.history)`
 	for sums := [4]int64{}; conn.QueryRow(ctx, query).Scan(&sums[0], &sums[1], &sums[2], &sums[3]) == nil; {
-		if reads.Add(1); sums != [4]int64{sums[0], sums[0], sums[0], sums[0]} {
+		reads.Add(1)
+		if sums != [4]int64{sums[0], sums[0], sums[0], sums[0]} {
 			b.t.Errorf("accounts, tellers, branches and history of the copy have the sums %v", sums)
 		}
 		<-time.After(100 * time.Millisecond)
@@ -223,7 +224,8 @@ func (b *bench) kill() {
 		b.t.Errorf("the flow has restarted by itself:\n%s", b.child.Said())
 	}
 	_ = b.child.Signal(syscall.SIGKILL)
-	if b.child.Wait(b.t, &report{}); !b.child.Killed {
+	b.child.Wait(b.t, &report{})
+	if !b.child.Killed {
 		b.t.Fatalf("the flow has ended:\n%s", b.child.Said())
 	}
 	b.start()

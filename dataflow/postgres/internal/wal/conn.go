@@ -84,7 +84,8 @@ func (c *Conn) appendStatus(b []byte, flushed position.LSN, wantsReply bool) []b
 		uint64(time.Now().UnixMicro() - epoch)} {
 		data = binary.BigEndian.AppendUint64(data, n)
 	}
-	if data = append(data, 0); wantsReply {
+	data = append(data, 0)
+	if wantsReply {
 		data[len(data)-1] = 1
 	}
 	b, _ = (&pgproto3.CopyData{Data: data}).Encode(b) // it fails only for huge messages
