@@ -44,7 +44,8 @@ func (r *reader) describe(message []byte) error {
 	}
 
 	_, isKnown := r.stream.relations[m.RelationID]
-	if r.stream.relations[m.RelationID] = rel; isKnown && len(rel.layouts) > 0 { // it may have been altered
+	r.stream.relations[m.RelationID] = rel
+	if isKnown && len(rel.layouts) > 0 { // it may have been altered
 		return r.review()
 	}
 	return nil
@@ -205,7 +206,8 @@ func (l *layout) decodeRow(c *wal.Change, head *changeHead, row unsafe.Pointer) 
 		if v.IsUnchanged {
 			v = c.Old[at]
 		}
-		if size += len(v.Text); err == nil {
+		size += len(v.Text)
+		if err == nil {
 			err = l.row[i].decode(v.Text, row)
 		}
 	}
@@ -219,7 +221,8 @@ func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err er
 	}
 	head.before = reflect.New(l.followed.row).UnsafePointer()
 	for i, at := range l.rowAt {
-		if size += len(c.Old[at].Text); err == nil {
+		size += len(c.Old[at].Text)
+		if err == nil {
 			err = l.row[i].decode(c.Old[at].Text, head.before)
 		}
 	}

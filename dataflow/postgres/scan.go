@@ -86,7 +86,8 @@ func (s *scan) query(continues bool, rangeRows int) string {
 	if continues {
 		query += " WHERE (" + strings.Join(order, ", ") + ") > (" + strings.Join(after, ", ") + ")"
 	}
-	if query += " ORDER BY " + strings.Join(order, ", "); s.limit > 0 {
+	query += " ORDER BY " + strings.Join(order, ", ")
+	if s.limit > 0 {
 		query += fmt.Sprint(" LIMIT ", s.limit)
 	}
 	return query
@@ -110,7 +111,8 @@ func (r *reader) readRange() error {
 		return err
 	}
 
-	if r.scan = nil; isDone {
+	r.scan = nil
+	if isDone {
 		r.site.Log.Info("read the rows of a table", "table", s.table.SQL)
 	}
 	_, err = r.session.conn.Exec(r.session.ctx, "COMMIT")

@@ -225,7 +225,8 @@ func (f *feedFlow) awaitRows(table, query string) {
 	f.await(func() string {
 		rows := map[string]string{}
 		for _, l := range f.lines(table) {
-			if rows[l.Key] = l.Row; l.Op == "delete" {
+			rows[l.Key] = l.Row
+			if l.Op == "delete" {
 				delete(rows, l.Key)
 			}
 		}

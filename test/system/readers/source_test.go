@@ -97,7 +97,8 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[record]) error {
 	}
 	for continued := r.next%r.unit != 0; !in.Full() && in.Len() < 5; {
 		in.Append(record{r.split, r.next}, operator.MinTimestamp)
-		if r.next++; r.next == r.end {
+		r.next++
+		if r.next == r.end {
 			return io.EOF
 		}
 		if r.next == r.stall || continued && r.next%r.unit == 0 {
