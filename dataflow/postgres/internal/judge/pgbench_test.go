@@ -220,7 +220,8 @@ func (b *bench) causeFaults() {
 }
 
 func (b *bench) kill() {
-	if strings.Contains(b.child.Said(), "restarting") {
+	// The sinks repeat their start while the server is away. An attempt that has begun must last.
+	if _, running, _ := strings.Cut(b.child.Said(), "msg=resuming"); strings.Contains(running, "restarting") {
 		b.t.Errorf("the flow has restarted by itself:\n%s", b.child.Said())
 	}
 	_ = b.child.Signal(syscall.SIGKILL)
