@@ -150,7 +150,8 @@ func (m *monitor) showAwaited(name string) {
 		return
 	}
 	m.endWait()
-	if m.awaited, m.endWait = name, func() {}; name != "" {
+	m.awaited, m.endWait = name, func() {}
+	if name != "" {
 		m.endWait = m.site.Wait("the end of the open transaction of " + name + " in " + m.db.address())
 	}
 }
@@ -176,7 +177,8 @@ func (m *monitor) confirm(at position.Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.wasLoading && !at.Loading {
-		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment", "lsn", at.LSN)
+		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment",
+			"lsn", at.LSN)
 	}
 	m.wasLoading = at.Loading
 	m.isConsistent.Store(!at.Loading)

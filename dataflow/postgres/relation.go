@@ -44,7 +44,8 @@ func (r *reader) describe(message []byte) error {
 	}
 
 	_, isKnown := r.stream.relations[m.RelationID]
-	if r.stream.relations[m.RelationID] = rel; isKnown && len(rel.layouts) > 0 { // it may have been altered
+	r.stream.relations[m.RelationID] = rel
+	if isKnown && len(rel.layouts) > 0 { // it may have been altered
 		return r.review()
 	}
 	return nil
@@ -59,7 +60,8 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
 			err = fmt.Errorf("column %s was not in the key; %s", c.SQL, forgetRemedy)
 		case i < 0 && l.skipsSnapshot:
-			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change", c.SQL)
+			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
+				c.SQL)
 		case i < 0 || !isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type:
 			err = fmt.Errorf("column %s was missing or had another type; %s", c.SQL, rereadRemedy)
 		}
@@ -111,7 +113,8 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 func (r *reader) skipOther(rel *relation, oid uint32) error {
 	for _, b := range r.bindings {
 		if _, isPartition := b.progress.Shape.Files[oid]; isPartition && r.stream.commit >= b.progress.End {
-			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name, forgetRemedy))
+			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name,
+				forgetRemedy))
 		}
 	}
 	r.site.Count("other_changes", 1)
@@ -203,7 +206,8 @@ func (l *layout) decodeRow(c *wal.Change, head *changeHead, row unsafe.Pointer) 
 		if v.IsUnchanged {
 			v = c.Old[at]
 		}
-		if size += len(v.Text); err == nil {
+		size += len(v.Text)
+		if err == nil {
 			err = l.row[i].decode(v.Text, row)
 		}
 	}
@@ -217,7 +221,8 @@ func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err er
 	}
 	head.before = reflect.New(l.followed.row).UnsafePointer()
 	for i, at := range l.rowAt {
-		if size += len(c.Old[at].Text); err == nil {
+		size += len(c.Old[at].Text)
+		if err == nil {
 			err = l.row[i].decode(c.Old[at].Text, head.before)
 		}
 	}

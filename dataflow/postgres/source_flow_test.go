@@ -225,7 +225,8 @@ func (f *feedFlow) awaitRows(table, query string) {
 	f.await(func() string {
 		rows := map[string]string{}
 		for _, l := range f.lines(table) {
-			if rows[l.Key] = l.Row; l.Op == "delete" {
+			rows[l.Key] = l.Row
+			if l.Op == "delete" {
 				delete(rows, l.Key)
 			}
 		}
@@ -270,7 +271,9 @@ func (f *feedFlow) startConsistent() {
 func (f *feedFlow) awaitWait(text string) {
 	f.t.Helper()
 	f.awaitThat("wait for "+text, func() bool {
-		return slices.ContainsFunc(f.job.Stats().Waits, func(w stats.Wait) bool { return strings.Contains(w.For, text) })
+		return slices.ContainsFunc(f.job.Stats().Waits, func(w stats.Wait) bool {
+			return strings.Contains(w.For, text)
+		})
 	})
 }
 

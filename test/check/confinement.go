@@ -106,6 +106,11 @@ var allowances = []allowance{
 	{"dataflow/postgres/lookup.go", []power{clock}, "rows expire, and a query times out"},
 	{"dataflow/postgres/internal/lookup/cache.go", []power{lock}, "the calls of all subtasks share the rows"},
 	{"examples/shop/play.go", []power{spawn, clock, random}, "it trades at random, and receives alerts meanwhile"},
+	{"dataflow/postgres/monitor.go", []power{spawn, lock, atomic, clock}, "the slot is watched while its reader waits"},
+	{"dataflow/postgres/internal/wal/conn.go", []power{spawn, lock, atomic, clock},
+		"the server needs reports while nobody reads"},
+	{"dataflow/postgres/internal/wal/socket.go", []power{atomic, clock}, "reads are gathered, and end after silence"},
+	{"dataflow/postgres/internal/pgtest/slots.go", []power{clock}, "a wait for a standby has an end"},
 	{"dataflow/blob/dir.go", []power{spawn, atomic}, "a call to a file server that is away cannot be interrupted"},
 	{"dataflow/blob/blobtest/*.go", []power{spawn, lock}, "stores get several requests at a time"},
 	{"dataflow/objects/blobs.go", []power{atomic}, "requests share what is known of the bucket"},
@@ -386,6 +391,14 @@ func Unused(t *Tree) (unused []string) {
 
 // pauses has the test files that may wait for some time in real time, each with the reason.
 var pauses = map[string]string{
+	"dataflow/postgres/internal/judge/child_test.go":   "a step is slow",
+	"dataflow/postgres/internal/judge/cluster_test.go": "a server is polled",
+	"dataflow/postgres/internal/judge/large_test.go":   "a server is polled",
+	"dataflow/postgres/internal/judge/pgbench_test.go": "a server is polled, and faults come at any time",
+	"dataflow/postgres/internal/judge/speed_test.go":   "a gauge is polled",
+	"dataflow/postgres/source_test.go":                 "a step is slow",
+	"test/system/readers/source_test.go":               "output is polled, in virtual time",
+
 	"test/system/bucket/behind_test.go":         "the bucket falls behind, in virtual time",
 	"test/system/bucket/costs_test.go":          "a flow runs or idles, in virtual time",
 	"test/system/bucket/faults_test.go":         "faults come at any time, in virtual time",

@@ -53,12 +53,17 @@ func TestPgbench(t *testing.T) {
 	b := newBench(t)
 	b.spec.IsSlow = true
 	b.start()
-	b.await("the slot", func() bool { return b.number("SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") > 0 })
+	defer func() { _ = b.child.Signal(syscall.SIGKILL); b.child.Broken(t, &report{}) }()
+	b.await("the slot", func() bool {
+		return b.number("SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") > 0
+	})
 	stopLoad := b.repeat(b.pay)
 
 	for range 2 + *faults/20 {
 		before := b.number("SELECT count(*) FROM copy.accounts")
-		b.await("more rows", func() bool { return b.number("SELECT count(*) FROM copy.accounts") > min(before, 99_999) })
+		b.await("more rows", func() bool {
+			return b.number("SELECT count(*) FROM copy.accounts") > min(before, 99_999)
+		})
 		t.Logf("kill with %d of 100000 accounts in the copy", b.number("SELECT count(*) FROM copy.accounts"))
 		b.kill()
 	}
@@ -76,17 +81,20 @@ func TestPgbench(t *testing.T) {
 
 	for table, columns := range tables {
 		source, copied := "SELECT "+columns+" FROM pgbench_"+table, "TABLE copy."+table
-		if rows := b.db().Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " + source + ")"); rows != nil {
+		if rows := b.db().Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " +
+			"" + source + ")"); rows != nil {
 			t.Errorf("%d rows of %s differ, such as %s", len(rows), table, rows[0])
 		}
 	}
-	t.Logf("%d transactions; the balances agreed in %d reads", b.number("SELECT count(*) FROM copy.history"), reads.Load())
+	t.Logf("%d transactions; the balances agreed in %d reads", b.number("SELECT count(*) FROM copy.history"),
+		reads.Load())
 }
 
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, spec: spec{URL: "@" + filepath.Join(t.TempDir(), "url"), Dir: t.TempDir()}}
 	b.use(pgserver.Start(t, "max_wal_size = 128MB", "min_wal_size = 32MB"))
-	if out, err := exec.Command(pgserver.Program(t, "pgbench"), "-iq", "-I", "dtGp", b.server.URL()).CombinedOutput(); err != nil {
+	if out, err := exec.Command(pgserver.Program(t, "pgbench"), "-iq", "-I", "dtGp",
+		b.server.URL()).CombinedOutput(); err != nil {
 		t.Fatalf("pgbench: %v\n%s", err, out)
 	}
 	b.db().Exec("CREATE SCHEMA copy; ALTER TABLE pgbench_history REPLICA IDENTITY FULL")
@@ -96,7 +104,6 @@ func newBench(t *testing.T) *bench {
 			b.db().Exec("ALTER TABLE copy." + table + " ADD PRIMARY KEY (" + columns[:3] + ")")
 		}
 	}
-	t.Cleanup(func() { _ = b.child.Signal(syscall.SIGKILL); b.child.Broken(t, &report{}) })
 	return b
 }
 
@@ -160,8 +167,9 @@ func (b *bench) repeat(f func(context.Context)) (stop func()) {
 const clients = 2
 
 // pay runs pgbench for a while. It fails while the server is away.
-func (b *bench) pay(context.Context) {
-	_ = exec.Command(pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300", "-T", "1",
+func (b *bench) pay(ctx context.Context) {
+	_ = exec.CommandContext(ctx, pgserver.Program(b.t, "pgbench"), "-n", "-c", strconv.Itoa(clients), "-R", "300",
+		"-T", "1",
 		*b.url.Load()).Run()
 }
 
@@ -175,7 +183,8 @@ func (b *bench) checkBalances(ctx context.Context, reads *atomic.Int64) {
 	const query = `SELECT (SELECT sum(abalance) FROM copy.accounts), (SELECT sum(tbalance) FROM copy.tellers),
 		(SELECT sum(bbalance) FROM copy.branches), (SELECT sum(delta) FROM copy.history)`
 	for sums := [4]int64{}; conn.QueryRow(ctx, query).Scan(&sums[0], &sums[1], &sums[2], &sums[3]) == nil; {
-		if reads.Add(1); sums != [4]int64{sums[0], sums[0], sums[0], sums[0]} {
+		reads.Add(1)
+		if sums != [4]int64{sums[0], sums[0], sums[0], sums[0]} {
 			b.t.Errorf("accounts, tellers, branches and history of the copy have the sums %v", sums)
 		}
 		<-time.After(100 * time.Millisecond)
@@ -211,11 +220,13 @@ func (b *bench) causeFaults() {
 }
 
 func (b *bench) kill() {
-	if strings.Contains(b.child.Said(), "restarting") {
+	// The sinks repeat their start while the server is away. An attempt that has begun must last.
+	if _, running, _ := strings.Cut(b.child.Said(), "msg=resuming"); strings.Contains(running, "restarting") {
 		b.t.Errorf("the flow has restarted by itself:\n%s", b.child.Said())
 	}
 	_ = b.child.Signal(syscall.SIGKILL)
-	if b.child.Wait(b.t, &report{}); !b.child.Killed {
+	b.child.Wait(b.t, &report{})
+	if !b.child.Killed {
 		b.t.Fatalf("the flow has ended:\n%s", b.child.Said())
 	}
 	b.start()
@@ -235,7 +246,8 @@ func (b *bench) move() {
 func (b *bench) promote() {
 	b.slots++
 	name := fmt.Sprint("standby", b.slots)
-	standby := b.server.Standby(name, "hot_standby_feedback = on", "cluster_name = "+name)
+	standby := b.server.Standby(name, "hot_standby_feedback = on", "sync_replication_slots = on",
+		"cluster_name = "+name)
 	pgserver.SQL(b.t, b.server.URL(), "ALTER SYSTEM SET synchronized_standby_slots = "+name,
 		"ALTER SYSTEM SET synchronous_standby_names = "+name, "SELECT pg_reload_conf()")
 	b.await("the standby", func() bool {
