@@ -39,13 +39,13 @@ func ExampleWriteFormat() {
 }
 
 // The flow writes CSV to a directory for each town.
-func ExampleWriteFormatTo() {
+func ExamplePartition() {
 	type dog struct{ Town, Name string }
 	dir, _ := os.MkdirTemp("", "dogs")
 	dataflowtest.RunExample(func(g *dataflow.Graph) {
 		dogs := dataflowtest.FromSlice(g, "dogs", []dog{{"Lund", "Bo"}, {"Ulm", "Rex"}, {"Lund", "Tira"}})
-		file.WriteFormatTo(dogs, "out", dir, format.CSVFile[dog](format.Delimiter(';')),
-			func(d dog) string { return "town=" + d.Town })
+		file.WriteFormat(dogs, "out", dir, format.CSVFile[dog](format.Delimiter(';')),
+			file.Partition(func(d dog) string { return "town=" + d.Town }))
 	})
 	printFiles(dir, "town=*/*")
 	// Output:

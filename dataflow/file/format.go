@@ -4,36 +4,58 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // WriteFormat writes records to files in a format such as Parquet, called path-… and the format's extension. A record
 // that the format cannot encode is refused; see [dataflow.OnRefused]. The package comment describes how files appear.
 func WriteFormat[T any](s dataflow.Stream[T], name, path string, f format.File[T], opts ...WriteOption) {
-	write(s, name, newFormatSink(name, s.Graph().Path(path), container.Handle(f)), opts)
-}
-
-// WriteFormatTo is [WriteFormat] with a directory for each partition, as in [WriteJSONTo]. Each subtask writes one file
-// for each partition and checkpoint, and its memory does not depend on their number.
-func WriteFormatTo[T any](
-	s dataflow.Stream[T], name, dir string, f format.File[T], partition func(T) string, opts ...WriteOption,
-) {
-	var of func(v any) string
-	if partition != nil {
-		of = func(v any) string { return partition(*v.(*T)) }
-	}
-	sink := newFormatSink(name, filepath.Clean(s.Graph().Path(dir))+"/", container.Handle(f))
-	sink.setPartition(name, dir, of)
+	sink, opts := newFormatSink(name, s.Graph().Path(path), container.Handle(f), reflect.TypeFor[T](), opts)
 	write(s, name, sink, opts)
 }
 
-func newFormatSink(name, path string, h container.Handle) *sink {
-	s := newSink(name, path, h.Format().Extension, nil)
+// Partition makes [WriteFormat] write a directory for each partition below its path, as [WriteJSONTo] does. Each
+// subtask writes one file for each partition and checkpoint, and its memory does not depend on their number.
+func Partition[T any](partition func(T) string) WriteOption {
+	o := partitionOption{record: reflect.TypeFor[T]()}
+	if partition != nil {
+		o.of = func(v any) string { return partition(*v.(*T)) }
+	}
+	return o
+}
+
+type partitionOption struct {
+	record reflect.Type
+	of     func(v any) string
+}
+
+// Adjust does nothing, because the option is for the sink and not for the step.
+func (partitionOption) Adjust(*plan.Step) {}
+
+// newFormatSink also returns the options that it has not applied.
+func newFormatSink(
+	name, path string, h container.Handle, record reflect.Type, opts []WriteOption,
+) (s *sink, others []WriteOption) {
+	s = newSink(name, path, h.Format().Extension, nil)
+	for _, o := range opts {
+		p, ok := o.(partitionOption)
+		if !ok {
+			others = append(others, o)
+			continue
+		}
+		s = newSink(name, filepath.Clean(path)+"/", h.Format().Extension, nil)
+		if s.setPartition(name, path, p.of); p.record != record {
+			s.invalid = fmt.Errorf("option file.Partition: the function takes a %v, but the records are %v", p.record,
+				record)
+		}
+	}
 	s.format = h.Format()
-	return s
+	return s, others
 }
 
 // checkFormat returns an error if the sink's format contradicts its records or options.

@@ -168,6 +168,8 @@ func (s *sink) configure(opts []WriteOption) []dataflow.Option {
 			others = append(others, o)
 		case sinkOption:
 			o(&s.cfg)
+		case partitionOption:
+			s.invalid = errors.Join(s.invalid, errors.New("option file.Partition applies only to file.WriteFormat"))
 		default:
 			s.invalid = errors.Join(s.invalid, fmt.Errorf("option %T is not for files", o))
 		}

@@ -26,7 +26,8 @@ type Sale struct {
 func archive(bucket objects.Bucket) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	dataflowtest.RunExample(func(g *dataflow.Graph) {
-		sales := dataflowtest.FromSlice(g, "sales", []Sale{{noon, 250, "north/east"}, {noon.Add(time.Hour), 990, "south"}},
+		sales := dataflowtest.FromSlice(g, "sales",
+			[]Sale{{noon, 250, "north/east"}, {noon.Add(time.Hour), 990, "south"}},
 			dataflow.EventTime(func(s Sale) time.Time { return s.At }, time.Minute))
 		objects.Write(sales, "archive", bucket, format.CSVFile[Sale](),
 			objects.Prefix("sales"),
@@ -66,7 +67,7 @@ func ExampleRead() {
 
 	var out *dataflowtest.Collected[Sale]
 	dataflowtest.RunExample(func(g *dataflow.Graph) {
-		sales := objects.Read(g, "sales", bucket, "sales/date=2026-03-01/hour=12", format.CSVFile[Sale](),
+		sales := objects.Read(g, "sales", bucket.At("sales/date=2026-03-01/hour=12"), format.CSVFile[Sale](),
 			objects.Match[Sale]("*.csv.zst"),
 			objects.FromPartition("region", func(s *Sale, region string) { s.Region = region }))
 		out = dataflowtest.Collect(sales, "out")
@@ -79,7 +80,7 @@ func ExampleRead() {
 // The flow reads new objects for as long as it runs.
 func ExampleFollow() {
 	flow := dataflow.Define("import", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
-		sales := objects.Read(g, "sales", p.Store.Bucket("uploads"), "", format.JSONLines[Sale](),
+		sales := objects.Read(g, "sales", p.Store.Bucket("uploads").At(""), format.JSONLines[Sale](),
 			objects.Follow[Sale](time.Minute), objects.MaxAge[Sale](30*24*time.Hour), objects.SkipUnreadable[Sale]())
 		file.WriteJSON(sales, "out", "out/")
 	})
@@ -91,7 +92,8 @@ func ExampleFollow() {
 // Only objects in Parquet can be cut.
 func ExampleRowGroups() {
 	flow := dataflow.Define("import", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
-		sales := objects.Read(g, "sales", p.Store.Bucket("uploads"), "", format.JSONLines[Sale](), objects.RowGroups[Sale]())
+		sales := objects.Read(g, "sales", p.Store.Bucket("uploads").At(""), format.JSONLines[Sale](),
+			objects.RowGroups[Sale]())
 		file.WriteJSON(sales, "out", "out/")
 	})
 	_, err := flow.Build(flow.Params())

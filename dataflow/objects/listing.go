@@ -63,7 +63,8 @@ func (l *listing) List(ctx context.Context) (files []container.File, err error) 
 	err = l.session.Load().list(ctx, l.prefix, func(o minio.ObjectInfo) bool {
 		name := objectName(l.bucket, o.Key)
 		matches, _ := path.Match(l.pattern, path.Base(o.Key))
-		if o.Size > 0 && l.Covers(name) && (matches || l.pattern == "") && (l.maxAge == 0 || o.LastModified.After(oldest)) {
+		isRecent := l.maxAge == 0 || o.LastModified.After(oldest)
+		if o.Size > 0 && l.Covers(name) && (matches || l.pattern == "") && isRecent {
 			files = append(files, container.File{Name: name, Version: o.ETag, Size: o.Size})
 		}
 		return true
@@ -72,7 +73,8 @@ func (l *listing) List(ctx context.Context) (files []container.File, err error) 
 }
 
 func (l *listing) Open(f container.File) (container.Input, error) {
-	return &objectInput{session: l.session.Load(), File: f, key: strings.TrimPrefix(f.Name, objectName(l.bucket, ""))}, nil
+	key := strings.TrimPrefix(f.Name, objectName(l.bucket, ""))
+	return &objectInput{session: l.session.Load(), File: f, key: key}, nil
 }
 
 // blockBytes is the size of a request for text. No request stays open between reads, because a flow may pause for long.

@@ -53,7 +53,7 @@ func numbered(n, size int) (lines []string, text string) {
 }
 
 func sourceOf(t *testing.T, b Bucket, prefix string, opts ...dataflow.ReadOption[string]) dataflow.Source[string] {
-	return dataflowtest.SourceOf[string](t, func(g *dataflow.Graph) { Read(g, "in", b, prefix, textLines, opts...) })
+	return dataflowtest.SourceOf[string](t, func(g *dataflow.Graph) { Read(g, "in", b.At(prefix), textLines, opts...) })
 }
 
 // started starts a source, and returns its splits.
@@ -71,7 +71,9 @@ func started(t *testing.T, s dataflow.Source[string]) []operator.Split {
 }
 
 // readSplit reads a split to its end or its first error. It calls a function after the first batch.
-func readSplit(t *testing.T, s dataflow.Source[string], split operator.Split, meanwhile func()) (lines []string, err error) {
+func readSplit(
+	t *testing.T, s dataflow.Source[string], split operator.Split, meanwhile func(),
+) (lines []string, err error) {
 	r, err := s.Open(t.Context(), split, nil)
 	for pool := operator.NewPool[string](); err == nil; meanwhile = func() {} {
 		b := pool.Get()
@@ -100,7 +102,9 @@ func TestSourceConforms(t *testing.T) {
 		next := 1000
 		dataflowtest.TestGrowing(t, func(t *testing.T) dataflowtest.Input[string] {
 			return dataflowtest.Input[string]{
-				Source: func() dataflow.Source[string] { return sourceOf(t, b, "new", Follow[string](time.Millisecond)) },
+				Source: func() dataflow.Source[string] {
+					return sourceOf(t, b, "new", Follow[string](time.Millisecond))
+				},
 				Add: func(lines []string) error {
 					next--
 					putObjects(t, b, map[string]string{fmt.Sprint("new/", next): strings.Join(lines, "\n")})
@@ -160,7 +164,8 @@ func TestSlowUpload(t *testing.T) {
 		putObjects(t, b, map[string]string{"quick": "quick"})
 		s := sourceOf(t, b, "", Follow[string](time.Nanosecond))
 		started(t, s)
-		part, partErr := c.PutObjectPart(ctx, b.Name, "slow", upload, 1, strings.NewReader("slow"), 4, minio.PutObjectPartOptions{})
+		part, partErr := c.PutObjectPart(ctx, b.Name, "slow", upload, 1, strings.NewReader("slow"), 4,
+			minio.PutObjectPartOptions{})
 		_, err = c.CompleteMultipartUpload(ctx, b.Name, "slow", upload,
 			[]minio.CompletePart{{PartNumber: 1, ETag: part.ETag}}, minio.PutObjectOptions{})
 		splits, listErr := s.Splits(ctx)
@@ -205,14 +210,17 @@ func TestObjectChangesWhileRead(t *testing.T) {
 		want, text := numbered(3000, 500)
 		for cause, change := range map[string]func(){
 			"replaced": func() { putObjects(t, b, map[string]string{"a": strings.ReplaceAll(text, "0", "o")}) },
-			"deleted":  func() { _ = client(t, b.Store).RemoveObject(t.Context(), b.Name, "a", minio.RemoveObjectOptions{}) },
+			"deleted": func() {
+				_ = client(t, b.Store).RemoveObject(t.Context(), b.Name, "a", minio.RemoveObjectOptions{})
+			},
 		} {
 			putObjects(t, b, map[string]string{"a": text})
 			s, skipping := sourceOf(t, b, ""), sourceOf(t, b, "", SkipUnreadable[string]())
 			split := started(t, skipping)[0]
 			got, err := readSplit(t, s, started(t, s)[0], change)
 			const message = `/a": the object was replaced or deleted after it was listed. To go on`
-			if !operator.IsPermanent(err) || !strings.Contains(err.Error(), message) || !slices.Equal(got, want[:len(got)]) {
+			if !operator.IsPermanent(err) || !strings.Contains(err.Error(), message) ||
+				!slices.Equal(got, want[:len(got)]) {
 				t.Errorf("%s: got %d lines and the error %v, want old lines and %s", cause, len(got), err, message)
 			}
 			if got, err := readSplit(t, skipping, split, func() {}); err != nil || len(got) > 0 {
@@ -250,8 +258,8 @@ func TestBodyEndsEarly(t *testing.T) {
 		s := sourceOf(t, near, "")
 		got, err := readSplit(t, s, started(t, s)[0], func() {})
 		if err != nil || !slices.Equal(got, want) || sent.Load() != int64(len(text)) {
-			t.Errorf("got %d lines from %d bytes and the error %v, want %d from %d", len(got), sent.Load(), err, len(want),
-				len(text))
+			t.Errorf("got %d lines from %d bytes and the error %v, want %d from %d", len(got), sent.Load(), err,
+				len(want), len(text))
 		}
 	})
 }

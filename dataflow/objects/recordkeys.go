@@ -56,7 +56,8 @@ func (o *recordOptions) suffix() string {
 	return o.format.Extension + map[text.Format]string{text.GzipFormat: ".gz", text.ZstdFormat: ".zst"}[o.compression]
 }
 
-// objectID tells the objects of a step and a state directory apart. Those of a writer sort in the order of their records.
+// objectID tells the objects of a step and a state directory apart. Those of a writer sort in the order of their
+// records.
 func objectID(p operator.Place, number uint64) string {
 	return fmt.Sprintf("%04d-%08d-%03d", p.Generation, number, p.Subtask)
 }

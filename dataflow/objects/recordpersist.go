@@ -51,7 +51,8 @@ func (t *recordTransaction) persist(ctx context.Context) (_ []byte, err error) {
 	pieces := map[string]*io.SectionReader{} // by key
 	for _, a := range w.roller.roll(t.arrivals(), t.since, t.now, t.barrier) {
 		id := objectID(place, a.number)
-		o := storedObject{s.objectKey(a.dir, place.State, id), a.period, s.temporary(place.State, "pieces") + id + "/", a.pieces}
+		prefix := s.temporary(place.State, "pieces") + id + "/"
+		o := storedObject{s.objectKey(a.dir, place.State, id), a.period, prefix, a.pieces}
 		var spooled []*io.SectionReader
 		if a.to > a.from {
 			spooled = t.byDir[a.dir].Pieces()[a.from:a.to]

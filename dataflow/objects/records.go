@@ -88,7 +88,8 @@ func (s *recordSink) configure(to Bucket, record reflect.Type, opts []WriteOptio
 	case keyErr != nil:
 		refuse("%w; change the prefix or the name of the step", keyErr)
 	case s.compression > text.PlainFormat && s.format.IsBinary:
-		refuse("objects of the format %s cannot be compressed as a whole; leave out objects.Compress", s.format.Extension)
+		refuse("objects of the format %s cannot be compressed as a whole; leave out objects.Compress",
+			s.format.Extension)
 	}
 	names := slices.Clone(timeNames[:timeLevels(s.period)])
 	for _, p := range s.partitions {
@@ -116,7 +117,8 @@ func PartitionBy[T any](name string, value func(T) string) WriteOption {
 func (p partition) option(isNil bool) recordOption {
 	return func(o *recordOptions) error {
 		if isNil || !partitionName.MatchString(p.name) {
-			return fmt.Errorf("option objects.PartitionBy: %q: want a name of letters, digits and _, and a function", p.name)
+			return fmt.Errorf("option objects.PartitionBy: %q: want a name of letters, digits and _, and a function",
+				p.name)
 		}
 		o.partitions = append(o.partitions, p)
 		return nil

@@ -80,7 +80,8 @@ func TestRecordsConform(t *testing.T) {
 			return dataflowtest.Output[event]{
 				Sink: func() dataflow.Sink[event] {
 					return dataflowtest.SinkOf(t, func(s dataflow.Stream[event]) {
-						Write(s, "out", near, format.JSONLines[event](), Prefix(prefix), PartitionBy("region", regionOf))
+						Write(s, "out", near, format.JSONLines[event](), Prefix(prefix),
+							PartitionBy("region", regionOf))
 					})
 				},
 				Visible: func() (all []event, _ error) {
@@ -381,7 +382,10 @@ func TestRoller(t *testing.T) {
 	for i, c := range [][2][]string{
 		{roll(0, arrival{dir: "a", sizes: []int64{1, 2}}), {"a1: 0+[0:2] false"}},
 		{roll(1), {"a1: 1+[0:0] false"}},
-		{roll(2, arrival{dir: "a", sizes: []int64{3, 4, 20, 5}}), {"a1: 1+[0:2] true", "a2: 0+[2:3] true", "a3: 0+[3:4] false"}},
+		{
+			roll(2, arrival{dir: "a", sizes: []int64{3, 4, 20, 5}}),
+			{"a1: 1+[0:2] true", "a2: 0+[2:3] true", "a3: 0+[3:4] false"},
+		},
 		{roll(61, arrival{dir: "b", sizes: []int64{1}}), {"b4: 0+[0:1] false", "a3: 1+[0:0] false"}},
 		{roll(62), {"b4: 1+[0:0] false", "a3: 1+[0:0] true"}},
 	} {
@@ -395,14 +399,16 @@ func TestRoller(t *testing.T) {
 		many = append(many, arrival{dir: fmt.Sprint("c", i), sizes: []int64{1}})
 	}
 	if got := roll(63, many...); len(got) != len(many)+1 || len(r.open) != maxOpen || r.open["b"] != nil {
-		t.Errorf("got %d actions and %d open objects, want one for each and the latest %d", len(got), len(r.open), maxOpen)
+		t.Errorf("got %d actions and %d open objects, want one for each and the latest %d", len(got),
+			len(r.open), maxOpen)
 	}
 }
 
 func TestPeriods(t *testing.T) {
 	at := operator.TimestampOf(time.Date(1969, 12, 31, 23, 50, 0, 0, time.UTC))
 	for length, want := range map[time.Duration]string{
-		day: "date=1969-12-31/", 6 * time.Hour: "date=1969-12-31/hour=18/", 90 * time.Minute: "date=1969-12-31/hour=22/minute=30/",
+		day: "date=1969-12-31/", 6 * time.Hour: "date=1969-12-31/hour=18/",
+		90 * time.Minute: "date=1969-12-31/hour=22/minute=30/",
 	} {
 		p := periodAt(at, length)
 		if noted, _ := parseNote(noteKey("", p)); p != (period{want, 0}) || !reflect.DeepEqual(noted, p) {
@@ -424,7 +430,7 @@ func TestRecordMistakes(t *testing.T) {
 		"reads":                     {Prefix("in/more")},
 	} {
 		flow := dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-			Write(Read(g, "in", b, "in", lines), "out", b, lines, opts...)
+			Write(Read(g, "in", b.At("in"), lines), "out", b, lines, opts...)
 		})
 		if _, err := flow.Build(flow.Params()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

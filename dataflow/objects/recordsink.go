@@ -14,13 +14,14 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A recordSink writes records to objects. A finished object is a file of the sink of files, and is committed as those are.
+// A recordSink writes records to objects. A finished object is a file of the sink of files, and is committed as those
+// are.
 //
-// With [Roll], objects stay open across checkpoints. Invariant: each record before a durable checkpoint is in a finished
-// object of it or an earlier one, or in exactly one piece that the latest tokens of the checkpoint name. Pieces never
-// change, and no attempt adds to the objects of another. So the attempt that resumes from a checkpoint finishes its open
-// objects under the keys that they already have, and any number of attempts that do so write the same records. Pieces are
-// deleted only when their object is visible.
+// With [Roll], objects stay open across checkpoints. Invariant: each record before a durable checkpoint is in a
+// finished object of it or an earlier one, or in exactly one piece that the latest tokens of the checkpoint name.
+// Pieces never change, and no attempt adds to the objects of another. So the attempt that resumes from a checkpoint
+// finishes its open objects under the keys that they already have, and any number of attempts that do so write the same
+// records. Pieces are deleted only when their object is visible.
 type recordSink struct {
 	recordOptions
 	files   sink
@@ -73,12 +74,12 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 // claimedKeys is the number of keys in which a new flow looks for the output of another run.
 const claimedKeys = 1000
 
-// Claim returns an error if the flow would repeat records: because it resumes from an older checkpoint than the latest, or
-// because it starts anew where a step with its name has written.
+// Claim returns an error if the flow would repeat records: because it resumes from an older checkpoint than the latest,
+// or because it starts anew where a step with its name has written.
 func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
 	if n := len(r.Kept); n > 0 && r.Kept[n-1] > r.Restored {
-		return operator.Permanent(fmt.Errorf("%s has the records of checkpoints after %d, up to %d, and the flow would "+
-			"repeat them; resume from the latest checkpoint", s.files.bucket, r.Restored, r.Kept[n-1]))
+		return operator.Permanent(fmt.Errorf("%s has the records of checkpoints after %d, up to %d, and the flow "+
+			"would repeat them; resume from the latest checkpoint", s.files.bucket, r.Restored, r.Kept[n-1]))
 	}
 	if r.Restored > 0 {
 		return nil
@@ -106,8 +107,8 @@ func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
 func (s *recordSink) CheckToken(b []byte) error {
 	k, err := parseRecordToken(b)
 	if err == nil && len(k.Open) > 0 && k.Extension != s.format.Extension {
-		return fmt.Errorf("the checkpoint has open objects of the format %s; run the flow with that format and stop it, "+
-			"which finishes them, and change the format then", k.Extension)
+		return fmt.Errorf("the checkpoint has open objects of the format %s; run the flow with that format and "+
+			"stop it, which finishes them, and change the format then", k.Extension)
 	}
 	return err
 }
@@ -230,7 +231,7 @@ func (s *recordSink) finishObject(ctx context.Context, session *session, k *reco
 	if err != nil {
 		return err
 	}
-	return session.put(ctx, k.Bucket, o.Key, content, minio.PutObjectOptions{})
+	return session.put(ctx, k.Bucket, o.Key, content)
 }
 
 // Recover deletes the pieces of earlier attempts. CommitAll has finished those that the checkpoint names.

@@ -57,8 +57,9 @@ func (w *recordWriter) collect() *collection {
 	}
 }
 
-// probeBytes is how much a spool grows before the writer waits for the store to answer. Otherwise it would fill the disk
-// while the store is away. It cannot wait for a checkpoint instead, because a barrier does not pass a writer that waits.
+// probeBytes is how much a spool grows before the writer waits for the store to answer. Otherwise it would fill the
+// disk while the store is away. It cannot wait for a checkpoint instead, because a barrier does not pass a writer that
+// waits.
 const probeBytes = 64 << 20
 
 // write adds records, which are size bytes apart. Record returns one of them for the flow's policy.
@@ -213,6 +214,6 @@ func (w *typedWriter[T]) Write(ctx context.Context, b *operator.Records[T]) erro
 	if len(b.Values) == 0 {
 		return nil
 	}
-	first := &b.Values[0]
-	return w.writer.write(ctx, unsafe.Pointer(first), unsafe.Sizeof(*first), b.Times, func(i int) any { return b.Values[i] })
+	first, record := &b.Values[0], func(i int) any { return b.Values[i] }
+	return w.writer.write(ctx, unsafe.Pointer(first), unsafe.Sizeof(*first), b.Times, record)
 }

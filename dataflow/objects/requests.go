@@ -36,12 +36,12 @@ func (s *session) list(ctx context.Context, prefix string, each func(minio.Objec
 }
 
 // put stores an object with one request, which makes it visible.
-func (s *session) put(ctx context.Context, bucket, key string, content *io.SectionReader, o minio.PutObjectOptions) error {
+func (s *session) put(ctx context.Context, bucket, key string, content *io.SectionReader) error {
 	sum := md5.New()
 	if err := container.Copy(sum, content); err != nil {
 		return err
 	}
-	o.DisableContentSha256 = true
+	o := minio.PutObjectOptions{DisableContentSha256: true}
 	err := s.do(ctx, func() error {
 		_, err := s.client.PutObject(ctx, bucket, key, io.NewSectionReader(content, 0, content.Size()), content.Size(),
 			base64.StdEncoding.EncodeToString(sum.Sum(nil)), "", o)
@@ -54,14 +54,16 @@ func (s *session) put(ctx context.Context, bucket, key string, content *io.Secti
 func (s *session) putAll(ctx context.Context, contents map[string]*io.SectionReader) error {
 	keys := slices.Collect(maps.Keys(contents))
 	return forEach(ctx, len(keys), func(ctx context.Context, i int) error {
-		return s.put(ctx, s.bucket.Name, keys[i], contents[keys[i]], minio.PutObjectOptions{})
+		return s.put(ctx, s.bucket.Name, keys[i], contents[keys[i]])
 	})
 }
 
 // remove deletes objects, which need not exist.
 func (s *session) remove(ctx context.Context, bucket string, keys []string) error {
 	return forEach(ctx, len(keys), func(ctx context.Context, i int) error {
-		err := s.do(ctx, func() error { return s.client.RemoveObject(ctx, bucket, keys[i], minio.RemoveObjectOptions{}) })
+		err := s.do(ctx, func() error {
+			return s.client.RemoveObject(ctx, bucket, keys[i], minio.RemoveObjectOptions{})
+		})
 		return storeError(fmt.Sprintf("delete %q in", keys[i]), s.bucket, err)
 	})
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// Values for the field AccessKey of a [Store] that take temporary keys from a role, and renew them. Only the environment of
-// each machine says where to ask, so the flags of a job cannot choose who gets a token, and no address is built in.
+// Values for the field AccessKey of a [Store] that take temporary keys from a role, and renew them. Only the
+// environment of each machine says where to ask, so the flags of a job cannot choose who gets a token, and no address
+// is built in.
 const (
 	// MachineRole is the role of a cloud machine. $AWS_EC2_METADATA_SERVICE_ENDPOINT must have the URL of its metadata
 	// service, which is asked with a session token (IMDSv2).
@@ -88,7 +89,7 @@ func (r *roleService) askMachine(ctx context.Context, isFirst bool) (credentials
 
 func (r *roleService) askContainer(ctx context.Context, isFirst bool) (credentials.Value, error) {
 	token := r.env("AWS_CONTAINER_AUTHORIZATION_TOKEN")
-	if file := r.env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); file != "" { // the platform replaces it from time to time
+	if file := r.env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); file != "" { // the platform replaces it
 		content, err := os.ReadFile(file)
 		if err != nil {
 			return credentials.Value{}, operator.Unavailable(
@@ -164,7 +165,8 @@ func (p roleProvider) RetrieveWithCredContext(c *credentials.CredContext) (crede
 		key, err = p.keys.get(ctx, key.AccessKeyID)
 	}
 	if err == nil && hasExpired(key) {
-		err = operator.Unavailable(fmt.Errorf("the key of %s has expired; check the clock of this machine", p.keys.origin))
+		err = operator.Unavailable(fmt.Errorf("the key of %s has expired; check the clock of this machine",
+			p.keys.origin))
 	}
 	return key, err
 }

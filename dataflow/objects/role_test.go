@@ -120,8 +120,9 @@ func TestRoleMistakes(t *testing.T) {
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", "")
 	onStores(t, func(t *testing.T, b Bucket) {
 		for role, want := range map[string]string{
-			MachineRole: "that a role is attached", ContainerRole: "needs the variable AWS_CONTAINER_CREDENTIALS_FULL_URI",
-			"role:admin": "is not a role",
+			MachineRole:   "that a role is attached",
+			ContainerRole: "needs the variable AWS_CONTAINER_CREDENTIALS_FULL_URI",
+			"role:admin":  "is not a role",
 		} {
 			_, err := startSession(t.Context(), newTrial(t, b).site(), options{bucket: withRole(b, role)})
 			if !operator.IsPermanent(err) || !strings.Contains(err.Error(), want) {

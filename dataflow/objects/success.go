@@ -13,9 +13,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A period gets its mark when the watermark of all writers has passed it, and none of them has an open object in it. It may
-// have had its last record many checkpoints and restarts ago. So the commit that first finishes an object of a period puts
-// a note into the store, which is deleted after the mark is written. A repeated commit puts the note again.
+// A period gets its mark when the watermark of all writers has passed it, and none of them has an open object in it. It
+// may have had its last record many checkpoints and restarts ago. So the commit that first finishes an object of a
+// period puts a note into the store, which is deleted after the mark is written. A repeated commit puts the note again.
 
 // marking is what an attempt knows of the notes in the store.
 type marking struct {
@@ -23,7 +23,8 @@ type marking struct {
 	checkpoint uint64          // of the latest commit
 }
 
-// noteKey returns the key of a period's note. The directory is in one element, so that no store keeps directories for it.
+// noteKey returns the key of a period's note. The directory is in one element, so that no store keeps directories for
+// it.
 func noteKey(prefix string, p period) string {
 	return prefix + strconv.FormatInt(int64(p.End), 10) + "_" + strings.ReplaceAll(p.Dir, "/", "_")
 }
@@ -72,7 +73,8 @@ func (s *recordSink) mark(ctx context.Context, session *session, tokens []*recor
 	return session.remove(ctx, session.bucket.Name, slices.Collect(maps.Keys(done)))
 }
 
-// listNotes reads the notes, unless this host has committed the previous checkpoint. Otherwise another one may have led.
+// listNotes reads the notes, unless this host has committed the previous checkpoint. Otherwise another one may have
+// led.
 func (s *recordSink) listNotes(ctx context.Context, session *session, prefix string, checkpoint uint64) error {
 	m := &s.marking
 	isCurrent := m.noted != nil && checkpoint == m.checkpoint+1

@@ -56,7 +56,8 @@ var texts = func() (all []string) {
 func orderOf(i int64) order {
 	h := uint64(i) * 0x9e3779b97f4a7c15
 	o := order{
-		i, int64(h >> 44), time.UnixMilli(1.7e12 + i), texts[h>>60], texts[uint16(i)], int32(h >> 58), float64(h>>50) / 100, nil,
+		i, int64(h >> 44), time.UnixMilli(1.7e12 + i), texts[h>>60], texts[uint16(i)], int32(h >> 58),
+		float64(h>>50) / 100, nil,
 	}
 	if i%4 == 0 {
 		o.Discount = &discount

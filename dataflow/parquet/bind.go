@@ -8,8 +8,8 @@ import (
 	"unsafe"
 )
 
-// A filler sets the value at an address, which is zero, to the next one of its columns. See shred.go for the levels that
-// tell nulls and lists.
+// A filler sets the value at an address, which is zero, to the next one of its columns. See shred.go for the levels
+// that tell nulls and lists.
 type filler func(p unsafe.Pointer)
 
 var errNull = errors.New(`it is null; make the field a pointer, or tag it parquet:",optional" to read null as zero`)
@@ -42,7 +42,8 @@ func skipAll(cursors []*cursor) {
 	}
 }
 
-// bindPresent returns the filler of a value that is not null. With isRepeated, the value is all repetitions of the node.
+// bindPresent returns the filler of a value that is not null. With isRepeated, the value is all repetitions of the
+// node.
 func (d *decoder) bindPresent(s *shape, n *node, isRepeated bool) (filler, error) {
 	switch {
 	case n.meaning == isAlwaysNull && !isRepeated:
@@ -121,8 +122,8 @@ func (d *decoder) bindStruct(s *shape, n *node) (filler, error) {
 		case child == nil && !f.flags.optional:
 			missing = append(missing, f.name)
 		case taken[child] != "":
-			return nil, fmt.Errorf("the column %q matches two fields, %s and %s; give them different tags", child.path(),
-				taken[child], f.path)
+			return nil, fmt.Errorf("the column %q matches two fields, %s and %s; give them different tags",
+				child.path(), taken[child], f.path)
 		case child != nil:
 			fill, err := d.bind(f.shape, child)
 			if err != nil {
@@ -150,7 +151,7 @@ func missingError(s *shape, n *node, missing []string) error {
 		return fmt.Errorf("%s has no column for any field of %v; its columns are %s; name them in tags", group, s.typ,
 			n.names())
 	}
-	return fmt.Errorf(`%s has no column %s; its columns are %s; name them in tags, or tag the fields parquet:",optional"`,
+	return fmt.Errorf(`%s has no column %s; its columns are %s; name them in tags, or tag fields parquet:",optional"`,
 		group, strings.Join(missing, ", "), n.names())
 }
 

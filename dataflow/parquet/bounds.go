@@ -10,8 +10,8 @@ import (
 // maxBound is the size of the longest value in statistics.
 const maxBound = 256
 
-// bounds returns the least and the greatest value of a vector, with which readers skip row groups. It returns nil if they
-// might mislead a reader.
+// bounds returns the least and the greatest value of a vector, with which readers skip row groups. It returns nil if
+// they might mislead a reader.
 func (v *vector) bounds(m meaning) (least, greatest []byte) {
 	if len(v.numbers) == 0 {
 		return nil, nil

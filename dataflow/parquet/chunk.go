@@ -68,7 +68,8 @@ func (w *pageWriter) writeChunk(file *fileWriter, n *node, v *vector) meta.Colum
 		}
 		w.writePage(meta.PageHeader{Type: meta.DataPage, DataPageHeader: thrift.New(meta.DataPageHeader{
 			NumValues: int32(values), Encoding: encoding, DefinitionLevelEncoding: meta.RLE,
-			RepetitionLevelEncoding: meta.RLE, Statistics: meta.Statistics{NullCount: int64(values - len(page.numbers))},
+			RepetitionLevelEncoding: meta.RLE,
+			Statistics:              meta.Statistics{NullCount: int64(values - len(page.numbers))},
 		})})
 		count -= values
 	}

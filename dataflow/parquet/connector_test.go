@@ -106,7 +106,7 @@ func TestRemedies(t *testing.T) {
 		remedy dataflow.ReadOption[narrow]
 	}{
 		{`1.parquet": the file does not end like Parquet`, SkipUnreadable[narrow]()},
-		{`2.parquet": row 2: column "N", field narrow.N: a int8 cannot hold 300`, dataflow.OnError[narrow](dataflow.Drop)},
+		{`2.parquet": row 2: column "N", field narrow.N: a int8 cannot`, dataflow.OnError[narrow](dataflow.Drop)},
 	} {
 		err := run(t, func(g *dataflow.Graph) { dataflowtest.Collect(Read(g, "in", dir, opts...), "out") })
 		if !strings.Contains(fmt.Sprint(err), c.want) {
@@ -140,8 +140,8 @@ func TestPartitions(t *testing.T) {
 	dir := t.TempDir()
 	record := func(i int64) nested { return nested{N: int(i), Last: strings.Repeat("x", 1000)} }
 	err := run(t, func(g *dataflow.Graph) {
-		file.WriteFormatTo(gen.Records(g, "in", records, record, gen.Splits[nested](1)), "out", dir, Format[nested](),
-			func(r nested) string { return fmt.Sprint("p=", r.N%partitions) })
+		Write(gen.Records(g, "in", records, record, gen.Splits[nested](1)), "out", dir,
+			file.Partition(func(r nested) string { return fmt.Sprint("p=", r.N%partitions) }))
 	})
 	if paths, _ := filepath.Glob(dir + "/*/*"); err != nil || len(paths) != partitions {
 		t.Fatalf("got %d files and the error %v, want %d", len(paths), err, partitions)

@@ -2,7 +2,7 @@
 //
 //   - [Read] is a source of the files in a directory, and [Write] is a sink, exactly once.
 //   - [Format] is the format for other connectors: objects.Read and objects.Write for buckets, and
-//     file.WriteFormatTo for directories with partitions.
+//     file.WriteFormat for directories.
 //
 // A value is converted exactly, or its record is refused: a source treats it as [dataflow.OnError] says, and a sink as
 // [dataflow.OnRefused] says. A column whose type does not suit its field fails the flow.
@@ -21,9 +21,9 @@
 //		Region string `parquet:"-"`
 //	}
 //
-// Fields may be bools, numbers, strings, []byte, arrays of bytes, times, durations, types with a text form, and structs,
-// slices and maps of these. A value that may be null is a pointer or a type such as sql.Null[T]. A nil slice, a nil map
-// and the zero time are null, too. 0 and "" never are.
+// Fields may be bools, numbers, strings, []byte, arrays of bytes, times, durations, types with a text form, and
+// structs, slices and maps of these. A value that may be null is a pointer or a type such as sql.Null[T]. A nil slice,
+// a nil map and the zero time are null, too. 0 and "" never are.
 //
 // The flags of a tag:
 //

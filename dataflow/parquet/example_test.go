@@ -40,8 +40,9 @@ func ExampleRead() {
 	dir, _ := os.MkdirTemp("", "orders")
 	defer os.RemoveAll(dir)
 	dataflowtest.RunExample(func(g *dataflow.Graph) {
-		file.WriteFormatTo(dataflowtest.FromSlice(g, "orders", orders), "archive", dir,
-			parquet.Format[Order](parquet.Compress(parquet.Zstd)), func(o Order) string { return "region=" + o.Region })
+		file.WriteFormat(dataflowtest.FromSlice(g, "orders", orders), "archive", dir,
+			parquet.Format[Order](parquet.Compress(parquet.Zstd)),
+			file.Partition(func(o Order) string { return "region=" + o.Region }))
 	})
 
 	type sale struct {

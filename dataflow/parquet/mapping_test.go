@@ -123,68 +123,71 @@ func convert(t *testing.T, value any, from, to reflect.StructField) (any, error)
 	return read.Elem().Field(0).Interface(), err
 }
 
+var fine = time.Date(2026, 1, 2, 23, 4, 5, 123456789, time.FixedZone("", -3*3600))
+
+var conversions = []struct {
+	value    any
+	from, to string // tags
+	want     any    // its type is that of the field
+	refusal  string
+}{
+	{value: 7, from: "amount", want: int8(7)},
+	{value: 7, from: "price", want: 0, refusal: `no column Amount; its columns are "price"`},
+	{value: 7, from: "price", to: ",optional", want: 0, refusal: "no column for any field"},
+	{value: (*int)(nil), want: 0, refusal: "it is null; make the field a pointer"},
+	{value: (*int)(nil), to: ",optional", want: 0},
+	{value: (*int)(nil), want: sql.NullInt32{}},
+	{value: 0, from: ",optional", want: new(0)},
+	{value: []*int{nil}, want: []int{}, refusal: "it is null"},
+	{value: 5_000_000_000, want: int32(0), refusal: "cannot hold 5000000000 exactly"},
+	{value: -1, want: uint64(0), refusal: "cannot hold -1"},
+	{value: uint64(1 << 63), want: 0, refusal: "cannot hold 9223372036854775808"},
+	{value: uint64(math.MaxUint64), want: uint8(0), refusal: "cannot hold"},
+	{value: uint32(math.MaxUint32), want: math.MaxUint32},
+	{value: uint64(1 << 63), want: float32(1 << 63)},
+	{value: 1<<53 + 1, want: 0.0, refusal: "cannot hold 9007199254740993"},
+	{value: math.MaxInt64, want: 0.0, refusal: "cannot hold"},
+	{value: 1.75, want: 0, refusal: "cannot hold 1.75"},
+	{value: math.NaN(), want: 0, refusal: "cannot hold NaN"},
+	{value: float64(1 << 63), want: 0, refusal: "cannot hold"},
+	{value: -2.0, want: int8(-2)},
+	{value: 0.1, want: float32(0), refusal: "cannot hold 0.1"},
+	{value: "12.34", from: ",decimal(4,2)", want: 12.34},
+	{value: "12.34", from: ",decimal(4,2)", want: 0, refusal: "cannot hold 12.34"},
+	{value: -120, from: ",decimal(20,2)", want: int8(-120)},
+	{value: "-.5", from: ",decimal(20,3)", want: "-0.500"},
+	{value: "1234567890.1234567891", from: ",decimal(20,10)", want: 0.0, refusal: "cannot hold"},
+	{value: "12.345", from: ",decimal(4,2)", want: "", refusal: "does not fit a decimal(4,2)"},
+	{value: 100, from: ",decimal(4,2)", want: "", refusal: "does not fit"},
+	{value: "1e3", from: ",decimal(9,2)", want: "", refusal: "not a decimal number"},
+	{value: "7", want: 0, refusal: "use a string"},
+	{value: 7, want: time.Time{}, refusal: "use a number"},
+	{value: 7, want: time.Second, refusal: "whose tag has the unit"},
+	{value: 7, to: ",millis", want: 7 * time.Millisecond},
+	{value: 1 << 60, to: ",millis", want: time.Second, refusal: "cannot hold"},
+	{value: time.Second, want: 0, refusal: "tag it millis, micros or nanos"},
+	{value: []string{"a"}, want: "", refusal: "has lists"},
+	{value: map[string]int{"a": 1}, want: []struct{ Key, Value *string }{}, refusal: "use a number"},
+	{value: map[int]int{1: 2}, want: []struct{ Key, Value int }{{1, 2}}},
+	{value: []byte{1, 2, 3}, want: [2]byte{}, refusal: "cannot hold 3 bytes"},
+	{value: UUID{15: 1}, want: "00000000-0000-0000-0000-000000000001"},
+	{value: "\xff", want: "", refusal: "is not UTF-8"},
+	{value: time.Time{}, want: (*time.Time)(nil)},
+	{value: fine, want: fine, refusal: "has nanoseconds"},
+	{value: fine, from: ",micros", want: fine.Truncate(time.Microsecond).UTC()},
+	{value: fine, from: ",nanos", want: fine.UTC()},
+	{value: fine, from: ",date", want: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)},
+	{value: fine.AddDate(300, 0, 0), from: ",nanos", want: fine, refusal: "out of the range"},
+	{value: 7, from: ",list", want: 0, refusal: `has the flag "list"`},
+	{value: 7, from: ",micros", want: 0, refusal: "only a time.Time"},
+	{value: 7, from: ",decimal(2,3)", want: 0, refusal: "1 to 38 digits"},
+	{value: []any{}, want: 0, refusal: "cannot be a column"},
+	{value: new(new(1)), want: 0, refusal: "null in two ways"},
+	{value: tree{}, want: 0, refusal: "contains itself"},
+}
+
 func TestConversions(t *testing.T) {
-	fine := time.Date(2026, 1, 2, 23, 4, 5, 123456789, time.FixedZone("", -3*3600))
-	for _, c := range []struct {
-		value    any
-		from, to string // tags
-		want     any    // its type is that of the field
-		refusal  string
-	}{
-		{value: 7, from: "amount", want: int8(7)},
-		{value: 7, from: "price", want: 0, refusal: `no column Amount; its columns are "price"`},
-		{value: 7, from: "price", to: ",optional", want: 0, refusal: "no column for any field"},
-		{value: (*int)(nil), want: 0, refusal: "it is null; make the field a pointer"},
-		{value: (*int)(nil), to: ",optional", want: 0},
-		{value: (*int)(nil), want: sql.NullInt32{}},
-		{value: 0, from: ",optional", want: new(0)},
-		{value: []*int{nil}, want: []int{}, refusal: "it is null"},
-		{value: 5_000_000_000, want: int32(0), refusal: "cannot hold 5000000000 exactly"},
-		{value: -1, want: uint64(0), refusal: "cannot hold -1"},
-		{value: uint64(1 << 63), want: 0, refusal: "cannot hold 9223372036854775808"},
-		{value: uint64(math.MaxUint64), want: uint8(0), refusal: "cannot hold"},
-		{value: uint32(math.MaxUint32), want: math.MaxUint32},
-		{value: uint64(1 << 63), want: float32(1 << 63)},
-		{value: 1<<53 + 1, want: 0.0, refusal: "cannot hold 9007199254740993"},
-		{value: math.MaxInt64, want: 0.0, refusal: "cannot hold"},
-		{value: 1.75, want: 0, refusal: "cannot hold 1.75"},
-		{value: math.NaN(), want: 0, refusal: "cannot hold NaN"},
-		{value: float64(1 << 63), want: 0, refusal: "cannot hold"},
-		{value: -2.0, want: int8(-2)},
-		{value: 0.1, want: float32(0), refusal: "cannot hold 0.1"},
-		{value: "12.34", from: ",decimal(4,2)", want: 12.34},
-		{value: "12.34", from: ",decimal(4,2)", want: 0, refusal: "cannot hold 12.34"},
-		{value: -120, from: ",decimal(20,2)", want: int8(-120)},
-		{value: "-.5", from: ",decimal(20,3)", want: "-0.500"},
-		{value: "1234567890.1234567891", from: ",decimal(20,10)", want: 0.0, refusal: "cannot hold"},
-		{value: "12.345", from: ",decimal(4,2)", want: "", refusal: "does not fit a decimal(4,2)"},
-		{value: 100, from: ",decimal(4,2)", want: "", refusal: "does not fit"},
-		{value: "1e3", from: ",decimal(9,2)", want: "", refusal: "not a decimal number"},
-		{value: "7", want: 0, refusal: "use a string"},
-		{value: 7, want: time.Time{}, refusal: "use a number"},
-		{value: 7, want: time.Second, refusal: "whose tag has the unit"},
-		{value: 7, to: ",millis", want: 7 * time.Millisecond},
-		{value: 1 << 60, to: ",millis", want: time.Second, refusal: "cannot hold"},
-		{value: time.Second, want: 0, refusal: "tag it millis, micros or nanos"},
-		{value: []string{"a"}, want: "", refusal: "has lists"},
-		{value: map[string]int{"a": 1}, want: []struct{ Key, Value *string }{}, refusal: "use a number"},
-		{value: map[int]int{1: 2}, want: []struct{ Key, Value int }{{1, 2}}},
-		{value: []byte{1, 2, 3}, want: [2]byte{}, refusal: "cannot hold 3 bytes"},
-		{value: UUID{15: 1}, want: "00000000-0000-0000-0000-000000000001"},
-		{value: "\xff", want: "", refusal: "is not UTF-8"},
-		{value: time.Time{}, want: (*time.Time)(nil)},
-		{value: fine, want: fine, refusal: "has nanoseconds"},
-		{value: fine, from: ",micros", want: fine.Truncate(time.Microsecond).UTC()},
-		{value: fine, from: ",nanos", want: fine.UTC()},
-		{value: fine, from: ",date", want: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)},
-		{value: fine.AddDate(300, 0, 0), from: ",nanos", want: fine, refusal: "out of the range"},
-		{value: 7, from: ",list", want: 0, refusal: `has the flag "list"`},
-		{value: 7, from: ",micros", want: 0, refusal: "only a time.Time"},
-		{value: 7, from: ",decimal(2,3)", want: 0, refusal: "1 to 38 digits"},
-		{value: []any{}, want: 0, refusal: "cannot be a column"},
-		{value: new(new(1)), want: 0, refusal: "null in two ways"},
-		{value: tree{}, want: 0, refusal: "contains itself"},
-	} {
+	for _, c := range conversions {
 		field := func(v any, tag string) reflect.StructField {
 			return reflect.StructField{
 				Name: "Amount", Type: reflect.TypeOf(v), Tag: reflect.StructTag(fmt.Sprintf("parquet:%q", tag)),
@@ -271,7 +274,8 @@ func TestJoinAndResume(t *testing.T) {
 	}
 }
 
-// TestDamage changes each byte of the pages of a file, and cuts it off. No row may differ, and none be missing in silence.
+// TestDamage changes each byte of the pages of a file, and cuts it off. No row may differ, and none be missing in
+// silence.
 func TestDamage(t *testing.T) {
 	rows := randomRows(6)
 	file := encode(t, rows...)

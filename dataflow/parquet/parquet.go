@@ -48,7 +48,8 @@ func Format[T any](opts ...Option) format.File[T] {
 	return format.File[T](container.HandleOf(newFormat(reflect.TypeFor[T](), opts)))
 }
 
-// The usual memory of a reader for a column, which is a buffer and a page, and that of a writer, which merges row groups.
+// The usual memory of a reader for a column, which is a buffer and a page, and that of a writer, which merges row
+// groups.
 const (
 	columnReadBytes = readBufferBytes + 1<<20
 	writeBytes      = 2*mergedGroup + 4*dictionaryBytes
@@ -90,8 +91,8 @@ func Write[T any](s dataflow.Stream[T], name, path string, opts ...file.WriteOpt
 }
 
 // Read reads the rows of Parquet files into structs. The path is a file, a pattern as for [path/filepath.Match], or a
-// directory. Below a directory it leaves out names that begin with a dot or an underscore, such as _SUCCESS. All machines
-// that run the flow must see the same files, which must not change.
+// directory. Below a directory it leaves out names that begin with a dot or an underscore, such as _SUCCESS. All
+// machines that run the flow must see the same files, which must not change.
 //
 // A row that does not fit T fails the flow, unless [dataflow.OnError] sets another policy.
 func Read[T any](g *dataflow.Graph, name, path string, opts ...dataflow.ReadOption[T]) dataflow.Stream[T] {

@@ -227,7 +227,8 @@ func samples() []everything {
 			Addr: netip.MustParseAddr("10.0.0.1"), Took: 1500 * time.Millisecond, Price: "-1234567.89", Rate: 12.34,
 			Wide: wide, Count: new(int64), Note: sql.NullString{Valid: true},
 			stamps: stamps{
-				time.Date(9999, 12, 31, 23, 59, 59, 999999000, time.UTC), time.UnixMilli(-1).UTC(), time.Unix(1, 1).UTC(),
+				time.Date(9999, 12, 31, 23, 59, 59, 999999000, time.UTC), time.UnixMilli(-1).UTC(),
+				time.Unix(1, 1).UTC(),
 				time.Date(1969, 12, 31, 0, 0, 0, 0, time.UTC),
 			},
 			Items:  []item{{"a", []int32{1, 2}}, {"b", []int32{}}, {"c", nil}},
@@ -253,14 +254,16 @@ const wantRows = `[
 		null]]`
 
 var arrowTypes = []string{
-	"zulu flag: bool not null", "I8: int8 not null", "I: int64 not null", "U16: uint16 not null", "U32: uint32 not null",
+	"zulu flag: bool not null", "I8: int8 not null", "I: int64 not null", "U16: uint16 not null",
+	"U32: uint32 not null",
 	"U64: uint64 not null", "F32: float not null", "F64: double not null", "Text: string not null", "Bytes: binary",
 	"Fixed: fixed_size_binary[2] not null", "ID: extension<arrow.uuid> not null", "Addr: string not null",
 	"Took: int64 not null", "Price: decimal128(9, 2) not null", "Rate: decimal128(18, 4) not null",
 	"Wide: decimal128(38, 0)", "Count: int64", "Note: string", "Default: timestamp[us, tz=UTC]",
 	"Millis: timestamp[ms, tz=UTC]", "Nanos: timestamp[ns, tz=UTC]", "Date: date32[day]",
 	"Items: list<element: struct<Name: string not null, Sizes: list<element: int32 not null>> not null>",
-	"Scores: map<string, float ('Scores')>", "Best: struct<Name: string not null, Sizes: list<element: int32 not null>>",
+	"Scores: map<string, float ('Scores')>",
+	"Best: struct<Name: string not null, Sizes: list<element: int32 not null>>",
 }
 
 var duckTypes = []string{
@@ -291,7 +294,8 @@ func TestPeersRead(t *testing.T) {
 	}
 	check := func(got table, types []string) {
 		if !slices.Equal(got.Types, types) || !reflect.DeepEqual(got.Rows, rows) {
-			t.Errorf("%s %s:\ngot  %q\nwant %q\ngot  %q\nwant %q", got.Name, got.Failure, got.Types, types, got.Rows, rows)
+			t.Errorf("%s %s:\ngot  %q\nwant %q\ngot  %q\nwant %q", got.Name, got.Failure, got.Types, types,
+				got.Rows, rows)
 		}
 	}
 	queries := []string{"query"}
@@ -331,7 +335,8 @@ func TestPeersFilter(t *testing.T) {
 	}
 
 	queries := []string{"query", fmt.Sprintf("SELECT p FROM '%s/parts/*/*.parquet' ORDER BY U", dir)}
-	for _, condition := range []string{"U > 10", "U < 2", "F > 5", "F < 2", "Price < 0", "Price > 1", "S = '" + long + "z'"} {
+	conditions := []string{"U > 10", "U < 2", "F > 5", "F < 2", "Price < 0", "Price > 1", "S = '" + long + "z'"}
+	for _, condition := range conditions {
 		queries = append(queries, fmt.Sprintf("SELECT count(*) FROM '%s/flat.parquet' WHERE %s", dir, condition))
 	}
 	tables := runPeers(t, queries...)
@@ -362,13 +367,14 @@ type varied struct {
 	Groups [][]int64
 }
 
-// TestPeersPages writes columns with several pages, in row groups that are copied and merged. DuckDB computes the same rows,
-// and finds single ones by the statistics.
+// TestPeersPages writes columns with several pages, in row groups that are copied and merged. DuckDB computes the same
+// rows, and finds single ones by the statistics.
 func TestPeersPages(t *testing.T) {
 	t.Parallel()
 	var rows []varied
 	for i := range 80_000 {
-		r := varied{N: int32(i - 40_000), U: uint32(i) * 50_000, F: float32(-i), Many: fmt.Sprint("many many ", i), Same: "x"}
+		r := varied{N: int32(i - 40_000), U: uint32(i) * 50_000, F: float32(-i), Same: "x"}
+		r.Many = fmt.Sprint("many many ", i)
 		if i%3 > 0 {
 			r.Flag, r.Few = new(i%5 == 0), new(fmt.Sprint(i%100))
 			r.Groups = slices.Repeat([][]int64{{int64(i), 7}}, i%4)
@@ -376,16 +382,18 @@ func TestPeersPages(t *testing.T) {
 		rows = append(rows, r)
 	}
 	path := t.TempDir() + "/varied.parquet"
-	writeFile(t, path, join[varied](t, encode(t, rows[:5]...), encode(t, rows[5:900]...), encode(t, rows[900:79_000]...),
+	writeFile(t, path, join[varied](t, encode(t, rows[:5]...), encode(t, rows[5:900]...),
+		encode(t, rows[900:79_000]...),
 		encode(t, rows[79_000:]...)))
-	want := `SELECT i-40000, i*50000, if(i%3>0, i%5=0, NULL), -i::FLOAT, if(i%3>0, (i%100)::TEXT, NULL), 'many many '||i, 'x',
-		NULL, if(i%3>0, [[i, 7] FOR _ IN range(i%4)], NULL) FROM range(80000) t(i)`
+	want := `SELECT i-40000, i*50000, if(i%3>0, i%5=0, NULL), -i::FLOAT, if(i%3>0, (i%100)::TEXT, NULL),
+		'many many '||i, 'x', NULL, if(i%3>0, [[i, 7] FOR _ IN range(i%4)], NULL) FROM range(80000) t(i)`
 	queries := []string{"query"}
 	for _, from := range []string{"'" + path + "'", "arrow:" + path} {
 		queries = append(queries, fmt.Sprintf("SELECT count(*) = 80000 FROM (%s INTERSECT ALL FROM %s )", want, from))
 	}
 	for _, i := range []int{0, 899, 900, 78_999, 79_000, 79_999} {
-		queries = append(queries, fmt.Sprintf("SELECT count(*) = 1 FROM '%s' WHERE N = %d AND U = %d AND F = %v AND Many = '%s'",
+		queries = append(queries, fmt.Sprintf(
+			"SELECT count(*) = 1 FROM '%s' WHERE N = %d AND U = %d AND F = %v AND Many = '%s'",
 			path, rows[i].N, rows[i].U, rows[i].F, rows[i].Many))
 	}
 	queries = append(queries, fmt.Sprintf("SELECT count(*) = 26667 FROM '%s' WHERE Few IS NULL", path))

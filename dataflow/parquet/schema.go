@@ -137,8 +137,8 @@ func (n *node) element() *node {
 	return r.children[0]
 }
 
-// child returns the member with a name, or the one whose name differs only in case or in the space around it. It returns
-// nil if there is none.
+// child returns the member with a name, or the one whose name differs only in case or in the space around it. It
+// returns nil if there is none.
 func (n *node) child(name string) (found *node, err error) {
 	for _, same := range []func(string) bool{
 		func(s string) bool { return s == name },

@@ -250,7 +250,8 @@ func bytesSetter(s *shape, n *node) setter {
 		}
 	case isRaw:
 		return func(p unsafe.Pointer, v *pq.Value) error {
-			if b := v.ByteArray(); copy(unsafe.Slice((*byte)(p), s.typ.Len()), b) != s.typ.Len() || len(b) > s.typ.Len() {
+			b := v.ByteArray()
+			if copy(unsafe.Slice((*byte)(p), s.typ.Len()), b) != s.typ.Len() || len(b) > s.typ.Len() {
 				return inexact(fmt.Sprintf("%d bytes", len(b)), s.typ)
 			}
 			return nil

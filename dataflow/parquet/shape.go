@@ -112,7 +112,8 @@ func (w *shapeWalk) shape(t reflect.Type, path string, f flags) *shape {
 
 // isBytes reports whether a type is a slice of bytes, or an array with some.
 func isBytes(t reflect.Type) bool {
-	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array && t.Len() > 0) && t.Elem() == reflect.TypeFor[byte]()
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array && t.Len() > 0) &&
+		t.Elem() == reflect.TypeFor[byte]()
 }
 
 func (w *shapeWalk) fillStruct(s *shape) {

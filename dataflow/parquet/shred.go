@@ -83,7 +83,8 @@ func (w *schemaWalk) group(s *shape, at levels) (pq.Node, shredder) {
 	g, members := orderedGroup{Group: pq.Group{}}, make([]member, len(s.fields))
 	for i, f := range s.fields {
 		node, shred := w.node(f.shape, at)
-		g.Group[f.name], g.fields, members[i] = node, append(g.fields, namedNode{node, f.name}), member{f.offset, shred, -1}
+		g.Group[f.name], g.fields = node, append(g.fields, namedNode{node, f.name})
+		members[i] = member{f.offset, shred, -1}
 		if at == (levels{}) && f.isWord() {
 			members[i].word = w.columns - 1
 		}

@@ -39,8 +39,8 @@ func parseTag(tag string) (name string, f flags, err error) {
 		f.precision, _ = strconv.Atoi(m[1])
 		f.scale, _ = strconv.Atoi(m[2])
 		if rest = strings.Replace(rest, m[0], "", 1); f.precision < max(1, f.scale) || f.precision > maxPrecision {
-			return name, flags{}, fmt.Errorf("a decimal has 1 to %d digits, and at most as many after the point, as in "+
-				"decimal(12,2)", maxPrecision)
+			return name, flags{}, fmt.Errorf("a decimal has 1 to %d digits, and at most as many after the point, "+
+				"as in decimal(12,2)", maxPrecision)
 		}
 	}
 	for flag := range strings.SplitSeq(rest, ",") {
@@ -51,8 +51,8 @@ func parseTag(tag string) (name string, f flags, err error) {
 		case units[flag] > 0 && f.unit == 0:
 			f.unit = units[flag]
 		default:
-			return name, f, fmt.Errorf("the tag has the flag %q; flags are optional, decimal(PRECISION,SCALE), and one "+
-				"of millis, micros, nanos and date", flag)
+			return name, f, fmt.Errorf("the tag has the flag %q; flags are optional, decimal(PRECISION,SCALE), and "+
+				"one of millis, micros, nanos and date", flag)
 		}
 	}
 	return name, f, nil

@@ -109,6 +109,13 @@ var allowances = []allowance{
 		"a transport reads a body after its request has failed, and stores refuse a wrong clock"},
 	{"dataflow/objects/session.go", []power{spawn, lock}, "requests run side by side"},
 	{"dataflow/objects/sink.go", []power{lock}, "commits use the session of the current attempt"},
+	{"dataflow/objects/listing.go", []power{atomic, clock}, "readers use the current session; objects have an age"},
+	{"dataflow/objects/recordwriter.go", []power{clock}, "objects are rolled by age"},
+	{"dataflow/objects/requests.go", []power{lock}, "pieces are downloaded side by side"},
+	{"dataflow/internal/container/source.go", []power{lock, clock},
+		"listings, readers and checkpoints share it; listings have an interval"},
+	{"dataflow/parquet/chunk.go", []power{pool}, "writers share buffers for pages"},
+	{"dataflow/parquet/cursor.go", []power{crash}, "the decoder recovers, so that values need no check of errors"},
 	{"dataflow/objects/ledger.go", []power{lock}, "subtasks commit at the same time"},
 	{"dataflow/objects/upload.go", []power{spawn}, "parts of a file are sent side by side"},
 	{"dataflow/objects/transaction.go", []power{spawn, lock}, "files are uploaded beside the task"},
@@ -381,6 +388,7 @@ func Unused(t *Tree) (unused []string) {
 
 // pauses has the test files that may wait for some time in real time, each with the reason.
 var pauses = map[string]string{
+	"test/lake/lake_test.go":                    "a step is slow, and the stats of a job have no events",
 	"test/system/bucket/behind_test.go":         "the bucket falls behind, in virtual time",
 	"test/system/bucket/costs_test.go":          "a flow runs or idles, in virtual time",
 	"test/system/bucket/faults_test.go":         "faults come at any time, in virtual time",

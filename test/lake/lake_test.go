@@ -65,7 +65,8 @@ func onStores(t *testing.T, test func(t *testing.T, b objects.Bucket, c *minio.C
 			must(t, err)
 			must(t, c.MakeBucket(t.Context(), b.Name, minio.MakeBucketOptions{}))
 			t.Cleanup(func() {
-				_ = c.RemoveBucketWithOptions(context.Background(), b.Name, minio.RemoveBucketOptions{ForceDelete: true})
+				all := minio.RemoveBucketOptions{ForceDelete: true}
+				_ = c.RemoveBucketWithOptions(context.Background(), b.Name, all)
 			})
 			test(t, b, c)
 		})
@@ -105,7 +106,7 @@ func archive(sales dataflow.Stream[sale], b objects.Bucket, prefix string) {
 
 func read(g *dataflow.Graph, b objects.Bucket, prefix string, opts ...dataflow.ReadOption[sale]) dataflow.Stream[sale] {
 	region := objects.FromPartition("region", func(s *sale, region string) { s.Region = region })
-	return objects.Read(g, "in", b, prefix, parquet.Format[sale](), append(opts, region, objects.RowGroups[sale]())...)
+	return objects.Read(g, "in", b.At(prefix), parquet.Format[sale](), append(opts, region, objects.RowGroups[sale]())...)
 }
 
 func newJob(c actors.Config, build func(g *dataflow.Graph)) (*actors.Job, error) {
@@ -129,7 +130,8 @@ type child struct {
 }
 
 func (c child) run() error {
-	j, err := newJob(actors.Config{Dir: c.State, Parallelism: c.Parallelism, Faults: c.Death.Hook()}, func(g *dataflow.Graph) {
+	config := actors.Config{Dir: c.State, Parallelism: c.Parallelism, Faults: c.Death.Hook()}
+	j, err := newJob(config, func(g *dataflow.Graph) {
 		if c.Copies {
 			slowly := dataflow.Map(read(g, c.Bucket, "a", byTime), "slowly", func(s sale) sale {
 				if s.N%10 == 0 {
@@ -148,7 +150,8 @@ func (c child) run() error {
 	return errors.Join(j.Run(context.Background()), j.Close())
 }
 
-// killOften runs a child to its end, and kills it at the points of checkpoints and starts. It calls check after each kill.
+// killOften runs a child to its end, and kills it at the points of checkpoints and starts. It calls check after each
+// kill.
 func killOften(t *testing.T, c child, check func()) {
 	points := []string{
 		env.AfterPublish, env.BeforeRecover, env.BeforePersist, env.AfterPersist, env.AfterCommit, env.AfterRecover,
@@ -187,7 +190,8 @@ func keysOf(t *testing.T, c *minio.Client, b objects.Bucket, prefix string) (key
 	return keys
 }
 
-// judge prints the rows of a directory, those with different numbers, and those in the right partitions, for both peers.
+// judge prints the rows of a directory, those with different numbers, and those in the right partitions, for both
+// peers.
 const judge = `
 import duckdb, pyarrow.dataset, sys
 for directory in sys.argv[1:]:
@@ -195,7 +199,7 @@ for directory in sys.argv[1:]:
     for table in "by_pyarrow", f"'{directory}/**/*.parquet'":
         print(*duckdb.sql(f"""SELECT count(*), count(DISTINCT N), count(*) FILTER (epoch_ms("At") = 3600 * N AND
             date::DATE = DATE '1970-01-01' + (N // 24000)::INT AND hour::INT = N // 1000 % 24 AND
-            region = ['north/east', 'a=b c'][N % 2 + 1] AND octet_length(Noise) = 400) FROM {table}""").fetchone())
+            region = ['north/east', 'a=b c'][N % 2 + 1] AND octet_length(Noise) = 400) FROM {table}""").fetchall()[0])
 `
 
 // TestKills writes sales through kills, and copies them through kills. An hour with a mark gets no further object.
@@ -207,7 +211,7 @@ func TestKills(t *testing.T) {
 			keys := keysOf(t, c, b, "a/date")
 			for _, key := range keys {
 				dir, isMark := strings.CutSuffix(key, "_SUCCESS")
-				n := len(slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return !strings.HasPrefix(k, dir) }))
+				n := strings.Count(strings.Join(keys, " "), dir)
 				if isMark && marked[dir] != 0 && marked[dir] != n {
 					t.Errorf("%s had %d objects with its mark, and has %d now", dir, marked[dir], n)
 				} else if isMark {
@@ -236,12 +240,14 @@ func TestKills(t *testing.T) {
 	})
 }
 
-// TestStoreAway takes the store from a flow that writes sales and follows them. Both steps name it, and nothing restarts.
+// TestStoreAway takes the store from a flow that writes sales and follows them. Both steps name it, and nothing
+// restarts.
 func TestStoreAway(t *testing.T) {
 	onStores(t, func(t *testing.T, b objects.Bucket, _ *minio.Client) {
 		direct, store := b, proxy.New(t, strings.TrimPrefix(b.Store.Endpoint, "http://"))
 		b.Store.Endpoint = "http://" + store.Address
-		j, err := newJob(actors.Config{Dir: t.TempDir(), Parallelism: 2, StopTimeout: time.Minute}, func(g *dataflow.Graph) {
+		config := actors.Config{Dir: t.TempDir(), Parallelism: 2, StopTimeout: time.Minute}
+		j, err := newJob(config, func(g *dataflow.Graph) {
 			archive(gen.Records(g, "sales", 1e9, saleOf, gen.Splits[sale](1), gen.Rate[sale](200), byTime), b, "a")
 			dataflowtest.Collect(read(g, b, "other", objects.Follow[sale](time.Millisecond)), "none")
 		})
@@ -282,7 +288,8 @@ func TestStoreAway(t *testing.T) {
 
 		var out *dataflowtest.Collected[sale]
 		dataflowtest.Run(t, func(g *dataflow.Graph) { out = dataflowtest.Collect(read(g, direct, "a"), "out") })
-		for n, s := range slices.SortedFunc(slices.Values(out.Values()), func(a, b sale) int { return int(a.N - b.N) }) {
+		byNumber := func(a, b sale) int { return int(a.N - b.N) }
+		for n, s := range slices.SortedFunc(slices.Values(out.Values()), byNumber) {
 			if s.N != int64(n) {
 				t.Fatalf("sale %d is in place of %d", s.N, n)
 			}

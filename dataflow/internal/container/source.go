@@ -105,7 +105,8 @@ func (p payload) split() operator.Split {
 
 func parsePayload(s operator.Split) (p payload, err error) {
 	if json.Unmarshal(s.Payload, &p) != nil || p.Name == "" || p.Extension == "" {
-		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; give the step another name", s.ID)
+		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; give the step another name",
+			s.ID)
 	}
 	return p, nil
 }
@@ -170,7 +171,8 @@ func (s *Source) Resumes(positions []operator.Committed) error {
 	return nil
 }
 
-// Restored starts from the splits of a checkpoint. Files keep the splits that they have there, even if Cuts has changed.
+// Restored starts from the splits of a checkpoint. Files keep the splits that they have there, even if Cuts has
+// changed.
 func (s *Source) Restored(positions []operator.Committed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -302,5 +304,6 @@ func (s *Source) Omitted([]operator.Committed) operator.Unlisted {
 		return nil
 	}
 	return operator.Unlisted{fmt.Errorf("%d files are new or changed since the flow first started, and are not read, "+
-		"such as %s; start over with another state directory", len(names), strings.Join(names[:min(3, len(names))], ", "))}
+		"such as %s; start over with another state directory", len(names),
+		strings.Join(names[:min(3, len(names))], ", "))}
 }
