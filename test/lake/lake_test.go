@@ -106,7 +106,8 @@ func archive(sales dataflow.Stream[sale], b objects.Bucket, prefix string) {
 
 func read(g *dataflow.Graph, b objects.Bucket, prefix string, opts ...dataflow.ReadOption[sale]) dataflow.Stream[sale] {
 	region := objects.FromPartition("region", func(s *sale, region string) { s.Region = region })
-	return objects.Read(g, "in", b.At(prefix), parquet.Format[sale](), append(opts, region, objects.RowGroups[sale]())...)
+	opts = append(opts, region, objects.RowGroups[sale]())
+	return objects.Read(g, "in", b.At(prefix), parquet.Format[sale](), opts...)
 }
 
 func newJob(c actors.Config, build func(g *dataflow.Graph)) (*actors.Job, error) {
