@@ -49,7 +49,8 @@ func newFormatSink(
 			continue
 		}
 		s = newSink(name, filepath.Clean(path)+"/", h.Format().Extension, nil)
-		if s.setPartition(name, path, p.of); p.record != record {
+		s.setPartition(name, path, p.of)
+		if p.record != record {
 			s.invalid = fmt.Errorf("option file.Partition: the function takes a %v, but the records are %v", p.record,
 				record)
 		}

@@ -104,7 +104,8 @@ func (in *objectInput) ReadAt(ctx context.Context, b []byte, at int64) error {
 		if !follows && !isSmall || len(b) >= blockBytes {
 			return in.get(ctx, b, at)
 		}
-		if in.blockAt = at; isSmall {
+		in.blockAt = at
+		if isSmall {
 			in.blockAt = 0
 		}
 		if in.block == nil {

@@ -132,11 +132,13 @@ func TestListing(t *testing.T) {
 		var got []string
 		for _, split := range started(t, s) {
 			lines, err := readSplit(t, s, split, func() {})
-			if got = append(got, lines...); err != nil {
+			got = append(got, lines...)
+			if err != nil {
 				t.Error(err)
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, odd) {
+		slices.Sort(got)
+		if !slices.Equal(got, odd) {
 			t.Errorf("got %q, want %q", got, odd)
 		}
 		for want, s := range map[int]dataflow.Source[string]{

@@ -59,7 +59,8 @@ func (t *recordTransaction) persist(ctx context.Context) (_ []byte, err error) {
 		}
 		if a.finishes {
 			err = t.finish(ctx, k, o, spooled)
-		} else if o.Pieces = a.piecesAfter(); len(spooled) > 0 {
+		} else if len(spooled) > 0 {
+			o.Pieces++
 			join := func(out io.Writer) error { return s.format.Join(out, spooled) }
 			pieces[pieceKey(o.Prefix, a.pieces)], err = t.spool.Append(join)
 		}

@@ -177,7 +177,8 @@ func (x *recordTrial) add(subtask int, minutes ...int) {
 // prepare persists a checkpoint, with a barrier for each subtask.
 func (x *recordTrial) prepare(barriers ...operator.Barrier) {
 	x.t.Helper()
-	if x.checkpoint++; !x.failed {
+	x.checkpoint++
+	if !x.failed {
 		x.tokens = nil
 	}
 	x.failed = true

@@ -187,7 +187,8 @@ func (s *recordSink) finishOpen(ctx context.Context, session *session, k *record
 	entry := token{origin: origin{k.State, k.Generation, -1}, Subtask: k.Subtask, Checkpoint: k.Checkpoint}
 	isDone := len(k.Open) == 0 || session.ledger.has(entry)
 	for _, o := range k.Open {
-		if k.Periods = append(k.Periods, o.Period); isDone {
+		k.Periods = append(k.Periods, o.Period)
+		if isDone {
 			continue
 		}
 		err := s.finishObject(ctx, session, k, o)
@@ -200,7 +201,8 @@ func (s *recordSink) finishOpen(ctx context.Context, session *session, k *record
 			return err
 		}
 	}
-	if k.Open = nil; isDone {
+	k.Open = nil
+	if isDone {
 		return nil
 	}
 	return session.ledger.add(entry)

@@ -83,7 +83,8 @@ func (s *session) download(
 		mu.Lock()
 		content, space, err := to.Reserve(info.Size)
 		mu.Unlock()
-		if contents[i] = content; err == nil {
+		contents[i] = content
+		if err == nil {
 			_, err = io.CopyN(io.NewOffsetWriter(space, 0), body, info.Size)
 		}
 		if local, ok := errors.AsType[*os.PathError](err); ok {

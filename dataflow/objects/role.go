@@ -81,7 +81,8 @@ func (r *roleService) askMachine(ctx context.Context, isFirst bool) (credentials
 	if err == nil {
 		answer, err = r.ask(ctx, http.MethodGet, roles, "X-Aws-Ec2-Metadata-Token", token)
 	}
-	if name, _, _ := strings.Cut(answer, "\n"); err == nil {
+	if err == nil {
+		name, _, _ := strings.Cut(answer, "\n")
 		answer, err = r.ask(ctx, http.MethodGet, roles+url.PathEscape(name), "X-Aws-Ec2-Metadata-Token", token)
 	}
 	return r.parse(answer, err, isFirst)

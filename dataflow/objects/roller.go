@@ -75,7 +75,8 @@ func (r *roller) roll(arrivals []arrival, since, now time.Time, b operator.Barri
 				a = action{openObject: o, from: i}
 			}
 			a.size, a.to = a.size+size, i+1
-			if kept[in.dir] = a; r.size > 0 && a.size >= r.size {
+			kept[in.dir] = a
+			if r.size > 0 && a.size >= r.size {
 				a.finishes = true
 				actions = append(actions, a)
 				delete(kept, in.dir)

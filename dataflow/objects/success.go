@@ -78,7 +78,8 @@ func (s *recordSink) mark(ctx context.Context, session *session, tokens []*recor
 func (s *recordSink) listNotes(ctx context.Context, session *session, prefix string, checkpoint uint64) error {
 	m := &s.marking
 	isCurrent := m.noted != nil && checkpoint == m.checkpoint+1
-	if m.checkpoint = checkpoint; isCurrent {
+	m.checkpoint = checkpoint
+	if isCurrent {
 		return nil
 	}
 	m.noted = map[period]bool{}

@@ -212,7 +212,8 @@ func (d *decoder) bindMap(s *shape, entry *node) (filler, error) {
 		fillValue(value.UnsafePointer())
 		m := reflect.NewAt(s.typ, p).Elem()
 		before := m.Len()
-		if m.SetMapIndex(key.Elem(), value.Elem()); m.Len() == before {
+		m.SetMapIndex(key.Elem(), value.Elem())
+		if m.Len() == before {
 			d.refuse(s, entry, fmt.Errorf("the map has the key %v twice; use a slice of structs with the fields Key "+
 				"and Value", key.Elem()))
 		}

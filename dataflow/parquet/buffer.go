@@ -86,7 +86,8 @@ func (v *vector) removeLast() {
 	if pop(&v.definitions) < v.definition {
 		return
 	}
-	if size := pop(&v.numbers); v.hasBytes() {
+	size := pop(&v.numbers)
+	if v.hasBytes() {
 		v.bytes = v.bytes[:len(v.bytes)-int(size)]
 	}
 }

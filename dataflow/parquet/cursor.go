@@ -103,7 +103,8 @@ func (c *cursor) load() bool {
 			return false
 		}
 		n, err := c.reader.ReadValues(c.values[:cursorValues])
-		if c.values = c.values[:n]; err == io.EOF {
+		c.values = c.values[:n]
+		if err == io.EOF {
 			c.reader = nil
 		} else if err != nil {
 			c.fail(err)

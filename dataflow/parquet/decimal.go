@@ -83,7 +83,8 @@ func appendScaled(b, integer []byte, scale int) []byte {
 		b = append(b, '-')
 	}
 	whole := max(0, len(digits)-scale)
-	if b = append(b, digits[:whole]...); whole == 0 {
+	b = append(b, digits[:whole]...)
+	if whole == 0 {
 		b = append(b, '0')
 	}
 	if scale == 0 {

@@ -37,7 +37,10 @@ func (e *encoder) join(out io.Writer, pieces []*io.SectionReader) (err error) {
 			if g.TotalByteSize >= largeGroup || g.NumRows >= largeGroup/8 {
 				w.addGroup(merged)
 				w.copyGroup(f, g)
-			} else if merged.addGroup(w.leaves, f.RowGroups()[i], i); merged.Size() >= mergedGroup {
+				continue
+			}
+			merged.addGroup(w.leaves, f.RowGroups()[i], i)
+			if merged.Size() >= mergedGroup {
 				w.addGroup(merged)
 			}
 		}

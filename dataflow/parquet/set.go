@@ -161,7 +161,8 @@ func floatSetter(t reflect.Type) setter {
 	case t.Kind() == reflect.Float32:
 		return func(p unsafe.Pointer, v *pq.Value) error {
 			f := floatOf(v)
-			if *(*float32)(p) = float32(f); float64(float32(f)) != f && !math.IsNaN(f) {
+			*(*float32)(p) = float32(f)
+			if float64(float32(f)) != f && !math.IsNaN(f) {
 				return inexact(f, t)
 			}
 			return nil
@@ -312,7 +313,8 @@ func durationSetter(s *shape, n *node) setter {
 	}
 	return func(p unsafe.Pointer, v *pq.Value) error {
 		count := time.Duration(integerOf(v, false))
-		if *(*time.Duration)(p) = count * unit; count*unit/unit != count {
+		*(*time.Duration)(p) = count * unit
+		if count*unit/unit != count {
 			return inexact(fmt.Sprintf("%d times %v", count, unit), durationType)
 		}
 		return nil

@@ -38,7 +38,8 @@ func parseTag(tag string) (name string, f flags, err error) {
 	if m := decimalFlag.FindStringSubmatch(rest); m != nil {
 		f.precision, _ = strconv.Atoi(m[1])
 		f.scale, _ = strconv.Atoi(m[2])
-		if rest = strings.Replace(rest, m[0], "", 1); f.precision < max(1, f.scale) || f.precision > maxPrecision {
+		rest = strings.Replace(rest, m[0], "", 1)
+		if f.precision < max(1, f.scale) || f.precision > maxPrecision {
 			return name, flags{}, fmt.Errorf("a decimal has 1 to %d digits, and at most as many after the point, "+
 				"as in decimal(12,2)", maxPrecision)
 		}

@@ -114,13 +114,15 @@ func (w *fileWriter) copyGroup(from *pq.File, g meta.RowGroup) {
 	}
 	shift := w.offset - g.FileOffset
 	n, err := io.Copy(w.out, io.NewSectionReader(from, g.FileOffset, g.TotalCompressedSize))
-	if w.fail(err); n < g.TotalCompressedSize {
+	w.fail(err)
+	if n < g.TotalCompressedSize {
 		w.fail(fmt.Errorf("copy a row group: %w", io.ErrUnexpectedEOF))
 	}
 	w.offset, g.FileOffset = w.offset+n, w.offset
 	for i := range g.Columns {
 		m := &g.Columns[i].MetaData
-		if m.DataPageOffset += shift; m.DictionaryPageOffset != 0 {
+		m.DataPageOffset += shift
+		if m.DictionaryPageOffset != 0 {
 			m.DictionaryPageOffset += shift
 		}
 	}

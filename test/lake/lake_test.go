@@ -169,7 +169,8 @@ func killOften(t *testing.T, c child, check func()) {
 		}
 		p := process.Start(t, c, 5*time.Minute)
 		var failure string
-		if p.Wait(t, &failure); failure != "" {
+		p.Wait(t, &failure)
+		if failure != "" {
 			t.Fatalf("after %d kills: %s", killed, failure)
 		}
 		if p.Killed {
@@ -177,14 +178,16 @@ func killOften(t *testing.T, c child, check func()) {
 			check()
 		}
 	}
-	if t.Logf("%d kills", killed); killed == 0 {
+	t.Logf("%d kills", killed)
+	if killed == 0 {
 		t.Error("the flow was never killed")
 	}
 }
 
 func keysOf(t *testing.T, c *minio.Client, b objects.Bucket, prefix string) (keys []string) {
 	for o := range c.ListObjectsIter(t.Context(), b.Name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
-		if must(t, o.Err); !strings.HasSuffix(o.Key, "/") {
+		must(t, o.Err)
+		if !strings.HasSuffix(o.Key, "/") {
 			keys = append(keys, o.Key)
 		}
 	}
@@ -221,7 +224,8 @@ func TestKills(t *testing.T) {
 			}
 		}
 		killOften(t, child{Bucket: b, Sales: sales, State: t.TempDir()}, checkMarks)
-		if checkMarks(); len(marked) != int(sales/1000) {
+		checkMarks()
+		if len(marked) != int(sales/1000) {
 			t.Errorf("%d hours have a mark, want %d", len(marked), sales/1000)
 		}
 		killOften(t, child{Bucket: b, Copies: true, State: t.TempDir()}, func() {})

@@ -144,7 +144,8 @@ func TestManyPartitions(t *testing.T) {
 	must(t, spool.Flush())
 	for p, part := range parts {
 		var file strings.Builder
-		if must(t, f.Join(&file, part.Pieces())); file.String() != want[p] {
+		must(t, f.Join(&file, part.Pieces()))
+		if file.String() != want[p] {
 			t.Fatalf("partition %d: got %q, want %q", p, file.String(), want[p])
 		}
 	}

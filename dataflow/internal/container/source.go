@@ -256,7 +256,8 @@ func (s *Source) noteListing(listed map[File][]operator.Split, splits []operator
 	defer s.mu.Unlock()
 	s.listed, s.splits, s.listedAt = listed, splits, time.Now()
 	for _, d := range s.done {
-		if d.missed++; listed[d.file] != nil {
+		d.missed++
+		if listed[d.file] != nil {
 			d.missed = 0
 		}
 	}
