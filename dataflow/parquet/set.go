@@ -161,7 +161,8 @@ func floatSetter(t reflect.Type) setter {
 	case t.Kind() == reflect.Float32:
 		return func(p unsafe.Pointer, v *pq.Value) error {
 			f := floatOf(v)
-			if *(*float32)(p) = float32(f); float64(float32(f)) != f && !math.IsNaN(f) {
+			*(*float32)(p) = float32(f)
+			if float64(float32(f)) != f && !math.IsNaN(f) {
 				return inexact(f, t)
 			}
 			return nil
@@ -250,7 +251,8 @@ func bytesSetter(s *shape, n *node) setter {
 		}
 	case isRaw:
 		return func(p unsafe.Pointer, v *pq.Value) error {
-			if b := v.ByteArray(); copy(unsafe.Slice((*byte)(p), s.typ.Len()), b) != s.typ.Len() || len(b) > s.typ.Len() {
+			b := v.ByteArray()
+			if copy(unsafe.Slice((*byte)(p), s.typ.Len()), b) != s.typ.Len() || len(b) > s.typ.Len() {
 				return inexact(fmt.Sprintf("%d bytes", len(b)), s.typ)
 			}
 			return nil
@@ -311,7 +313,8 @@ func durationSetter(s *shape, n *node) setter {
 	}
 	return func(p unsafe.Pointer, v *pq.Value) error {
 		count := time.Duration(integerOf(v, false))
-		if *(*time.Duration)(p) = count * unit; count*unit/unit != count {
+		*(*time.Duration)(p) = count * unit
+		if count*unit/unit != count {
 			return inexact(fmt.Sprintf("%d times %v", count, unit), durationType)
 		}
 		return nil
