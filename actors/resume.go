@@ -143,22 +143,6 @@ func (j *Job) prepareAttempt(
 	return order, r.Finished(), nil
 }
 
-// recoverSinks gives the sinks the time of a final checkpoint after a stop, because they may wait for a service.
-func (j *Job) recoverSinks(stop context.Context, r *restore.Restored, recovery restore.SinkRecovery) error {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
-	defer cancel()
-	defer context.AfterFunc(j.canceled, cancel)()
-	defer context.AfterFunc(stop, func() {
-		env.Wait(ctx, j.cfg.StopTimeout)
-		cancel()
-	})()
-	err := r.RecoverSinks(ctx, j.graph, recovery)
-	if err != nil && ctx.Err() != nil {
-		return j.unfinishedError()
-	}
-	return err
-}
-
 // beginGeneration makes an attempt the owner of the store and the bucket, and sets its generation and the identity of
 // its state. It reports whether the newest checkpoint of the bucket was skipped because of damage.
 func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skipped bool, err error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -21,6 +22,13 @@ func (h *Host) StartLeader(order *message.Deploy, receive func(msg any)) (stop f
 func (h *Host) Connect(ctx context.Context, order *message.Deploy) (err error) {
 	h.connectors, err = h.connect(ctx, order)
 	return err
+}
+
+// ConnectorWaits returns what the sources and sinks wait for. It may be called between Connect and Disconnect.
+func (h *Host) ConnectorWaits() []stats.Wait {
+	var r message.Report
+	h.connectors.Report(&r)
+	return r.Waits
 }
 
 // Disconnect ends the sources and sinks that Connect has started.

@@ -17,9 +17,12 @@ func (s Job) explainCheckpoints() *Hop {
 		return h
 	}
 	last, disk := &c.Last, &c.Last.Disk
+	_, waiting := s.outsideWaitAmong(c.Missing)
 	switch {
 	case c.Interval <= 0:
 		return nil
+	case c.InProgress != 0 && c.InProgress == last.ID && waiting >= 0: // its commit waits for a service
+		return s.explainPending()
 	case c.InProgress != 0 && c.Pending > 2*max(c.Interval, last.Duration+c.Commit.Took):
 		return s.explainPending()
 	case c.Commit.Took >= disk.Took && 4*c.Commit.Took >= c.Interval:

@@ -98,7 +98,8 @@ func (c *client) try(ctx context.Context, id string, body []byte) error {
 	switch code := r.StatusCode; {
 	case code/100 == 2:
 		return nil
-	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
+	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge,
+		code == http.StatusUnprocessableEntity:
 		return refusal{fmt.Errorf("%s answers %s: %q", q.URL.Host, status, answer[:min(len(answer), maxQuoted)])}
 	case code/100 == 3:
 		status += "; this redirect is not followed, so name the final URL"

@@ -26,7 +26,7 @@ type Listener struct {
 
 	// Secret has the keys of signatures. They are those of Standard Webhooks, unless SignatureHeader is set.
 	Secret secret.Ref `help:"key of signatures, as env:NAME or @FILE"`
-	// SignatureHeader names a header with the HMAC-SHA256 of the body in hexadecimal digits, which may follow "sha256=".
+	// SignatureHeader names a header with the HMAC-SHA256 of the body in hex, which may follow "sha256=".
 	// Such a signature covers no time, so MaxAge does not apply.
 	SignatureHeader string        `help:"header with the HMAC-SHA256 of the body, such as X-Hub-Signature-256"`
 	MaxAge          time.Duration `help:"how far the time of a signature may be from now; 0 = 5m"`
@@ -53,7 +53,8 @@ type Listener struct {
 
 // withDefaults returns the listener with its defaults, and its mistakes.
 func (l Listener) withDefaults() (Listener, error) {
-	l.Path, l.MaxAge, l.Remember = cmp.Or(l.Path, "/"), cmp.Or(l.MaxAge, 5*time.Minute), cmp.Or(l.Remember, 24*time.Hour)
+	l.Path = cmp.Or(l.Path, "/")
+	l.MaxAge, l.Remember = cmp.Or(l.MaxAge, 5*time.Minute), cmp.Or(l.Remember, 24*time.Hour)
 	l.MaxBody, l.Timeout = cmp.Or(l.MaxBody, 1<<20), cmp.Or(l.Timeout, defaultTimeout)
 	l.MaxPending, l.Gather = cmp.Or(l.MaxPending, max(32<<20, 2*l.MaxBody)), cmp.Or(l.Gather, 100*time.Millisecond)
 
@@ -73,7 +74,7 @@ func (l Listener) withDefaults() (Listener, error) {
 	case min(l.MaxAge, l.Timeout, l.Gather) < 0 || l.MaxBody < 0:
 		return l, errors.New("MaxAge, MaxBody, Timeout and Gather must not be negative")
 	case l.MaxPending < l.MaxBody+requestBytes:
-		return l, fmt.Errorf("MaxPending is %d; want at least %d, for one request", l.MaxPending, l.MaxBody+requestBytes)
+		return l, fmt.Errorf("MaxPending is %d; one request needs %d", l.MaxPending, l.MaxBody+requestBytes)
 	}
 	return l, nil
 }

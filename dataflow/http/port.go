@@ -78,7 +78,8 @@ func (r *route) release(after time.Duration) {
 		ports.Lock()
 		defer ports.Unlock()
 		p := r.port
-		if r.holders--; r.holders == 0 {
+		r.holders--
+		if r.holders == 0 {
 			delete(p.routes, r.path)
 		}
 		if len(p.routes) == 0 {

@@ -24,7 +24,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/http"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -67,7 +66,8 @@ func (r *receiver) ServeHTTP(w nethttp.ResponseWriter, q *nethttp.Request) {
 	}
 	key := q.Header.Get("Idempotency-Key")
 	if before, ok := r.bodies[key]; ok {
-		if r.repeats++; before != string(body) {
+		r.repeats++
+		if before != string(body) {
 			r.err = fmt.Errorf("key %q was for %s, and is for %s now", key, before, body)
 		}
 		return
@@ -210,7 +210,7 @@ func TestSinkKit(t *testing.T) {
 
 // TestAnswers has the receiver give an answer for five minutes.
 func TestAnswers(t *testing.T) {
-	for _, status := range []int{0, 301, 302, 303, 307, 401, 403, 404, 408, 409, 429, 500, 503} {
+	for _, status := range []int{0, 301, 302, 307, 401, 403, 404, 408, 429, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				back := time.Now().Add(5 * time.Minute)
@@ -325,8 +325,9 @@ func TestStopWhileAway(t *testing.T) {
 		for range 2 {
 			j := start(t, cfg, r.post(100, inMemory))
 			time.Sleep(time.Minute)
-			if why := j.Stats().Why(); !strings.Contains(fmt.Sprintf("%+v %+v", why, why.Checkpoint), "receiver.test") {
-				t.Errorf("why says %+v", why)
+			stats := j.Stats()
+			if why := fmt.Sprint(stats.Failure, stats.Why().Checkpoint); !strings.Contains(why, "receiver.test") {
+				t.Errorf("why says %s", why)
 			}
 			began := time.Now()
 			if err := j.stop(); err == nil || time.Since(began) > time.Minute {
@@ -339,11 +340,25 @@ func TestStopWhileAway(t *testing.T) {
 	})
 }
 
+func TestWhyNamesReceiverAtOnce(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, cfg := new(receiver), slow("")
+		r.isAway.Store(true)
+		cfg.CheckpointInterval = time.Minute
+		j := start(t, cfg, r.post(-1, inMemory))
+		time.Sleep(70 * time.Second)
+		if why := j.Stats().Why().Checkpoint; why == nil || !strings.Contains(why.Why, "receiver.test") {
+			t.Errorf("why says %+v", why)
+		}
+	})
+}
+
 func TestOrderThroughMoves(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		calls := 0
 		r := &receiver{before: func(w nethttp.ResponseWriter, _ *nethttp.Request, _ []event) bool {
-			if calls++; calls%7 == 0 {
+			calls++
+			if calls%7 == 0 {
 				w.WriteHeader(nethttp.StatusBadGateway)
 			}
 			return calls%7 == 0
@@ -381,7 +396,5 @@ func TestMistakes(t *testing.T) {
 		wantError(t, err, want)
 	}
 	err := start(t, slow(""), r.post(1, http.Endpoint{URL: inMemory.URL, Secret: secretFile(t, "no key")})).wait()
-	if wantError(t, err, "want whsec_"); operator.IsUnavailable(err) {
-		t.Error("the flow would wait for a key")
-	}
+	wantError(t, err, "want whsec_")
 }

@@ -30,8 +30,8 @@ type poster struct {
 	client *client
 }
 
-// A layout divides records into requests. A checkpoint stores it with its records, so that an idempotency key stands for
-// the same body even if the options have changed since.
+// A layout divides records into requests. A checkpoint stores it with its records, so that an idempotency key stands
+// for the same body even if the options have changed since.
 type layout struct {
 	Lanes   int // each sends one request at a time; the hash of a key selects its lane
 	Batch   int

@@ -22,7 +22,7 @@ type Webhook[T any] struct {
 //
 // A request is answered with 202 when a durable checkpoint contains it, so it takes effect exactly once from then on.
 // Senders must repeat a request that gets 429, 503 or no answer. The flow may have taken it nevertheless, so a request
-// whose ID has been seen is dropped; the steps NAME-ids and NAME-once do that. Webhooks keep the order of their arrival.
+// whose ID has been seen is dropped; the steps NAME-ids and NAME-once do that. Webhooks keep their order.
 func ReadJSON[T any](
 	g *dataflow.Graph, name string, l Listener, opts ...dataflow.ReadOption[Webhook[T]],
 ) dataflow.Stream[Webhook[T]] {

@@ -234,7 +234,9 @@ func TestSourceRefuses(t *testing.T) {
 
 func TestArrivalTimeAdvances(t *testing.T) {
 	l := http.Listener{Address: freeAddress(t), Remember: -1}
-	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) { http.ReadJSON(g, "in", l, http.ArrivalTime[event]()) })
+	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) {
+		http.ReadJSON(g, "in", l, http.ArrivalTime[event]())
+	})
 	starter, _ := operator.As[operator.Starter](s)
 	must(t, starter.Start(t.Context(), operator.Site{Gauge: func(string, func() float64) {}}))
 	r, err := s.Open(t.Context(), operator.Split{}, nil)
@@ -269,7 +271,8 @@ func TestFlowToFlow(t *testing.T) {
 		}), "out", out.Sink())
 	})
 	sender := start(t, actors.Config{}, func(g *dataflow.Graph) {
-		events := gen.Records(g, "in", n, func(i int64) event { return event{Key: i % keys, N: i} }, gen.Splits[event](1))
+		events := gen.Records(g, "in", n, func(i int64) event { return event{Key: i % keys, N: i} },
+			gen.Splits[event](1))
 		http.PostJSON(events, "out", http.Endpoint{URL: "http://" + l.Address, Secret: key}, keyOf)
 	})
 	for i, parallelism := range []int{1, 2} {
@@ -312,7 +315,8 @@ func TestSourceKit(t *testing.T) {
 		l := http.Listener{Address: freeAddress(t), Remember: -1, Timeout: time.Hour}
 		return dataflowtest.Input[hook]{
 			Source: func() dataflow.Source[hook] {
-				return unrepeated{dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) { http.ReadJSON[event](g, "in", l) })}
+				verb := func(g *dataflow.Graph) { http.ReadJSON[event](g, "in", l) }
+				return unrepeated{dataflowtest.SourceOf[hook](t, verb)}
 			},
 			Add: func(hooks []hook) error {
 				awaitReady(t, l.Address)

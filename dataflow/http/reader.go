@@ -24,8 +24,8 @@ type request struct {
 
 // A reader passes requests to the flow, and answers them.
 //
-// Invariant: a request is accepted only if a durable checkpoint has an offset of this reader behind it. An offset is the
-// number of requests that the reader has taken. No other reader needs it, since none can read these requests again.
+// Invariant: a request is accepted only if a durable checkpoint has an offset of this reader behind it. An offset is
+// the number of requests that the reader has taken. No other reader needs it, since none can read them again.
 type reader struct {
 	source   source
 	route    *route

@@ -172,6 +172,7 @@ var allowances = []allowance{
 	{"actors/snapshot/*.go", []power{spawn, lock, atomic}, "tasks share one store"},
 	{"actors/bucket.go", []power{lock}, "observers read for how long the job waits for its bucket"},
 	{"actors/upload.go", []power{spawn, lock, atomic}, "checkpoints are uploaded in the background"},
+	{"actors/recoversinks.go", []power{spawn, lock}, "the waits of sinks are shown while they recover"},
 	{"actors/snapshot/remote/*.go", []power{spawn, lock, clock},
 		"a request that stalls is given up, and the network works beside the disks"},
 	{"actors/snapshot/volume/*.go", []power{spawn, lock, atomic}, "tasks share what they write to"},
@@ -385,6 +386,8 @@ func Unused(t *Tree) (unused []string) {
 
 // pauses has the test files that may wait for some time in real time, each with the reason.
 var pauses = map[string]string{
+	"test/system/webhooks/webhooks_test.go":     "senders pause before they repeat, and kills come at any time",
+	"dataflow/http/post_test.go":                "a receiver is away, in virtual time",
 	"test/system/bucket/behind_test.go":         "the bucket falls behind, in virtual time",
 	"test/system/bucket/costs_test.go":          "a flow runs or idles, in virtual time",
 	"test/system/bucket/faults_test.go":         "faults come at any time, in virtual time",

@@ -3,7 +3,6 @@
 package webhooks
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -135,7 +134,8 @@ func (j *judge) ServeHTTP(_ nethttp.ResponseWriter, q *nethttp.Request) {
 	defer j.mu.Unlock()
 	key := q.Header.Get("Idempotency-Key")
 	if before, ok := j.bodies[key]; ok {
-		if j.repeats++; before != e {
+		j.repeats++
+		if before != e {
 			j.t.Errorf("key %s was for %+v, and is for %+v now", key, before, e)
 		}
 		return
@@ -183,7 +183,8 @@ func kill(t *testing.T, p *process.Process) {
 func TestKills(t *testing.T) {
 	j, state, random := newJudge(t), t.TempDir(), rand.New(rand.NewPCG(*seed, 0))
 	for i := 0; ; i++ {
-		p := process.Start(t, append([]string{"-state", state, "-parallelism", fmt.Sprint(1 + i%3)}, j.flags...), timeout)
+		args := append([]string{"-state", state, "-parallelism", fmt.Sprint(1 + i%3)}, j.flags...)
+		p := process.Start(t, args, timeout)
 		j.awaitMore(p)
 		if i == *kills {
 			j.finish(p)
@@ -203,7 +204,7 @@ func TestLostDisk(t *testing.T) {
 		nodes[i] = process.Start(t, []string{
 			"node", "-server", "-bootstrap-expect", "3", "-name", fmt.Sprint("n", i), "-listen", addresses[i],
 			"-join", strings.Join(addresses, ","), "-data", filepath.Join(dir, fmt.Sprint(i)),
-		}, cmp.Or(time.Duration(*disks), 1)*timeout)
+		}, timeout)
 	}
 	awaitReady := func() {
 		for i, address := range addresses {
