@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -45,6 +46,9 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	}
 	if order.Restored != nil {
 		at.Restored = order.Restored.ID
+	}
+	if order.Joins { // the attempt's own checkpoints would look as if it had resumed from an older one
+		at.Kept = slices.DeleteFunc(slices.Clone(at.Kept), func(n uint64) bool { return n > at.Restored })
 	}
 	p, settings, err := h.Compile(order.Parallelism)
 	if err != nil {

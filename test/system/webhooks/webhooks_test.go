@@ -28,7 +28,7 @@ import (
 
 var (
 	kills = flag.Int("kills", 4, "how many times TestKills kills the process")
-	disks = flag.Int("disks", 1, "how many times TestLostDisk takes the node that listens, with its disk")
+	disks = flag.Int("disks", 2, "how many times TestLostDisk takes the node that listens, with its disk")
 	seed  = flag.Uint64("seed", 1, "seed of the times of kills")
 )
 
