@@ -11,7 +11,8 @@ import (
 
 // probe asks a node for its own readiness.
 func (tc *testCluster) probe(name string) (ready bool, text string) {
-	status, text := call(tc.t, tc.http, "GET http://"+tc.address(name)+"/readyz/node", "", "Authorization", "Bearer secret")
+	request := "GET http://" + tc.address(name) + "/readyz/node"
+	status, text := call(tc.t, tc.http, request, "", "Authorization", "Bearer secret")
 	return status == http.StatusOK, text
 }
 

@@ -52,6 +52,9 @@ func checkLinks(t *testing.T, tree fs.FS) (links int, broken []string) {
 		if slices.Contains([]string{".git", "bin", "out"}, page) && entry.IsDir() {
 			return fs.SkipDir
 		}
+		if path.Base(page) == "node_modules" {
+			return fs.SkipDir
+		}
 		if err != nil || path.Ext(page) != ".md" {
 			return err
 		}
