@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261228055752-ca35e84f4779
+	github.com/flyball-stream/flyball v0.0.0-20261228072345-a935b869f984
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
