@@ -6,13 +6,15 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 .DEFAULT_GOAL := help
 
 # MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
-MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer
-CONNECTORS := dataflow/kafka dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/registry
+MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
+	dataflow/parquet test/lake dataflow/postgres examples/shop
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake examples/shop dataflow/registry
 
 # RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
 RACED := ./examples/fraud ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
+	./dataflow/internal/container ./dataflow/internal/paths ./dataflow/internal/text \
 	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
-	./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
+	./dataflow/http ./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
 	./dataflow/blob/... ./test/language/calls
 
 # LONG are the packages whose tests run more cases with the flag -long.
@@ -97,6 +99,9 @@ generate: ## Regenerate Go from the schemas in proto/
 servers: ## Start the servers that tests of connectors and examples use, on loopback; needs Java, Maven and micromamba
 	@brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); echo "export KAFKA_BROKERS=$$brokers"
 	@stores=$$(test/servers/objects.sh start "$(SERVERS)/objects"); echo "export OBJECT_STORES='$$stores'"
+	@python=$$(test/servers/pyarrow.sh "$(SERVERS)/pyarrow"); echo "export PYARROW_PYTHON=$$python"
+	@url=$$(test/servers/postgres.sh start "$(SERVERS)/postgres"); echo "export POSTGRES_URL=$$url"
+	@programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); echo "export POSTGRES_PROGRAMS=$$programs"
 
 stress: ## Search for rare faults: NAME=crash [N=500 SEED=1]; without NAME, list the searches
 measure: ## Measure speed or memory: NAME=flink [FLAGS=-quick]; without NAME, list the measurements
@@ -150,8 +155,19 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
 
+stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
+		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
+
+stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
+		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
+
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)
+
+stress/webhooks: ## Take webhooks and post them on, through N (50) kills and three lost disks of a cluster
+	$(SEARCH) -v ./test/system/webhooks -kills=$(or $(N),50) -disks=3 -seed=$(SEED) $(FLAGS)
 
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
 	$(SEARCH) ./test/system/stack -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)

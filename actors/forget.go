@@ -2,8 +2,13 @@ package actors
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/internal/connector"
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -11,32 +16,83 @@ import (
 // forgetTimeout limits the time in which all services together release their data about a flow.
 const forgetTimeout = 10 * time.Second
 
-// forget lets sources and sinks release the data of services about a state directory, if the flow has finished, so
-// that no run will resume from it. State is the identity of the directory.
-func (j *Job) forget(state string) {
-	forgetters := map[string]operator.Forgetter{}
-	for _, s := range j.graph.Steps {
-		if f, ok := operator.As[operator.Forgetter](connectorOf(s)); ok {
-			forgetters[s.Name] = f
-		}
-	}
-	if len(forgetters) == 0 {
-		return
-	}
-	m, _, err := j.host.Store.Latest(nil)
-	if err != nil || m == nil || !m.Final {
-		return
+// Release lets the sources and sinks of a flow release what their services keep for a state, from which no run will
+// resume. State is its identity, and latest its latest checkpoint, or nil if that is not at hand.
+func Release(ctx context.Context, g *plan.Graph, state string, latest *snapshot.Manifest) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, forgetTimeout)
+	defer cancel()
+	of := operator.Recovery{Flow: g.Flow, State: state}
+	if latest != nil {
+		of.Restored, of.Kept = latest.ID, []uint64{latest.ID}
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), forgetTimeout)
-	defer cancel()
-	of := operator.Recovery{Flow: j.graph.Flow, State: state, Restored: m.ID, Kept: []uint64{m.ID}}
-	for step, f := range forgetters {
-		of.Step = step
-		if err := operator.Call(func() error { return f.Forget(ctx, of) }); err != nil {
-			j.cfg.Logger.Warn("a service may keep something for a flow that has ended", "step", step, "err", err)
+	for _, s := range g.Steps {
+		f, ok := operator.As[operator.Forgetter](connectorOf(s))
+		if !ok {
+			continue
+		}
+		of.Step = s.Name
+		if failed := operator.Call(func() error {
+			if r, ok := operator.As[operator.Restorer](connectorOf(s)); ok && latest != nil {
+				r.Restored(message.CommittedOf(latest.SplitsOf(s.Name)))
+			}
+			return f.Forget(ctx, of)
+		}); failed != nil {
+			err = errors.Join(err, fmt.Errorf("step %q: %w", s.Name, failed))
 		}
 	}
+	return err
+}
+
+// Forget calls [Release] for an open state directory of a flow, and then deletes its checkpoints and the files of its
+// connectors. If a service fails, it deletes nothing, so that it can be repeated.
+func Forget(ctx context.Context, g *plan.Graph, store *snapshot.Store, dir string) error {
+	latest, _, _ := store.Latest(nil) // damage is no reason to keep anything
+	if err := Release(ctx, g, store.ID(), latest); err != nil {
+		return fmt.Errorf("%w; the checkpoints are kept", err)
+	}
+	for _, id := range numbersOf(store) {
+		if err := store.Delete(id, true); err != nil {
+			return err
+		}
+	}
+	return errors.Join(store.Collect(ctx), connector.RemoveFiles(dir))
+}
+
+// forget calls [Release] if the flow has finished. State is the identity of the directory.
+func (j *Job) forget(state string) {
+	if !HasForgetter(j.graph) {
+		return
+	}
+	if m, _, err := j.host.Store.Latest(nil); err == nil && m != nil && m.Final {
+		j.release(state, m)
+	}
+}
+
+// forgetTemporary calls [Release] at the end of an unfinished run whose state is deleted with the job.
+func (j *Job) forgetTemporary() {
+	if j.temp == "" || j.bucket != nil || j.current.Load() == nil || !HasForgetter(j.graph) {
+		return
+	}
+	if m, _, _ := j.host.Store.Latest(nil); m == nil || !m.Final {
+		j.release(j.host.Store.ID(), m)
+	}
+}
+
+func (j *Job) release(state string, latest *snapshot.Manifest) {
+	if err := Release(context.Background(), j.graph, state, latest); err != nil {
+		j.cfg.Logger.Warn("a service may keep something for a flow that has ended", "err", err)
+	}
+}
+
+// HasForgetter reports whether [Release] has anything to call.
+func HasForgetter(g *plan.Graph) bool {
+	for _, s := range g.Steps {
+		if _, ok := operator.As[operator.Forgetter](connectorOf(s)); ok {
+			return true
+		}
+	}
+	return false
 }
 
 // connectorOf returns the source or sink of a step, nil if it has neither.

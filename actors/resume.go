@@ -97,7 +97,7 @@ func findCheckpoint(
 
 // prepareAttempt stops earlier attempts from writing, finds the checkpoint to restore, and recovers the sinks by it.
 // It returns the order for the hosts, and whether the flow is finished. A run that is stopped while it starts still
-// takes a final checkpoint, so stop ends only the waits for a bucket.
+// takes a final checkpoint, so stop ends at once only the waits for a bucket.
 func (j *Job) prepareAttempt(
 	stop context.Context, number int, l *layout,
 ) (order message.Deploy, finished bool, err error) {
@@ -136,7 +136,7 @@ func (j *Job) prepareAttempt(
 	if j.cfg.Epoch != nil || j.bucket != nil { // another process may run a later attempt already
 		recovery.Generation = order.Generation
 	}
-	if err := r.RecoverSinks(ctx, g, recovery); err != nil {
+	if err := j.recoverSinks(stop, r, recovery); err != nil {
 		return order, false, err
 	}
 	j.reportRestored(r)

@@ -25,6 +25,7 @@ import (
 func (j *Job) Run(ctx context.Context) error {
 	defer close(j.ended)
 	defer j.stats.setEnded()
+	defer j.forgetTemporary()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(j.canceled, stop)()

@@ -24,6 +24,7 @@
 //
 //	late -in 2008.csv.gz -state ./state -parallelism 2   run, or resume from the latest checkpoint
 //	late plan -format dot                                show how the flow would run
+//	late forget -state ./state                           release replication slots and the like, and delete the state
 //	late checkpoints list -state ./state                 list checkpoints and savepoints
 //	late -http localhost:8080                            serve metrics, a status page and profiles
 //	late -latency 100ms -recovery 10s -memory 1GiB       set goals for the governor

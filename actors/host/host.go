@@ -240,6 +240,7 @@ func (h *Host) receive(msg any) {
 	c := d.env.Conditions
 	c.Next.Store(next)
 	c.Interval.Store(int64(m.Interval))
+	c.Full.Store(m.Full)
 	c.Injected.Store(m.Injected)
 	c.Hurries.Store(m.Haste >= message.Hurrying)
 	c.Stops.Store(m.Haste == message.Stopping)

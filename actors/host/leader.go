@@ -2,9 +2,11 @@ package host
 
 import (
 	"context"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -23,6 +25,13 @@ func (h *Host) Connect(ctx context.Context, order *message.Deploy) (err error) {
 	return err
 }
 
+// ConnectorWaits returns what the sources and sinks wait for. It may be called between Connect and Disconnect.
+func (h *Host) ConnectorWaits() []stats.Wait {
+	var r message.Report
+	h.connectors.Report(&r)
+	return r.Waits
+}
+
 // Disconnect ends the sources and sinks that Connect has started.
 func (h *Host) Disconnect() {
 	if h.connectors != nil {
@@ -37,6 +46,9 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	}
 	if order.Restored != nil {
 		at.Restored = order.Restored.ID
+	}
+	if order.Joins { // the attempt's own checkpoints would look as if it had resumed from an older one
+		at.Kept = slices.DeleteFunc(slices.Clone(at.Kept), func(n uint64) bool { return n > at.Restored })
 	}
 	p, settings, err := h.Compile(order.Parallelism)
 	if err != nil {

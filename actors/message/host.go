@@ -11,11 +11,12 @@ import (
 type (
 	// Schedule says when the next checkpoint is due. The policies of tasks take it into account.
 	Schedule struct {
-		Injected uint64        // the latest checkpoint whose barriers have been sent
+		Injected uint64        // the latest checkpoint whose barriers have been sent, or for which sources wait
 		Next     time.Time     // zero if none is scheduled
 		Interval time.Duration // between checkpoints; 0 for none
 		Knobs    Knobs
 		Haste    Haste
+		Full     bool // a sink is full, and Injected has not begun
 	}
 	// StateOverLimit says that the keyed state of a host has no more room.
 	StateOverLimit struct {

@@ -25,10 +25,7 @@ type (
 	// Limit sets the event time to which a source may advance before the other sources have followed.
 	Limit struct{ At operator.Timestamp }
 	// Inject makes a source send a checkpoint barrier.
-	Inject struct {
-		Barrier
-		Final bool // the source reads no more behind the barrier
-	}
+	Inject struct{ Barrier }
 	// Drain makes a source end its input at its current position.
 	Drain struct{}
 	// Durable says that a checkpoint is durable, so that sinks commit the output that they prepared for it.
@@ -50,6 +47,8 @@ type Barrier struct {
 	Durable    uint64 // the latest durable checkpoint
 	Extent     Extent
 	Assignment uint64 // version of the assignment behind the barrier
+	Final      bool   // sources read no more behind the barrier
+	Savepoint  bool
 }
 
 // Extent says how much of the state a checkpoint captures.
@@ -97,6 +96,7 @@ type (
 		Dirty, State int64
 		Alignment    time.Duration  // from the first barrier to the last
 		Disk         stats.PartTime // the longest wait
+		Acknowledges bool           // the task has readers to tell, and sends [Committed] even without output
 	}
 	// Declined says that a task's part of a checkpoint cannot be made durable.
 	Declined struct {
@@ -110,6 +110,11 @@ type (
 		Checkpoint uint64
 		Took       stats.PartTime // the longest commit
 	}
+	// Filled asks for a checkpoint, because a writer of the task is full. Captured is the latest checkpoint whose
+	// barrier has passed the task.
+	Filled struct{ Captured uint64 }
+	// Urged is like Filled, for a reader whose senders wait. It holds no source back.
+	Urged struct{ Captured uint64 }
 	// BatchRead says that a source has read its part of a micro-batch.
 	BatchRead struct {
 		Batch   uint64

@@ -44,14 +44,15 @@ func messages() []any {
 			{Split: operator.Split{ID: "b"}, Offset: []byte{}, Watermark: 4},
 			{Split: operator.Split{ID: "c"}, Offset: []byte{0}, Done: true},
 		}},
-		Limit{operator.MaxTimestamp}, Inject{Barrier{1 << 63, 4, Changed, 2}, true},
-		Inject{Barrier{2, 0, All, 1 << 63}, false}, Inject{Barrier{3, 1, Nothing, 0}, true},
+		Limit{operator.MaxTimestamp}, Inject{Barrier{1 << 63, 4, Changed, 2, true, false}},
+		Inject{Barrier{2, 0, All, 1 << 63, false, true}}, Inject{Barrier{3, 1, Nothing, 0, true, false}},
 		Drain{}, Durable{4}, Aborted{5}, Release{6, -7, true},
 		Summarize{}, Summary{[]byte{1}}, Propose{7, 1, []workload.Request{{Task: 2, Mean: 0.5}}},
 		Proposed{[]workload.Proposal{{Task: 2, Transfers: []workload.Transfer{{To: 1}}}}},
-		Schedule{}, Schedule{8, time.Unix(5, 6).UTC(), time.Minute, Knobs{time.Millisecond}, Stopping},
+		Schedule{}, Schedule{8, time.Unix(5, 6).UTC(), time.Minute, Knobs{time.Millisecond}, Stopping, true},
 		SplitsRequested{TaskID{}, 2}, EventTimeReached{task, 3, operator.MinTimestamp, true}, Ended{}, Ended{task},
 		Acked{Task: task, Checkpoint: 5, Part: part, Dirty: 7, State: 8, Alignment: 9, Disk: took},
+		Filled{4},
 		Committed{task, 2, took}, BatchRead{1, 2}, BatchPassed{3}, StateOverLimit{"b", 1 << 50, 7, "full"},
 		SplitsGone{"in", "b", []string{"a", "c"}},
 		SplitsFound{"in", "b", []Split{{Split: operator.Split{ID: "a"}, Host: "b"}}},
@@ -124,7 +125,7 @@ func TestMessagesTravel(t *testing.T) {
 // TestDecodeRefusesImpossibleMessages decodes messages on which a task or a host would panic.
 func TestDecodeRefusesImpossibleMessages(t *testing.T) {
 	for _, m := range []any{
-		Inject{Barrier{1, 0, Nothing + 1, 0}, false}, Failed{Err: &TaskError{Kind: Input + 1}},
+		Inject{Barrier{Checkpoint: 1, Extent: Nothing + 1}}, Failed{Err: &TaskError{Kind: Input + 1}},
 		SaveManifest{}, CheckState{}, Deploy{Hosts: []string{"a"}, Leader: "a"},
 		Deploy{Hosts: []string{"a"}, Assignment: &plan.Assignment{}},
 		SetRoster{Leader: "a"}, FetchState{}, Leadership{},

@@ -22,6 +22,7 @@ type Conditions struct {
 	Unsaved   atomic.Int64  // bytes of encoded state that no durable checkpoint has yet
 	Outgrown  atomic.Bool   // the state has no more room, so sources stop reading
 	Hurries   atomic.Bool   // a stop or a drain waits, so checkpoints are not paced
+	Full      atomic.Bool   // sources wait for the next barrier because a sink is full
 	Stops     atomic.Bool   // the next checkpoint is the final one, so sources stop reading
 	Writing   stopwatch     // time in which a checkpoint was being written
 	Up        atomic.Int64  // time for which the process has run, without pauses

@@ -32,6 +32,7 @@ func New(m *snapshot.Manifest, store *snapshot.Store, g *plan.Graph, dropState b
 	if err != nil {
 		return nil, err
 	}
+	c.nameReserved()
 	if len(c.refusals) > 0 && !dropState {
 		return nil, operator.Permanent(&Error{m.ID, c.refusals}) // another attempt would fail in the same way
 	}

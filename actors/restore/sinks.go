@@ -30,7 +30,7 @@ func (x *SinkRecovery) recovers(s *plan.Step) bool {
 // commits reports whether the host commits a prepared transaction of a step. The leader's host also commits those of
 // hosts that the attempt no longer has.
 func (x *SinkRecovery) commits(s *plan.Step, c *snapshot.PendingCommit) bool {
-	if !x.recovers(s) {
+	if !x.recovers(s) || IsGrouped(s.Sink) {
 		return false
 	}
 	if !x.Deploy.IsPerHost(s.Sink) || c.Host == x.Host {
@@ -100,6 +100,14 @@ func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) er
 					Err: fmt.Errorf("commit checkpoint %d again: %w", r.ID(), err),
 				}
 			}
+		}
+	}
+	if x.Host != x.Deploy.Leader {
+		return nil
+	}
+	for _, group := range CommitGroups(g, r.Manifest) {
+		if err := group.Commit(ctx, g.Flow, r.ID()); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -72,6 +72,7 @@ type SplitOffset struct {
 	Watermark int64  // event time, in nanoseconds since the Unix epoch
 	Host      string // the only host that can read the split; empty if any host can
 	Preloaded bool   // the source is preloaded, and the checkpoint has all that the others have waited for
+	Reserved  string // what the service of the source keeps for the split; see operator.Reserver
 }
 
 // IsPreloaded reports whether the splits of a source say that it has been preloaded.
@@ -164,6 +165,14 @@ type Manifest struct {
 	Tasks             []TaskSnapshot
 	Tuning            []byte // the state of the job's tuner, as JSON; nil if the tuner has never been on
 	Bucket            string // URL of the bucket to which the job copied its checkpoints; "" for none
+	// PreviousOutputs has an entry for each sink that commits all its tokens at once.
+	PreviousOutputs []PreviousOutput
+}
+
+// PreviousOutput names the latest earlier checkpoint in which a sink had prepared output, or 0.
+type PreviousOutput struct {
+	Step       string
+	Checkpoint uint64
 }
 
 // Memory returns the estimated memory of the state of all tasks in bytes, or 0 if it is unknown.

@@ -59,7 +59,7 @@ func manifestOf(g Generation, id uint64, refs []Ref) *Manifest {
 		Tasks: []TaskSnapshot{{
 			Vertex: "split → count", Steps: []string{"split", "count"}, Watermark: -7,
 			Watermarks: []int64{-5, -7},
-			Splits:     []SplitOffset{{"lines", "0", []byte("a.txt"), []byte{7}, true, 12, "a", false}},
+			Splits:     []SplitOffset{{"lines", "0", []byte("a.txt"), []byte{7}, true, 12, "a", false, ""}},
 			Commits:    []PendingCommit{{"out", 0, []byte("token"), "a"}},
 			States:     []StateSnapshot{{"count", "n", "v2 string", "v2 int", "aggregate: count", refs}},
 		}},

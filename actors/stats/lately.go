@@ -8,7 +8,7 @@ type Lately struct {
 	Blocked       float64 // waiting for downstream credit
 	Aligning      float64 // waiting for the barriers of other inputs, while it may work
 	PausedByDrift float64 // sources only: waiting because it is further ahead in event time than MaxDrift allows
-	Limited       float64 // sources only: waiting for its rate limit or for the next micro-batch
+	Limited       float64 // sources only: waiting for its rate limit, the next micro-batch or a full sink
 	// CPUs is the average number of CPUs that the task used, and Readers the number that the readers of a
 	// source used. They are negative if unknown.
 	CPUs, Readers   float64

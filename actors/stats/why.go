@@ -251,6 +251,7 @@ func (s Job) explainBottleneck(h *Hop) {
 		h.explain(CauseDrift, "a larger dataflow.MaxDrift, or whatever makes that one faster",
 			"%s; it waits %s of the time for %s, which is further behind in event time than its dataflow.MaxDrift",
 			s.describeWork(t), percent(l.PausedByDrift), s.Tasks[behind].name())
+	case l.Limited > notable && s.explainFullSink(h):
 	case l.Limited > notable:
 		h.explain(CauseRate, "another -governor, or larger micro-batches (-batch)",
 			"%s; its policy lets it read no more %s of the time", s.describeWork(t), percent(l.Limited))

@@ -17,9 +17,12 @@ func (s Job) explainCheckpoints() *Hop {
 		return h
 	}
 	last, disk := &c.Last, &c.Last.Disk
+	_, waiting := s.outsideWaitAmong(c.Missing)
 	switch {
 	case c.Interval <= 0:
 		return nil
+	case c.InProgress != 0 && c.InProgress == last.ID && waiting >= 0: // its commit waits for a service
+		return s.explainPending()
 	case c.InProgress != 0 && c.Pending > 2*max(c.Interval, last.Duration+c.Commit.Took):
 		return s.explainPending()
 	case c.Commit.Took >= disk.Took && 4*c.Commit.Took >= c.Interval:
@@ -76,6 +79,11 @@ func (s Job) explainPending() *Hop {
 	if len(c.Missing) == 0 {
 		return waitsFor(CauseDisk, diskRemedy, "its list of parts to be written to disk")
 	}
+	if w, task := s.outsideWaitAmong(c.Missing); task >= 0 {
+		h.Task, h.Vertex, h.Subtask, h.Step = task, s.Tasks[task].Vertex, s.Tasks[task].Subtask, w.Step
+		return waitsFor(CauseOutside, "whatever ends this wait; the flow then goes on by itself",
+			"%s, which waits for %s", w.Step, w.For)
+	}
 	h.Task = firstOfLargest(c.Missing, s.suspicion)
 	if s.Tasks[h.Task].PendingCall.Call == "" { // a task that waits for credit cannot send its barrier
 		path := s.tasksWaitedFor(h.Task)
@@ -91,6 +99,9 @@ func (s Job) explainPending() *Hop {
 			"the %s of %s in %s", t.PendingCall.Call, h.Step, t.name())
 	case t.PendingCall.Call != "":
 		return waitsFor(CauseDisk, diskRemedy, "the state of %s to be written to disk", t.name())
+	case c.InProgress == c.Last.ID: // it is durable, and the leader commits for all subtasks
+		return waitsFor(CauseSink, "a destination that responds, or a faster one",
+			"the commit of the output of %s", s.listTasks(c.Missing))
 	case work > c.Interval:
 		h.Step = t.Steps[t.Backlog.Step]
 		return waitsFor(CauseCheckpoint, fmt.Sprintf("whatever lets %q return sooner", h.Step),
@@ -102,6 +113,19 @@ func (s Job) explainPending() *Hop {
 	}
 	return waitsFor(CauseCheckpoint, "a look at the disk and at the steps of these tasks",
 		"%s", s.listTasks(c.Missing))
+}
+
+// outsideWaitAmong returns the longest wait of a step of the tasks that indicates a problem, and its task, or -1. The
+// wait may be on another host, because the leader commits for some sinks.
+func (s Job) outsideWaitAmong(tasks []int) (Wait, int) {
+	for _, w := range s.Waits {
+		for _, i := range tasks {
+			if !w.Normal && w.Lasted >= minExplainedWait && slices.Contains(s.Tasks[i].Steps, w.Step) {
+				return w, i
+			}
+		}
+	}
+	return Wait{}, -1
 }
 
 // suspicion ranks the tasks whose part of a checkpoint is missing. Most of them only wait for the barrier from a task

@@ -207,7 +207,7 @@ func (a *app) root() *cli.Command {
 	}
 
 	for _, sub := range c.Commands {
-		needsFlow := slices.Contains([]string{"run", "plan", "dev", "node", "submit"}, sub.Name)
+		needsFlow := slices.Contains([]string{"run", "plan", "forget", "dev", "node", "submit"}, sub.Name)
 		sub.Hidden = needsFlow && len(a.Flows) == 0
 	}
 	a.checkUsage(c, "")
@@ -225,6 +225,7 @@ func (a *app) commands() []*cli.Command {
 		{Name: "run", Usage: "run the flow (default command)", Flags: a.runFlags(), Action: a.run},
 		a.planCommand(),
 		a.checkpointsCommand(),
+		a.forgetCommand(),
 		withFlags(a.askCommand("stop [JOB]", "stop a job, or the program at -http, with a final checkpoint",
 			a.stopJob, "http"), &a.stopFlags),
 		a.askCommand("why [JOB]", "show what limits a job, or the program at -http", a.explainJob, "http"),

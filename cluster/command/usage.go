@@ -94,7 +94,7 @@ func didYouMean(err error, prefix, word string, names []string) error {
 
 // convertUsageError converts an error of the library that parses the command line.
 func (a *app) convertUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error {
-	runsFlow := cmd == cmd.Root() || cmd.Name == "run" || cmd.Name == "plan"
+	runsFlow := cmd == cmd.Root() || cmd.Name == "run" || cmd.Name == "plan" || cmd.Name == "forget"
 	if runsFlow && len(a.Flows) > 1 && a.flow == nil { // the flags depend on the flow
 		return a.needFlow()
 	}

@@ -44,6 +44,7 @@ func (n *Node) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.S
 		return nil, errNotRunning(r)
 	}
 	if forget && err == nil {
+		r = proto.CloneOf(r) // its summary may get a warning
 		err = n.job(q.Name).forgetOnAllNodes(ctx, r)
 	}
 	return &nodev1.StopJobResponse{Job: r}, err
@@ -173,6 +174,7 @@ func (j *job) forgetOnAllNodes(ctx context.Context, r *nodev1.Job) error {
 			j.log().Warn("a node deletes its part of the state later", "node", name, "err", api.Plain(err))
 		}
 	}
+	j.forgetInServices(ctx, r)
 	if err := errors.Join(j.leaveEpoch(), n.stores.Forget(r.Name)); err != nil {
 		return err
 	}

@@ -32,9 +32,12 @@ type Input[T any] struct {
 //   - only io.EOF itself ends a split, and no split of an [operator.Endless] source ends;
 //   - a replayable source reads all records again from the beginning;
 //   - the source resumes from the positions of a checkpoint, also after the checkpoint
-//     is durable and the source knows it;
+//     is durable and the source knows it. An [operator.Acknowledger] is told while it
+//     waits for input;
+//   - an [operator.Continuer] is not within a unit when it has read all input;
 //   - readers that wait return when their context ends, and leave no goroutine, file or
-//     connection behind.
+//     connection behind;
+//   - an [operator.Forgetter] succeeds twice without Start.
 func TestGrowing[T any](t *testing.T, newInput func(t *testing.T) Input[T], record func(i int) T) {
 	t.Helper()
 	in := newInput(t)
@@ -64,6 +67,7 @@ func TestGrowing[T any](t *testing.T, newInput func(t *testing.T) Input[T], reco
 		g.follow(positions).stop()
 	}
 	before.waitReleased(t)
+	g.forgetSource(t, in.Source())
 }
 
 type growingTest[T any] struct {
@@ -90,6 +94,8 @@ type follower[T any] struct {
 
 	mu      sync.Mutex
 	reached map[string]operator.Committed // position in each split, by its ID
+	readers map[string]dataflow.Reader[T] // that are open, likewise
+	inUnit  map[string]bool               // splits whose latest batch ends within a unit
 	got     []T
 	err     error
 }
@@ -99,7 +105,7 @@ func (g *growingTest[T]) follow(positions []operator.Committed) *follower[T] {
 	g.t.Helper()
 	f := &follower[T]{
 		growingTest: g, src: g.input.Source(), updated: make(chan struct{}, 1),
-		reached: map[string]operator.Committed{},
+		reached: map[string]operator.Committed{}, readers: map[string]dataflow.Reader[T]{}, inUnit: map[string]bool{},
 	}
 
 	if r, ok := operator.As[operator.Resumer](f.src); ok && len(positions) > 0 {
@@ -156,7 +162,12 @@ func (f *follower[T]) read(c operator.Committed) {
 		f.setError(fmt.Errorf("open split %q: %w", c.Split.ID, err))
 		return
 	}
-	defer func() { _ = r.Close() }()
+	defer func() {
+		f.mu.Lock()
+		delete(f.readers, c.Split.ID)
+		f.mu.Unlock()
+		_ = r.Close()
+	}()
 	pool, in := operator.NewPool[T](), operator.NewIntake[T](operator.EventClock[T]{}, nil)
 
 	for !c.Done {
@@ -174,6 +185,11 @@ func (f *follower[T]) read(c operator.Committed) {
 		c.Offset = r.Offset()
 		f.mu.Lock()
 		f.reached[c.Split.ID], f.got = c, append(f.got, in.Values()...)
+		f.readers[c.Split.ID] = r
+		delete(f.inUnit, c.Split.ID)
+		if !c.Done && isInUnit(r) {
+			f.inUnit[c.Split.ID] = true
+		}
 		f.mu.Unlock()
 		b.Release()
 		f.notify()
@@ -210,12 +226,12 @@ func (f *follower[T]) wantRecords(when string, from, to int) {
 
 	for {
 		f.mu.Lock()
-		got, err := slices.Clone(f.got), f.err
+		got, err, inUnit := slices.Clone(f.got), f.err, len(f.inUnit) > 0
 		f.mu.Unlock()
 		switch {
 		case err != nil:
 			f.t.Fatalf("%s: %v", when, err)
-		case len(got) >= len(want):
+		case len(got) >= len(want) && !inUnit:
 			if err := sameRecords(got, want); err != nil {
 				f.t.Fatalf("%s: %v", when, err)
 			}
@@ -227,7 +243,7 @@ func (f *follower[T]) wantRecords(when string, from, to int) {
 		case <-again.C:
 			f.list()
 		case <-ctx.Done():
-			f.t.Fatalf("%s, %d records have been read, want %d", when, len(got), len(want))
+			f.t.Fatalf("%s, %d records have been read, want %d; within a unit: %v", when, len(got), len(want), inUnit)
 		}
 	}
 }
@@ -251,6 +267,11 @@ func (f *follower[T]) commitPositions() []operator.Committed {
 		if err := c.Committed(f.attempt.ctx, 1, positions); err != nil {
 			f.t.Errorf("Committed: %v", err)
 		}
+	}
+	f.mu.Lock() // no reader closes meanwhile
+	defer f.mu.Unlock()
+	for _, c := range positions {
+		acknowledge(f.t, f.readers[c.Split.ID], c.Offset)
 	}
 	return positions
 }

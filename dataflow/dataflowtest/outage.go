@@ -32,7 +32,6 @@ func (s *sinkTest[T]) outage() {
 
 	visible := 5
 	if end.token != nil { // the checkpoint could be written, so the next attempt commits it
-		s.markDurable(end.token)
 		visible = 9
 	}
 	s.restartAndWrite("an outage", visible)
@@ -50,7 +49,7 @@ func (s *sinkTest[T]) writeAndCommit(ctx context.Context) (o outcome) {
 	if o.token, o.err = p.Persist(ctx); o.err != nil {
 		return outcome{err: o.err}
 	}
-	o.err = s.sink.Commit(ctx, o.token)
+	o.err = s.tryCommit(ctx, o.token)
 	return o
 }
 

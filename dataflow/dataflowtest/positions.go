@@ -152,6 +152,7 @@ func (s *sourceTest[T]) readHalf(t *testing.T) (positions []operator.Committed, 
 			t.Fatal(err)
 		}
 		positions = append(positions, operator.Committed{Split: sp, Offset: r.Offset(), Done: err != nil})
+		defer acknowledge(t, r, r.Offset()) // when the checkpoint is durable, and before Close
 		remaining, whole = append(remaining, records[n:]), append(whole, records)
 	}
 

@@ -85,7 +85,7 @@ func (s *sinkTest[T]) expiredTransaction() {
 	token := s.persist(s.writer)
 	s.markDurable(token)
 	s.output.Expire()
-	s.checkExpired("Commit", s.sink.Commit(s.attempt.ctx, token))
+	s.checkExpired("Commit", s.commitAgain(s.restored()))
 
 	s.attempt.end()
 	_ = s.writer.Close()

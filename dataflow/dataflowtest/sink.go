@@ -62,6 +62,9 @@ type Output[T any] struct {
 //   - if the destination has aborted a transaction of a durable checkpoint, the next
 //     attempt writes its records again or fails with an [operator.Permanent] error.
 //
+// An [operator.GroupCommitter] gets the same checks with CommitAll, and one with the
+// tokens of several subtasks and of a failed checkpoint in one call.
+//
 // The checks of other sinks:
 //
 //   - when a checkpoint is durable, all records before it are visible;
@@ -133,6 +136,9 @@ func checksOf[T any](o Output[T], delivery operator.Delivery) []sinkCheck[T] {
 	checks := transactionalChecks[T]()
 	if delivery != operator.Transactional {
 		checks, o.Away, o.Expire = nonTransactionalChecks[T](), nil, nil
+	}
+	if _, ok := operator.As[operator.GroupCommitter](o.Sink()); ok {
+		checks = append(checks, sinkCheck[T]{"commit of all subtasks", (*sinkTest[T]).commitsAllSubtasks})
 	}
 	if o.Away != nil {
 		checks = append(checks, sinkCheck[T]{"outage", (*sinkTest[T]).outage})
@@ -221,10 +227,8 @@ func (s *sinkTest[T]) resume(from checkpoint) (err error) {
 			return fmt.Errorf("call Claim: %w", err)
 		}
 	}
-	for _, token := range from.tokens {
-		if err := s.sink.Commit(s.attempt.ctx, token); err != nil {
-			return fmt.Errorf("Commit: %w", err)
-		}
+	if err := s.commitAgain(from); err != nil {
+		return err
 	}
 	if err := s.sink.Recover(s.attempt.ctx, r); err != nil {
 		return fmt.Errorf("Recover: %w", err)
@@ -318,10 +322,7 @@ func (s *sinkTest[T]) markDurable(tokens ...[]byte) {
 
 func (s *sinkTest[T]) commit(tokens ...[]byte) {
 	s.t.Helper()
-	s.markDurable(tokens...)
-	for _, token := range tokens {
-		s.must("Commit", s.sink.Commit(s.attempt.ctx, token))
-	}
+	s.must("Commit", s.tryCommit(s.attempt.ctx, tokens...))
 }
 
 // wantVisible checks that exactly the records with the numbers from to to-1 are

@@ -23,8 +23,10 @@ import (
 //   - a split always has the same records, also when several goroutines read at once,
 //     and reading does not remove them from the input;
 //   - batches are not too large, and have an event time for each record;
-//   - a Read without records changes the offset, and the bytes of earlier offsets do
-//     not change;
+//   - a Read without records changes the offset or the time of an [operator.Advancer],
+//     and the bytes of earlier offsets do not change;
+//   - an [operator.Continuer] has the same units in batches of any size, and returns at
+//     the end of a unit that it continues;
 //   - if the source is replayable, reading can resume after any record;
 //   - Read returns io.EOF itself at the end of the split, not an error that wraps it,
 //     and the error of the context when that ends;
@@ -35,7 +37,8 @@ import (
 //     durable, opening an earlier position either fails or gives the same records as
 //     before.
 //
-// The last check tells an [operator.Committer] that records will not be read again.
+// The last check tells an [operator.Committer] or an [operator.Acknowledger] that records
+// will not be read again. After it, an [operator.Forgetter] must succeed twice without Start.
 // The test calls the methods of optional interfaces, such as [operator.Starter] and
 // [operator.Restorer], as a flow does.
 func TestSource[T any](t *testing.T, open func() dataflow.Source[T]) {
@@ -45,10 +48,12 @@ func TestSource[T any](t *testing.T, open func() dataflow.Source[T]) {
 	t.Run("reads again", s.readsAgain)
 	t.Run("reads concurrently", s.readsConcurrently)
 	t.Run("resumes", s.resumes)
+	t.Run("ends units", s.endsUnits)
 	t.Run("stops", s.stops)
 	t.Run("starts again", s.startsAgain)
 	t.Run("leaves nothing open", s.leaksNothing)
 	t.Run("continues", s.continues)
+	t.Run("forgotten", func(t *testing.T) { s.forgetSource(t, open()) })
 }
 
 type sourceTest[T any] struct {
@@ -147,7 +152,7 @@ func readAll[T any](
 		f := &operator.Fetch{Batch: b}
 		in.Begin(f)
 
-		before := bytes.Clone(end)
+		before, reachedBefore := bytes.Clone(end), reached(r)
 		err = r.Read(ctx, in)
 		after := r.Offset()
 
@@ -159,7 +164,7 @@ func readAll[T any](
 		if len(b.Values) != len(b.Times) || len(b.Values) > operator.BatchSize {
 			err = fmt.Errorf("a batch of %d values and %d times, %d at most", len(b.Values),
 				len(b.Times), operator.BatchSize)
-		} else if err == nil && in.Len() == 0 && bytes.Equal(end, before) {
+		} else if err == nil && in.Len() == 0 && bytes.Equal(end, before) && reached(r) <= reachedBefore {
 			err = errors.New("a Read without error gave no records and did not move the offset; it must wait for " +
 				"something to do")
 		}

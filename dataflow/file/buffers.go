@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // maxReaders is the number of files that a source task reads at the same time. Followed files that
@@ -44,6 +45,10 @@ func (s *source) Buffers(subtasks int) (least, most int64) {
 
 // Buffers returns the memory of the sink's open files.
 func (s *sink) Buffers(subtasks int) (least, most int64) {
+	if s.format != nil {
+		least, most = container.SpoolBytes(s.format, subtasks)
+		return least + int64(subtasks)*s.fileBytes(), most + int64(subtasks)*s.fileBytes()
+	}
 	least = int64(subtasks) * s.fileBytes()
 	if s.partition == nil {
 		return least, least

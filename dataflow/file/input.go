@@ -9,7 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // An input is an open piece.

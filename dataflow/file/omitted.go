@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

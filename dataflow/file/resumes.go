@@ -3,8 +3,8 @@ package file
 import (
 	"fmt"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

@@ -9,8 +9,8 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // A csvReader is the part of a reader that looks beyond the latest line of CSV. What it finds depends only on the

@@ -13,7 +13,8 @@ import (
 	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -28,6 +29,7 @@ type sink struct {
 	namedAfterStep bool      // the path is a directory, so base is the name of the step
 	stdout         io.Writer // set if the path is "-"
 	newEncoder     func(*sinkConfig) encoder
+	format         *container.Format  // in place of newEncoder, for files that are not written line by line
 	partition      func(v any) string // returns the directory of *v below dir; nil without partitions
 	cfg            sinkConfig
 	invalid        error         // error in the definition
@@ -117,8 +119,11 @@ func (s *sink) Resource() string {
 }
 
 // Start stores the site for the outputs of an attempt.
-func (s *sink) Start(_ context.Context, site operator.Site) error {
+func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.site = site
+	if s.format != nil && s.format.Start != nil {
+		return s.format.Start(ctx, site)
+	}
 	return nil
 }
 
@@ -140,6 +145,9 @@ func (s *sink) open(p operator.Place) (output, error) {
 
 	if err := durable.MakeDir(s.dir); err != nil {
 		return nil, s.pathError("make directory", s.dir, err)
+	}
+	if s.format != nil {
+		return newPacker(s, p), nil
 	}
 	return newWriter(s, p), nil
 }

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

@@ -112,7 +112,14 @@ func newPartitionedSink(
 	g *dataflow.Graph, name, dir string, record reflect.Type, partition func(v any) string,
 ) *sink {
 	s := newSink(name, filepath.Clean(g.Path(dir))+"/", ".jsonl", newJSONEncoder(record))
-	s.partition, s.invalid = partition, plaintext.CheckJSON(record)
+	s.invalid = plaintext.CheckJSON(record)
+	s.setPartition(name, dir, partition)
+	return s
+}
+
+// setPartition makes the sink write to directories below dir.
+func (s *sink) setPartition(name, dir string, partition func(v any) string) {
+	s.partition = partition
 	switch {
 	case dir == "" || dir == standard:
 		s.invalid = fmt.Errorf("%q is not a directory to write partitions to", dir)
@@ -122,7 +129,6 @@ func newPartitionedSink(
 	case partition == nil:
 		s.invalid = errors.New("the function that names partitions is nil")
 	}
-	return s
 }
 
 // WriteCSV writes structs as CSV records to files called path-….csv, or to standard output if path
@@ -162,12 +168,14 @@ func (s *sink) configure(opts []WriteOption) []dataflow.Option {
 			others = append(others, o)
 		case sinkOption:
 			o(&s.cfg)
+		case partitionOption:
+			s.invalid = errors.Join(s.invalid, errors.New("option file.Partition applies only to file.WriteFormat"))
 		default:
 			s.invalid = errors.Join(s.invalid, fmt.Errorf("option %T is not for files", o))
 		}
 	}
 
-	s.invalid = errors.Join(s.invalid, s.checkCSVOptions())
+	s.invalid = errors.Join(s.invalid, s.checkCSVOptions(), s.checkFormat())
 	if s.cfg.compression < ByContent || s.cfg.compression > Zstd {
 		s.invalid = errors.Join(s.invalid,
 			fmt.Errorf("unknown compression %d", s.cfg.compression))

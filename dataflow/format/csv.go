@@ -16,7 +16,7 @@ func CSV[T any](options ...CSVOption) Format[T] {
 	return &typedFormat[T]{format: newCSV(reflect.TypeFor[T](), options), clears: true}
 }
 
-func newCSV(record reflect.Type, options []CSVOption) untypedFormat {
+func newCSV(record reflect.Type, options []CSVOption) *csvFormat {
 	f := &csvFormat{
 		record: record, rows: plaintext.CSV{Comma: ',', NoHeader: true, MultiLine: true, Caller: plaintext.Format},
 	}

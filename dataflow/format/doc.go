@@ -3,6 +3,7 @@
 //
 //   - A [Format] is an argument of such a connector. [Text], [JSON] and [CSV] are formats. Module
 //     dataflow/registry has Avro and protobuf, with schemas in a registry.
+//   - A [File] is a format of whole files, for buckets and directories.
 //   - A [Checker] is a format that refuses some types when a flow is built.
 //
 // This reads a topic of orders in CSV and writes the orders as JSON:

@@ -1,12 +1,12 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/format"
-	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 )
 
 // A Change is a record of a topic that sets or deletes a row of a table.
@@ -91,67 +91,31 @@ func ReadTableFunc[K comparable, V any](
 		return nil
 	})
 
-	changes := ReadFunc(g, name, from, func(r Record, to *Change[K, V]) error {
+	records := ReadFunc(g, name, from, func(r Record, to *Change[K, V]) error {
 		to.Partition, to.Offset = r.Partition, r.Offset
 		return decode(r, to)
 	}, append(opts[:len(opts):len(opts)], fixed)...)
-	byKey := dataflow.KeyBy(changes, name+"/key", func(c Change[K, V]) K { return c.Key })
-	return dataflow.TableOf(dataflow.Process(byKey, name+"/rows", func() *rows[K, V] {
-		return &rows[K, V]{topic: from.Name, zeroUnavailable: zeroUnavailable, row: dataflow.NewValue[V]("row")}
-	}))
-}
-
-// rows stores the newest row of each key.
-type rows[K comparable, V any] struct {
-	topic           string
-	zeroUnavailable bool
-	row             dataflow.Value[V]
-	equal           func(a, b V) bool
-}
-
-// Open selects the comparison of rows.
-func (r *rows[K, V]) Open(*operator.Runtime) (err error) {
-	if r.equal, err = codec.EqualFor[V](); r.equal == nil {
-		r.equal = func(a, b V) bool { return any(a) == any(b) }
-	}
-	return err
-}
-
-// Process applies a change. A change that leaves the row equal causes no update.
-func (r *rows[K, V]) Process(c *dataflow.Context[K, dataflow.Update[K, V]], to Change[K, V]) error {
-	before, there, err := r.row.Lookup(c)
-	if err != nil {
-		return err
-	}
-	if to.Deleted {
-		if !there {
-			return nil // for example the tombstone after a deletion
-		}
-		c.Emit(dataflow.Update[K, V]{Key: to.Key, Kind: dataflow.Deleted, Before: before})
-		return r.row.Clear(c)
-	}
-
-	if len(to.Unchanged) > 0 {
-		kept, err := copyColumns(&before, &to.Row, to.Unchanged)
-		if err == nil && !there && len(kept) > 0 {
-			if r.zeroUnavailable {
-				c.Count("unavailable", 1)
-			} else {
-				err = unavailableError(kept)
+	byKey := dataflow.KeyBy(records, name+"/key", func(c Change[K, V]) K { return c.Key })
+	return changes.Table(byKey, name, changes.Rules[Change[K, V], V]{
+		Row: func(c *Change[K, V]) (*V, bool) {
+			if c.Deleted {
+				return nil, false
 			}
-		}
-		if err != nil {
-			return operator.Permanent(fmt.Errorf("%s/%d at %d: %w", r.topic, to.Partition, to.Offset, err))
-		}
-	}
-
-	u := dataflow.Update[K, V]{Key: to.Key, Kind: dataflow.Changed, Before: before, After: to.Row}
-	if !there {
-		u.Kind = dataflow.Inserted
-	} else if r.equal(before, to.Row) {
-		return nil
-	}
-
-	c.Emit(u)
-	return r.row.Set(c, to.Row)
+			return &c.Row, len(c.Unchanged) > 0
+		},
+		Complete: func(c *Change[K, V], stored *V, count func(string, int)) error {
+			kept, err := copyColumns(cmp.Or(stored, new(V)), &c.Row, c.Unchanged)
+			if err == nil && stored == nil && len(kept) > 0 {
+				if zeroUnavailable {
+					count("unavailable", 1)
+				} else {
+					err = unavailableError(kept)
+				}
+			}
+			if err != nil {
+				return fmt.Errorf("%s/%d at %d: %w", from.Name, c.Partition, c.Offset, err)
+			}
+			return nil
+		},
+	})
 }

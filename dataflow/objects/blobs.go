@@ -30,8 +30,9 @@ import (
 //   - region is by default that in the endpoint, $AWS_REGION, $AWS_DEFAULT_REGION or us-east-1.
 //   - endpoint is by default $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or that of AWS in the region.
 //   - addressing is path or virtual: whether the path or the host of a request names the bucket.
+//   - role is machine, container or web-identity, for the keys of [MachineRole], [ContainerRole] or [WebIdentityRole].
 //
-// Keys never come from the URL, nor from the metadata service of a cloud machine. The first of these is used:
+// Keys never come from the URL. Without a role, the first of these is used:
 //
 //   - $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN.
 //   - The token in $AWS_WEB_IDENTITY_TOKEN_FILE, which is exchanged for keys of the role $AWS_ROLE_ARN.
@@ -71,7 +72,11 @@ func openBlobs(u *url.URL, env func(string) string) (*blobs, error) {
 		Transport:     connections,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-	b.keys, err = findKeys(env, l.region, b.client)
+	if l.role != "" {
+		b.keys, err = roleKeys(l.role, env, l.region, b.client)
+	} else {
+		b.keys, err = findKeys(env, l.region, b.client)
+	}
 	return b, err
 }
 

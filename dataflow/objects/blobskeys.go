@@ -96,10 +96,24 @@ func (p profile) read() (key credentials.Value, err error) {
 type webIdentity struct {
 	file, role, endpoint string
 	client               *http.Client
+}
+
+// A renewal keeps a temporary key.
+type renewal struct {
+	exchange func(ctx context.Context, isFirst bool) (credentials.Value, error)
 
 	turn    chan struct{} // has an element while a request uses the fields below
 	key     credentials.Value
 	renewAt time.Time
+}
+
+func newRenewal(exchange func(ctx context.Context, isFirst bool) (credentials.Value, error)) *renewal {
+	return &renewal{exchange: exchange, turn: make(chan struct{}, 1)}
+}
+
+// hasExpired reports whether a temporary key is of no use for a further request.
+func hasExpired(key credentials.Value) bool {
+	return !key.Expiration.IsZero() && time.Until(key.Expiration) < renewTime
 }
 
 // newWebIdentity takes the token service from the environment alone, so a URL cannot choose who gets the token.
@@ -108,12 +122,12 @@ func newWebIdentity(env func(string) string, region string, client *http.Client)
 		cmp.Or(env("AWS_ENDPOINT_URL_STS"), env("AWS_ENDPOINT_URL"), awsEndpoint("sts", region)))
 	w := &webIdentity{
 		file: env("AWS_WEB_IDENTITY_TOKEN_FILE"), role: env("AWS_ROLE_ARN"), endpoint: endpoint.String(),
-		client: client, turn: make(chan struct{}, 1),
+		client: client,
 	}
 	if err == nil {
 		_, err = w.token()
 	}
-	return keySource{fmt.Sprintf("the role %q (AWS_ROLE_ARN)", w.role), true, w.get}, err
+	return keySource{fmt.Sprintf("the role %q (AWS_ROLE_ARN)", w.role), true, newRenewal(w.exchange).get}, err
 }
 
 // token reads the file, which the platform replaces from time to time.
@@ -129,7 +143,7 @@ func (w *webIdentity) token() (*credentials.WebIdentityToken, error) {
 const renewTime = 5 * time.Second
 
 // get renews the key when half of its time has passed. If that fails, the old key serves until the store refuses it.
-func (w *webIdentity) get(ctx context.Context, refused string) (credentials.Value, error) {
+func (w *renewal) get(ctx context.Context, refused string) (credentials.Value, error) {
 	if err := acquire(ctx, w.turn); err != nil {
 		return credentials.Value{}, err
 	}
@@ -144,7 +158,7 @@ func (w *webIdentity) get(ctx context.Context, refused string) (credentials.Valu
 		ctx, cancel = context.WithTimeout(ctx, renewTime)
 		defer cancel()
 	}
-	key, err := w.exchange(ctx)
+	key, err := w.exchange(ctx, w.key.AccessKeyID == "")
 	if err != nil && !usable {
 		return key, err
 	} else if err == nil {
@@ -160,7 +174,7 @@ var identityRefusals = []string{
 	"InvalidIdentityToken", "RegionDisabledException",
 }
 
-func (w *webIdentity) exchange(ctx context.Context) (credentials.Value, error) {
+func (w *webIdentity) exchange(ctx context.Context, isFirst bool) (credentials.Value, error) {
 	service := credentials.STSWebIdentity{
 		Client: w.client, STSEndpoint: w.endpoint, RoleARN: w.role, GetWebIDTokenExpiry: w.token,
 	}
@@ -171,7 +185,7 @@ func (w *webIdentity) exchange(ctx context.Context) (credentials.Value, error) {
 	answer, _ := errors.AsType[credentials.ErrorResponse](err)
 	err = fmt.Errorf("exchange the token in %s at %s: %w; check AWS_ROLE_ARN, whom the role trusts, and "+
 		"AWS_ENDPOINT_URL_STS", w.file, w.endpoint, cmp.Or(err, errors.New("the answer has no key")))
-	if slices.Contains(identityRefusals, answer.STSError.Code) && w.key.AccessKeyID == "" {
+	if slices.Contains(identityRefusals, answer.STSError.Code) && isFirst {
 		return key, operator.Permanent(err) // after a success, the next token may be accepted again
 	}
 	return key, operator.Unavailable(err)

@@ -19,6 +19,7 @@ type location struct {
 	region   string
 	bucket   string
 	prefix   string // empty, or with a slash at its end
+	role     string // empty, or a value such as MachineRole
 	inHost   bool   // requests name the bucket in the host, and not in the path
 }
 
@@ -54,6 +55,9 @@ func locate(u *url.URL, env func(string) string) (l location, err error) {
 	}
 	l.region = cmp.Or(query.Get("region"), s3utils.GetRegionFromURL(l.endpoint), l.region)
 
+	if query.Has("role") {
+		l.role = rolePrefix + query.Get("role")
+	}
 	switch addressing := query.Get("addressing"); addressing {
 	case "":
 		l.inHost = s3utils.IsVirtualHostSupported(l.endpoint, l.bucket)
@@ -85,9 +89,9 @@ func parseQuery(u *url.URL) (url.Values, error) {
 		return nil, fmt.Errorf("the query of the s3:// URL: %w; write it like ?region=R&endpoint=URL", err)
 	}
 	for name := range query {
-		if name != "endpoint" && name != "region" && name != "addressing" {
-			return nil, fmt.Errorf("an s3:// URL has no parameter %q; it takes endpoint, region and addressing, and "+
-				"keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
+		if name != "endpoint" && name != "region" && name != "addressing" && name != "role" {
+			return nil, fmt.Errorf("an s3:// URL has no parameter %q; it takes endpoint, region, addressing and role, "+
+				"and keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
 		}
 	}
 	return query, nil

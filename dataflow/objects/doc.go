@@ -1,6 +1,9 @@
-// Package objects writes files to S3-compatible object stores, exactly once.
+// Package objects reads and writes records and files in S3-compatible object stores, exactly once.
 //
 //   - [Store] describes how to connect to a store. It can be a field of a flow's parameters.
+//   - [Read] is a source of the records in objects, in a format such as JSON lines, CSV or Parquet. It takes options
+//     such as [Follow].
+//   - [Write] is a sink of records. It takes options such as [PartitionByTime], [Roll] and [MarkSuccess].
 //   - [WriteFiles] is a sink of whole files, such as [transfer.Files] emits. It takes the options
 //     [Prefix], [KeyFunc], [KeepOthers], [SkipLost] and [WhenStored].
 //   - [Blobs] opens s3:// URLs, for checkpoints in a bucket.

@@ -26,8 +26,8 @@ func parameters() Params {
 	return Params{objects.Store{Endpoint: endpoint, AccessKey: "flyball", SecretKey: "env:OBJECT_STORE_SECRET"}}
 }
 
-// makeBucket makes a bucket, and returns a function that prints its objects and deletes it.
-func makeBucket(s objects.Store, name string) (list func()) {
+// newBucket makes a bucket, and returns a function that deletes it.
+func newBucket(s objects.Store, name string) (_ *minio.Client, remove func()) {
 	secretKey, _ := s.SecretKey.Value()
 	client, err := minio.New(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{
 		Creds: credentials.NewStaticV4(s.AccessKey, secretKey, ""),
@@ -36,13 +36,19 @@ func makeBucket(s objects.Store, name string) (list func()) {
 		panic(err)
 	}
 	ctx := context.Background()
-	remove := func() { _ = client.RemoveBucketWithOptions(ctx, name, minio.RemoveBucketOptions{ForceDelete: true}) }
+	remove = func() { _ = client.RemoveBucketWithOptions(ctx, name, minio.RemoveBucketOptions{ForceDelete: true}) }
 	remove() // an interrupted test may have left it
 	if err := client.MakeBucket(ctx, name, minio.MakeBucketOptions{}); err != nil {
 		panic(err)
 	}
+	return client, remove
+}
+
+// makeBucket makes a bucket, and returns a function that prints its objects and deletes it.
+func makeBucket(s objects.Store, name string) (list func()) {
+	client, remove := newBucket(s, name)
 	return func() {
-		for o := range client.ListObjects(ctx, name, minio.ListObjectsOptions{Recursive: true}) {
+		for o := range client.ListObjects(context.Background(), name, minio.ListObjectsOptions{Recursive: true}) {
 			fmt.Println(o.Key, o.Size)
 		}
 		remove()

@@ -94,6 +94,9 @@ const maxFaults = 30
 func (s *session) do(ctx context.Context, request func() error) error {
 	faults := 0
 	return s.outage.Retry(ctx, request, func(err error) string {
+		if operator.IsUnavailable(err) { // only the source of keys returns such errors
+			return fmt.Sprintf("the keys of %s, whose service does not give them", s.bucket.Store.AccessKey)
+		}
 		if !isUnavailable(err) {
 			faults++
 			if faults > maxFaults || !isFault(err) {

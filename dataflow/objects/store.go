@@ -22,8 +22,8 @@ import (
 // parameters it defines the flags -store-endpoint, -store-access-key and so on.
 //
 // Empty fields, and flags that are not set, are taken from the variables of AWS's tools, on each machine
-// that runs the flow. No other source is used: neither files of profiles nor the metadata service of a
-// cloud machine.
+// that runs the flow. Files of profiles are not read, and the metadata service of a cloud machine is asked
+// only for [MachineRole].
 type Store struct {
 	// Endpoint is a URL without a path, such as https://s3.eu-central-1.amazonaws.com. The default is
 	// $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or http://localhost:9000.
@@ -33,6 +33,7 @@ type Store struct {
 	Region string `help:"region of the bucket" default:"us-east-1"`
 	// If AccessKey and SecretKey are empty, the credentials are $AWS_ACCESS_KEY_ID,
 	// $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN. Without those, requests are anonymous.
+	// AccessKey may also be [MachineRole], [ContainerRole] or [WebIdentityRole].
 	AccessKey string     `help:"ID of the access key"`
 	SecretKey secret.Ref `help:"secret of the access key, as env:NAME or @FILE"`
 	// CA is by default $AWS_CA_BUNDLE.
@@ -116,21 +117,35 @@ func (s Store) connect(stall time.Duration) (*minio.Core, *http.Transport, error
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, err := (accessKey{s}).Retrieve(); err != nil {
-		return nil, nil, err
-	}
 
 	connections := remote.Transport(config, stall)
 	connections.MaxConnsPerHost, connections.MaxIdleConnsPerHost = maxRequests, maxRequests
 	connections.DisableCompression = true // objects arrive as they are stored
+	keys, err := s.keys(&http.Client{Transport: connections})
+	if err != nil {
+		return nil, nil, err
+	}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds:      credentials.New(accessKey{s}),
+		Creds:      credentials.New(keys),
 		Secure:     endpoint.Scheme == "https",
 		Transport:  connections,
 		Region:     s.Region,
 		MaxRetries: 1, // session.do repeats requests
 	})
 	return client, connections, err
+}
+
+// keys returns the source of the keys for requests. It makes no request.
+func (s Store) keys(client *http.Client) (credentials.Provider, error) {
+	if !strings.HasPrefix(s.AccessKey, rolePrefix) {
+		_, err := accessKey{s}.Retrieve()
+		return accessKey{s}, err
+	}
+	if s.SecretKey != "" || s.SessionToken != "" {
+		return nil, fmt.Errorf("%s has its own secrets; leave out SecretKey and SessionToken", s.AccessKey)
+	}
+	keys, err := roleKeys(s.AccessKey, os.Getenv, cmp.Or(s.Region, firstRegion), client)
+	return roleProvider{keys}, err
 }
 
 // An accessKey reads the secrets for each request, so that they can be replaced while a flow runs.

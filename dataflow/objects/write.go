@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
 
-// A WriteOption is an option of [WriteFiles], such as [Prefix], or of any step, such as
+// A WriteOption is an option of [Write] or [WriteFiles], such as [Prefix], or of any step, such as
 // [dataflow.OnRefused].
 type WriteOption interface{ Adjust(*plan.Step) }
 
@@ -62,6 +62,8 @@ func (w *options) adjust(opts []WriteOption) (others []dataflow.Option, err erro
 			others = append(others, o)
 		case writeOption:
 			err = errors.Join(err, o(w))
+		case recordOption:
+			err = errors.Join(err, errors.New("options for records, such as objects.Roll, apply only to objects.Write"))
 		default:
 			err = errors.Join(err, fmt.Errorf("option %T is not for objects", o))
 		}
@@ -69,7 +71,7 @@ func (w *options) adjust(opts []WriteOption) (others []dataflow.Option, err erro
 	return others, err
 }
 
-// Prefix puts a string in front of all keys, such as "microscope/".
+// Prefix puts a string in front of all keys, such as "microscope/". For [Write] it is a directory.
 func Prefix(prefix string) WriteOption {
 	return writeOption(func(w *options) error {
 		w.prefix = prefix

@@ -205,7 +205,8 @@ type Reader interface {
 	// is a failure. When ctx ends, Read returns the error of ctx.
 	//
 	// Read may return without records if the offset has changed, for example past
-	// the end of a transaction. The next checkpoint then has the new offset.
+	// the end of a transaction. The next checkpoint then has the new offset. See
+	// [Advancer] for another reason.
 	Read(ctx context.Context, f *Fetch) error
 	// Offset returns the position after the last piece of input read, in an
 	// encoding of the source's choice. The caller owns the bytes.

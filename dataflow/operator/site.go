@@ -79,9 +79,12 @@ type Expirer interface {
 // A Forgetter is a source or sink whose service keeps a resource for a state
 // directory, such as a replication slot.
 type Forgetter interface {
-	// Forget releases the resource. It is called on the leader's host when a flow
-	// has ended and all output has been committed, possibly more than once. An
-	// error is logged.
+	// Forget releases the resource. It is called on one host, possibly more than
+	// once, when no run will resume from the state: the flow has ended and all output
+	// has been committed, its state was temporary, or a user has the state forgotten.
+	// No attempt runs then, and Start may not have been called. A [Restorer] first gets
+	// the splits of the latest checkpoint, if the host has it. An error is logged, or
+	// shown to the user.
 	Forget(ctx context.Context, r Recovery) error
 }
 

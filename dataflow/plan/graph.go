@@ -155,6 +155,10 @@ type Step struct {
 	Source *SourceSpec
 	Sink   operator.Sink
 
+	// Client is the client of a service that the operators of the step share, or nil. Like a source or sink it may be
+	// an [operator.Starter] and [operator.Buffered].
+	Client any
+
 	// OnRefused is the policy for records that the service of a sink refuses: [Fail] or [Drop].
 	OnRefused OnError
 }

@@ -10,6 +10,7 @@ import (
 // exampleDirs are the packages that flows use.
 var exampleDirs = []string{
 	"dataflow", "dataflow/agg", "dataflow/file", "dataflow/format", "dataflow/gen", "dataflow/objects",
+	"dataflow/parquet",
 	"dataflow/pattern", "dataflow/table", "dataflow/transfer", "dataflow/window",
 }
 

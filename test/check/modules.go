@@ -17,7 +17,9 @@ var moduleRules = []Rule{
 }
 
 // connectorModules are the modules that programs require for one connector each.
-var connectorModules = []string{"dataflow/kafka", "dataflow/objects", "dataflow/registry"}
+var connectorModules = []string{
+	"dataflow/kafka", "dataflow/objects", "dataflow/parquet", "dataflow/postgres", "dataflow/registry",
+}
 
 // modules returns the directories with a go.mod, except test data.
 func modules(t *Tree) (dirs []string) {

@@ -3,8 +3,9 @@
 #
 #   with.sh DIR COMMAND...
 #
-# The command gets $KAFKA_BROKERS, $OBJECT_STORES, $OPENMSISTREAM and $CONFLUENT_PYTHON. Servers whose variable is not
-# set are installed below DIR, started, and stopped at the end.
+# The command gets $KAFKA_BROKERS, $OBJECT_STORES, $POSTGRES_URL, $POSTGRES_PROGRAMS, $OPENMSISTREAM,
+# $CONFLUENT_PYTHON and $PYARROW_PYTHON. Servers whose variable is not set are installed below DIR, started, and stopped
+# at the end.
 set -euo pipefail
 dir=${1:?a directory}
 shift
@@ -26,7 +27,15 @@ if [[ -z ${OBJECT_STORES:-} ]]; then
 	started+=(objects)
 	OBJECT_STORES=$("$here/objects.sh" start "$dir/objects")
 fi
+if [[ -z ${POSTGRES_URL:-} ]]; then
+	started+=(postgres)
+	POSTGRES_URL=$("$here/postgres.sh" start "$dir/postgres")
+fi
+POSTGRES_PROGRAMS=${POSTGRES_PROGRAMS:-$("$here/postgres.sh" programs "$dir/postgres")}
+WEBHOOKS_PYTHON=${WEBHOOKS_PYTHON:-$("$here/webhooks.sh" "$dir/webhooks")}
+export WEBHOOKS_PYTHON
 OPENMSISTREAM=${OPENMSISTREAM:-$("$here/openmsistream.sh" "$dir/openmsistream")}
 CONFLUENT_PYTHON=${CONFLUENT_PYTHON:-$("$here/confluent.sh" "$dir/confluent")}
-export KAFKA_BROKERS OBJECT_STORES OPENMSISTREAM CONFLUENT_PYTHON
+PYARROW_PYTHON=${PYARROW_PYTHON:-$("$here/pyarrow.sh" "$dir/pyarrow")}
+export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS OPENMSISTREAM CONFLUENT_PYTHON PYARROW_PYTHON
 "$@"

@@ -54,8 +54,21 @@ func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 // markBytes is the length of an encoded mark.
 const markBytes = 42
 
+// The flags of a barrier share a byte with its extent.
+const (
+	finalFlag     = 1 << 7
+	savepointFlag = 1 << 6
+)
+
 func (m *Mark) append(dst []byte) []byte {
-	dst = append(dst, byte(m.Kind), byte(m.Barrier.Extent))
+	extent := byte(m.Barrier.Extent)
+	if m.Barrier.Final {
+		extent |= finalFlag
+	}
+	if m.Barrier.Savepoint {
+		extent |= savepointFlag
+	}
+	dst = append(dst, byte(m.Kind), extent)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.At))
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Checkpoint)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Durable)
@@ -65,18 +78,21 @@ func (m *Mark) append(dst []byte) []byte {
 
 func parseMark(b []byte) (Mark, error) {
 	if len(b) != markBytes || MarkKind(b[0]) == NoMark || MarkKind(b[0]) > ReplayMark ||
-		message.Extent(b[1]) > message.Nothing {
+		extentOf(b[1]) > message.Nothing {
 		return Mark{}, fmt.Errorf("invalid mark % x", b)
 	}
 	return Mark{
 		Kind: MarkKind(b[0]), At: operator.Timestamp(binary.LittleEndian.Uint64(b[2:])),
 		Barrier: message.Barrier{
-			Extent: message.Extent(b[1]), Checkpoint: binary.LittleEndian.Uint64(b[10:]),
+			Extent: extentOf(b[1]), Checkpoint: binary.LittleEndian.Uint64(b[10:]),
 			Durable: binary.LittleEndian.Uint64(b[18:]), Assignment: binary.LittleEndian.Uint64(b[26:]),
+			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0,
 		},
 		Batch: binary.LittleEndian.Uint64(b[34:]),
 	}, nil
 }
+
+func extentOf(b byte) message.Extent { return message.Extent(b &^ (finalFlag | savepointFlag)) }
 
 // A receiver receives the items of a channel from another host.
 type receiver struct {

@@ -64,8 +64,11 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 	return s, nil
 }
 
-// connectorOf returns the source or sink of a step, or nil.
+// connectorOf returns the source, sink or client of a step, or nil.
 func connectorOf(step *plan.Step) any {
+	if step.Client != nil {
+		return step.Client
+	}
 	if step.Source != nil {
 		return step.Source.Source
 	}

@@ -38,7 +38,8 @@ type coordinator struct {
 	isHeld     bool        // only switchAssignment starts a checkpoint
 	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
 	isSwitch   bool        // the latest checkpoint puts another assignment in force
-	requested  bool        // a micro-batch needs a checkpoint
+	requested  bool        // a micro-batch or a full sink needs a checkpoint
+	isUrged    bool        // the senders of a source wait for one
 	savepoints []Savepoint // that are requested and have not started, in order
 }
 
@@ -164,6 +165,12 @@ func (c *coordinator) requestCheckpoint() []command {
 	return c.start()
 }
 
+// urge is like requestCheckpoint, but sources do not wait for the barrier.
+func (c *coordinator) urge() []command {
+	c.isUrged = true
+	return c.start()
+}
+
 // drain says that the sources end their input. No checkpoint starts until endInput.
 func (c *coordinator) drain() []command {
 	if c.life == running {
@@ -216,7 +223,7 @@ func (c *coordinator) start() []command {
 	}
 
 	// The final checkpoint is due at once: then life is finishing, and not running.
-	due := c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval
+	due := c.isUrged || c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval
 	if len(c.savepoints) == 0 && c.life == running && !c.requested && c.holdsFrom == 0 && !due {
 		return nil
 	}
@@ -232,7 +239,7 @@ func (c *coordinator) start() []command {
 // begin starts a checkpoint.
 func (c *coordinator) begin(in inject) []command {
 	c.cfg.Next++
-	c.requested = false
+	c.requested, c.isUrged = false, false
 	c.stage, c.id, c.final, c.started, c.isSwitch = capturing, in.Checkpoint, in.Final, c.now, in.Switch
 	for _, t := range c.tasks {
 		c.unacknowledged[t] = true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -41,6 +42,7 @@ type Leader struct {
 	schedule      message.Schedule // the latest that the hosts have received
 	knobs         message.Knobs    // of the latest [Tune]
 
+	groups   groupCommits
 	outgrown *message.StateOverLimit // see [Outcome]
 
 	notifying      int   // notifications of sources under way
@@ -62,6 +64,7 @@ type checkpoint struct {
 	started    time.Time
 	parts      map[message.TaskID]snapshot.TaskSnapshot
 	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
+	manifest   *snapshot.Manifest                 // nil until it has all parts
 	runs       snapshot.Runs                      // the state with this checkpoint's changes, once it has all parts
 	alignment  time.Duration                      // the longest of a task
 	disk       stats.PartTime                     // the longest wait
@@ -97,6 +100,7 @@ func New(cfg Config) *Leader {
 		planner: planner{schedule: cfg.Schedule, interval: cfg.Checkpoints.Interval, period: cfg.ControlPeriod},
 	}
 	l.countBackground()
+	l.groups.previous = restore.OutputsUpTo(cfg.Plan.Graph, cfg.Deploy.Restored)
 	l.splits = NewSplits(l.sendTask)
 	for _, t := range l.tasks {
 		l.active[t] = true
@@ -255,8 +259,13 @@ func (l *Leader) handleCheckpoint(msg any) {
 	case saved:
 		l.handleSaved(m)
 	case message.Committed:
-		l.slowestCommit = stats.Slower(l.slowestCommit, m.Took)
-		l.carryOut(l.coordinator.handleCommitted(m.Task, m.Checkpoint))
+		l.handleCommitted(m)
+	case groupCommitted:
+		l.handleGroupCommitted(m)
+	case message.Filled:
+		l.handleFilled(m)
+	case message.Urged:
+		l.handleUrged(m)
 	}
 }
 
@@ -268,9 +277,11 @@ func (l *Leader) carryOut(cmds []command) {
 			l.injectBarriers(c)
 		case save:
 			m := l.manifest()
+			l.pending.manifest = m
 			l.cfg.Go(func() { l.save(m) })
 		case commit:
 			l.slowestCommit = stats.PartTime{}
+			l.commitGroups(l.pending.manifest)
 			l.sendTasks(message.Durable{Checkpoint: c.Checkpoint})
 		case abort:
 			l.cfg.Log.Warn("checkpoint failed", "checkpoint", c.Checkpoint, "err", c.Err)
@@ -318,6 +329,9 @@ func (l *Leader) sendSchedule() {
 	if l.pending != nil {
 		s.Injected = l.pending.Checkpoint
 	}
+	if c := l.coordinator; c.requested && l.batcher == nil { // a sink is full, so sources wait for the next barrier
+		s.Injected, s.Full = c.cfg.Next, true
+	}
 	if b := l.cfg.Batches; b != nil {
 		s.Interval = time.Duration(b.Every) * b.Interval
 	}
@@ -353,8 +367,8 @@ func (l *Leader) injectBarriers(c inject) {
 		l.sendTask(t, message.Inject{
 			Barrier: message.Barrier{
 				Checkpoint: c.Checkpoint, Durable: l.durable, Extent: extent, Assignment: l.mover.version(),
+				Final: c.Final, Savepoint: c.Savepoint != nil,
 			},
-			Final: c.Final,
 		})
 	}
 }
@@ -369,7 +383,7 @@ func (l *Leader) handleAcked(m message.Acked) {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
 		}
 	}
-	l.carryOut(l.coordinator.handleAcked(m.Task, m.Checkpoint, len(m.Part.Commits) > 0))
+	l.carryOut(l.coordinator.handleAcked(m.Task, m.Checkpoint, len(m.Part.Commits) > 0 || m.Acknowledges))
 }
 
 // manifest puts the parts of the checkpoint under way together.
@@ -382,6 +396,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 			Final: p.Final && len(l.active) == 0,
 		},
 		Flow: g.Flow, Fingerprint: l.cfg.Plan.Fingerprint, Attempt: l.cfg.Deploy.Attempt, KeyGroups: g.Groups,
+		PreviousOutputs: l.groups.previous,
 	}
 	if p.Savepoint != nil {
 		m.Kind, m.Label = snapshot.Savepoint, p.Savepoint.Label
@@ -392,6 +407,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 	if p.isPreloaded {
 		markPreloaded(m, g)
 	}
+	markReserved(m, g)
 	l.listSegments(m)
 	return m
 }

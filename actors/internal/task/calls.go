@@ -51,6 +51,9 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 			s.meter.RecordsOut.Add(int64(size))
 			s.meter.Written.Add(int64(size))
 		}
+		if s.written != nil {
+			s.written()
+		}
 	} else {
 		err = s.callProcess(port, b)
 	}

@@ -160,6 +160,7 @@ type stage struct {
 	alarm   operator.Alarm    // op, if it acts on processing time
 	sink    operator.Writer   // nil unless the step is a sink
 	emitter operator.Emitter  // sink, if it emits records
+	written func()            // called after each Write of a sink that asks for checkpoints, or nil
 	kind    message.Kind      // of the errors of the step
 	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit or services
 	isTimed bool              // the latest call was long enough for an exact clock

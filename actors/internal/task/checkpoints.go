@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -32,6 +33,8 @@ type checkpoints struct {
 	captured uint64 // latest checkpoint whose barrier has passed
 	durable  uint64 // latest durable checkpoint, as far as the task knows
 	aborted  uint64 // this and all earlier checkpoints have ended without success, or are durable
+	isFilled bool   // a writer has asked for a checkpoint since the latest barrier
+	isUrgent bool   // a reader has
 
 	alignBegan int64 // monotonic
 	alignTime  int64 // nanoseconds from the first barrier to the last
@@ -50,6 +53,7 @@ type part struct {
 	isEncoded   bool
 	isStateless bool // the checkpoint contains no state
 	splits      []snapshot.SplitOffset
+	readers     []acknowledgement
 	watermarks  []int64              // of the steps
 	groups      []snapshot.GroupTime // key groups ahead of the watermark
 	stepGroups  [][]snapshot.GroupTime
@@ -85,7 +89,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 		}
 	}
 
-	c.captured = b.Checkpoint
+	c.captured, c.isFilled, c.isUrgent = b.Checkpoint, false, false
 	if b.Checkpoint > c.aborted {
 		if err := c.begin(b, splits); err != nil {
 			return err
@@ -117,6 +121,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 		capturedAt: began, memory: t.size.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
+	p.readers = t.source.acknowledgements()
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
@@ -132,7 +137,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	}()
 
 	t.env.Fault(env.BeforeCapture)
-	if err := c.captureSteps(p, b.Extent); err != nil {
+	if err := c.captureSteps(p, b); err != nil {
 		return err
 	}
 	persister := c.newPersister(p)
@@ -151,16 +156,16 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 }
 
 // captureSteps captures the state and the transaction of each step.
-func (c *checkpoints) captureSteps(p *part, extent message.Extent) error {
+func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
 	p.groups, p.stepGroups = c.task.groupTimes(), c.task.stepGroupTimes()
 	for _, s := range c.task.chain.stages {
 		p.watermarks = append(p.watermarks, int64(s.watermark))
 		if s.state != nil && !p.isStateless {
-			if err := s.state.Capture(c.blockSink(s.step.Name), extent == message.All); err != nil {
+			if err := s.state.Capture(c.blockSink(s.step.Name), b.Extent == message.All); err != nil {
 				return message.AtStep(err, s.step.Name, message.State)
 			}
 		}
-		if err := c.prepareSink(s, p.id); err != nil {
+		if err := c.prepareSink(s, b); err != nil {
 			return message.AtStep(err, s.step.Name, s.kind)
 		}
 	}
@@ -206,15 +211,11 @@ func (s *stage) listTimes(groups []int, all bool) (times []snapshot.GroupTime) {
 }
 
 // prepareSink ends the transaction of a sink at the barrier.
-func (c *checkpoints) prepareSink(s *stage, checkpoint uint64) error {
+func (c *checkpoints) prepareSink(s *stage, b message.Barrier) error {
 	if s.sink == nil {
 		return nil
 	}
-	var p operator.Prepared
-	err := operator.Call(func() (err error) {
-		p, err = s.sink.Prepare(checkpoint)
-		return err
-	})
+	p, err := c.task.prepareWriter(s, b)
 	if err != nil || p == nil {
 		return err
 	}
@@ -255,7 +256,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Disk: disk,
+		Alignment: p.cost.Align, Disk: disk, Acknowledges: len(p.readers) > 0,
 	})
 }
 
@@ -308,8 +309,11 @@ func (c *checkpoints) commit(checkpoint uint64) error {
 
 	transactions := c.transactions
 	c.transactions = nil
-	if len(transactions) > 0 {
-		t.env.Go(func() { t.commitTransactions(checkpoint, transactions) })
+	if acknowledge := t.source.acknowledge(p.readers); len(transactions) > 0 || len(p.readers) > 0 {
+		t.env.Go(func() {
+			acknowledge()
+			t.commitTransactions(checkpoint, transactions)
+		})
 	}
 	return nil
 }
@@ -319,7 +323,7 @@ func (c *checkpoints) commit(checkpoint uint64) error {
 func (t *Task) commitTransactions(checkpoint uint64, transactions []*transaction) {
 	slowest := stats.PartTime{Vertex: t.Vertex.Name, Subtask: t.subtask}
 	for _, x := range transactions {
-		if x.token == nil {
+		if x.token == nil || restore.IsGrouped(x.sink) { // the leader commits groups
 			continue
 		}
 		began := t.env.Clock.Mono()

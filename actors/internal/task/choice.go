@@ -58,7 +58,8 @@ func (s *source) survey() survey {
 		if (split.ready != nil || s.mustAwait(split)) && (isLower(at, v.next) || s.hasWaitedLonger(split, v.next)) {
 			v.next = split
 		}
-		if (split.hasPaidOff() || split.isStalled) && (v.highest == nil || at >= v.highest.time.watermark()) {
+		mayClose := (split.hasPaidOff() || split.isStalled) && split.continues == 0
+		if mayClose && (v.highest == nil || at >= v.highest.time.watermark()) {
 			v.highest = split
 		}
 	}
@@ -79,6 +80,9 @@ func (s *source) choose() action {
 	s.isPaused = false
 	if s.hasEnded || s.isHalted {
 		return action{}
+	}
+	if s.awaitsUnits() {
+		return s.chooseRest()
 	}
 	if s.grows() {
 		return s.chooseRanked()

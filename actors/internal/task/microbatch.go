@@ -41,6 +41,9 @@ func (s *source) mayEmit() bool {
 	if s.awaitsPreload() {
 		return false
 	}
+	if s.awaitsUnits() {
+		return s.rate.MayRead(s.env.Clock.Now())
+	}
 	if s.microBatch.isEnabled {
 		if !s.microBatch.isOpen || s.microBatch.left <= 0 {
 			return false
@@ -53,9 +56,9 @@ func (s *source) mayEmit() bool {
 	return s.rate.MayRead(s.env.Clock.Now())
 }
 
-// hasThrottle reports whether it is a rate or a micro-batch that keeps the source from emitting.
+// hasThrottle reports whether it is a rate, a micro-batch or a full sink that keeps the source from emitting.
 func (s *source) hasThrottle() bool {
-	return s.microBatch.isEnabled || s.rate.Resume < operator.MaxTimestamp
+	return s.microBatch.isEnabled || s.rate.Resume < operator.MaxTimestamp || s.env.Conditions.Full.Load()
 }
 
 // startBatch starts a micro-batch.
@@ -82,7 +85,7 @@ func (s *source) endBatch() error {
 
 	b.deadline = operator.MaxTimestamp
 	b.left = min(b.left, 0)
-	if b.endsWithBarrier && len(b.injected) == 0 {
+	if !s.mayCut() || b.endsWithBarrier && len(b.injected) == 0 {
 		return nil
 	}
 	b.isOpen, b.endsWithBarrier = false, false

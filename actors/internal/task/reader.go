@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
@@ -18,6 +19,8 @@ type openSplit struct {
 	time     splitTime // event time of the emitted records
 	ready    *fetched  // batch to be emitted, or nil
 	wasEmpty bool      // the latest batch had no records
+	// continues is 0 unless the emitted records end within a unit; see [operator.Continuer].
+	continues time.Duration
 
 	lastActive int64 // uptime at the latest record, or when the reader started
 	isStalled  bool  // silent for stallTime
@@ -35,6 +38,9 @@ type reader struct {
 	cancel       context.CancelFunc
 	hasDelivered bool
 	isLoading    bool // the leader waits until the split has caught up
+
+	acknowledger *acknowledger // nil unless the reader is one and a batch of it has been emitted
+	unneeded     chan struct{} // closed if the task has given up the reader and has nothing to acknowledge
 
 	// The cost to open the split where the reader has started, and where it is now.
 	openCost, reopenCost int64
@@ -60,6 +66,11 @@ type fetched struct {
 	arrived    operator.Timestamp // processing time at the end of the read
 
 	openCost, reopenCost int64 // as in the reader
+
+	acknowledger *acknowledger
+	continues    time.Duration      // see [operator.Continuer]
+	reached      operator.Timestamp // see [operator.Advancer]
+	isUrgent     bool               // see [operator.Urger]
 }
 
 // readerClosed is the last message of a reader that was told to close.
@@ -94,7 +105,7 @@ func reopenCost(in operator.Reader) int64 {
 func (s *source) startReader(split *openSplit) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &reader{requests: make(chan *fetched, 1), cancel: cancel, isSampled: len(s.splits) <= MaxReaders}
-	r.isLoading = s.isPreloading && s.spec.Preload
+	r.isLoading, r.unneeded = s.isPreloading && s.spec.Preload, make(chan struct{})
 	split.reader, split.lastActive = r, s.env.Conditions.Up.Load()
 	r.requests <- &fetched{split: split, reader: r, maxRecords: s.batchSize()}
 	from := split.Split
@@ -105,6 +116,7 @@ func (s *source) startReader(split *openSplit) {
 // reader starts in its place before it has closed.
 func (s *source) closeReader(split *openSplit) {
 	split.cancel()
+	split.endEmitting()
 	if split.ready == nil || split.ready.err == nil { // otherwise the reader has ended already
 		s.closing++
 	}
@@ -125,47 +137,87 @@ func (s *source) removeReader() error {
 // and after an error, which it sends with the last batch, and when ctx ends.
 func (s *source) read(ctx context.Context, r *reader, from message.Split) {
 	f := <-r.requests
-	hasEnded := false
-	defer func() {
-		if !hasEnded && s.ctx.Err() == nil { // the task still waits for the reader to close
-			s.mailbox.Send(readerClosed{})
-		}
-	}()
-
 	var in operator.Reader
 	var err error
 	s.measureReader(r, func() { in, err = operator.OpenSplit(ctx, s.spec.Source, from.Split, from.Offset) })
 	r.opened.Begin(s.env.Conditions.Up.Load())
 	if err != nil {
-		hasEnded = ctx.Err() == nil
+		hasEnded := ctx.Err() == nil
 		if hasEnded {
 			f.err = fmt.Errorf("open: %w", err)
 			s.mailbox.Send(f)
 		}
+		s.reportClosed(hasEnded)
 		return
 	}
-	defer func() { _ = operator.Call(in.Close) }() // the reader wrote nothing that an error could lose
-	f.openCost = reopenCost(in)
 
+	acknowledger, awaitAcknowledged := s.newAcknowledger(r, in)
+	f.openCost, f.acknowledger = reopenCost(in), acknowledger
+	hasEnded := s.fetchAll(ctx, r, in, f)
+	if acknowledger != nil { // the next reader must not wait for a checkpoint
+		s.reportClosed(hasEnded)
+		awaitAcknowledged()
+	}
+	_ = operator.Call(in.Close) // the reader wrote nothing that an error could lose
+	if acknowledger == nil {
+		s.reportClosed(hasEnded)
+	}
+}
+
+// reportClosed tells the task that a reader has closed, if the task waits for that. It does not wait for a reader that
+// has sent the end of its split.
+func (s *source) reportClosed(hasEnded bool) {
+	if !hasEnded && s.ctx.Err() == nil {
+		s.mailbox.Send(readerClosed{})
+	}
+}
+
+// fetchAll fetches batches, beginning with f. It reports whether it has sent the end of the split or an error.
+func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f *fetched) (hasEnded bool) {
+	continuer, _ := operator.As[operator.Continuer](in)
+	advancer, _ := operator.As[operator.Advancer](in)
+	urger, _ := operator.As[operator.Urger](in)
 	shape, now := s.step.Outputs[0], s.env.Clock.Now // a method value allocates
 	for isLoading := r.isLoading; ; {
 		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now, Loading: isLoading}
 		s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
 		f.reopenCost, f.arrived = reopenCost(in), now()
+		f.describeEnd(continuer, advancer, urger)
 		if ctx.Err() != nil {
 			f.Release()
-			return
+			return false
 		}
 		hasEnded, isLoading = f.err != nil, isLoading && !f.CaughtUp
 		s.mailbox.Send(f)
 		if hasEnded {
-			return
+			return true
 		}
 		select {
 		case f = <-r.requests:
 		case <-ctx.Done():
-			return
+			return false
 		}
+	}
+}
+
+// describeEnd asks the reader about the end of the batch. Each interface may be nil.
+func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer, u operator.Urger) {
+	f.continues, f.reached = 0, operator.MinTimestamp
+	if c == nil && a == nil && u == nil || f.err != nil && f.err != io.EOF {
+		return
+	}
+	err := operator.Call(func() error {
+		if c != nil && f.err == nil {
+			f.continues = c.Continues()
+		}
+		f.isUrgent = u != nil && u.Urgent()
+		if a != nil {
+			f.reached = min(a.Reached(), operator.MaxTimestamp-1) // the highest one would end the input
+		}
+		return nil
+	})
+	if err != nil {
+		f.err = err
 	}
 }
 

@@ -222,5 +222,8 @@ func (t *Task) openSink(s *stage) error {
 		return message.AtStep(fmt.Errorf("open sink: %w", err), s.step.Name, message.Sink)
 	}
 	s.emitter, _ = s.sink.(operator.Emitter)
+	if f, ok := operator.As[operator.Filler](s.sink); ok {
+		s.written = func() { t.checkpoints.reportFilled(s.step.Name, f) }
+	}
 	return nil
 }

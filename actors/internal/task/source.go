@@ -31,12 +31,17 @@ type source struct {
 	checkpoints *checkpoints
 	ctx         context.Context // ends the readers
 	cancel      context.CancelFunc
+	lifetime    context.Context // ends when the task closes, which is later than ctx after a drain
+	endLifetime context.CancelFunc
 
 	splits   []*openSplit    // assigned and not finished
 	finished []message.Split // read to their end, or to where a drain ended them
 	ranks    ranks           // orders of the splits, if the source grows
 	unopened int             // if the source grows, all splits before this index have a reader
 	closing  int             // readers that have been told to close
+
+	cut           cut
+	acknowledgers []*acknowledger // that have emitted a batch, and have not been told their last offset
 
 	isListed       bool               // the leader has sent its first Assign, which may have no splits
 	splitsReceived int                // splits that the task has received so far
@@ -71,10 +76,12 @@ type source struct {
 // newSource returns the source of a task. It continues with the watermark of the checkpoint.
 func newSource(t *Task) *source {
 	step := t.chain.head().step
-	ctx, cancel := context.WithCancel(context.Background())
+	lifetime, endLifetime := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(lifetime)
 	return &source{
 		env: t.env, taskID: t.ID, step: step, spec: step.Source, meter: t.Meter,
 		chain: &t.chain, checkpoints: &t.checkpoints, ctx: ctx, cancel: cancel,
+		lifetime: lifetime, endLifetime: endLifetime, cut: cut{deadline: operator.MaxTimestamp},
 		mayGrow: step.Source.Source.Grows(), unassigned: operator.MinTimestamp,
 		watermark: t.env.Restored.Watermark(step.Name), lastTime: operator.MinTimestamp,
 		limit: operator.MinTimestamp, reported: operator.MinTimestamp,
@@ -126,7 +133,10 @@ func (s *source) proceed() error {
 	s.isThrottled = false
 	for more := true; more; {
 		var err error
-		if more, err = s.do(s.choose()); err != nil {
+		if more, err = s.makeCut(); !more && err == nil {
+			more, err = s.do(s.choose())
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -223,6 +233,12 @@ func (s *source) emit(split *openSplit) error {
 	b, refused, isLast := f.Batch, f.Refused, f.err != nil
 	split.ready, split.Offset = nil, f.offset
 	split.wasEmpty = b.Len() == 0 && refused == nil
+	s.setContinues(split, f.continues)
+	s.recordEmitted(f)
+	if f.isUrgent {
+		s.checkpoints.reportUrgent()
+	}
+	reached := f.reached
 	s.countFull(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
 	hasCaughtUp := f.Loading && (isLast || f.CaughtUp)
@@ -242,6 +258,10 @@ func (s *source) emit(split *openSplit) error {
 		}
 	} else {
 		b.Release()
+	}
+	if s.spec.EventTime && reached > split.time.latest {
+		split.time.latest = reached
+		split.recordActivity(s.env.Conditions.Up.Load())
 	}
 	s.rank(split)
 	if hasCaughtUp {
@@ -415,10 +435,17 @@ func (s *source) finish() error {
 	return s.chain.finish()
 }
 
-// drain ends the stream at the current offsets of the splits.
+// drain ends the stream at the next offsets at which no unit is open.
 func (s *source) drain() error {
+	s.cut.drains = true
+	return s.proceed()
+}
+
+// endSplits ends all splits at their current offsets.
+func (s *source) endSplits() {
 	s.cancel()
 	for _, split := range s.splits {
+		split.endEmitting()
 		split.Watermark = split.time.watermark()
 		if split.Offset != nil {
 			s.lastTime = max(s.lastTime, split.time.latest)
@@ -426,7 +453,6 @@ func (s *source) drain() error {
 		s.finished = append(s.finished, split.Split)
 	}
 	s.splits, s.ranks, s.unassigned, s.mayGrow = nil, ranks{}, operator.MaxTimestamp, false
-	return s.proceed()
 }
 
 // tick finds splits that have become idle, and continues with records that have waited for time to pass.
@@ -459,11 +485,12 @@ func (s *source) inject(m message.Inject) error {
 			s.microBatch.left = 0
 		}
 		s.microBatch.injected = append(s.microBatch.injected, m)
+		if s.cut.openUnits > 0 {
+			return s.proceed()
+		}
 		return s.endBatch()
 	}
-	if err := s.startCheckpoint(m); err != nil {
-		return err
-	}
+	s.cut.injected = append(s.cut.injected, m)
 	return s.proceed()
 }
 
@@ -486,7 +513,7 @@ func (s *source) offsets() []snapshot.SplitOffset {
 }
 
 // close tells all readers to end. The attempt waits for them.
-func (s *source) close() { s.cancel() }
+func (s *source) close() { s.endLifetime() }
 
 // measurePauses measures for how long the event time of others, or the rate, holds the source back.
 func (s *source) measurePauses() {

@@ -292,7 +292,7 @@ func (t *Task) tick(m Tick) error {
 func (t *Task) nextAlarm() operator.Timestamp {
 	next := min(t.checkpoints.encodeAt, t.gathered.alarm())
 	if t.source != nil {
-		next = min(next, t.source.rate.Resume, t.source.microBatch.deadline)
+		next = min(next, t.source.rate.Resume, t.source.microBatch.deadline, t.source.cut.deadline)
 	}
 	if !t.isOpen { // an operator has no alarm before it is open
 		return next

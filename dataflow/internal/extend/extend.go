@@ -19,6 +19,8 @@ var (
 	// Add adds a step to the graph of its first input. It returns a function that reports whether an output port has a
 	// consumer, which is known when the graph is complete.
 	Add func(s Step) (consumed func(port int) bool)
+	// Parallelism returns the parallelism of the step that makes a Stream.
+	Parallelism func(stream any) int
 	// Groups returns the number of key groups of a *dataflow.Graph.
 	Groups func(graph any) int
 	// Property returns a dataflow.StateOption that is stored with a handle's state. A checkpoint with another value of

@@ -68,7 +68,7 @@ func TestInstall(t *testing.T) {
 // testClone checks that the pinned modules still use the code next to them, without a download of Flyball.
 func testClone(t *testing.T, repository string) {
 	offline := []string{"GONOPROXY=" + module, "GOVCS=*:off", "GOWORK="}
-	for _, dir := range []string{"examples/orders", "test/measure"} {
+	for _, dir := range []string{"examples/orders", "examples/shop", "test/measure"} {
 		run(t, filepath.Join(repository, dir), offline, "go", "mod", "tidy", "-diff")
 	}
 	dirs := run(t, filepath.Join(repository, "cluster/cmd/flyball-transfer"), offline,

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/markdown"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -22,6 +23,8 @@ var jobs = map[string]func(*user){
 	module:                                   slowestRequests,
 	module + "/dataflow/kafka":               throughTopic,
 	module + "/dataflow/objects":             toBucket,
+	module + "/dataflow/parquet":             throughParquet,
+	module + "/dataflow/postgres":            toTable,
 	module + "/dataflow/registry":            throughRegistry,
 	module + "/examples/flights":             sampleOfFlights,
 	module + "/cluster/cmd/flyball":          listCheckpoints,
@@ -57,6 +60,20 @@ func toBucket(u *user) {
 	u.write("in/a.txt", text)
 	u.env = append(u.env, "ENDPOINT="+minio[1], "SECRET=flyball-secret", "BUCKET="+unique())
 	u.expect(u.run(program, "-state", "state"), text)
+}
+
+func throughParquet(u *user) {
+	program := u.build(read(u.t, "testdata/parquet/main.go"))
+	u.run(program, "-flow", "store", "-state", "store")
+	u.run(program, "-flow", "convert", "-state", "convert")
+	u.expect(u.run("sh", "-c", "sort out/rows-*.jsonl"), `{"N":0}`+"\n"+`{"N":1}`+"\n"+`{"N":2}`)
+}
+
+func toTable(u *user) {
+	url := pgserver.Database(u.t)
+	pgserver.SQL(u.t, url, "CREATE TABLE numbers (n bigint)")
+	u.run(u.build(read(u.t, "testdata/postgres/main.go")), "-postgres-url", url, "-state", "state")
+	u.expect(pgserver.SQL(u.t, url, "SELECT count(*), sum(n) FROM numbers"), "100|4950")
 }
 
 func throughRegistry(u *user) {

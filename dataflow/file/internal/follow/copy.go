@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // A suspect is a file whose whole text is the beginning of another file. It may be a copy in the

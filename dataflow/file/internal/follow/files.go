@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

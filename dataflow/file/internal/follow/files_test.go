@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

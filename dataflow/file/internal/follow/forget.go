@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 )
 
 const (

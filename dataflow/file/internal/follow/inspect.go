@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // An inspection is the result of inspecting a file.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // recordFinder finds the first record of a file, which is part of the file's identity.

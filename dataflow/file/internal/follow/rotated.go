@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/paths"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // paths returns the paths at which the file may be.

@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/flyball-stream/flyball/dataflow/file/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
 // A HeadFile is a file whose first bytes are in memory, so that a small file is inspected with one

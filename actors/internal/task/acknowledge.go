@@ -1,0 +1,125 @@
+package task
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// acknowledgeTimeout is the time for all readers of a task to acknowledge a checkpoint.
+const acknowledgeTimeout = 10 * time.Second
+
+// An acknowledger is a reader that is told of durable checkpoints; see [operator.Acknowledger].
+//
+// Invariant: unless the attempt fails, the reader is closed only after it has been told the offset behind the last
+// batch that the task has emitted. So it may outlive its split by one checkpoint.
+type acknowledger struct {
+	// turn holds the reader between calls. Acknowledge and Close take it out, so they do not overlap.
+	turn    chan operator.Acknowledger
+	release context.CancelFunc // lets the reader close once it has stopped reading
+
+	// Only the task uses these.
+	offset   []byte // behind the latest emitted batch
+	batches  int    // emitted so far
+	hasEnded bool   // no more batches will be emitted
+}
+
+// An acknowledgement is the offset that a checkpoint has of a reader.
+type acknowledgement struct {
+	to      *acknowledger
+	offset  []byte
+	batches int
+}
+
+// newAcknowledger returns nil if the reader is no [operator.Acknowledger]. The reader's goroutine calls await before it
+// closes the reader.
+func (s *source) newAcknowledger(r *reader, in operator.Reader) (a *acknowledger, await func()) {
+	reader, ok := operator.As[operator.Acknowledger](in)
+	if !ok {
+		return nil, nil
+	}
+	held, release := context.WithCancel(s.lifetime)
+	a = &acknowledger{turn: make(chan operator.Acknowledger, 1), release: release}
+	a.turn <- reader
+	return a, func() {
+		select {
+		case <-held.Done():
+		case <-r.unneeded:
+		}
+		release()
+		<-a.turn
+		close(a.turn)
+	}
+}
+
+// recordEmitted records the offset behind a batch that is being emitted.
+func (s *source) recordEmitted(f *fetched) {
+	a := f.acknowledger
+	if a == nil {
+		return
+	}
+	if a.batches == 0 {
+		s.acknowledgers, f.reader.acknowledger = append(s.acknowledgers, a), a
+	}
+	a.offset, a.hasEnded = f.offset, f.err != nil
+	a.batches++
+}
+
+// endEmitting records that no more batches of a reader will be emitted. The reader may be nil.
+func (r *reader) endEmitting() {
+	switch {
+	case r == nil:
+	case r.acknowledger != nil:
+		r.acknowledger.hasEnded = true
+	default:
+		close(r.unneeded)
+	}
+}
+
+// acknowledgements returns the offsets of the readers at a barrier. The source may be nil.
+func (s *source) acknowledgements() (all []acknowledgement) {
+	if s == nil {
+		return nil
+	}
+	for _, a := range s.acknowledgers {
+		all = append(all, acknowledgement{to: a, offset: a.offset, batches: a.batches})
+	}
+	return all
+}
+
+// acknowledge returns a function that tells the readers their offsets in a durable checkpoint. It runs outside the
+// task.
+func (s *source) acknowledge(all []acknowledgement) func() {
+	if len(all) == 0 {
+		return func() {}
+	}
+	last := map[*acknowledger]bool{}
+	for _, x := range all {
+		last[x.to] = x.to.hasEnded && x.to.batches == x.batches
+	}
+	s.acknowledgers = slices.DeleteFunc(s.acknowledgers, func(a *acknowledger) bool { return last[a] })
+
+	return func() {
+		ctx, cancel := context.WithTimeout(s.lifetime, acknowledgeTimeout)
+		defer cancel()
+		for _, x := range all {
+			if err := x.send(ctx); err != nil && s.lifetime.Err() == nil {
+				s.env.Log.Warn("reader could not acknowledge a durable checkpoint", "step", s.step.Name, "err", err)
+			}
+			if last[x.to] {
+				x.to.release()
+			}
+		}
+	}
+}
+
+func (x acknowledgement) send(ctx context.Context) error {
+	reader, isOpen := <-x.to.turn
+	if !isOpen {
+		return nil
+	}
+	defer func() { x.to.turn <- reader }()
+	return operator.Call(func() error { return reader.Acknowledge(ctx, slices.Clone(x.offset)) })
+}

@@ -1,0 +1,100 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// A CommitGroup has the outputs that one call of an [operator.GroupCommitter] commits.
+type CommitGroup []operator.Output
+
+// IsGrouped reports whether a sink is committed in a [CommitGroup] instead of token by token.
+func IsGrouped(sink operator.Sink) bool {
+	_, ok := operator.As[operator.GroupCommitter](sink)
+	return ok
+}
+
+// CommitGroups returns the groups of a flow's sinks with their outputs in a checkpoint.
+func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
+	named := map[string]int{}
+	for _, s := range g.Steps {
+		sink, ok := operator.As[operator.GroupCommitter](s.Sink)
+		if !ok {
+			continue
+		}
+		previous, _ := previousOutput(m, s.Name)
+		o := operator.Output{Step: s.Name, Sink: sink, Tokens: tokensOf(m, s.Name), Previous: previous}
+		var name string
+		if member, ok := operator.As[operator.GroupMember](s.Sink); ok {
+			name = member.CommitGroup()
+		}
+		if i, ok := named[name]; ok && name != "" {
+			groups[i] = append(groups[i], o)
+			continue
+		}
+		named[name] = len(groups)
+		groups = append(groups, CommitGroup{o})
+	}
+	return groups
+}
+
+// HasTokens reports whether there is anything to commit.
+func (c CommitGroup) HasTokens() bool {
+	return slices.ContainsFunc(c, func(o operator.Output) bool { return len(o.Tokens) > 0 })
+}
+
+// Commit commits the outputs of a checkpoint.
+func (c CommitGroup) Commit(ctx context.Context, flow string, checkpoint uint64) *message.TaskError {
+	err := operator.Call(func() error { return c[0].Sink.CommitAll(ctx, checkpoint, c) })
+	if err == nil {
+		return nil
+	}
+	return &message.TaskError{
+		Flow: flow, Step: c[0].Step, Kind: message.KindOf(err, message.Sink),
+		Err: fmt.Errorf("commit checkpoint %d: %w", checkpoint, err),
+	}
+}
+
+// OutputsUpTo returns the field PreviousOutputs of the checkpoint that follows m, which may be nil. A step that has
+// another name than in m begins anew, because its destination may know it by its name.
+func OutputsUpTo(g *plan.Graph, m *snapshot.Manifest) (outputs []snapshot.PreviousOutput) {
+	for _, s := range g.Steps {
+		if !IsGrouped(s.Sink) {
+			continue
+		}
+		latest, isKnown := previousOutput(m, s.Name)
+		if isKnown && len(tokensOf(m, s.Name)) > 0 {
+			latest = m.ID
+		}
+		outputs = append(outputs, snapshot.PreviousOutput{Step: s.Name, Checkpoint: latest})
+	}
+	return outputs
+}
+
+func previousOutput(m *snapshot.Manifest, step string) (checkpoint uint64, ok bool) {
+	if m != nil {
+		for _, o := range m.PreviousOutputs {
+			if o.Step == step {
+				return o.Checkpoint, true
+			}
+		}
+	}
+	return 0, false
+}
+
+func tokensOf(m *snapshot.Manifest, step string) (tokens [][]byte) {
+	for i := range m.Tasks {
+		for _, c := range m.Tasks[i].Commits {
+			if c.Step == step {
+				tokens = append(tokens, c.Token)
+			}
+		}
+	}
+	return tokens
+}

@@ -1,0 +1,54 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+)
+
+// forgetCommand returns the command that does for a state directory what cancel -forget does for a job. It takes the
+// flags of the flow, because they name the services.
+func (a *app) forgetCommand() *cli.Command {
+	return &cli.Command{
+		Name: "forget", Usage: "release what services keep for -state DIR, and delete its checkpoints",
+		Flags:  slices.Concat(a.invocation.flags(), a.yieldingFlags(paramsIn(&a.confirmFlags), "Forget")),
+		Action: a.forget,
+	}
+}
+
+func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
+	p, err := a.compile(cmd)
+	if err != nil {
+		return err
+	}
+	if err := a.needState(); err != nil {
+		return err
+	}
+	dir, flow := a.settings.State, p.Graph.Flow
+	if owner, err := snapshot.Owner(dir); err == nil && owner.Flow != flow {
+		return fmt.Errorf("forget %s: it has the state of flow %s, not of %s", dir, owner.Flow, flow)
+	}
+	store, err := openStore(dir, a.logger())
+	if err != nil {
+		return err
+	}
+
+	err = a.confirm(fmt.Sprintf("Delete all checkpoints and savepoints of flow %s in %s?", flow, dir))
+	if err == nil {
+		err = actors.Forget(ctx, p.Graph, store, dir)
+	}
+	if err = errors.Join(err, store.Close()); err != nil {
+		return fmt.Errorf("forget %s: %w", dir, err)
+	}
+	if a.settings.CopiesURL != "" {
+		a.warn("the copies at -copies-url stay; delete them, or the next run resumes from them")
+	}
+	_, err = fmt.Fprintf(a.Stdout, "the state of flow %s in %s is forgotten\n", flow, dir)
+	return err
+}

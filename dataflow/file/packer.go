@@ -1,0 +1,150 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A packer is one subtask of a sink with a format. It collects records in a spool, and writes the files of a
+// transaction when that is persisted.
+type packer struct {
+	writer  *writer
+	limit   int      // of spools
+	current *packing // nil until a record is written after Prepare
+}
+
+func newPacker(s *sink, p operator.Place) *packer {
+	return &packer{
+		writer: &writer{sink: s, place: p, refuser: refuser{filepath.Join(s.dir, s.base), s.site.Refuse}},
+		limit:  container.SpoolLimit(s.format, s.site.Buffers, p.Parallelism),
+	}
+}
+
+// A packing is a transaction whose records are not yet in its files.
+type packing struct {
+	transaction
+	spool    *container.Spool
+	records  map[*part]*container.Part
+	lastOf   *container.Part // the records of lastPart
+	isPacked bool
+}
+
+func (k *packer) begin() *packing {
+	w := k.writer
+	w.files++
+	scratch := filepath.Join(w.sink.dir, w.sink.pendingName(w.place, w.files)) // so Recover would remove it
+	return &packing{
+		transaction: transaction{writer: w, byName: map[string]*part{}, byDir: map[string]*part{}},
+		spool:       container.NewSpool(w.sink.format, k.limit, func() (*os.File, error) { return os.Create(scratch) }),
+		records:     map[*part]*container.Part{},
+	}
+}
+
+func (k *packer) write(b batch, n int) (err error) {
+	i := 0
+	defer blameRecord(&err, b, &i, n)
+	defer operator.Recover(&err)
+
+	if k.current == nil && n > 0 {
+		k.current = k.begin()
+	}
+	for ; i < n; i++ {
+		switch err := k.current.add(b.at(i)); {
+		case err == nil:
+		case container.IsBadRecord(err), errors.Is(err, errLongPartition):
+			if err := k.writer.refuser.refuse(b, i, err); err != nil {
+				return err
+			}
+		default:
+			return k.writer.sink.pathError("write to", k.writer.sink.dir, err)
+		}
+	}
+	return nil
+}
+
+// add adds the record that v points to.
+func (t *packing) add(v any) (err error) {
+	name := ""
+	if t.writer.sink.partition != nil {
+		name = t.writer.sink.partition(v)
+	}
+	if t.lastOf == nil || name != t.lastName {
+		p := t.byName[name]
+		if p == nil {
+			if p, err = t.partNamed(strings.Clone(name)); err != nil {
+				return err
+			}
+		}
+		if t.records[p] == nil {
+			t.records[p] = t.spool.NewPart()
+		}
+		t.lastName, t.lastOf = strings.Clone(name), t.records[p]
+	}
+	return t.spool.Add(t.lastOf, reflect.ValueOf(v).UnsafePointer())
+}
+
+// Prepare ends the current transaction. Partitions whose records were all refused get no file.
+func (k *packer) Prepare(checkpoint uint64) (operator.Prepared, error) {
+	t := k.current
+	if t == nil {
+		return nil, nil
+	}
+	k.current = nil
+	all := t.parts
+	t.parts, t.finalName = nil, k.writer.sink.finalName(k.writer.place, checkpoint)
+	for _, p := range all {
+		if t.records[p].Records > 0 {
+			t.parts = append(t.parts, p)
+		}
+	}
+	if len(t.parts) == 0 {
+		return nil, nil
+	}
+	return t, nil
+}
+
+// Close discards the records of the current transaction.
+func (k *packer) Close() error {
+	if k.current != nil {
+		k.current.spool.Close()
+		k.current = nil
+	}
+	return nil
+}
+
+// Persist writes the files, and then persists them as a writer's.
+func (t *packing) Persist(ctx context.Context) ([]byte, error) {
+	if !t.isPacked {
+		t.isPacked, t.failure = true, errors.New("the format has panicked")
+		t.failure = t.pack()
+	}
+	return t.transaction.Persist(ctx)
+}
+
+func (t *packing) pack() error {
+	defer t.spool.Close()
+	s := t.writer.sink
+	if err := t.spool.Flush(); err != nil {
+		return s.pathError("write to", s.dir, err)
+	}
+	for _, p := range t.parts {
+		if err := p.open(nil, nil); err != nil {
+			return err
+		}
+		if err := s.format.Join(p.buf, t.records[p].Pieces()); err != nil {
+			return errors.Join(s.pathError("write", p.path(), fmt.Errorf("join pieces: %w", err)), p.closeUnfinished())
+		}
+		if _, err := p.close(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

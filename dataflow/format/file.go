@@ -1,0 +1,108 @@
+package format
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A File is a format of whole files with records of type T, such as the objects of a bucket. [JSONLines], [CSVFile],
+// [Lines], [Delimited] and parquet.Format return one.
+type File[T any] container.Handle
+
+// JSONLines returns the format of files with one value of [JSON] in each line. Blank lines are skipped.
+func JSONLines[T any]() File[T] {
+	return File[T](jsonLines(reflect.TypeFor[T]()))
+}
+
+func jsonLines(record reflect.Type) container.Handle {
+	f := newJSON(record)
+	return lines.Format(lines.Codec{
+		Extension: ".jsonl", CannotWrite: f.CheckAppend(),
+		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
+			return f.append(dst, reflect.NewAt(record, p).Interface())
+		},
+		Decode: func(line []byte, p unsafe.Pointer) (bool, error) {
+			if len(bytes.TrimSpace(line)) == 0 {
+				return false, nil
+			}
+			return true, f.decode(line, p)
+		},
+	})
+}
+
+// CSVFile returns the format of CSV files that begin with the names of their columns. Fields take their columns as in
+// file.ReadCSV. Quoted columns may have line ends.
+func CSVFile[T any](options ...CSVOption) File[T] {
+	return File[T](csvFile(reflect.TypeFor[T](), options))
+}
+
+func csvFile(record reflect.Type, options []CSVOption) container.Handle {
+	f := newCSV(record, options)
+	rows := f.rows
+	rows.NoHeader = false
+	c := lines.Codec{
+		Extension: ".csv", CannotWrite: f.encodeErr, CannotRead: f.decodeErr,
+		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
+			return f.append(dst, reflect.NewAt(record, p).Interface())
+		},
+		NewCSV: func() *plaintext.CSVDecoder { return plaintext.NewCSVDecoder(record, f.columns, rows) },
+	}
+	if f.encodeErr == nil {
+		c.Header = f.encoder.AppendHeader(nil)
+	}
+	if bytes.ContainsRune(c.Header, '\n') {
+		c.CannotWrite = errors.New("the name of a column has a line end; change its csv tag")
+	}
+	return lines.Format(c)
+}
+
+// Lines returns the format of files with one record in each line, such as Lines(Text(), ".txt"). Their names end in
+// the extension. A record whose encoding would not stay one line is refused.
+func Lines[T any](f Format[T], extension string) File[T] {
+	c := codecOf(f, extension)
+	c.ChecksLines = true
+	return File[T](lines.Format(c))
+}
+
+// Delimited returns the format of files in which each record follows its length as a varint, as in streams of
+// protobuf. It suits binary formats, such as those of module dataflow/registry. Names end in the extension.
+func Delimited[T any](f Format[T], extension string) File[T] {
+	return File[T](lines.Delimited(codecOf(f, extension)))
+}
+
+func codecOf[T any](f Format[T], extension string) lines.Codec {
+	c := describe(f, extension)
+	c.Append = func(dst []byte, p unsafe.Pointer) ([]byte, error) { return f.Append(dst, (*T)(p)) }
+	c.Decode = func(data []byte, p unsafe.Pointer) (bool, error) { return true, f.Decode(data, (*T)(p)) }
+	return c
+}
+
+var extensionPattern = regexp.MustCompile(`^\.\w+$`)
+
+// describe returns the codec of a format without its functions for records.
+func describe(f any, extension string) lines.Codec {
+	c := lines.Codec{Extension: extension}
+	if checker, ok := operator.As[Checker](f); ok {
+		c.CannotWrite, c.CannotRead = checker.CheckAppend(), checker.CheckDecode()
+	}
+	if starter, ok := operator.As[operator.Starter](f); ok {
+		c.Start = starter.Start
+	}
+	var err error
+	if f == nil {
+		err = errors.New("the format is nil")
+	} else if !extensionPattern.MatchString(extension) {
+		err = fmt.Errorf("%q is not the extension of a file; want one like \".txt\"", extension)
+	}
+	c.CannotWrite, c.CannotRead = errors.Join(c.CannotWrite, err), errors.Join(c.CannotRead, err)
+	return c
+}

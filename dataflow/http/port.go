@@ -1,0 +1,174 @@
+package http
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+const (
+	linger         = 30 * time.Second // for which an address answers 503 after an attempt
+	headerTimeout  = 10 * time.Second
+	idleTimeout    = 2 * time.Minute // above that of common load balancers, so that they close first
+	maxHeader      = 32 << 10
+	maxConnections = 4096
+)
+
+// ports has the open ports by address. They belong to the process, because they outlive attempts, and a node builds a
+// flow anew for each epoch. The lock also guards their routes.
+var ports = struct {
+	sync.Mutex
+	open map[string]*port
+}{open: map[string]*port{}}
+
+// A port is a server with a route for each path.
+type port struct {
+	address     string
+	cert, key   string
+	listener    net.Listener
+	server      *http.Server
+	routes      map[string]*route
+	connections atomic.Int64
+}
+
+// A route leads the requests for a path to the latest of its readers.
+type route struct {
+	port    *port
+	path    string
+	holders int
+	readers []*reader
+}
+
+// holdRoute opens the route of a listener, if need be, and keeps it open until release.
+func holdRoute(l *Listener) (*route, error) {
+	ports.Lock()
+	defer ports.Unlock()
+	p := ports.open[l.Address]
+	if p == nil {
+		p = &port{address: l.Address, cert: l.Cert, key: l.Key, routes: map[string]*route{}}
+		if err := p.listen(); err != nil {
+			return nil, err
+		}
+		ports.open[l.Address] = p
+	}
+	if p.cert != l.Cert || p.key != l.Key {
+		return nil, fmt.Errorf("%s is open with another certificate; use another port, or stop the flow that has it "+
+			"and wait for %v", l.Address, linger)
+	}
+	if p.routes[l.Path] == nil {
+		p.routes[l.Path] = &route{port: p, path: l.Path}
+	}
+	r := p.routes[l.Path]
+	r.holders++
+	return r, nil
+}
+
+// release ends a hold after a time. The last one of a port closes it.
+func (r *route) release(after time.Duration) {
+	time.AfterFunc(after, func() {
+		ports.Lock()
+		defer ports.Unlock()
+		p := r.port
+		r.holders--
+		if r.holders == 0 {
+			delete(p.routes, r.path)
+		}
+		if len(p.routes) == 0 {
+			delete(ports.open, p.address)
+			_ = p.listener.Close() // now, for whoever opens the address next
+			go p.shutDown()
+		}
+	})
+}
+
+// attach fails if another step has the route. An earlier reader of the same step may still wait for its checkpoint.
+func (r *route) attach(to *reader) error {
+	ports.Lock()
+	defer ports.Unlock()
+	for _, other := range r.readers {
+		if a, b := other.source.site, to.source.site; a.State != b.State || a.Step != b.Step {
+			return operator.Permanent(fmt.Errorf("step %q of flow %q listens on %s%s already; use another path or port",
+				a.Step, a.Flow, r.port.address, r.path))
+		}
+	}
+	r.readers = append(r.readers, to)
+	return nil
+}
+
+func (r *route) detach(from *reader) {
+	ports.Lock()
+	defer ports.Unlock()
+	r.readers = slices.DeleteFunc(r.readers, func(x *reader) bool { return x == from })
+}
+
+func (p *port) listen() (err error) {
+	if p.cert != "" {
+		if _, err := p.certificate(nil); err != nil {
+			return fmt.Errorf("load the server's certificate: %w", err)
+		}
+	}
+	if p.listener, err = net.Listen("tcp", p.address); err != nil {
+		return fmt.Errorf("%w; use another address", err)
+	}
+	if p.cert != "" {
+		p.listener = tls.NewListener(p.listener, &tls.Config{GetCertificate: p.certificate})
+	}
+	p.server = &http.Server{
+		Handler: p, ConnState: p.count, MaxHeaderBytes: maxHeader, IdleTimeout: idleTimeout,
+		ReadTimeout: headerTimeout, WriteTimeout: 2 * headerTimeout, // a reader extends both
+		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // anyone can fail a handshake
+	}
+	go func() { _ = p.server.Serve(p.listener) }() // it ends with the listener
+	return nil
+}
+
+// certificate reads the files for each connection, so that they can be renewed.
+func (p *port) certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	c, err := tls.LoadX509KeyPair(p.cert, p.key)
+	return &c, err
+}
+
+// count closes the connections beyond the limit.
+func (p *port) count(c net.Conn, state http.ConnState) {
+	if state == http.StateClosed {
+		p.connections.Add(-1)
+	} else if state == http.StateNew && p.connections.Add(1) > maxConnections {
+		_ = c.Close()
+	}
+}
+
+// shutDown lets the last answers leave.
+func (p *port) shutDown() {
+	ctx, cancel := context.WithTimeout(context.Background(), headerTimeout)
+	defer cancel()
+	_ = p.server.Shutdown(ctx)
+	_ = p.server.Close()
+}
+
+func (p *port) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	ports.Lock()
+	r := p.routes[q.URL.Path]
+	var to *reader
+	if r != nil && len(r.readers) > 0 {
+		to = r.readers[len(r.readers)-1]
+	}
+	ports.Unlock()
+
+	switch {
+	case r == nil:
+		http.NotFound(w, q)
+	case to == nil || to.hasEnded():
+		errAbsent.write(w)
+	default:
+		to.ServeHTTP(w, q)
+	}
+}

@@ -1,0 +1,127 @@
+package http
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// PostJSON posts each record as JSON when its checkpoint is durable. Records with the same key are sent in order, each
+// after the answer to the one before. After a failure a request may be repeated, with the same Idempotency-Key.
+//
+// While the receiver is away, the flow waits. A record that is answered with 400, 413 or 422 goes to the policy of
+// [dataflow.OnRefused]. The sink has the parallelism of the step that makes s, which keeps the order.
+func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T) string, opts ...PostOption) {
+	if !s.Graph().Need(name, "function", key) {
+		return
+	}
+	f := format.JSON[T]()
+	p, others := newPoster(s.Graph(), name, to, extend.Parallelism(s), opts)
+	if err := f.(format.Checker).CheckAppend(); err != nil {
+		s.Graph().Fail(name, err)
+	}
+	encode := func(dst []byte, v *T) ([]byte, error) { return f.Append(appendKey(dst, key(*v)), v) }
+	if p.isAtOnce {
+		dataflow.Write(s, name, directSink[T]{direct{p}, encode}, others...)
+		return
+	}
+	dataflow.Write(s, name, outbox.Sink(committed{p}, encode), others...)
+}
+
+// keyBytes is the length of the hash of the key, which precedes the body in an encoded record.
+const keyBytes = 4
+
+//go:noinline
+func appendKey(dst []byte, key string) []byte {
+	return binary.LittleEndian.AppendUint32(dst, crc32.ChecksumIEEE([]byte(key)))
+}
+
+// A PostOption is an option of [PostJSON], such as [Batch], or of any step, such as [dataflow.OnRefused].
+type PostOption interface{ Adjust(*plan.Step) }
+
+type postOption func(*poster)
+
+// Adjust does nothing, because the option is for the sink and not for the step.
+func (postOption) Adjust(*plan.Step) {}
+
+// Batch makes each request a JSON array of up to n records. If the receiver refuses it, its halves are sent.
+func Batch(n int) PostOption {
+	return postOption(func(p *poster) { p.layout.Batch, p.layout.IsArray = n, true })
+}
+
+// Concurrency sets the most requests that are under way at a time, with [AtOnce] for each subtask. The default is 8.
+func Concurrency(n int) PostOption { return postOption(func(p *poster) { p.layout.Lanes = n }) }
+
+// Header adds a header to each request. For secrets see [Endpoint].
+func Header(name, value string) PostOption {
+	return postOption(func(p *poster) { p.header.Add(name, value) })
+}
+
+// AtOnce sends records without waiting for their checkpoint. After a failure some are sent again under new idempotency
+// keys, so the flow cannot be [dataflow.ExactlyOnce].
+func AtOnce() PostOption { return postOption(func(p *poster) { p.isAtOnce = true }) }
+
+// AllowRepeats lets the flow resume from an older checkpoint than its latest. The records since then are sent again
+// under new idempotency keys.
+func AllowRepeats() PostOption { return postOption(func(p *poster) { p.allowsRepeats = true }) }
+
+const maxLanes = 1024
+
+// newPoster applies the options for the sink, and returns those for the step.
+//
+//go:noinline
+func newPoster(
+	g *dataflow.Graph, name string, to Endpoint, parallelism int, opts []PostOption,
+) (p *poster, others []dataflow.Option) {
+	p = &poster{to: to, layout: layout{Lanes: 8, Batch: 1}, header: http.Header{}}
+	for _, o := range opts {
+		if own, ok := o.(postOption); ok {
+			own(p)
+		} else if g.Need(name, "option", o) {
+			others = append(others, o.Adjust)
+		}
+	}
+	if err := errors.Join(to.check(), p.checkOptions()); err != nil {
+		g.Fail(name, err)
+	}
+	return p, append(others, func(s *plan.Step) {
+		if s.Parallelism != 0 && s.Parallelism != parallelism {
+			g.Fail(name, errors.New("option Parallelism would mix up the records of a key; see Concurrency"))
+		}
+		s.Parallelism = parallelism
+	})
+}
+
+func (p *poster) checkOptions() error {
+	if n := p.layout.Lanes; n < 1 || n > maxLanes {
+		return fmt.Errorf("option Concurrency: %d; want 1 to %d", n, maxLanes)
+	}
+	if p.layout.Batch < 1 {
+		return fmt.Errorf("option Batch: %d; want 1 or more", p.layout.Batch)
+	}
+	for name, values := range p.header {
+		for _, value := range values {
+			if !isHeaderName(name) || !isHeaderValue(value) {
+				return fmt.Errorf("option Header: %q has a character that HTTP does not allow", name)
+			}
+		}
+	}
+	return nil
+}
+
+// rewound returns the latest checkpoint if an attempt resumes from an older one, or else 0.
+func rewound(s operator.Site) uint64 {
+	if n := len(s.Kept); n > 0 && s.Kept[n-1] > s.Restored {
+		return s.Kept[n-1]
+	}
+	return 0
+}

@@ -1,0 +1,51 @@
+//go:build servers
+
+package http_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	nethttp "net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/http"
+)
+
+// TestPython sends an event through the Python package of Standard Webhooks, and back into a flow.
+func TestPython(t *testing.T) {
+	dir := os.Getenv("WEBHOOKS_PYTHON")
+	if dir == "" {
+		t.Fatal("set $WEBHOOKS_PYTHON to the output of test/servers/webhooks.sh")
+	}
+	const key = "whsec_c2lnbmluZyBrZXkgb2YgdGhlIHRlc3QgMDEyMzQ="
+	requests := make(chan []byte, 100)
+	server := httptest.NewServer(nethttp.HandlerFunc(func(_ nethttp.ResponseWriter, q *nethttp.Request) {
+		body, _ := io.ReadAll(q.Body)
+		text, _ := json.Marshal(map[string]any{"Header": q.Header, "Body": string(body)})
+		requests <- text
+	}))
+	defer server.Close()
+	want := event{N: 7, Text: "Grüße <&>"}
+	dataflowtest.Run(t, func(g *dataflow.Graph) {
+		to := http.Endpoint{URL: server.URL, Secret: secretFile(t, "whsec_b2xk\n"+key)}
+		http.PostJSON(dataflowtest.FromSlice(g, "in", []event{want}), "out", to, keyOf)
+	})
+
+	address := freeAddress(t)
+	stop := listen(t, "", http.Listener{Address: address, Secret: secretFile(t, key)})
+	peer := exec.Command(filepath.Join(dir, "bin", "python"), "testdata/peer.py", key, "http://"+address)
+	peer.Stdin, peer.Env = bytes.NewReader(<-requests), append(os.Environ(), "no_proxy=*")
+	if said, err := peer.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
+	if got := stop(); len(got) != 1 || got[0].Body != want || got[0].ID != "msg_1" {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

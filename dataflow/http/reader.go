@@ -1,0 +1,187 @@
+package http
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A request is a webhook that waits for its answer.
+type request struct {
+	id       string
+	received time.Time
+	header   map[string]string
+	body     any
+	bytes    int64         // its part of reader.pending
+	isSafe   chan bool     // gets one element
+	sent     chan struct{} // closed when the answer has left
+}
+
+// A reader passes requests to the flow, and answers them.
+//
+// Invariant: a request is accepted only if a durable checkpoint has an offset of this reader behind it. An offset is
+// the number of requests that the reader has taken. No other reader needs it, since none can read them again.
+type reader struct {
+	source   source
+	route    *route
+	ended    <-chan struct{} // no more requests will be taken
+	arrived  chan struct{}
+	pending  atomic.Int64 // bytes of the requests that are being received, queued or taken
+	unusable sync.Once    // logs a secret that cannot be read
+
+	// Only the goroutine of Read uses these.
+	notBefore time.Time // of the next batch
+	isUrgent  bool
+
+	mu       sync.Mutex
+	queued   []*request
+	taken    []*request // and not answered
+	answered int64
+	latest   time.Time // no later request was received before it
+	reached  time.Time // no request that is yet to be taken was
+	isClosed bool
+	hasLeft  bool // the split has moved or been drained
+}
+
+// hasEnded reports whether the reader takes no more requests.
+func (r *reader) hasEnded() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// now returns a time that does not go back with the clock. The caller holds the lock.
+func (r *reader) now() time.Time {
+	if now := time.Now().UTC(); now.After(r.latest) {
+		r.latest = now
+	}
+	return r.latest
+}
+
+func (r *reader) enqueue(q *request) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isClosed {
+		r.answer([]*request{q}, false)
+		return
+	}
+	q.received = r.now()
+	r.queued = append(r.queued, q)
+	select {
+	case r.arrived <- struct{}{}:
+	default:
+	}
+}
+
+func (r *reader) answer(requests []*request, isSafe bool) {
+	for _, q := range requests {
+		r.pending.Add(-q.bytes)
+		q.isSafe <- isSafe
+	}
+}
+
+// read waits for requests, and passes them to add until the batch is full.
+func (r *reader) read(ctx context.Context, isFull func() bool, add func(*request)) error {
+	select {
+	case <-time.After(time.Until(r.notBefore)):
+	case <-ctx.Done():
+	}
+	var tick <-chan time.Time
+	if r.source.advances {
+		tick = time.After(time.Second)
+	}
+	for isDue := false; ctx.Err() == nil; {
+		if r.isUrgent = r.take(isFull, add); r.isUrgent || isDue {
+			return nil
+		}
+		select {
+		case <-r.arrived:
+		case <-tick:
+			isDue = true
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// take reports whether it has taken a request.
+func (r *reader) take(isFull func() bool, add func(*request)) (hasTaken bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := 0
+	for ; n < len(r.queued) && !isFull(); n++ {
+		add(r.queued[n])
+	}
+	r.taken, r.queued = append(r.taken, r.queued[:n]...), slices.Delete(r.queued, 0, n)
+	if len(r.queued) == 0 {
+		r.reached = r.now()
+		if n > 0 {
+			r.notBefore = time.Now().Add(r.source.Gather)
+		}
+	}
+	return n > 0
+}
+
+func (r *reader) Urgent() bool { return r.isUrgent }
+
+func (r *reader) Reached() operator.Timestamp {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.source.advances || r.reached.IsZero() {
+		return operator.MinTimestamp
+	}
+	return operator.TimestampOf(r.reached)
+}
+
+func (r *reader) Offset() []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return strconv.AppendInt(nil, r.answered+int64(len(r.taken)), 10)
+}
+
+// Acknowledge waits a moment for the answers to leave, because the process may end after this checkpoint.
+func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
+	safe, err := strconv.ParseInt(string(offset), 10, 64)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	n := int(max(0, safe-r.answered))
+	accepted := slices.Clone(r.taken[:n])
+	r.taken, r.answered, r.hasLeft = slices.Delete(r.taken, 0, n), r.answered+int64(n), r.hasEnded()
+	r.mu.Unlock()
+
+	r.answer(accepted, true)
+	limit := time.After(time.Second)
+	for _, q := range accepted {
+		select {
+		case <-q.sent:
+		case <-limit:
+			return nil
+		}
+	}
+	return nil
+}
+
+// Close turns the other requests away. The address stays open for the next attempt, unless the split has left.
+func (r *reader) Close() error {
+	r.route.detach(r)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.answer(slices.Concat(r.taken, r.queued), false)
+	r.taken, r.queued, r.isClosed = nil, nil, true
+	if r.hasLeft {
+		r.route.release(0)
+	} else {
+		r.route.release(linger)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
+)
+
+// A source takes the requests of a listener. It has one split, so one host listens.
+type source struct {
+	Listener
+	decode   func(body []byte) (any, error)
+	advances bool // event time is the time of arrival
+
+	site operator.Site // of the attempt
+}
+
+func (s *source) Grows() bool   { return true }
+func (s *source) Endless() bool { return true }
+
+// Replayable is true although no request is read again: one that no checkpoint contains has not been accepted, and its
+// sender repeats it.
+func (s *source) Replayable() bool { return true }
+
+// Buffers counts bodies twice, as bytes and as records.
+func (s *source) Buffers(int) (least, most int64) { return 2 * s.MaxPending, 2 * s.MaxPending }
+
+func (s *source) Splits(context.Context) ([]operator.Split, error) {
+	return []operator.Split{{ID: "requests"}}, nil
+}
+
+func (s *source) Start(ctx context.Context, site operator.Site) error {
+	s.site = site
+	if latest := rewound(site); latest > 0 {
+		gap := fmt.Sprintf("the webhooks between checkpoints %d and %d were answered, and will not come again",
+			site.Restored, latest)
+		if !s.AllowGaps {
+			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or set AllowGaps", gap))
+		}
+		site.Log.Warn(gap)
+	}
+	if _, err := s.readCredentials(); err != nil || site.Host != "" {
+		return err
+	}
+
+	// The only host listens already, because sinks may take long to recover.
+	r, err := holdRoute(&s.Listener)
+	if err == nil {
+		context.AfterFunc(ctx, func() { r.release(linger) })
+	}
+	return err
+}
+
+// open waits for an address that is in use, because another node on this machine may have had the split.
+func (s *source) open(ctx context.Context) (*reader, error) {
+	var to *route
+	err := remote.NewOutage(s.site.Wait).Retry(ctx, func() (err error) {
+		to, err = holdRoute(&s.Listener)
+		return err
+	}, func(err error) string {
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return "the address " + s.Address + ", which is in use"
+		}
+		return ""
+	})
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{source: *s, route: to, ended: ctx.Done(), arrived: make(chan struct{}, 1)}
+	s.site.Gauge("pending_bytes", func() float64 { return float64(r.pending.Load()) })
+	if err := to.attach(r); err != nil {
+		to.release(0)
+		return nil, err
+	}
+	return r, nil
+}

@@ -1,0 +1,102 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"io"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Format encodes and decodes files with records of one type. Several goroutines may use it at the same time.
+//
+// Files are written in two steps. A [Buffer] collects records and writes them as a piece, and Join makes a file of
+// pieces. So a writer needs no encoder for each open file, and a file can be finished by another process.
+type Format struct {
+	Extension string // of the files' names, such as ".csv"
+	IsBinary  bool   // files must not be compressed as a whole
+	// Start, if not nil, is called at the start of each attempt.
+	Start func(context.Context, operator.Site) error
+
+	CannotWrite error // why no record can be written, or nil
+	NewBuffer   func() Buffer
+	// Join writes the records of one or more pieces, in order. The result is a file, and also a piece. The pieces
+	// have the same type of records, which may be that of an earlier version of the flow.
+	Join func(w io.Writer, pieces []*io.SectionReader) error
+	// WriteBytes is the memory that writing or joining a piece needs besides the records.
+	WriteBytes int64
+
+	CannotRead error // why no record can be read, or nil
+	// Open returns a decoder that starts at a position.
+	Open func(f *io.SectionReader, at Position) (Decoder, error)
+	// Sections returns the number of parts of a file that can be read independently. It is nil if files have none.
+	Sections func(f *io.SectionReader) (int, error)
+	// ReadBytes is the usual memory of a decoder.
+	ReadBytes int64
+}
+
+// A Buffer collects records in memory.
+type Buffer interface {
+	// Add copies a record. After an error the buffer is as before, and the record must be refused.
+	Add(record unsafe.Pointer) error
+	// Size returns the bytes of the records, and of the buffer itself.
+	Size() int
+	// WritePiece writes the records, and empties the buffer.
+	WritePiece(w io.Writer) error
+}
+
+// A Position is a place between two records of a file. Checkpoints contain it.
+type Position struct {
+	Section int `json:"section,omitempty"`
+	// End is the section before which reading ends, or 0 for the end of the file.
+	End int `json:"end,omitempty"`
+	// Row is the number of lines or rows before the position, within the section.
+	Row int64 `json:"row"`
+	// Byte is the offset in the decompressed text, for formats that have lines.
+	Byte int64 `json:"byte,omitempty"`
+}
+
+// A Decoder reads the records of a file.
+type Decoder interface {
+	// Next sets a record, which is zero, to the next one. It returns io.EOF at the end, and a [BadRecord] if it can
+	// go on. After other errors only Close may be called.
+	Next(record unsafe.Pointer) error
+	// Position returns the position behind the latest record, whether good or bad.
+	Position() Position
+	// Origin returns the place of the latest record, without the name of the file.
+	Origin() operator.Origin
+	// Reopening is that of [operator.Reopener].
+	Reopening() int64
+	Close() error
+}
+
+// A BadRecord is the error for one record that cannot be decoded or encoded.
+type BadRecord struct{ Err error }
+
+// Error returns the cause.
+func (b BadRecord) Error() string { return b.Err.Error() }
+
+// Unwrap returns the cause.
+func (b BadRecord) Unwrap() error { return b.Err }
+
+// IsBadRecord reports whether an error concerns only one record.
+func IsBadRecord(err error) bool {
+	_, ok := errors.AsType[BadRecord](err)
+	return ok
+}
+
+// A Handle hides a Format in the exported type format.File.
+type Handle struct{ format *Format }
+
+// HandleOf returns the handle of a format.
+func HandleOf(f *Format) Handle { return Handle{f} }
+
+// Format returns the format. That of the zero Handle can neither read nor write.
+func (h Handle) Format() *Format {
+	if h.format == nil {
+		err := errors.New("the format is missing; use one such as format.JSONLines or parquet.Format")
+		return &Format{CannotRead: err, CannotWrite: err}
+	}
+	return h.format
+}

@@ -1,0 +1,310 @@
+package container
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A File is one version of a file or an object.
+type File struct {
+	Name    string `json:"name"` // with slashes
+	Version string `json:"version"`
+	Size    int64  `json:"size"`
+}
+
+// A Store has files. It may be an [operator.ResourceReader].
+type Store interface {
+	// Start connects to the store for an attempt.
+	Start(ctx context.Context, site operator.Site) error
+	// List returns the files in the order of their names.
+	List(ctx context.Context) ([]File, error)
+	// Open opens a file. It and its Input return an [Unreadable] error if that version is gone.
+	Open(f File) (Input, error)
+	// Covers reports whether the name of a file could be in the list. It does no I/O.
+	Covers(name string) bool
+	// String names the place of the files, for errors.
+	String() string
+}
+
+// An Input is an open file. ReadAt fills b, which ends within the file, or returns an error.
+type Input interface {
+	ReadAt(ctx context.Context, b []byte, at int64) error
+	Close() error
+}
+
+// Unreadable is the error for a file whose remaining records no attempt can read.
+type Unreadable struct{ Err error }
+
+// Error returns the cause.
+func (u Unreadable) Error() string { return u.Err.Error() }
+
+// Unwrap returns the cause.
+func (u Unreadable) Unwrap() error { return u.Err }
+
+// A Source reads the files of a store. Each version of a file is a split, or each of its sections is. The source has
+// no cursor, because neither names nor times of change grow in the order in which files appear. Checkpoints have all
+// splits instead, until their files have left the store.
+type Source struct {
+	Store   Store
+	Format  *Format
+	Package string // whose options errors name
+	// StoreBytes is the memory of an Input.
+	StoreBytes int64
+
+	Every           time.Duration // between listings; 0 for only one
+	Cuts            bool          // each section is a split
+	SkipsUnreadable bool
+	Partitions      []Partition
+
+	mu       sync.Mutex
+	ctx      context.Context // of the attempt
+	site     operator.Site
+	listed   map[File][]operator.Split // by the latest listing
+	splits   []operator.Split          // the same, in order
+	listedAt time.Time
+	done     map[string]*doneSplit // by ID
+}
+
+// A Partition sets a field of records to a value in the path of their file.
+type Partition struct {
+	Name string
+	Set  func(record unsafe.Pointer, value string)
+}
+
+// A doneSplit is read to its end, according to a durable checkpoint.
+type doneSplit struct {
+	file   File
+	missed int // listings in a row that did not have the file
+}
+
+// A payload describes a split.
+type payload struct {
+	File
+	Extension string `json:"format"`
+	Section   int    `json:"section,omitempty"`
+	End       int    `json:"end,omitempty"` // see Position
+}
+
+func (p payload) split() operator.Split {
+	id := p.Name + "@" + p.Version
+	if p.End > 0 {
+		id += fmt.Sprintf("#%d", p.Section)
+	}
+	b, _ := json.Marshal(p) // its types can be encoded
+	return operator.Split{ID: id, Payload: b}
+}
+
+func parsePayload(s operator.Split) (p payload, err error) {
+	if json.Unmarshal(s.Payload, &p) != nil || p.Name == "" || p.Extension == "" {
+		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; give the step another name",
+			s.ID)
+	}
+	return p, nil
+}
+
+// Grows reports whether the source looks for new files.
+func (s *Source) Grows() bool { return s.Every > 0 }
+
+// CatchesUp returns true, because each split ends.
+func (s *Source) CatchesUp() bool { return true }
+
+// Replayable returns true: a split names one version of its file.
+func (s *Source) Replayable() bool { return true }
+
+// Unordered reports whether files are cut.
+func (s *Source) Unordered() bool { return s.Cuts }
+
+// Reads reports whether the source would read the files of a sink.
+func (s *Source) Reads(resource string) bool {
+	r, ok := s.Store.(operator.ResourceReader)
+	return ok && r.Reads(resource)
+}
+
+// maxReaders is the number of splits that a task reads at the same time.
+const maxReaders = 32
+
+// Buffers implements [operator.Buffered].
+func (s *Source) Buffers(subtasks int) (least, most int64) {
+	least = int64(subtasks) * (s.Format.ReadBytes + s.StoreBytes)
+	return least, maxReaders * least
+}
+
+// Start connects to the store.
+func (s *Source) Start(ctx context.Context, site operator.Site) error {
+	s.mu.Lock()
+	s.ctx, s.site = ctx, site
+	s.mu.Unlock()
+	s.Restored(nil)
+	if s.Format.Start != nil {
+		if err := s.Format.Start(ctx, site); err != nil {
+			return err
+		}
+	}
+	return s.Store.Start(ctx, site)
+}
+
+// Resumes returns an error if a checkpoint has unfinished splits of another place or format.
+func (s *Source) Resumes(positions []operator.Committed) error {
+	for _, c := range positions {
+		p, err := parsePayload(c.Split)
+		switch {
+		case err != nil:
+			return err
+		case c.Done && s.Grows():
+		case !s.Store.Covers(p.Name):
+			return fmt.Errorf("the checkpoint reads %q, and the flow reads %v; restore the place, or give the step "+
+				"another name to read from the start", p.Name, s.Store)
+		case p.Extension != s.Format.Extension:
+			return fmt.Errorf("the checkpoint reads %q as %s, and the flow as %s; restore the format, or give the "+
+				"step another name to read from the start", p.Name, p.Extension, s.Format.Extension)
+		}
+	}
+	return nil
+}
+
+// Restored starts from the splits of a checkpoint. Files keep the splits that they have there, even if Cuts has
+// changed.
+func (s *Source) Restored(positions []operator.Committed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listed, s.splits, s.listedAt, s.done = map[File][]operator.Split{}, nil, time.Time{}, map[string]*doneSplit{}
+	for _, c := range positions {
+		if p, err := parsePayload(c.Split); err == nil {
+			s.listed[p.File] = append(s.listed[p.File], c.Split)
+		}
+	}
+	s.noteDone(positions)
+}
+
+// Committed notes the splits that a durable checkpoint has as finished.
+func (s *Source) Committed(_ context.Context, _ uint64, positions []operator.Committed) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noteDone(positions)
+	return nil
+}
+
+func (s *Source) noteDone(positions []operator.Committed) {
+	for _, c := range positions {
+		if !c.Done || !s.Grows() || s.done[c.Split.ID] != nil {
+			continue
+		}
+		if p, err := parsePayload(c.Split); err == nil {
+			s.done[c.Split.ID] = &doneSplit{file: p.File}
+		}
+	}
+}
+
+// forgetAfter is the number of listings in a row that must lack a file. A store that starts may list too few.
+const forgetAfter = 3
+
+// Forgotten returns the finished splits whose files have left the store.
+func (s *Source) Forgotten() (ids []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, d := range s.done {
+		if d.missed >= forgetAfter {
+			ids = append(ids, id)
+			delete(s.done, id)
+		}
+	}
+	return ids
+}
+
+// Splits lists the files, unless the latest listing is recent.
+func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
+	s.mu.Lock()
+	known, splits, isRecent := s.listed, s.splits, time.Since(s.listedAt) < s.Every
+	s.mu.Unlock()
+	if isRecent {
+		return splits, nil
+	}
+
+	files, err := s.Store.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) == 0 && !s.Grows() {
+		return nil, operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot "+
+			"or an underscore are left out", s.Store))
+	}
+	listed := make(map[File][]operator.Split, len(files))
+	splits = nil
+	for _, f := range files {
+		if listed[f] = known[f]; listed[f] == nil {
+			if listed[f], err = s.splitsOf(ctx, f); err != nil {
+				return nil, err
+			}
+		}
+		splits = append(splits, listed[f]...)
+	}
+	s.noteListing(listed, splits)
+	return splits, nil
+}
+
+func (s *Source) noteListing(listed map[File][]operator.Split, splits []operator.Split) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listed, s.splits, s.listedAt = listed, splits, time.Now()
+	for _, d := range s.done {
+		d.missed++
+		if listed[d.file] != nil {
+			d.missed = 0
+		}
+	}
+}
+
+// splitsOf returns the splits of a new file. A file that cannot be read is one split, whose reader reports it.
+func (s *Source) splitsOf(ctx context.Context, f File) (splits []operator.Split, err error) {
+	whole := payload{File: f, Extension: s.Format.Extension}
+	sections := 0
+	if s.Cuts {
+		in := &input{store: s.Store, file: f, ctx: ctx}
+		sections, err = s.Format.Sections(io.NewSectionReader(in, 0, f.Size))
+		if err = errors.Join(in.explain(err), in.close()); err != nil && !isUnreadable(err) {
+			return nil, err
+		}
+	}
+	if sections < 2 {
+		return []operator.Split{whole.split()}, nil
+	}
+	for i := range sections {
+		whole.Section, whole.End = i, i+1
+		splits = append(splits, whole.split())
+	}
+	return splits, nil
+}
+
+// omittedTime limits the listing of Omitted, which only gives a warning.
+const omittedTime = time.Minute
+
+// Omitted reports files that have appeared since the flow first started.
+func (s *Source) Omitted([]operator.Committed) operator.Unlisted {
+	s.mu.Lock()
+	ctx, cancel := context.WithTimeout(s.ctx, omittedTime)
+	known := s.listed
+	s.mu.Unlock()
+	defer cancel()
+	files, _ := s.Store.List(ctx) // readers report a store that fails
+	var names []string
+	for _, f := range files {
+		if known[f] == nil {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return operator.Unlisted{fmt.Errorf("%d files are new or changed since the flow first started, and are not read, "+
+		"such as %s; start over with another state directory", len(names),
+		strings.Join(names[:min(3, len(names))], ", "))}
+}

@@ -1,0 +1,141 @@
+package lines
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Codec encodes and decodes single records. See [container.Format] for the first fields.
+type Codec struct {
+	Extension               string
+	Start                   func(context.Context, operator.Site) error
+	CannotWrite, CannotRead error
+
+	Header      []byte // the first line of written files, without its end; nil for none
+	Append      func(dst []byte, record unsafe.Pointer) ([]byte, error)
+	ChecksLines bool // Append may return several lines
+	// Decode returns false if the bytes have no record, as a blank line does. Either it or NewCSV is set.
+	Decode func(data []byte, record unsafe.Pointer) (bool, error)
+	NewCSV func() *plaintext.CSVDecoder
+}
+
+// maxRecord is the size of the largest record, in bytes. Writers refuse what readers would.
+const maxRecord = 16 << 20
+
+var errTooLong = fmt.Errorf("the record has more than %d bytes", maxRecord)
+
+// Format returns the format of files with one record in each line.
+func Format(c Codec) container.Handle {
+	f := c.format(c.appendLine)
+	f.Open = c.openLines
+	return container.HandleOf(f)
+}
+
+func (c *Codec) format(add func([]byte, unsafe.Pointer) ([]byte, error)) *container.Format {
+	const gzipBytes = 96 << 10
+	return &container.Format{
+		Extension: c.Extension, Start: c.Start, CannotWrite: c.CannotWrite, CannotRead: c.CannotRead,
+		NewBuffer: func() container.Buffer { return &buffer{header: c.Header, add: add} },
+		Join:      c.join, ReadBytes: text.ReadBytes + gzipBytes,
+	}
+}
+
+func (c *Codec) appendLine(dst []byte, record unsafe.Pointer) ([]byte, error) {
+	b, err := c.Append(dst, record)
+	if err != nil {
+		return nil, err
+	}
+	switch line := b[len(dst):]; {
+	case len(line) > maxRecord:
+		return nil, errTooLong
+	case c.ChecksLines && (bytes.IndexByte(line, '\n') >= 0 || bytes.HasSuffix(line, []byte{'\r'})):
+		return nil, errors.New("the record contains a line end; write it with format.JSONLines or format.Delimited")
+	}
+	return append(b, '\n'), nil
+}
+
+// A buffer has encoded records.
+type buffer struct {
+	header  []byte
+	add     func([]byte, unsafe.Pointer) ([]byte, error)
+	records []byte
+}
+
+func (b *buffer) Add(record unsafe.Pointer) error {
+	records, err := b.add(b.records, record)
+	if err == nil {
+		b.records = records
+	}
+	return err
+}
+
+func (b *buffer) Size() int { return int(unsafe.Sizeof(*b)) + len(b.records) }
+
+func (b *buffer) WritePiece(w io.Writer) (err error) {
+	if b.header != nil {
+		_, err = fmt.Fprintf(w, "%s\n", b.header)
+	}
+	if err == nil {
+		_, err = w.Write(b.records)
+	}
+	b.records = b.records[:0]
+	return err
+}
+
+// join keeps the header of the first piece, which may differ from c.Header.
+func (c *Codec) join(w io.Writer, pieces []*io.SectionReader) error {
+	r := bufio.NewReaderSize(nil, 32<<10)
+	for i, piece := range pieces {
+		r.Reset(io.NewSectionReader(piece, 0, piece.Size()))
+		if i > 0 && c.Header != nil {
+			if _, err := r.ReadBytes('\n'); err != nil {
+				return fmt.Errorf("read the header of a piece: %w", err)
+			}
+		}
+		if _, err := r.WriteTo(w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openText returns the decompressed content of a file from an offset in it.
+func openText(f *io.SectionReader, format text.Format, at int64) (text.Input, error) {
+	if format == text.PlainFormat {
+		return text.Decompress(io.NewSectionReader(f, at, f.Size()-at), format, nil)
+	}
+	in, err := text.Decompress(io.NewSectionReader(f, 0, f.Size()), format, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := text.Discard(context.Background(), in, at); err != nil {
+		return nil, errors.Join(err, in.Close())
+	}
+	return in, nil
+}
+
+// reopening returns the cost of opening a file at an offset.
+func reopening(format text.Format, at int64) int64 {
+	if format == text.PlainFormat {
+		return 0
+	}
+	return at
+}
+
+// blame returns the error of a codec as that of one record, unless a service has failed.
+func blame(where string, data []byte, err error) error {
+	if operator.IsPermanent(err) || operator.IsUnavailable(err) {
+		return err
+	}
+	return container.BadRecord{Err: fmt.Errorf("%s: %.120q: %w", where, data, err)}
+}

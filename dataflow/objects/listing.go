@@ -1,0 +1,159 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A listing is the store of the objects that a source reads.
+type listing struct {
+	bucket  Bucket
+	prefix  string
+	pattern string        // of names; empty for all
+	maxAge  time.Duration // 0 for none
+
+	session atomic.Pointer[session] // of the current attempt
+}
+
+func (l *listing) String() string { return fmt.Sprintf("%q in %v", l.prefix, l.bucket) }
+
+func (l *listing) Start(ctx context.Context, site operator.Site) error {
+	s, err := startSession(ctx, site, options{bucket: l.bucket})
+	if err == nil {
+		l.session.Store(s)
+	}
+	return err
+}
+
+// below returns a key without the prefix, or false if the prefix is neither the key nor a directory of it.
+func (l *listing) below(key string) (string, bool) {
+	if key == l.prefix || l.prefix == "" {
+		return key[len(l.prefix):], true
+	}
+	return strings.CutPrefix(key, strings.TrimSuffix(l.prefix, "/")+"/")
+}
+
+func (l *listing) Covers(name string) bool {
+	key, inBucket := strings.CutPrefix(name, objectName(l.bucket, ""))
+	rest, ok := l.below(key)
+	return inBucket && ok && !container.IsHidden(rest)
+}
+
+// Reads reports whether the listing would have the objects of a sink.
+func (l *listing) Reads(resource string) bool {
+	name, inStore := strings.CutPrefix(resource, l.bucket.Store.Endpoint+" ")
+	matches, _ := path.Match(l.pattern, path.Base(name))
+	return inStore && l.Covers(name) && (matches || l.pattern == "")
+}
+
+func (l *listing) List(ctx context.Context) (files []container.File, err error) {
+	oldest := time.Now().Add(-l.maxAge)
+	err = l.session.Load().list(ctx, l.prefix, func(o minio.ObjectInfo) bool {
+		name := objectName(l.bucket, o.Key)
+		matches, _ := path.Match(l.pattern, path.Base(o.Key))
+		isRecent := l.maxAge == 0 || o.LastModified.After(oldest)
+		if o.Size > 0 && l.Covers(name) && (matches || l.pattern == "") && isRecent {
+			files = append(files, container.File{Name: name, Version: o.ETag, Size: o.Size})
+		}
+		return true
+	})
+	return files, err
+}
+
+func (l *listing) Open(f container.File) (container.Input, error) {
+	key := strings.TrimPrefix(f.Name, objectName(l.bucket, ""))
+	return &objectInput{session: l.session.Load(), File: f, key: key}, nil
+}
+
+// blockBytes is the size of a request for text. No request stays open between reads, because a flow may pause for long.
+const blockBytes = 1 << 20
+
+// An objectInput reads one version of an object by ranges.
+type objectInput struct {
+	container.File
+	session *session
+	key     string
+
+	block   []byte // the latest range that was read ahead
+	blockAt int64
+	next    int64 // behind the latest read
+}
+
+// ReadAt reads ahead if reads follow each other, or if the object is small.
+func (in *objectInput) ReadAt(ctx context.Context, b []byte, at int64) error {
+	follows, isSmall := at == in.next, in.Size <= blockBytes
+	in.next = at + int64(len(b))
+	for len(b) > 0 {
+		if at >= in.blockAt && at < in.blockAt+int64(len(in.block)) {
+			n := copy(b, in.block[at-in.blockAt:])
+			b, at, follows = b[n:], at+int64(n), true
+			continue
+		}
+		if !follows && !isSmall || len(b) >= blockBytes {
+			return in.get(ctx, b, at)
+		}
+		in.blockAt = at
+		if isSmall {
+			in.blockAt = 0
+		}
+		if in.block == nil {
+			in.block = make([]byte, min(in.Size, blockBytes))
+		}
+		in.block = in.block[:min(in.Size-in.blockAt, blockBytes)]
+		if err := in.get(ctx, in.block, in.blockAt); err != nil {
+			in.block = nil
+			return err
+		}
+	}
+	return nil
+}
+
+// errReplaced does not say which, because SeaweedFS gives the same answer for both.
+var errReplaced = container.Unreadable{Err: errors.New("the object was replaced or deleted after it was listed")}
+
+// get reads a range. If a body ends early, it asks for the rest.
+func (in *objectInput) get(ctx context.Context, b []byte, at int64) error {
+	s := in.session
+	err := s.do(ctx, func() error {
+		var options minio.GetObjectOptions
+		if err := errors.Join(options.SetMatchETag(in.Version), options.SetRange(at, at+int64(len(b))-1)); err != nil {
+			return operator.Permanent(fmt.Errorf("read %q: %w", in.Name, err))
+		}
+		body, info, header, err := s.client.GetObject(ctx, s.bucket.Name, in.key, options)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		if info.ETag != in.Version {
+			return errReplaced // the store knows no conditions
+		}
+		if at > 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)) {
+			return operator.Permanent(fmt.Errorf("read %q: the store or a proxy ignores ranges; use another", in.Name))
+		}
+		n, err := io.ReadFull(body, b)
+		b, at = b[n:], at+int64(n)
+		return err
+	})
+	switch code := codeOf(err); {
+	case errors.Is(err, errReplaced), statusOf(err) == http.StatusPreconditionFailed, code == "InvalidRange",
+		code == "NoSuchKey":
+		return errReplaced
+	case code == "InvalidObjectState":
+		return container.Unreadable{Err: errors.New("the object is archived; restore it")}
+	}
+	return storeError(fmt.Sprintf("read %q in", in.key), s.bucket, err)
+}
+
+func (in *objectInput) Close() error { return nil }

@@ -1,0 +1,98 @@
+package objects
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+)
+
+// A Place is a part of a bucket.
+type Place struct {
+	bucket Bucket
+	prefix string
+}
+
+// At returns the object whose key is the prefix, and all below the prefix as a directory. "" is the whole bucket.
+func (b Bucket) At(prefix string) Place { return Place{b, prefix} }
+
+// Read reads the records of the objects at a place, in a format. It leaves out empty objects, and names below the
+// prefix that begin with a dot or an underscore, such as _SUCCESS and _temporary. Objects in a format of text may be
+// compressed with gzip or zstd.
+//
+// Without [Follow], it reads the objects that are there when the flow first starts. If one is replaced or deleted
+// before it is read to its end, the flow stops; see [SkipUnreadable]. A record that cannot be decoded fails the flow,
+// unless [dataflow.OnError] sets another policy.
+func Read[T any](
+	g *dataflow.Graph, name string, from Place, f format.File[T], opts ...dataflow.ReadOption[T],
+) dataflow.Stream[T] {
+	return container.Read(g, name, newSource(g, name, from, container.Handle(f)), opts)
+}
+
+const packageName = "objects"
+
+func newSource(g *dataflow.Graph, name string, from Place, f container.Handle) *container.Source {
+	l := &listing{bucket: from.bucket, prefix: from.prefix}
+	if l.bucket.Name == "" {
+		g.Fail(name, errors.New("the bucket has no name"))
+	}
+	return &container.Source{Store: l, Format: f.Format(), Package: packageName, StoreBytes: blockBytes}
+}
+
+// Follow lists the objects again after each interval, and reads those that are new, whatever their keys and times are.
+// An object that is replaced is read again. The source never ends.
+//
+// Checkpoints have the key of each object until it leaves the listing. Delete old objects, or set [MaxAge].
+func Follow[T any](interval time.Duration) dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "Follow", func(s *container.Source) error {
+		if interval <= 0 {
+			return fmt.Errorf("%v: want an interval above 0", interval)
+		}
+		s.Every = interval
+		return nil
+	})
+}
+
+// MaxAge leaves out objects that were last changed longer ago, so that checkpoints can forget them. The age must be
+// above the longest time for which the flow may be down plus that of the longest upload, because an object has the time
+// at which its upload began.
+func MaxAge[T any](age time.Duration) dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "MaxAge", func(s *container.Source) error {
+		if age <= 0 {
+			return fmt.Errorf("%v: want an age above 0", age)
+		}
+		s.Store.(*listing).maxAge = age
+		return nil
+	})
+}
+
+// Match reads only the objects whose names after the last slash match a pattern of [path.Match], such as "*.parquet".
+func Match[T any](pattern string) dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "Match", func(s *container.Source) error {
+		s.Store.(*listing).pattern = pattern
+		_, err := path.Match(pattern, "")
+		return err
+	})
+}
+
+// RowGroups lets different subtasks read the row groups of a Parquet object at the same time. Its rows then lose their
+// order, and the listing reads the footer of each new object. By default one subtask reads a whole object.
+func RowGroups[T any]() dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "RowGroups", container.Cut)
+}
+
+// FromPartition calls set for each record with the value of a partition, which is in the key of its object as
+// name=value. It undoes the escapes of [PartitionBy].
+func FromPartition[T any](name string, set func(v *T, value string)) dataflow.ReadOption[T] {
+	return container.FromPartition(packageName, name, set)
+}
+
+// SkipUnreadable goes on without the rest of an object that is damaged, has other columns, is archived, or was replaced
+// or deleted. It logs the object and adds it to the step's counter "unreadable". By default the flow stops.
+func SkipUnreadable[T any]() dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "SkipUnreadable", container.SkipUnreadable)
+}

@@ -1,0 +1,260 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A recordSink writes records to objects. A finished object is a file of the sink of files, and is committed as those
+// are.
+//
+// With [Roll], objects stay open across checkpoints. Invariant: each record before a durable checkpoint is in a
+// finished object of it or an earlier one, or in exactly one piece that the latest tokens of the checkpoint name.
+// Pieces never change, and no attempt adds to the objects of another. So the attempt that resumes from a checkpoint
+// finishes its open objects under the keys that they already have, and any number of attempts that do so write the same
+// records. Pieces are deleted only when their object is visible.
+type recordSink struct {
+	recordOptions
+	files   sink
+	marking marking // only CommitAll uses it
+}
+
+// Sharded returns true: each writer has its own objects.
+func (s *recordSink) Sharded() bool { return true }
+
+// Resource names the sink's objects for sources.
+func (s *recordSink) Resource() string {
+	return s.files.bucket.Store.Endpoint + " " + objectName(s.files.bucket, s.files.prefix+s.step+"-"+s.suffix())
+}
+
+// Keeps implements [operator.Keeper].
+func (s *recordSink) Keeps() []operator.Kept { return s.files.Keeps() }
+
+// fixedBytes returns the memory besides the spools: that of uploads with the most small files, and of compressors.
+func (s *recordSink) fixedBytes(subtasks int) (least, most int64) {
+	compressor := map[text.Format]int64{text.GzipFormat: 1280 << 10, text.ZstdFormat: 12 << 20}[s.compression]
+	least, most = s.files.Buffers(subtasks)
+	return least + int64(subtasks)*compressor, most + int64(subtasks)*compressor
+}
+
+// Buffers implements [operator.Buffered]. With less than the most, row groups are smaller.
+func (s *recordSink) Buffers(subtasks int) (least, most int64) {
+	least, most = s.fixedBytes(subtasks)
+	leastSpools, mostSpools := container.SpoolBytes(s.format, subtasks)
+	return least + leastSpools, most + mostSpools
+}
+
+// Start connects to the store. An eighth of the memory is for small files.
+func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
+	if s.format.Start != nil {
+		if err := s.format.Start(ctx, site); err != nil {
+			return err
+		}
+	}
+	s.marking = marking{}
+	if err := s.files.Start(ctx, site); err != nil {
+		return err
+	}
+	session := s.files.current()
+	if site.Buffers > 0 {
+		session.smallLimit = min(maxSmall, site.Buffers/8/smallCopies)
+	}
+	return session.removeOldScratch()
+}
+
+// claimedKeys is the number of keys in which a new flow looks for the output of another run.
+const claimedKeys = 1000
+
+// Claim returns an error if the flow would repeat records: because it resumes from an older checkpoint than the latest,
+// or because it starts anew where a step with its name has written.
+func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
+	if n := len(r.Kept); n > 0 && r.Kept[n-1] > r.Restored {
+		return operator.Permanent(fmt.Errorf("%s has the records of checkpoints after %d, up to %d, and the flow "+
+			"would repeat them; resume from the latest checkpoint", s.files.bucket, r.Restored, r.Kept[n-1]))
+	}
+	if r.Restored > 0 {
+		return nil
+	}
+	other, seen := "", 0
+	err := s.files.current().list(ctx, s.files.prefix, func(o minio.ObjectInfo) bool {
+		if state := stateOf(o.Key, s.step); state != "" && state != r.State {
+			other = o.Key
+		}
+		seen++
+		return other == "" && seen < claimedKeys
+	})
+	if other != "" {
+		return operator.Permanent(fmt.Errorf("%s has the object %q of another run, whose records this run may repeat. "+
+			"Continue that run with its state directory (-state), write to another prefix, or remove its objects. To "+
+			"add to them, give the step another name", s.files.bucket, other))
+	}
+	if codeOf(err) == accessDenied && s.rolling.age == 0 && !s.marksSuccess {
+		return nil // the access key may only write
+	}
+	return err
+}
+
+// CheckToken returns an error if the sink cannot finish the objects of a token.
+func (s *recordSink) CheckToken(b []byte) error {
+	k, err := parseRecordToken(b)
+	if err == nil && len(k.Open) > 0 && k.Extension != s.format.Extension {
+		return fmt.Errorf("the checkpoint has open objects of the format %s; run the flow with that format and "+
+			"stop it, which finishes them, and change the format then", k.Extension)
+	}
+	return err
+}
+
+func (s *recordSink) open(p operator.Place) (*recordWriter, error) {
+	session := s.files.current()
+	if session == nil {
+		return nil, errors.New("the sink has not been started")
+	}
+	session.abortOldUploads()
+	buffers := session.site.Buffers
+	if buffers > 0 {
+		fixed, _ := s.fixedBytes(p.Parallelism)
+		buffers = max(1, buffers-fixed-smallCopies*session.smallLimit)
+	}
+	return &recordWriter{
+		sink: s, session: session, files: &writer{options: s.files.options, session: session, place: p},
+		limit: container.SpoolLimit(s.format, buffers, p.Parallelism), watermark: operator.MinTimestamp,
+		roller: roller{rolling: s.rolling, endsPeriods: s.marksSuccess},
+	}, nil
+}
+
+// CommitAll makes the finished objects of a checkpoint visible, and then marks the periods that are complete. If the
+// checkpoint is of an earlier attempt, it also finishes the open objects.
+func (s *recordSink) CommitAll(ctx context.Context, _ uint64, outputs []operator.Output) error {
+	session := s.files.current()
+	if session == nil {
+		return errors.New("the sink has not been started")
+	}
+	var tokens []*recordToken
+	for _, b := range outputs[0].Tokens {
+		k, err := parseRecordToken(b)
+		if err != nil {
+			return operator.Permanent(err)
+		}
+		tokens = append(tokens, k)
+	}
+	if err := forEach(ctx, len(tokens), func(ctx context.Context, i int) error {
+		return s.commitFinished(ctx, session, tokens[i])
+	}); err != nil {
+		return err
+	}
+
+	latest := latestTokens(tokens)
+	for _, k := range latest {
+		if k.State != session.site.State || k.Generation != session.site.Generation {
+			if err := s.finishOpen(ctx, session, k); err != nil {
+				return err
+			}
+		}
+	}
+	if !s.marksSuccess || len(tokens) == 0 {
+		return nil
+	}
+	return s.mark(ctx, session, tokens)
+}
+
+// commitFinished makes the finished objects of a token visible, and deletes their pieces.
+func (s *recordSink) commitFinished(ctx context.Context, session *session, k *recordToken) error {
+	if len(k.finished) == 0 {
+		return nil
+	}
+	if err := s.files.Commit(ctx, k.finished); err != nil {
+		return err
+	}
+	var keys []string
+	for _, o := range k.Joined {
+		keys = append(keys, o.pieceKeys()...)
+	}
+	return session.remove(ctx, k.Bucket, keys)
+}
+
+// finishOpen finishes the objects that a writer of an earlier attempt has left open, and changes the token to say so.
+func (s *recordSink) finishOpen(ctx context.Context, session *session, k *recordToken) error {
+	// The ledger knows the token, so that objects do not count as lost if a consumer has deleted them since.
+	entry := token{origin: origin{k.State, k.Generation, -1}, Subtask: k.Subtask, Checkpoint: k.Checkpoint}
+	isDone := len(k.Open) == 0 || session.ledger.has(entry)
+	for _, o := range k.Open {
+		k.Periods = append(k.Periods, o.Period)
+		if isDone {
+			continue
+		}
+		err := s.finishObject(ctx, session, k, o)
+		if errors.Is(err, errLost) && s.files.skipsLost {
+			session.site.Count("lost", 1)
+			session.site.Log.Warn("left out an object whose pieces are gone", "key", o.Key)
+		} else if errors.Is(err, errLost) {
+			return operator.Permanent(lostPiecesError(o, session.bucket))
+		} else if err != nil {
+			return err
+		}
+	}
+	k.Open = nil
+	if isDone {
+		return nil
+	}
+	return session.ledger.add(entry)
+}
+
+// finishObject joins the pieces of an object, unless an attempt has done so. Recover deletes them.
+func (s *recordSink) finishObject(ctx context.Context, session *session, k *recordToken, o storedObject) error {
+	spool := session.newSpool(s.format, 0)
+	defer spool.Close()
+	pieces, lost := session.download(ctx, k.Bucket, o.pieceKeys(), spool)
+	if lost != nil && !errors.Is(lost, errLost) {
+		return lost
+	}
+	// It looks only now, because another attempt may finish the object and delete its pieces meanwhile.
+	err := session.do(ctx, func() error {
+		_, err := session.client.StatObject(ctx, k.Bucket, o.Key, minio.StatObjectOptions{})
+		return err
+	})
+	if codeOf(err) != "NoSuchKey" {
+		return storeError(fmt.Sprintf("look for %q in", o.Key), session.bucket, err)
+	} else if lost != nil {
+		return lost
+	}
+
+	content, err := spool.Append(func(out io.Writer) error {
+		return text.Compress(out, k.Compression, func(out io.Writer) error { return s.format.Join(out, pieces) })
+	})
+	if err != nil {
+		return err
+	}
+	return session.put(ctx, k.Bucket, o.Key, content)
+}
+
+// Recover deletes the pieces of earlier attempts. CommitAll has finished those that the checkpoint names.
+func (s *recordSink) Recover(ctx context.Context, r operator.Recovery) error {
+	session, prefix := s.files.current(), s.temporary(r.State, "pieces")
+	var old []string
+	err := session.list(ctx, prefix, func(o minio.ObjectInfo) bool {
+		var generation uint64
+		_, err := fmt.Sscanf(strings.TrimPrefix(o.Key, prefix), "%d-", &generation)
+		if err == nil && generation < session.site.Generation && !strings.HasSuffix(o.Key, "/") {
+			old = append(old, o.Key)
+		}
+		return true
+	})
+	if codeOf(err) == accessDenied && s.rolling.age == 0 {
+		return nil // the access key may only write, so there are no pieces
+	} else if err != nil {
+		return err
+	}
+	return session.remove(ctx, session.bucket.Name, old)
+}
+
+// objectName returns the name by which errors and checkpoints know an object.
+func objectName(b Bucket, key string) string { return "s3://" + b.Name + "/" + key }

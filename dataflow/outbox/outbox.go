@@ -1,0 +1,125 @@
+package outbox
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Destination is a service that takes the records of an outbox.
+//
+// The engine finds its optional interfaces, such as [operator.Starter], [operator.Claimer] and [operator.GroupMember].
+// Only a Claimer can refuse a restart from an older checkpoint, after which records come again under new IDs.
+type Destination interface {
+	// Send delivers the records of a durable checkpoint, on the host that leads the flow. It should wait while the
+	// service is away, and report that with [operator.Site.Wait]. It passes records that the service refuses to
+	// [operator.Site.Refuse]. Any error ends the attempt, and the next one repeats the call.
+	//
+	// There is one batch, unless the destination is an [operator.GroupMember]. A batch may have no pieces.
+	Send(ctx context.Context, checkpoint uint64, batches []Batch) error
+}
+
+// A Headed is a [Destination] that needs to know how records were encoded, because another version of the flow may
+// have done that.
+type Headed interface {
+	// Header returns the Header of all pieces of the attempt. It is called after Start.
+	Header() []byte
+}
+
+// A Batch has the records that one sink has written for a checkpoint.
+type Batch struct {
+	To Destination
+	// Pieces has the records of each subtask in order. All records of a key are from one subtask, if the stream is
+	// keyed by it.
+	Pieces []Piece
+	// Previous is as in [operator.Output].
+	Previous uint64
+}
+
+// A Piece is a run of records of one subtask: about 1 MiB at most, unless it is one larger record.
+type Piece struct {
+	// ID is the same whenever the piece is sent, and no other piece of any flow has it. It consists of hexadecimal
+	// digits and hyphens. With the index of a record it makes an idempotency key.
+	ID string
+	// State and Step are those of the [operator.Place] at which the piece was written.
+	State, Step string
+	// Header is that of a [Headed] destination at that time.
+	Header []byte
+
+	data  []byte // nil if the piece was spilled
+	store Store
+}
+
+// Load returns the records of the piece. It may read them from a disk, so keep only a few pieces at a time.
+func (p Piece) Load(ctx context.Context) (Records, error) {
+	if p.data != nil {
+		return Records{p.data}, nil
+	}
+	data, err := loadSpilled(ctx, p.store, p.ID)
+	if err != nil {
+		return Records{}, fmt.Errorf("read piece %s of the outbox: %w", p.ID, err)
+	}
+	return Records{data}, nil
+}
+
+// Records are the encoded records of a [Piece].
+type Records struct{ data []byte } // each record follows its length
+
+const lengthBytes = 4
+
+// All yields the index and the bytes of each record. The caller may keep the bytes, but not change them.
+func (r Records) All() iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		for i, data := 0, r.data; len(data) > 0; i++ {
+			end := lengthBytes + int(binary.LittleEndian.Uint32(data))
+			if !yield(i, data[lengthBytes:end:end]) {
+				return
+			}
+			data = data[end:]
+		}
+	}
+}
+
+// Sink returns a sink that sends its records to a destination.
+//
+// Encode appends a record to dst. All subtasks call it at the same time, after the destination has started. If it
+// returns an error, the record goes to the flow's policy; see [dataflow.OnRefused].
+func Sink[T any](to Destination, encode func(dst []byte, record *T) ([]byte, error)) dataflow.Sink[T] {
+	return typedSink[T]{&sink{
+		to:     to,
+		encode: func(dst []byte, record unsafe.Pointer) ([]byte, error) { return encode(dst, (*T)(record)) },
+		value:  func(record unsafe.Pointer) any { return *(*T)(record) },
+	}}
+}
+
+type typedSink[T any] struct{ sinkMethods }
+
+// sinkMethods are the methods of a sink that do not show the type of its records.
+type sinkMethods interface {
+	Delivery() operator.Delivery
+	Recover(ctx context.Context, r operator.Recovery) error
+	Commit(ctx context.Context, token []byte) error
+	open(p operator.Place) *writer
+}
+
+func (s typedSink[T]) Unwrap() any { return s.sinkMethods }
+
+func (s typedSink[T]) Open(_ context.Context, p operator.Place) (dataflow.Writer[T], error) {
+	return typedWriter[T]{s.open(p)}, nil
+}
+
+type typedWriter[T any] struct{ *writer }
+
+func (w typedWriter[T]) Write(ctx context.Context, b *operator.Records[T]) error {
+	for i := range b.Values {
+		if err := w.add(ctx, unsafe.Pointer(&b.Values[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}

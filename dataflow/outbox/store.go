@@ -1,0 +1,96 @@
+package outbox
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Store is a [Destination] that keeps spilled pieces where all hosts can read them. Its methods are called
+// concurrently, also during Send.
+//
+// Pieces are deleted after Send. So a Store must recognize a checkpoint that it has got before, without loading them.
+type Store interface {
+	// Put stores data durably. It must not keep the slice.
+	Put(ctx context.Context, id string, data []byte) error
+	// Get returns the data, or an error that wraps [fs.ErrNotExist].
+	Get(ctx context.Context, id string) ([]byte, error)
+	// Delete removes the data of all IDs in [from, to), in the order of their bytes.
+	Delete(ctx context.Context, from, to string) error
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func appendChecksum(data []byte) []byte {
+	return binary.LittleEndian.AppendUint32(data, crc32.Checksum(data, castagnoli))
+}
+
+// loadSpilled reads a piece and checks it.
+func loadSpilled(ctx context.Context, store Store, id string) ([]byte, error) {
+	data, err := store.Get(ctx, id)
+	switch n := len(data) - crc32.Size; {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, err
+	case n >= 0 && binary.LittleEndian.Uint32(data[n:]) == crc32.Checksum(data[:n], castagnoli):
+		return data[:n], nil
+	default:
+		err = errors.New("its checksum is wrong")
+	}
+	return nil, operator.Permanent(fmt.Errorf("%w; its records are lost; start from an earlier checkpoint with -from, "+
+		"or go on without them: give the step another name, and start once with -drop-state", err))
+}
+
+// files is the Store in the directory of a step. It also knows the latest checkpoint that this host has sent.
+type files struct{ dir string }
+
+func (f *files) Put(_ context.Context, id string, data []byte) error {
+	if err := durable.MakeDir(f.spillDir()); err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(f.spillDir(), id), data, 0o600)
+}
+
+func (f *files) spillDir() string { return filepath.Join(f.dir, "outbox") }
+
+func (f *files) Get(_ context.Context, id string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(f.spillDir(), id))
+}
+
+func (f *files) Delete(_ context.Context, from, to string) error {
+	entries, err := os.ReadDir(f.spillDir())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if from <= e.Name() && e.Name() < to {
+			err = errors.Join(err, os.Remove(filepath.Join(f.spillDir(), e.Name())))
+		}
+	}
+	return err
+}
+
+func (f *files) sentPath(state string) string { return filepath.Join(f.dir, "outbox-sent-"+state) }
+
+// lastSent returns 0 if it does not know. The checkpoint is then sent again.
+func (f *files) lastSent(state string) uint64 {
+	text, _ := os.ReadFile(f.sentPath(state))
+	checkpoint, err := strconv.ParseUint(string(text), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return checkpoint
+}
+
+func (f *files) setLastSent(state string, checkpoint uint64) error {
+	return durable.WriteFile(f.sentPath(state), strconv.AppendUint(nil, checkpoint, 10), 0o600)
+}

@@ -1,0 +1,126 @@
+package parquet
+
+import (
+	"errors"
+	"io"
+	"unsafe"
+
+	pq "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
+)
+
+// An encoder writes the files of one type of records. Several goroutines may use it.
+type encoder struct {
+	*layout
+	shred shredder
+}
+
+func newEncoder(record *shape, codec compress.Codec) (*encoder, error) {
+	var w schemaWalk
+	root, shred := w.group(record, levels{})
+	if len(w.errs) > 0 {
+		return nil, errors.Join(w.errs...)
+	}
+	l, err := newLayout(root, codec)
+	return &encoder{l, shred}, err
+}
+
+// A buffer has the rows of one row group, by column.
+type buffer struct {
+	layout  *layout
+	shred   shredder
+	vectors []vector
+	rows    int
+}
+
+// A vector has the values of a column.
+type vector struct {
+	column
+	numbers []uint64 // of the values that are present: their bits, or their lengths in bytes
+	bytes   []byte
+	// The levels of all values. Each slice is empty if the column has only the level 0.
+	definitions, repetitions []byte
+	continued                int // values that do not begin a row
+}
+
+func (l *layout) newBuffer(shred shredder) *buffer {
+	b := &buffer{layout: l, shred: shred, vectors: make([]vector, len(l.columns))}
+	for i, c := range l.columns {
+		b.vectors[i].column = c
+	}
+	return b
+}
+
+func (b *buffer) Add(record unsafe.Pointer) error {
+	if err := b.shred(b, record, 0); err != nil {
+		for i := range b.vectors {
+			for v := &b.vectors[i]; max(len(v.definitions), len(v.numbers))-v.continued > b.rows; {
+				v.removeLast()
+			}
+		}
+		return err
+	}
+	b.rows++
+	return nil
+}
+
+// addAbsent adds a null or an empty list to a range of columns.
+func (b *buffer) addAbsent(first, end int, definition, repetition byte) {
+	for i := first; i < end; i++ {
+		b.vectors[i].addLevels(definition, repetition)
+	}
+}
+
+func (v *vector) addLevels(definition, repetition byte) {
+	if v.definition > 0 {
+		v.definitions = append(v.definitions, definition)
+	}
+	if v.repetition > 0 {
+		v.repetitions = append(v.repetitions, repetition)
+		v.continued += int(min(repetition, 1))
+	}
+}
+
+func (v *vector) removeLast() {
+	v.continued -= int(min(pop(&v.repetitions), 1))
+	if pop(&v.definitions) < v.definition {
+		return
+	}
+	size := pop(&v.numbers)
+	if v.hasBytes() {
+		v.bytes = v.bytes[:len(v.bytes)-int(size)]
+	}
+}
+
+func (c column) hasBytes() bool { return c.kind == pq.ByteArray || c.kind == pq.FixedLenByteArray }
+
+// pop removes the last element of a slice and returns it, or returns 0.
+func pop[N integer](s *[]N) (last N) {
+	if n := len(*s) - 1; n >= 0 {
+		last, *s = (*s)[n], (*s)[:n]
+	}
+	return last
+}
+
+func (b *buffer) Size() (size int) {
+	for i := range b.vectors {
+		v := &b.vectors[i]
+		size += int(unsafe.Sizeof(*v)) + 8*len(v.numbers) + len(v.bytes) + len(v.definitions) + len(v.repetitions)
+	}
+	return size
+}
+
+func (b *buffer) reset() {
+	for i := range b.vectors {
+		v := &b.vectors[i]
+		*v = vector{v.column, v.numbers[:0], v.bytes[:0], v.definitions[:0], v.repetitions[:0], 0}
+	}
+	b.rows = 0
+}
+
+// WritePiece writes a file with one row group.
+func (b *buffer) WritePiece(out io.Writer) error {
+	w := b.layout.newFile(out)
+	w.addGroup(b)
+	return w.close()
+}

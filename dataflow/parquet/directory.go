@@ -1,0 +1,119 @@
+package parquet
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A directory is the store of the files at a path, which may also be a file or a pattern.
+type directory string
+
+func (directory) Start(context.Context, operator.Site) error { return nil }
+
+func (d directory) String() string { return fmt.Sprintf("%q", string(d)) }
+
+func (d directory) Covers(name string) bool { return paths.Covers(string(d), filepath.FromSlash(name)) }
+
+// Reads reports whether the path stands for the files of a sink, which have numbers before their extension.
+func (d directory) Reads(resource string) bool {
+	path, err := paths.Resolve(string(d))
+	base, ok := strings.CutSuffix(resource, ".parquet")
+	return err == nil && ok && paths.Covers(path, base+"-0001-00000001-000.parquet")
+}
+
+func (d directory) List(ctx context.Context) (files []container.File, err error) {
+	l, err := paths.List(string(d))
+	if err = cmp.Or(err, l.Missing); err != nil {
+		return nil, operator.Permanent(err)
+	} else if len(l.Unlisted) > 0 {
+		return nil, l.Unlisted[0]
+	}
+	var visible []string
+	for _, path := range l.Files {
+		below, err := filepath.Rel(string(d), path)
+		if err != nil || paths.IsPattern(string(d)) {
+			below = filepath.Base(path)
+		}
+		if below == "." || !container.IsHidden(filepath.ToSlash(below)) {
+			visible = append(visible, path)
+		}
+	}
+	for _, r := range paths.Each(ctx, visible, inspect) {
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		files = append(files, r.Value)
+	}
+	return files, ctx.Err()
+}
+
+func inspect(_ int, path string) (container.File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return container.File{}, err
+	}
+	defer f.Close()
+	return identify(f)
+}
+
+// identify takes the version of a file from its footer, which has the sizes and the bounds of all columns, and from a
+// part of its first and last pages. Unlike a time of change, that survives a copy.
+func identify(f *os.File) (container.File, error) {
+	const sampleBytes = 16 << 10
+	info, err := f.Stat()
+	if err != nil {
+		return container.File{}, err
+	}
+	size, tail := info.Size(), int64(sampleBytes)
+	var trailer [8]byte
+	if _, err := f.ReadAt(trailer[:], size-8); err == nil && string(trailer[4:]) == magic {
+		tail += int64(binary.LittleEndian.Uint32(trailer[:]))
+	}
+	sum := crc32.NewIEEE()
+	_, err = io.Copy(sum, io.MultiReader(
+		io.NewSectionReader(f, 0, sampleBytes), io.NewSectionReader(f, max(0, size-tail), tail)))
+	return container.File{Name: filepath.ToSlash(f.Name()), Version: fmt.Sprintf("%08x", sum.Sum32()), Size: size}, err
+}
+
+func (directory) Open(listed container.File) (container.Input, error) {
+	f, err := os.Open(filepath.FromSlash(listed.Name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, container.Unreadable{Err: errors.New("the file was removed after it was listed, or this machine " +
+			"does not see it; restore it, or let all machines share the directory")}
+	} else if err != nil {
+		return nil, err
+	}
+	now, err := identify(f)
+	if err == nil && now != listed {
+		err = errChanged
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return openFile{f}, nil
+}
+
+var errChanged = container.Unreadable{Err: errors.New("the file has changed since it was listed; restore it")}
+
+type openFile struct{ *os.File }
+
+func (f openFile) ReadAt(_ context.Context, b []byte, at int64) error {
+	_, err := f.File.ReadAt(b, at)
+	if err == io.EOF {
+		return errChanged
+	}
+	return err
+}

@@ -1,0 +1,127 @@
+package parquet
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/klauspost/compress/s2"
+	pq "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+)
+
+// A Compression is how the pages of written files are compressed. All of these can be read, and so can Brotli and LZ4.
+type Compression int
+
+// The kinds of compression.
+const (
+	Snappy Compression = iota // the default
+	Zstd
+	Gzip
+	Uncompressed
+)
+
+var codecs = []compress.Codec{
+	Snappy: fastSnappy{&pq.Snappy}, Zstd: &pq.Zstd, Gzip: &pq.Gzip, Uncompressed: &pq.Uncompressed,
+}
+
+// fastSnappy searches as little as the original Snappy does. The library's codec takes half of all time for writing.
+type fastSnappy struct{ compress.Codec }
+
+func (fastSnappy) Encode(dst, src []byte) ([]byte, error) { return s2.EncodeSnappy(dst, src), nil }
+
+// An Option is an option of [Format].
+type Option func(*options)
+
+type options struct{ compression Compression }
+
+// Compress sets the compression of written files.
+func Compress(c Compression) Option { return func(o *options) { o.compression = c } }
+
+// Format returns the format of Parquet files whose rows are structs of type T.
+func Format[T any](opts ...Option) format.File[T] {
+	return format.File[T](container.HandleOf(newFormat(reflect.TypeFor[T](), opts)))
+}
+
+// The usual memory of a reader for a column, which is a buffer and a page, and that of a writer, which merges row
+// groups.
+const (
+	columnReadBytes = readBufferBytes + 1<<20
+	writeBytes      = 2*mergedGroup + 4*dictionaryBytes
+)
+
+func newFormat(record reflect.Type, opts []Option) *container.Format {
+	f := &container.Format{Extension: ".parquet", IsBinary: true, Sections: countRowGroups}
+	var o options
+	var invalid error
+	for _, set := range opts {
+		if set == nil {
+			invalid = errors.New("an option of the format is nil")
+			continue
+		}
+		set(&o)
+	}
+	if o.compression < 0 || int(o.compression) >= len(codecs) {
+		invalid = fmt.Errorf("option parquet.Compress: unknown compression %d", o.compression)
+	}
+
+	read, err := shapeOf(record, unmarshalerType)
+	if f.CannotRead = errors.Join(invalid, err); f.CannotRead == nil {
+		f.Open, f.ReadBytes = read.open, int64(read.leaves())*columnReadBytes
+	}
+	written, err := shapeOf(record, marshalerType)
+	if f.CannotWrite = errors.Join(invalid, err); f.CannotWrite == nil {
+		var e *encoder
+		e, f.CannotWrite = newEncoder(written, codecs[o.compression])
+		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.shred) }
+		f.Join, f.WriteBytes = e.join, writeBytes
+	}
+	return f
+}
+
+// Write writes structs to files called path-….parquet, one for each subtask and checkpoint. It is [file.WriteFormat]
+// with [Format], and the comment of package file describes how files appear.
+func Write[T any](s dataflow.Stream[T], name, path string, opts ...file.WriteOption) {
+	file.WriteFormat(s, name, path, Format[T](), opts...)
+}
+
+// Read reads the rows of Parquet files into structs. The path is a file, a pattern as for [path/filepath.Match], or a
+// directory. Below a directory it leaves out names that begin with a dot or an underscore, such as _SUCCESS. All
+// machines that run the flow must see the same files, which must not change.
+//
+// A row that does not fit T fails the flow, unless [dataflow.OnError] sets another policy.
+func Read[T any](g *dataflow.Graph, name, path string, opts ...dataflow.ReadOption[T]) dataflow.Stream[T] {
+	return container.Read(g, name, newSource(g, name, path, reflect.TypeFor[T]()), opts)
+}
+
+const packageName = "parquet"
+
+func newSource(g *dataflow.Graph, name, path string, record reflect.Type) *container.Source {
+	if path == "" || path == "-" {
+		g.Fail(name, fmt.Errorf("%q is not a path of Parquet files; give a file, a directory or a pattern", path))
+	}
+	return &container.Source{Store: directory(g.Path(path)), Format: newFormat(record, nil), Package: packageName}
+}
+
+// RowGroups lets different subtasks read the row groups of a file at the same time. Its rows then lose their order. By
+// default one subtask reads a whole file.
+func RowGroups[T any]() dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "RowGroups", container.Cut)
+}
+
+// FromPartition calls set for each record with the value of a partition, which is in the path of its file as
+// name=value, with Hive's escapes. Tag the field that it sets parquet:"-".
+func FromPartition[T any](name string, set func(v *T, value string)) dataflow.ReadOption[T] {
+	return container.FromPartition(packageName, name, set)
+}
+
+// SkipUnreadable goes on without the rest of a file that is damaged, has other columns, or was changed or removed. It
+// logs the file and adds it to the step's counter "unreadable". By default the flow stops.
+func SkipUnreadable[T any]() dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "SkipUnreadable", container.SkipUnreadable)
+}

@@ -1,0 +1,165 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/decode"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+)
+
+// A binding connects the fields of a followed table with the columns that it has now.
+type binding struct {
+	*followed
+	index    int // in source.tables
+	table    *catalog.Table
+	key, row []boundColumn
+	progress *position.Table
+
+	free  unsafe.Pointer // the last change that was handed out
+	nFree int            // changes behind it in the same allocation
+}
+
+type boundColumn struct {
+	schema.Column
+	field  schema.Field
+	decode decode.Func
+}
+
+// bindAll binds all tables of a source. Its error has the problems of all of them.
+func (s *source) bindAll(ctx context.Context, conn *pgx.Conn, server *catalog.Server) ([]*binding, error) {
+	var all []*binding
+	var problems error
+	for i, t := range s.tables {
+		b, err := t.bind(ctx, conn, server)
+		if operator.IsPermanent(err) {
+			problems = errors.Join(problems, err)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		b.index, all = i, append(all, b)
+	}
+	return all, problems
+}
+
+func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Server) (*binding, error) {
+	table, err := catalog.DescribeTable(ctx, conn, t.name)
+	if err != nil {
+		return nil, err
+	}
+	columns, err := table.Match(t.rowFields)
+	if err != nil {
+		return nil, err
+	}
+	if err := server.Check(table, catalog.Needs{
+		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0, WholeRows: t.keepsRows &&
+			!t.hasFixedKeys,
+	}); err != nil {
+		return nil, err
+	}
+
+	b := &binding{followed: t, table: table}
+	if b.row, err = bindColumns(t.rowFields, columns); err == nil && len(t.keyFields) > 0 {
+		var fields []schema.Field
+		if fields, err = t.fieldsOfKey(table.Key); err == nil {
+			b.key, err = bindColumns(fields, table.Key)
+		}
+	}
+	if err != nil {
+		return nil, operator.Permanent(fmt.Errorf("table %s: %w", table.SQL, err))
+	}
+	return b, nil
+}
+
+func bindColumns(fields []schema.Field, columns []schema.Column) (bound []boundColumn, err error) {
+	for i, f := range fields {
+		set, failed := decode.New(f, columns[i])
+		bound, err = append(bound, boundColumn{columns[i], f, set}), errors.Join(err, failed)
+	}
+	return bound, err
+}
+
+func tablesOf(all []*binding) (tables []*catalog.Table) {
+	for _, b := range all {
+		tables = append(tables, b.table)
+	}
+	return tables
+}
+
+// columns returns those of the key, and then those of the row.
+func (b *binding) columns() (all []schema.Column) {
+	for _, c := range slices.Concat(b.key, b.row) {
+		all = append(all, c.Column)
+	}
+	return all
+}
+
+func isInteger(c schema.Column) bool {
+	return c.Base == pgtype.Int2OID || c.Base == pgtype.Int4OID || c.Base == pgtype.Int8OID
+}
+
+// shape returns what the rows of the flow depend on.
+func (b *binding) shape(p *catalog.Publication) position.Shape {
+	s := position.Shape{
+		OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}, IsKept: b.keepsRows,
+	}
+	for _, l := range b.table.Leaves {
+		s.Files[l.OID] = l.File
+	}
+	describe := func(columns []boundColumn) (all []position.Column) {
+		for _, c := range columns {
+			all = append(all, position.Column{
+				Name: c.Name, Number: c.Number, Type: c.Type, Version: b.table.Details[c.Number].Version,
+				Field: c.field.Name + " " + schemaOf(c.field.Type), IsInteger: isInteger(c.Column),
+			})
+		}
+		return all
+	}
+	s.Key, s.Columns = describe(b.key), describe(b.row)
+	return s
+}
+
+// schemaOf describes a type as the state of a flow does.
+func schemaOf(t reflect.Type) string {
+	if c, err := codec.OfType(t); err == nil {
+		return c.Schema().String()
+	}
+	return t.String()
+}
+
+// chunkBytes is the size of the allocations for changes.
+const chunkBytes = 8 << 10
+
+// newChange returns a zero change.
+func (b *binding) newChange() unsafe.Pointer {
+	if b.nFree > 0 {
+		b.free, b.nFree = unsafe.Add(b.free, b.change.Size()), b.nFree-1
+		return b.free
+	}
+	n := max(1, chunkBytes/int(b.change.Size()))
+	b.free, b.nFree = reflect.MakeSlice(reflect.SliceOf(b.change), n, n).UnsafePointer(), n-1
+	return b.free
+}
+
+// decodeAll sets the fields of the struct at to from the text of their columns.
+func decodeAll(columns []boundColumn, values [][]byte, to unsafe.Pointer) error {
+	for i := range columns {
+		if err := columns[i].decode(values[i], to); err != nil {
+			return err
+		}
+	}
+	return nil
+}

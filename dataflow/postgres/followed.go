@@ -1,0 +1,100 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/decode"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+)
+
+// A followed is a table of a feed as the flow declares it.
+type followed struct {
+	step, name    string
+	keepsRows     bool // it is read by ReadTable
+	hasFixedKeys  bool
+	skipsSnapshot bool
+	label         string
+
+	change, row          reflect.Type
+	keyOffset, rowOffset uintptr        // in a change
+	keyFields, rowFields []schema.Field // no key fields for struct{}
+	isKeyValue           bool           // the key is no struct of columns
+}
+
+// setType sets the types from that of a Change.
+func (t *followed) setType(change reflect.Type) (err error) {
+	key, _ := change.FieldByName("Key")
+	row, _ := change.FieldByName("Row")
+	t.change, t.row, t.keyOffset, t.rowOffset = change, row.Type, key.Offset, row.Offset
+	if t.rowFields, err = schema.Fields(row.Type); err != nil {
+		return err
+	}
+
+	switch t.isKeyValue = decode.IsValue(key.Type); {
+	case t.keepsRows && t.skipsSnapshot:
+		return errors.New("option postgres.NoSnapshot is for ReadChanges; a table needs all its rows")
+	case t.skipsSnapshot && t.label != "":
+		return errors.New("options postgres.NoSnapshot and postgres.Reread exclude each other")
+	case t.isKeyValue:
+		t.keyFields = []schema.Field{{Path: "Key", Type: key.Type}}
+	case key.Type.NumField() > 0:
+		t.keyFields, err = schema.Fields(key.Type)
+	case !t.skipsSnapshot:
+		return errors.New("the key has no fields; only ReadChanges with postgres.NoSnapshot can do without one")
+	}
+	return err
+}
+
+// fieldsOfKey returns the field of each column of a key.
+func (t *followed) fieldsOfKey(key []schema.Column) ([]schema.Field, error) {
+	var names []string
+	for _, c := range key {
+		names = append(names, c.Name)
+	}
+	if len(t.keyFields) != len(key) {
+		return nil, fmt.Errorf("its key is (%s); the type of the flow's key must have a field for each of these "+
+			"columns, and no other", strings.Join(names, ", "))
+	}
+	if t.isKeyValue {
+		return t.keyFields, nil
+	}
+	indexes, err := schema.Match(t.keyFields, names)
+	if err != nil {
+		return nil, fmt.Errorf("its key: %w", err)
+	}
+	fields := make([]schema.Field, len(key))
+	for i, column := range indexes {
+		fields[column] = t.keyFields[i]
+	}
+	return fields, nil
+}
+
+// complete copies the large values that a change has left out from the stored row, which may be nil.
+func (t *followed) complete(c *changeHead, row, stored unsafe.Pointer) error {
+	switch {
+	case stored == nil && c.op == replayed:
+		return changes.ErrIgnore
+	case stored == nil:
+		return fmt.Errorf("an update of table %s leaves out %s, whose value has not changed, and the flow lacks the "+
+			"row because it was refused earlier; %s", t.name, strings.Join(c.unchanged, ", "), rereadRemedy)
+	}
+	for _, f := range t.rowFields {
+		if slices.ContainsFunc(c.unchanged, f.Matches) {
+			reflect.NewAt(f.Type, unsafe.Add(row, f.Offset)).Elem().
+				Set(reflect.NewAt(f.Type, unsafe.Add(stored, f.Offset)).Elem())
+		}
+	}
+	return nil
+}
+
+// The remedies for a flow whose rows differ from the table's.
+const (
+	rereadRemedy = `to read the table again, give it the option postgres.Reread("LABEL") with a new label`
+	forgetRemedy = "to read all tables again, run the command forget, or cancel -forget, and start the flow anew"
+)

@@ -1,0 +1,166 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/encode"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+)
+
+// A Layout describes records. Checkpoints store it as JSON.
+type Layout struct {
+	Table   string   // as [schema.Describe] takes it
+	Columns []string // those of the key first
+	// Keys is the number of columns of the key. If it is 0, records are appended. Otherwise each begins with one more
+	// column, which is true for a deletion.
+	Keys int
+}
+
+// An Encoder makes the records for a table.
+type Encoder struct {
+	Layout Layout
+
+	key, row []encode.Cell
+	twins    [][2]encode.Cell // fields of the key and of the row for the same column
+}
+
+// NewEncoder matches the type of rows with a table. Key is nil if rows are appended.
+func NewEncoder(
+	ctx context.Context, conn *pgx.Conn, t *schema.Table, key *schema.Key, row reflect.Type,
+) (*Encoder, error) {
+	e := &Encoder{Layout: Layout{Table: t.SQL}}
+	if key != nil {
+		fields, columns, err := key.Match(ctx, conn, t)
+		if err != nil {
+			return nil, err
+		}
+		if e.key, err = encode.Cells(fields, columns); err != nil {
+			return nil, err
+		}
+	}
+	cells, err := e.rowCells(t, row)
+	if err != nil {
+		return nil, operator.Permanent(err)
+	}
+	for _, c := range cells {
+		if i := e.keyIndex(c.Column); i >= 0 {
+			e.twins = append(e.twins, [2]encode.Cell{e.key[i], c})
+		} else {
+			e.row = append(e.row, c)
+		}
+	}
+
+	e.Layout.Keys = len(e.key)
+	for _, c := range slices.Concat(e.key, e.row) {
+		e.Layout.Columns = append(e.Layout.Columns, c.Column.Name)
+	}
+	return e, nil
+}
+
+func (e *Encoder) keyIndex(c schema.Column) int {
+	return slices.IndexFunc(e.key, func(k encode.Cell) bool { return k.Column.Number == c.Number })
+}
+
+func (e *Encoder) rowCells(t *schema.Table, row reflect.Type) ([]encode.Cell, error) {
+	if encode.IsValue(row) {
+		return e.valueCell(t, row)
+	}
+	if row.NumField() == 0 && len(e.key) > 0 {
+		return nil, nil
+	}
+	fields, err := schema.Fields(row)
+	if err != nil {
+		return nil, err
+	}
+	columns, err := t.Match(fields)
+	if err != nil {
+		return nil, err
+	}
+	return encode.Cells(fields, columns)
+}
+
+// valueCell finds the column for rows that are single values: the only one besides the key, or else the only one of
+// these without a default.
+func (e *Encoder) valueCell(t *schema.Table, row reflect.Type) ([]encode.Cell, error) {
+	columns := slices.DeleteFunc(slices.Clone(t.Columns), func(c schema.Column) bool { return e.keyIndex(c) >= 0 })
+	if len(columns) > 1 {
+		columns = slices.DeleteFunc(columns, func(c schema.Column) bool { return c.Default })
+	}
+	if len(columns) != 1 {
+		return nil, fmt.Errorf("a row of type %v is one value, and table %s has the columns %s; make the row a struct "+
+			"with a field for its column", row, t.SQL, schema.List(t.Columns))
+	}
+	return encode.Cells([]schema.Field{{Path: "the row", Type: row}}, columns)
+}
+
+// AppendRow appends the record that appends a row.
+func (e *Encoder) AppendRow(dst []byte, row unsafe.Pointer) (_ []byte, err error) {
+	for i := range e.row {
+		if dst, err = e.row[i].AppendCopy(dst, row); err != nil {
+			return dst, err
+		}
+		dst = append(dst, '\t')
+	}
+	dst[len(dst)-1] = '\n'
+	return dst, nil
+}
+
+// The first column of a change.
+const upsert, deletion = 'f', 't'
+
+// AppendChange appends the record that sets the row of a key, or that deletes it if row is nil.
+func (e *Encoder) AppendChange(dst []byte, key, row unsafe.Pointer) (_ []byte, err error) {
+	kind := len(dst)
+	dst = append(dst, upsert, '\t')
+	for i := range e.key {
+		c, start := &e.key[i], len(dst)
+		if dst, err = c.AppendCopy(dst, key); err != nil {
+			return dst, err
+		}
+		if string(dst[start:]) == encode.Null {
+			return dst, fmt.Errorf("%s for column %s is NULL, which identifies no row", c.Field.Path, c.Column.SQL)
+		}
+		dst = append(dst, '\t')
+	}
+	if row != nil {
+		if dst, err = e.compareTwins(dst, key, row); err != nil {
+			return dst, err
+		}
+		return e.AppendRow(dst, row)
+	}
+
+	dst[kind] = deletion
+	for range e.row {
+		dst = append(dst, encode.Null+"\t"...)
+	}
+	dst[len(dst)-1] = '\n'
+	return dst, nil
+}
+
+// compareTwins returns an error if a row has another value than its key for the same column. It uses the space behind
+// dst.
+func (e *Encoder) compareTwins(dst []byte, key, row unsafe.Pointer) (_ []byte, err error) {
+	start := len(dst)
+	for i := range e.twins {
+		k, r := &e.twins[i][0], &e.twins[i][1]
+		dst, _ = k.AppendCopy(dst[:start], key) // it has succeeded before
+		middle := len(dst)
+		if dst, err = r.AppendCopy(dst, row); err != nil {
+			return dst, err
+		}
+		if !bytes.Equal(dst[start:middle], dst[middle:]) {
+			return dst, fmt.Errorf(`column %s would be %.40q by the key and %.40q by %s; name the column of the key `+
+				`in the field Key, or tag the field db:"-"`,
+				k.Column.SQL, dst[start:middle], dst[middle:], r.Field.Path)
+		}
+	}
+	return dst[:start], nil
+}

@@ -1,0 +1,87 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A Server has the settings of a server, as a session sees them.
+type Server struct {
+	Version        int    // major
+	User, Database string // quoted
+	MayCreate      bool   // the user may create publications
+	WALLevel       string
+	MaxSenders     int
+	SenderTimeout  int  // in milliseconds; 0 for none
+	KeepsAnyWAL    bool // no limit applies to the WAL that slots retain
+	OutrunsStandby bool // it has standbys, and may send a change before they have it
+}
+
+const describeServer = `
+SELECT current_setting('server_version_num')::int / 10000, quote_ident(current_user), quote_ident(current_database()),
+	has_database_privilege(current_database(), 'CREATE'), current_setting('wal_level'),
+	current_setting('max_wal_senders')::int,
+	(SELECT setting::int FROM pg_catalog.pg_settings WHERE name = 'wal_sender_timeout'),
+	coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1',
+	coalesce(current_setting('synchronized_standby_slots', true), '') = ''
+		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical')`
+
+// minVersion is the first version that sends a large key whose row has changed.
+const minVersion = 14
+
+// DescribeServer returns the settings of a server that allows logical replication.
+func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
+	rows, _ := conn.Query(ctx, describeServer) // rows has the error
+	s, err := pgx.CollectExactlyOneRow(rows, pgx.RowToAddrOfStructByPos[Server])
+	switch {
+	case err != nil:
+		return nil, err
+	case s.Version < minVersion:
+		return nil, refuse("the server has version %d; changes can be read from version %d on", s.Version, minVersion)
+	case s.WALLevel != "logical":
+		return nil, refuse("the server has wal_level = %s; restart it after you run: ALTER SYSTEM SET wal_level = "+
+			"logical",
+			s.WALLevel)
+	case s.MaxSenders == 0:
+		return nil, refuse("the server allows no replication; restart it after you run: " +
+			"ALTER SYSTEM SET max_wal_senders = 10")
+	}
+	return s, nil
+}
+
+// ReportPeriod returns how often a client of replication reports to the server.
+func (s *Server) ReportPeriod() time.Duration {
+	if s.SenderTimeout == 0 {
+		return time.Second
+	}
+	return min(time.Second, time.Duration(s.SenderTimeout)*time.Millisecond/4)
+}
+
+// ExplainReplication adds the remedy to the error of opening a replication connection.
+func (s *Server) ExplainReplication(err error) error {
+	if code(err) == "42501" {
+		return refuse("user %s may not use replication; run: ALTER ROLE %[1]s REPLICATION", s.User)
+	}
+	return err
+}
+
+// LiftTimeouts removes the timeouts that only some versions have. Snapshots take long, and connections idle meanwhile.
+const LiftTimeouts = `SELECT set_config(name, '0', false) FROM pg_catalog.pg_settings
+WHERE name IN ('transaction_timeout', 'idle_session_timeout', 'lock_timeout')`
+
+func refuse(format string, args ...any) error { return operator.Permanent(fmt.Errorf(format, args...)) }
+
+// code returns the code of the server's error, or "" if err is none.
+func code(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}

@@ -1,0 +1,110 @@
+//go:build linux
+
+package pgtest
+
+import (
+	"context"
+	"crypto/rand"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
+)
+
+// A DB is a database as its superuser sees it. Each call connects anew, so a DB outlasts restarts of its server.
+type DB struct {
+	URL string
+	t   testing.TB
+}
+
+// New returns a new database, in which it has run the statements.
+func New(t testing.TB, statements ...string) DB {
+	t.Helper()
+	db := At(t, pgserver.Database(t))
+	for _, s := range statements {
+		db.Exec(s)
+	}
+	return db
+}
+
+// At returns the database at a URL, such as that of a [pgserver.Server].
+func At(t testing.TB, url string) DB { return DB{url, t} }
+
+// Connect returns a connection that ends with the test at the latest.
+func (db DB) Connect() *pgx.Conn {
+	db.t.Helper()
+	conn := db.connect()
+	db.t.Cleanup(func() { conn.Close(context.Background()) })
+	return conn
+}
+
+func (db DB) connect() *pgx.Conn {
+	db.t.Helper()
+	conn, err := pgx.Connect(context.Background(), db.URL)
+	if err != nil {
+		db.t.Fatal(err)
+	}
+	return conn
+}
+
+// Exec runs a statement. Without arguments it may be several.
+func (db DB) Exec(sql string, args ...any) {
+	db.t.Helper()
+	conn := db.connect()
+	defer conn.Close(context.Background())
+	if _, err := conn.Exec(context.Background(), sql, args...); err != nil {
+		db.t.Fatalf("%s: %v", sql, err)
+	}
+}
+
+// Rows returns the rows of a query in the server's text, with "|" between columns and "NULL" for null. Times are in
+// UTC.
+func (db DB) Rows(sql string, args ...any) []string {
+	db.t.Helper()
+	ctx := context.Background()
+	conn := db.connect()
+	defer conn.Close(ctx)
+	conn.Exec(ctx, "SET TimeZone = 'UTC'") // the query reports a failure
+	rows, _ := conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, args...)...)
+	var lines []string
+	for rows.Next() {
+		var cells []string
+		for _, v := range rows.RawValues() {
+			if v == nil {
+				v = []byte("NULL")
+			}
+			cells = append(cells, string(v))
+		}
+		lines = append(lines, strings.Join(cells, "|"))
+	}
+	if err := rows.Err(); err != nil {
+		db.t.Fatalf("%s: %v", sql, err)
+	}
+	return lines
+}
+
+// Value returns the rows of a query as one string, a line for each.
+func (db DB) Value(sql string, args ...any) string {
+	db.t.Helper()
+	return strings.Join(db.Rows(sql, args...), "\n")
+}
+
+// Password is the password of the users that [DB.User] creates.
+const Password = "flyball-secret"
+
+// User creates a user without privileges, and returns its name and its URL of the database, which has no password.
+func (db DB) User() (name, userURL string) {
+	db.t.Helper()
+	name = "user_" + strings.ToLower(rand.Text())
+	db.Exec("CREATE ROLE " + name + " LOGIN PASSWORD '" + Password + "'")
+	db.t.Cleanup(func() { db.Exec("DROP OWNED BY " + name + " CASCADE; DROP ROLE " + name) })
+	u, err := url.Parse(db.URL)
+	if err != nil {
+		db.t.Fatal(err)
+	}
+	u.User = url.User(name)
+	return name, u.String()
+}

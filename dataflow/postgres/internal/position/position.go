@@ -1,0 +1,128 @@
+package position
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+)
+
+// An LSN is a place in the WAL.
+type LSN uint64
+
+// String returns the notation of PostgreSQL.
+func (l LSN) String() string { return fmt.Sprintf("%X/%X", uint64(l>>32), uint32(l)) }
+
+// MarshalText returns the notation of PostgreSQL.
+func (l LSN) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// UnmarshalText reads the notation of PostgreSQL.
+func (l *LSN) UnmarshalText(text []byte) error {
+	var high, low uint32
+	_, err := fmt.Sscanf(string(text), "%X/%X", &high, &low)
+	*l = LSN(high)<<32 | LSN(low)
+	return err
+}
+
+// A Head is the position in the stream.
+type Head struct {
+	// LSN is the end of the last whole transaction, or a later place up to which the server has no other.
+	LSN LSN `json:"lsn"`
+	// Open is the commit record of the next transaction if Steps of it are done. A message with a change has two steps,
+	// because an update of a key makes two records.
+	Open  LSN   `json:"open,omitempty"`
+	Steps int64 `json:"steps,omitempty"`
+	// Seen is the place up to which the flow may depend on the WAL, by changes or snapshots.
+	Seen LSN `json:"seen"`
+
+	System   string `json:"system"` // identifies the servers that have one origin
+	Timeline int32  `json:"timeline"`
+	Time     int64  `json:"time"`              // event time, in nanoseconds; it never falls
+	Loading  bool   `json:"loading,omitempty"` // not all tables show the moment of LSN
+}
+
+// A Position is an offset of the source.
+type Position struct {
+	Head
+	Tables map[string]*Table // by step
+
+	encoded []byte // of Tables; nil after a change
+}
+
+// Changed must be called after a change of the tables.
+func (p *Position) Changed() {
+	p.encoded, p.Loading = nil, false
+	for _, t := range p.Tables {
+		p.Loading = p.Loading || !t.Done || len(t.Ranges) > 0
+	}
+}
+
+// Advance moves the position behind a transaction, or to a place before the next one. It drops the ranges that no later
+// transaction can have been visible to.
+func (p *Position) Advance(to LSN) {
+	p.LSN = max(p.LSN, to)
+	if !p.Loading {
+		return
+	}
+	for _, t := range p.Tables {
+		if t.Done && len(t.Ranges) > 0 && p.LSN >= t.End {
+			t.Ranges, t.End, t.Resume = nil, 0, 0
+			p.Changed()
+		}
+	}
+}
+
+// Encode returns two lines of JSON: the head, and the tables.
+func (p *Position) Encode() []byte {
+	if p.encoded == nil {
+		p.encoded, _ = json.Marshal(p.Tables) // it cannot fail for these types
+	}
+	head, _ := json.Marshal(&p.Head)
+	return bytes.Join([][]byte{head, p.encoded}, []byte("\n"))
+}
+
+// DecodeHead returns the head of an encoded position.
+func DecodeHead(offset []byte) (h Head, err error) {
+	line, _, _ := bytes.Cut(offset, []byte("\n"))
+	if err := json.Unmarshal(line, &h); err != nil || h.System == "" {
+		return h, fmt.Errorf("%.60q is no position in a database", offset)
+	}
+	return h, nil
+}
+
+// Decode is the inverse of Encode. For nil it returns the position of a flow that has read nothing.
+func Decode(offset []byte) (p *Position, err error) {
+	p = &Position{Tables: map[string]*Table{}}
+	if offset == nil {
+		return p, nil
+	}
+	if p.Head, err = DecodeHead(offset); err != nil {
+		return nil, err
+	}
+	_, tables, _ := bytes.Cut(offset, []byte("\n"))
+	return p, json.Unmarshal(tables, &p.Tables)
+}
+
+// Follow moves the position to a later timeline, whose history file is given. It returns an error if the flow has seen
+// WAL that the timeline does not have.
+func (h *Head) Follow(timeline int32, history string) error {
+	for line := range strings.Lines(history) {
+		var parent int32
+		var place string
+		var fork LSN
+		if _, err := fmt.Sscan(line, &parent, &place); err != nil || parent != h.Timeline {
+			continue
+		}
+		if err := fork.UnmarshalText([]byte(place)); err != nil {
+			return fmt.Errorf("the history of timeline %d: %w", timeline, err)
+		}
+		if h.Seen > fork {
+			return fmt.Errorf("the server has left timeline %d at %v, and the flow has read it up to %v",
+				h.Timeline, fork, h.Seen)
+		}
+		h.Timeline, h.LSN = timeline, min(h.LSN, fork)
+		return nil
+	}
+	return fmt.Errorf("the server is on timeline %d, which does not descend from the flow's timeline %d",
+		timeline, h.Timeline)
+}

@@ -1,0 +1,2 @@
+// Package schema describes tables, and matches the fields of structs with their columns.
+package schema

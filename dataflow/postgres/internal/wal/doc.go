@@ -1,0 +1,2 @@
+// Package wal is the client of logical replication with the plugin pgoutput.
+package wal

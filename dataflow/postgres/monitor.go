@@ -1,0 +1,188 @@
+package postgres
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
+)
+
+// A monitor does the work of a reader that must go on while the reader waits for the server or the flow. It looks at
+// the server on a connection of its own, and passes on acknowledgements.
+type monitor struct {
+	db      Database
+	site    operator.Site
+	slot    string
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mark         atomic.Pointer[mark] // the latest
+	retained     atomic.Int64         // bytes of WAL
+	isConsistent atomic.Bool          // a durable checkpoint has all tables at one moment
+	isReviewDue  atomic.Bool
+
+	mu                sync.Mutex
+	stream            *wal.Conn // nil unless changes are being read
+	timeline          int32     // of stream
+	wasLoading        bool
+	awaitsTransaction bool
+	awaited           string // the transaction that the step shows
+	endWait           func()
+}
+
+// A mark is a time of the server's clock, and the end of its WAL then.
+type mark struct {
+	time time.Time
+	end  position.LSN
+}
+
+const monitorPeriod = time.Second
+
+func startMonitor(s *source, slot string, isLoading bool) *monitor {
+	ctx, cancel := context.WithCancel(context.Background())
+	m := &monitor{db: s.db, site: s.site, slot: slot, cancel: cancel, wasLoading: isLoading, endWait: func() {}}
+	m.site.Gauge("retained_wal_bytes", func() float64 { return float64(m.retained.Load()) })
+	m.site.Gauge("consistent", func() float64 {
+		if m.isConsistent.Load() {
+			return 1
+		}
+		return 0
+	})
+	m.running.Go(func() { m.run(ctx, s.reviewPeriod) })
+	return m
+}
+
+// stop ends the monitor. Its gauges stay on the host, while another one may read the slot.
+func (m *monitor) stop() {
+	m.cancel()
+	m.running.Wait()
+	m.retained.Store(0)
+	m.isConsistent.Store(false)
+}
+
+func (m *monitor) run(ctx context.Context, reviewPeriod time.Duration) {
+	var conn *pgx.Conn
+	defer func() { hangUp(conn) }()
+	looks, reviews := time.NewTicker(monitorPeriod), time.NewTicker(reviewPeriod)
+	defer looks.Stop()
+	defer reviews.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-reviews.C:
+			m.isReviewDue.Store(true)
+			continue
+		case <-looks.C:
+		}
+
+		var err error
+		if conn == nil {
+			conn, err = m.db.connectPrimary(ctx)
+		}
+		if err == nil {
+			err = m.look(ctx, conn)
+		}
+		if err != nil { // the reader reports an outage
+			hangUp(conn)
+			conn = nil
+		}
+		if sqlState(err) == "57P03" {
+			m.abortStream()
+		}
+	}
+}
+
+const lookAtSlot = `
+SELECT now(), pg_current_wal_flush_lsn()::text, coalesce((SELECT pg_current_wal_lsn() - restart_lsn
+	FROM pg_catalog.pg_replication_slots WHERE slot_name = $1), 0)::int8`
+
+func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
+	var now mark
+	var end string
+	var retained int64
+	if err := conn.QueryRow(ctx, lookAtSlot, m.slot).Scan(&now.time, &end, &retained); err != nil {
+		return err
+	}
+	if err := now.end.UnmarshalText([]byte(end)); err != nil {
+		return err
+	}
+	m.mark.Store(&now)
+	m.retained.Store(retained)
+
+	m.mu.Lock()
+	awaits := m.awaitsTransaction
+	m.mu.Unlock()
+	if !awaits {
+		return nil
+	}
+	oldest, err := catalog.OldestTransaction(ctx, conn)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.awaitsTransaction {
+		m.showAwaited(oldest)
+	}
+	return err
+}
+
+// nameTransactions shows the oldest open transaction as what the step waits for, until done is called.
+func (m *monitor) nameTransactions() (done func()) {
+	set := func(awaits bool) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.awaitsTransaction = awaits
+		m.showAwaited("")
+	}
+	set(true)
+	return func() { set(false) }
+}
+
+// showAwaited replaces the transaction that the step shows. The caller holds the lock.
+func (m *monitor) showAwaited(name string) {
+	if name == m.awaited {
+		return
+	}
+	m.endWait()
+	m.awaited, m.endWait = name, func() {}
+	if name != "" {
+		m.endWait = m.site.Wait("the end of the open transaction of " + name + " in " + m.db.address())
+	}
+}
+
+func (m *monitor) setStream(stream *wal.Conn, timeline int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stream, m.timeline = stream, timeline
+}
+
+// abortStream lets a server shut down that waits until a blocked flow has taken its changes.
+func (m *monitor) abortStream() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stream != nil {
+		m.stream.Abort()
+	}
+}
+
+// confirm lets the server discard the WAL before the position of a durable checkpoint. If it cannot, the next
+// checkpoint covers it. A place on an earlier timeline may be behind changes of this one.
+func (m *monitor) confirm(at position.Head) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.wasLoading && !at.Loading {
+		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment",
+			"lsn", at.LSN)
+	}
+	m.wasLoading = at.Loading
+	m.isConsistent.Store(!at.Loading)
+	if m.stream != nil && m.timeline == at.Timeline {
+		_ = m.stream.Confirm(at.LSN) // the reader learns of the error, too
+	}
+}

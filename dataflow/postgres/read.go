@@ -1,0 +1,127 @@
+package postgres
+
+import (
+	"errors"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
+)
+
+// A Change is a change of a row, or a row of the first snapshot. An update that changes the key is a [Delete] and an
+// [Insert].
+type Change[K comparable, V any] struct {
+	Op Op
+	// Commit is the place of the transaction's commit in the WAL. It is the same for all its changes, and higher for
+	// later transactions. Time is the time of the commit. Both are zero in a snapshot.
+	Commit uint64
+	Time   time.Time
+	// Unchanged names the columns whose fields in Row are zero, because the server has left out a large value that has
+	// not changed. With REPLICA IDENTITY FULL there are none.
+	Unchanged []string
+	// Before is the old row of an update or a deletion if the table has REPLICA IDENTITY FULL, and otherwise nil.
+	Before *V
+	Key    K
+	// Row is the new row. It is zero for a deletion and a truncation.
+	Row V
+}
+
+// changeHead is the part of a Change whose layout is the same for all types.
+type changeHead struct {
+	op        Op
+	commit    uint64
+	time      time.Time
+	unchanged []string
+	before    unsafe.Pointer
+}
+
+// An Op is the kind of a [Change].
+type Op string
+
+// The kinds of changes.
+const (
+	Snapshot Op = "snapshot" // the row was there when the table was read
+	Insert   Op = "insert"
+	Update   Op = "update"
+	Delete   Op = "delete"
+	Truncate Op = "truncate" // all rows are gone; the change has no key
+
+	// replayed is an update that the step with the rows may ignore if it lacks the row, because a later one deletes it.
+	replayed Op = "replayed"
+)
+
+// A TableOption adjusts how a table of a [Feed] is read.
+type TableOption func(*followed)
+
+// FixedKeys declares that no update changes a key. [ReadTable] then needs no REPLICA IDENTITY FULL for a table with
+// large values. If an update changes a key all the same, and leaves out such a value, the flow stops.
+func FixedKeys() TableOption { return func(t *followed) { t.hasFixedKeys = true } }
+
+// NoSnapshot makes [ReadChanges] begin with the changes after the flow's first start. A table without a key can then be
+// read with the key type struct{}.
+func NoSnapshot() TableOption { return func(t *followed) { t.skipsSnapshot = true } }
+
+// Reread reads all rows of the table again, once for each new label, such as "2027-03 with discounts". That is needed
+// after a field was added, or a column has got another type. The flow keeps its state. Until the table has been read,
+// rows may be missing or go back in time.
+func Reread(label string) TableOption { return func(t *followed) { t.label = label } }
+
+// ReadTable keeps a table of the database as a table of the flow. V is a struct with a field for each column of
+// interest. K is a struct with a field for each column of the primary key. For a single column it may be the type of
+// the column. If the table has an index as its replica identity, the key is that index.
+//
+// A truncation stops the flow, because it does not say which rows are gone. The step that stores the rows has the given
+// name followed by /rows.
+func ReadTable[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Table[K, V] {
+	t := &followed{step: name, name: table, keepsRows: true}
+	byKey := dataflow.KeyBy(changesOf[K, V](f, t, opts), name+"/key", func(c Change[K, V]) K { return c.Key },
+		dataflow.Parallelism(1))
+	return changes.Table(byKey, name, changes.Rules[Change[K, V], V]{
+		Row: func(c *Change[K, V]) (*V, bool) {
+			if c.Op == Delete {
+				return nil, false
+			}
+			return &c.Row, len(c.Unchanged) > 0
+		},
+		Complete: func(c *Change[K, V], stored *V, _ func(string, int)) error {
+			return t.complete((*changeHead)(unsafe.Pointer(c)), unsafe.Pointer(&c.Row), unsafe.Pointer(stored))
+		},
+	})
+}
+
+// ReadChanges returns the rows that a table has at first, and then its changes in the order of their commits. The flow
+// stores no rows. K and V are as for [ReadTable].
+//
+// The stream has one task. To keep the changes of a row in order, call KeyBy with dataflow.Parallelism(1).
+func ReadChanges[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Stream[Change[K, V]] {
+	return changesOf[K, V](f, &followed{step: name, name: table}, opts)
+}
+
+func changesOf[K comparable, V any](f *Feed, t *followed, opts []TableOption) dataflow.Stream[Change[K, V]] {
+	index := f.add(t, reflect.TypeFor[Change[K, V]](), opts)
+	return dataflow.FilterMap(f.events, t.step, func(e Event) (c Change[K, V], ok bool) {
+		if e.table != index {
+			return c, false
+		}
+		return *(*Change[K, V])(e.change), true
+	}, dataflow.Parallelism(1))
+}
+
+// add adds a table to the source, and returns its index.
+//
+//go:noinline
+func (f *Feed) add(t *followed, change reflect.Type, opts []TableOption) int {
+	g := f.events.Graph()
+	for _, o := range opts {
+		if g.Need(t.step, "option", o) {
+			o(t)
+		}
+	}
+	if err := errors.Join(t.setType(change), checkTableName(f.source.db, t.name)); err != nil {
+		g.Fail(t.step, err)
+	}
+	f.source.tables = append(f.source.tables, t)
+	return len(f.source.tables) - 1
+}

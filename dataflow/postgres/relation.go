@@ -1,0 +1,252 @@
+package postgres
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
+)
+
+// A relation is a table as the stream has last described it. That may be long ago, or before a snapshot.
+type relation struct {
+	name    string
+	width   int
+	layouts []*layout // none if the flow does not read it
+}
+
+// A layout says where the changes of a relation have the columns of a binding.
+type layout struct {
+	*binding
+	keyAt, rowAt   []int
+	keyErr, rowErr error    // why the key or the row cannot be read
+	oldKey, newKey [][]byte // of the current change
+}
+
+func (r *reader) describe(message []byte) error {
+	var m pglogrepl.RelationMessage
+	if err := m.Decode(message); err != nil {
+		return err
+	}
+	rel := &relation{name: m.Namespace + "." + m.RelationName, width: len(m.Columns)}
+	for _, b := range r.bindings {
+		if b.table.OID == m.RelationID {
+			l := &layout{binding: b, oldKey: make([][]byte, len(b.key)), newKey: make([][]byte, len(b.key))}
+			l.keyAt, l.keyErr = l.locate(b.key, &m, true)
+			l.rowAt, l.rowErr = l.locate(b.row, &m, false)
+			rel.layouts = append(rel.layouts, l)
+		}
+	}
+
+	_, isKnown := r.stream.relations[m.RelationID]
+	r.stream.relations[m.RelationID] = rel
+	if isKnown && len(rel.layouts) > 0 { // it may have been altered
+		return r.review()
+	}
+	return nil
+}
+
+// locate returns the places of columns in the changes of a relation. Keys, and the rows of a table without a snapshot,
+// may have had another type, if their text fits.
+func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isKey bool) (at []int, err error) {
+	for _, c := range columns {
+		i := slices.IndexFunc(m.Columns, func(x *pglogrepl.RelationMessageColumn) bool { return x.Name == c.Name })
+		switch {
+		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
+			err = fmt.Errorf("column %s was not in the key; %s", c.SQL, forgetRemedy)
+		case i < 0 && l.skipsSnapshot:
+			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
+				c.SQL)
+		case i < 0 || !isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type:
+			err = fmt.Errorf("column %s was missing or had another type; %s", c.SQL, rereadRemedy)
+		}
+		at = append(at, i)
+	}
+	return at, err
+}
+
+// stopAt returns the error for a change that the flow cannot pass.
+func (r *reader) stopAt(b *binding, err error) error {
+	return operator.Permanent(fmt.Errorf("table %s, in the transaction at %v: %w", b.table.SQL, r.stream.commit, err))
+}
+
+// applyChange takes a step of an insertion, an update or a deletion.
+func (r *reader) applyChange(kind byte, isFirst bool) error {
+	c := &r.stream.change
+	if isFirst && len(c.Old) == 0 || !isFirst && kind == 'D' {
+		return nil
+	}
+	rel := r.stream.relations[c.Relation]
+	if rel == nil || len(c.Old) != 0 && len(c.Old) != rel.width || kind != 'D' && len(c.New) != rel.width {
+		return fmt.Errorf("the server has sent a change of relation %d that does not fit its description", c.Relation)
+	}
+	if len(rel.layouts) == 0 && isFirst == (kind == 'D') {
+		return r.skipOther(rel, c.Relation)
+	}
+
+	for _, l := range rel.layouts {
+		if l.keyErr != nil {
+			return r.stopAt(l.binding, l.keyErr)
+		}
+		var err error
+		switch isMoved := l.readKeys(c); {
+		case !isFirst && kind == 'U' && !isMoved:
+			err = r.setRow(l, Update)
+		case !isFirst:
+			err = r.setRow(l, Insert)
+		case kind == 'D' || isMoved:
+			r.deleteRow(l)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skipOther counts a change of a table that the flow does not read.
+func (r *reader) skipOther(rel *relation, oid uint32) error {
+	for _, b := range r.bindings {
+		if _, isPartition := b.progress.Shape.Files[oid]; isPartition && r.stream.commit >= b.progress.End {
+			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name,
+				forgetRemedy))
+		}
+	}
+	r.site.Count("other_changes", 1)
+	return nil
+}
+
+// readKeys sets the keys of a change, and reports whether it has two that differ.
+func (l *layout) readKeys(c *wal.Change) (isMoved bool) {
+	for i, at := range l.keyAt {
+		if len(c.Old) > 0 {
+			l.oldKey[i], l.newKey[i] = c.Old[at].Text, c.Old[at].Text
+		}
+		if len(c.New) > 0 && !c.New[at].IsUnchanged {
+			l.newKey[i] = c.New[at].Text
+			isMoved = isMoved || len(c.Old) > 0 && !bytes.Equal(l.oldKey[i], l.newKey[i])
+		}
+	}
+	return isMoved
+}
+
+// isShown reports whether the snapshot includes the current change of a key.
+func (r *reader) isShown(l *layout, key [][]byte) bool {
+	return len(l.progress.Ranges) > 0 && l.progress.Done && l.progress.Shows(key, r.stream.xid, r.stream.commit)
+}
+
+// newChange returns a change of the current transaction.
+func (r *reader) newChange(b *binding, op Op) (unsafe.Pointer, *changeHead) {
+	change := b.newChange()
+	head := (*changeHead)(change)
+	head.op, head.commit, head.time = op, uint64(r.stream.commit), r.stream.time
+	return change, head
+}
+
+func (r *reader) deleteRow(l *layout) {
+	if l.progress.Resume == 0 && r.isShown(l, l.oldKey) {
+		return
+	}
+	change, head := r.newChange(l.binding, Delete)
+	err := decodeAll(l.key, l.oldKey, unsafe.Add(change, l.keyOffset))
+	size := 0
+	if err == nil && l.rowErr == nil {
+		size, err = l.decodeBefore(&r.stream.change, head)
+	}
+	r.emit(l.binding, change, l.oldKey, size, err)
+}
+
+func (r *reader) setRow(l *layout, op Op) error {
+	isShown := r.isShown(l, l.newKey)
+	switch {
+	case !l.progress.Done, isShown && l.progress.Resume == 0:
+		return nil
+	case l.rowErr != nil:
+		return r.stopAt(l.binding, l.rowErr)
+	}
+
+	c := &r.stream.change
+	change, head := r.newChange(l.binding, op)
+	size, err := l.decodeRow(c, head, unsafe.Add(change, l.rowOffset))
+	if err == nil {
+		err = decodeAll(l.key, l.newKey, unsafe.Add(change, l.keyOffset))
+	}
+	if err == nil && op == Update {
+		var more int
+		more, err = l.decodeBefore(c, head)
+		size += more
+	}
+
+	switch {
+	case len(head.unchanged) == 0 || !l.keepsRows:
+	case op == Insert:
+		return r.stopAt(l.binding, fmt.Errorf("an update has changed a key to (%s), and leaves out the large value of "+
+			"%s; %s", bytes.Join(l.newKey, []byte(", ")), head.unchanged[0], rereadRemedy))
+	case isShown:
+		head.op = replayed
+	}
+	r.emit(l.binding, change, l.newKey, size, err)
+	return nil
+}
+
+// decodeRow decodes the new row, and returns the bytes of its text. It takes a value that has not changed from the old
+// row if that has it.
+func (l *layout) decodeRow(c *wal.Change, head *changeHead, row unsafe.Pointer) (size int, err error) {
+	for i, at := range l.rowAt {
+		v := c.New[at]
+		if v.IsUnchanged && (len(c.Old) == 0 || c.Old[at].Text == nil) {
+			head.unchanged = append(head.unchanged, l.row[i].Name)
+			continue
+		}
+		if v.IsUnchanged {
+			v = c.Old[at]
+		}
+		size += len(v.Text)
+		if err == nil {
+			err = l.row[i].decode(v.Text, row)
+		}
+	}
+	return size, err
+}
+
+// decodeBefore decodes the old row, if the change has it and the flow does not.
+func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err error) {
+	if !c.IsWhole || l.keepsRows {
+		return 0, nil
+	}
+	head.before = reflect.New(l.followed.row).UnsafePointer()
+	for i, at := range l.rowAt {
+		size += len(c.Old[at].Text)
+		if err == nil {
+			err = l.row[i].decode(c.Old[at].Text, head.before)
+		}
+	}
+	return size, err
+}
+
+// truncate takes a step of a truncation.
+func (r *reader) truncate(message []byte, isFirst bool) error {
+	var m pglogrepl.TruncateMessage
+	if err := m.Decode(message); err != nil || !isFirst {
+		return err
+	}
+	for _, b := range r.bindings {
+		t := b.progress
+		isShown := len(t.Ranges) > 0 && t.Resume == 0 && t.AllShow(r.stream.xid, r.stream.commit)
+		switch {
+		case !slices.Contains(m.RelationIDs, b.table.OID) || isShown:
+		case b.keepsRows:
+			return r.stopAt(b, fmt.Errorf("it was truncated, and the server does not say which rows are gone; %s. "+
+				"In future, use DELETE", forgetRemedy))
+		default:
+			change, _ := r.newChange(b, Truncate)
+			r.emit(b, change, nil, 0, nil)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
+)
+
+// A stream is the state of the replication connection.
+type stream struct {
+	queue     wal.Queue
+	relations map[uint32]*relation
+	change    wal.Change
+
+	// The current transaction.
+	isOpen bool
+	commit position.LSN
+	xid    uint32
+	time   time.Time
+	steps  int64 // of the messages that have left the queue; see [position.Head]
+}
+
+func (r *reader) startStream() error {
+	c := r.session
+	if err := c.stream.Start(c.ctx, r.slot, r.publicationName(), r.at.LSN, c.server.ReportPeriod()); err != nil {
+		return catalog.ExplainInUse(c.ctx, c.conn, r.slot, err)
+	}
+	context.AfterFunc(c.ctx, c.stream.Interrupt)
+	r.stream = &stream{relations: map[uint32]*relation{}}
+	r.monitor.setStream(c.stream, r.at.Timeline)
+	return r.checkSlot() // until now another process could move it
+}
+
+// readStream fills the batch with changes. It ends the batch between two transactions unless one is too large for it.
+// It returns without records after a keepalive.
+func (r *reader) readStream() error {
+	s, conn := r.stream, r.session.stream
+	isContinued := r.at.Open != 0
+	for hasRead := false; !r.isFull(); hasRead = true {
+		if s.queue.Len() == 0 {
+			if (r.in.Len() > 0 || hasRead && !s.isOpen) && !conn.HasInput() {
+				return nil
+			}
+			if err := r.fill(); err != nil {
+				return err
+			}
+		}
+		if !s.isOpen && r.in.Len() > 0 && !r.fits(&s.queue) {
+			return nil
+		}
+		if err := r.applyQueue(); err != nil {
+			return err
+		}
+		if !s.isOpen && (isContinued && r.at.Open == 0 || r.at.Loading && r.unread() != nil) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// fits estimates whether the batch has room for a transaction.
+func (r *reader) fits(q *wal.Queue) bool { return q.Len()-2 <= r.in.Room() }
+
+// fill waits for the next transaction or keepalive.
+func (r *reader) fill() error {
+	s := r.stream
+	if !s.isOpen && r.monitor.isReviewDue.Load() {
+		if err := r.review(); err != nil {
+			return err
+		}
+	}
+	sent, err := s.queue.Fill(r.session.stream)
+	if err != nil || s.queue.Len() > 0 {
+		return err
+	}
+	r.at.Advance(sent)
+	if m := r.monitor.mark.Load(); r.isTimed && m != nil && r.at.LSN >= m.end {
+		r.at.Time = max(r.at.Time, m.time.UnixNano())
+	}
+	return nil
+}
+
+// applyQueue applies messages until the queue is empty, or the batch has no room for the next change.
+func (r *reader) applyQueue() (err error) {
+	for s := r.stream; s.queue.Len() > 0; s.queue.Drop() {
+		switch m := s.queue.First(); m[0] {
+		case 'B':
+			err = r.begin(m[1:])
+		case 'C':
+			err = r.commit(m[1:])
+		case 'R':
+			err = r.describe(m[1:])
+		case 'I', 'U', 'D', 'T':
+			var isDone bool
+			if isDone, err = r.applySteps(m); !isDone {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) begin(message []byte) error {
+	var m pglogrepl.BeginMessage
+	if err := m.Decode(message); err != nil {
+		return err
+	}
+	s := r.stream
+	s.isOpen, s.commit, s.xid, s.time, s.steps = true, position.LSN(m.FinalLSN), m.Xid, m.CommitTime.UTC(), 0
+	if r.at.Open != 0 && r.at.Open != s.commit {
+		return r.broken("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
+	}
+	r.at.Time = max(r.at.Time, s.time.UnixNano())
+	return nil
+}
+
+func (r *reader) commit(message []byte) error {
+	var m pglogrepl.CommitMessage
+	if err := m.Decode(message); err != nil {
+		return err
+	}
+	r.stream.isOpen, r.at.Open, r.at.Steps = false, 0, 0
+	r.at.Advance(position.LSN(m.TransactionEndLSN))
+	return nil
+}
+
+// applySteps takes those steps of a message that the position lacks, as far as the batch has room. A step makes a
+// record for each reader of the table at most: the first removes the old key, and the second sets the new one.
+func (r *reader) applySteps(message []byte) (isDone bool, err error) {
+	s := r.stream
+	if message[0] != 'T' {
+		if err := s.change.Parse(message); err != nil {
+			return false, err
+		}
+	}
+	for step := max(s.steps, r.at.Steps); step < s.steps+2; step++ {
+		if r.isFull() {
+			return false, nil
+		}
+		if message[0] == 'T' {
+			err = r.truncate(message[1:], step == s.steps)
+		} else {
+			err = r.applyChange(message[0], step == s.steps)
+		}
+		if err != nil {
+			return false, err
+		}
+		r.at.Open, r.at.Steps, r.at.Seen = s.commit, step+1, max(r.at.Seen, s.commit+1)
+	}
+	s.steps += 2
+	return true, nil
+}

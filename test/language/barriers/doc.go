@@ -1,0 +1,2 @@
+// Package barriers tests what the writers of sinks learn about checkpoints.
+package barriers

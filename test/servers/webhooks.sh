@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# The Python package of Standard Webhooks, which checks our signatures in tests, and requests, which sends its own.
+#
+#   webhooks.sh DIR   install them in DIR once, and print DIR for $WEBHOOKS_PYTHON
+#
+# It needs Python 3.10 or later with the module venv.
+set -euo pipefail
+packages=(standardwebhooks==1.4.2 requests==2.34.2)
+dir=${1:?a directory}
+
+if [[ $(cat "$dir/version" 2>/dev/null) != "${packages[*]}" ]]; then
+	rm -rf "$dir"
+	python3 -m venv "$dir" >&2
+	"$dir/bin/pip" install --quiet --no-compile --disable-pip-version-check "${packages[@]}" >&2
+	echo "${packages[*]}" >"$dir/version"
+fi
+cd "$dir" && pwd
