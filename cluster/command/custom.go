@@ -27,7 +27,7 @@ type Command struct {
 }
 
 // yieldingCommands are Flyball's commands whose names released programs were free to take.
-var yieldingCommands = []string{"console", "history", "state", "tap", "top"}
+var yieldingCommands = []string{"console", "forget", "history", "state", "tap", "top"}
 
 // withoutTaken removes the yielding commands whose names the program has taken.
 func (a *app) withoutTaken(all []*cli.Command) []*cli.Command {

@@ -17,7 +17,9 @@ var moduleRules = []Rule{
 }
 
 // connectorModules are the modules that programs require for one connector each.
-var connectorModules = []string{"dataflow/kafka", "dataflow/objects", "dataflow/registry"}
+var connectorModules = []string{
+	"dataflow/kafka", "dataflow/objects", "dataflow/parquet", "dataflow/postgres", "dataflow/registry",
+}
 
 // webSources has a go.mod only to stay out of the root module. It has no Go code.
 const webSources = "cluster/console/web"
