@@ -49,6 +49,8 @@
 //		_      struct{} `flyball:"gone=Cents"`
 //	}
 //
+// A value may become a pointer, which then points to the stored value.
+//
 // These rules apply to each struct within a value separately. The keys of a map may gain
 // fields but not lose any. The keys of state must not change.
 //

@@ -140,6 +140,8 @@ func (c *decodeCompiler) step(s *shape, t reflect.Type, path string) (step decod
 		return stepScalar(s, t, path)
 	case s.kind == kindPointer && t.Kind() == reflect.Pointer:
 		step.fn, err = c.pointer(s, t, path)
+	case t.Kind() == reflect.Pointer && t.Elem().Kind() != reflect.Pointer:
+		step.fn, err = c.newPointer(s, t.Elem(), path)
 	case s.kind == kindSlice && t.Kind() == reflect.Slice:
 		step.fn, err = c.slice(s, t, path)
 	case s.kind == kindArray && t.Kind() == reflect.Array:
@@ -150,6 +152,19 @@ func (c *decodeCompiler) step(s *shape, t reflect.Type, path string) (step decod
 		err = mismatch(s, t, path)
 	}
 	return step, err
+}
+
+// newPointer returns a function that reads a value that was stored without a pointer into a new t.
+func (c *decodeCompiler) newPointer(s *shape, t reflect.Type, path string) (decodeFunc, error) {
+	elem, err := c.program(s, t, path)
+	if err != nil {
+		return nil, err
+	}
+	return func(src []byte, p unsafe.Pointer, depth int) ([]byte, error) {
+		q := reflect.New(t).UnsafePointer()
+		*(*unsafe.Pointer)(p) = q
+		return elem.run(src, q, depth)
+	}, nil
 }
 
 // addFields adds the steps for the fields of a struct, which it matches by name. It skips removed

@@ -164,6 +164,30 @@ func TestReaderEvolves(t *testing.T) {
 	}
 }
 
+func TestValuesBecomePointers(t *testing.T) {
+	type before struct {
+		N    int32
+		Text []string
+		Node Node
+	}
+	type after struct {
+		N    *int64
+		Text []*string
+		Node *Node
+	}
+	c := codecFor[before](t)
+	b, _ := c.Append(nil, &before{0, []string{"a", ""}, Node{1, &Node{2, nil}}})
+	r, err := codec.Reader[after](c.Schema())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got after
+	want := after{new(int64), []*string{new("a"), new("")}, &Node{1, &Node{2, nil}}}
+	if rest, err := r.Decode(b, &got); err != nil || len(rest) > 0 || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, and %d more bytes", got, err, len(rest))
+	}
+}
+
 func evolve[From, To any](t *testing.T) error {
 	t.Helper()
 	_, err := codec.Reader[To](codecFor[From](t).Schema())
@@ -194,6 +218,7 @@ func TestReaderRefuses(t *testing.T) {
 		}](t), "Items[].Price was stored as int64 and is now string"},
 		{"other binary", evolve[netip.Addr, netip.Prefix](t), "stored as binary netip.Addr"},
 		{"time", evolve[time.Time, int64](t), "stored as time"},
+		{"pointer to another type", evolve[int, *string](t), "stored as int"},
 		{"pointer", evolve[*int, int](t), "stored as *int"},
 	}
 	for _, tt := range tests {
