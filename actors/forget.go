@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
@@ -44,19 +46,22 @@ func Release(ctx context.Context, g *plan.Graph, state string, latest *snapshot.
 	return err
 }
 
-// Forget calls [Release] for an open state directory of a flow, and then deletes its checkpoints and the files of its
-// connectors. If a service fails, it deletes nothing, so that it can be repeated.
+// Forget calls [Release] for an open state directory of a flow, and then deletes its checkpoints, its history and the
+// files of its connectors. If a service fails, it deletes nothing, so that it can be repeated.
+//
+// The directory gets a new identity. Services know output by it, and would take that of the next run for a repetition.
 func Forget(ctx context.Context, g *plan.Graph, store *snapshot.Store, dir string) error {
 	latest, _, _ := store.Latest(nil) // damage is no reason to keep anything
 	if err := Release(ctx, g, store.ID(), latest); err != nil {
-		return fmt.Errorf("%w; the checkpoints are kept", err)
+		return fmt.Errorf("%w; the checkpoints are kept. If the service is gone for good, delete the directory", err)
 	}
 	for _, id := range numbersOf(store) {
 		if err := store.Delete(id, true); err != nil {
 			return err
 		}
 	}
-	return errors.Join(store.Collect(ctx), connector.RemoveFiles(dir))
+	return errors.Join(store.Renew(), store.Collect(ctx), connector.RemoveFiles(dir),
+		os.RemoveAll(filepath.Join(dir, snapshot.HistoryDir)))
 }
 
 // forget calls [Release] if the flow has finished. State is the identity of the directory.

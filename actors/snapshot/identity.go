@@ -115,6 +115,9 @@ func checkFresh(dir string) error {
 	return nil
 }
 
+// Renew is Adopt with a new identity.
+func (s *Store) Renew() error { return s.Adopt(ulid.Make().String()) }
+
 // Adopt gives a store without checkpoints the identity of a directory that it succeeds. No other goroutine may use the
 // store meanwhile.
 func (s *Store) Adopt(id string) (err error) {

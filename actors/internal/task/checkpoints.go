@@ -309,7 +309,8 @@ func (c *checkpoints) commit(checkpoint uint64) error {
 
 	transactions := c.transactions
 	c.transactions = nil
-	if acknowledge := t.source.acknowledge(p.readers); len(transactions) > 0 || len(p.readers) > 0 {
+	acknowledge := t.source.acknowledge(p.readers)
+	if len(transactions) > 0 || len(p.readers) > 0 {
 		t.env.Go(func() {
 			acknowledge()
 			t.commitTransactions(checkpoint, transactions)

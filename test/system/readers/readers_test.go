@@ -190,11 +190,15 @@ func TestForgetCommand(t *testing.T) {
 		t.Errorf("while the service is away: exit code %d, state kept: %v: %s", code, hasState(), out)
 	}
 	s.failure, s.forgotten = nil, nil
+	owner, _ := snapshot.Owner(dir)
 	if out, code := execute(flow, "forget", "-yes", "-state", dir); code != 0 || hasState() {
 		t.Errorf("exit code %d, state kept: %v: %s", code, hasState(), out)
 	}
-	if owner, _ := snapshot.Owner(dir); len(s.forgotten) != 1 || s.forgotten[0] != owner.ID {
+	if len(s.forgotten) != 1 || s.forgotten[0] != owner.ID {
 		t.Errorf("Forget was called for %q, want %q", s.forgotten, owner.ID)
+	}
+	if next, err := snapshot.Owner(dir); err != nil || next == owner {
+		t.Errorf("the directory has the identity %v, want a new one: %v", next, err)
 	}
 }
 
