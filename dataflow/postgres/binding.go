@@ -65,8 +65,8 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 		return nil, err
 	}
 	if err := server.Check(table, catalog.Needs{
-		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0, WholeRows: t.keepsRows &&
-			!t.hasFixedKeys,
+		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0,
+		WholeRows: t.keepsRows && !t.hasFixedKeys,
 	}); err != nil {
 		return nil, err
 	}
@@ -124,6 +124,7 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 			all = append(all, position.Column{
 				Name: c.Name, Number: c.Number, Type: c.Type, Version: b.table.Details[c.Number].Version,
 				Field: c.field.Name + " " + schemaOf(c.field.Type), IsInteger: isInteger(c.Column),
+				Labels: b.table.Details[c.Number].Labels,
 			})
 		}
 		return all
@@ -132,8 +133,11 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 	return s
 }
 
-// schemaOf describes a type as the state of a flow does.
+// schemaOf describes a type as the state of a flow does. Stored rows stay valid if a field becomes a pointer.
 func schemaOf(t reflect.Type) string {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
 	if c, err := codec.OfType(t); err == nil {
 		return c.Schema().String()
 	}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +34,7 @@ type monitor struct {
 	timeline          int32     // of stream
 	wasLoading        bool
 	awaitsTransaction bool
-	awaited           string // the transaction that the step shows
+	awaited           string // what the step is shown to wait for
 	endWait           func()
 }
 
@@ -63,6 +64,7 @@ func startMonitor(s *source, slot string, isLoading bool) *monitor {
 func (m *monitor) stop() {
 	m.cancel()
 	m.running.Wait()
+	m.clearAwaited()
 	m.retained.Store(0)
 	m.isConsistent.Store(false)
 }
@@ -93,6 +95,7 @@ func (m *monitor) run(ctx context.Context, reviewPeriod time.Duration) {
 		if err != nil { // the reader reports an outage
 			hangUp(conn)
 			conn = nil
+			m.clearAwaited()
 		}
 		if sqlState(err) == "57P03" {
 			m.abortStream()
@@ -120,16 +123,26 @@ func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 	m.mu.Lock()
 	awaits := m.awaitsTransaction
 	m.mu.Unlock()
-	if !awaits {
-		return nil
-	}
-	oldest, err := catalog.OldestTransaction(ctx, conn)
+	obstacle, err := m.findObstacle(ctx, conn, awaits)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.awaitsTransaction {
-		m.showAwaited(oldest)
+	if m.awaitsTransaction == awaits {
+		m.showAwaited(obstacle)
 	}
 	return err
+}
+
+// findObstacle returns what the server waits for before it answers the reader, or "".
+func (m *monitor) findObstacle(ctx context.Context, conn *pgx.Conn, awaitsTransaction bool) (string, error) {
+	find, format := catalog.AbsentStandby, "the standby with the slot %s, which synchronized_standby_slots of %s names"
+	if awaitsTransaction {
+		find, format = catalog.OldestTransaction, "the end of the open transaction of %s in %s"
+	}
+	name, err := find(ctx, conn)
+	if name == "" {
+		return "", err
+	}
+	return fmt.Sprintf(format, name, m.db.address()), err
 }
 
 // nameTransactions shows the oldest open transaction as what the step waits for, until done is called.
@@ -144,7 +157,7 @@ func (m *monitor) nameTransactions() (done func()) {
 	return func() { set(false) }
 }
 
-// showAwaited replaces the transaction that the step shows. The caller holds the lock.
+// showAwaited replaces what the step is shown to wait for. The caller holds the lock.
 func (m *monitor) showAwaited(name string) {
 	if name == m.awaited {
 		return
@@ -152,8 +165,14 @@ func (m *monitor) showAwaited(name string) {
 	m.endWait()
 	m.awaited, m.endWait = name, func() {}
 	if name != "" {
-		m.endWait = m.site.Wait("the end of the open transaction of " + name + " in " + m.db.address())
+		m.endWait = m.site.Wait(name)
 	}
+}
+
+func (m *monitor) clearAwaited() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.showAwaited("")
 }
 
 func (m *monitor) setStream(stream *wal.Conn, timeline int32) {

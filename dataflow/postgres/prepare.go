@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -43,6 +44,7 @@ func (r *reader) prepare() error {
 	if err == nil && r.firstEnd == 0 {
 		r.firstEnd = max(position.LSN(r.session.identity.XLogPos), r.at.LSN)
 		r.warnOfSettings()
+		err = r.warnOfIdleSlots()
 	}
 	return err
 }
@@ -56,6 +58,18 @@ func (r *reader) warnOfSettings() {
 		r.site.Log.Warn("the flow may get changes that no standby has, and cannot go on after a failover then; from " +
 			"version 17 on, set synchronized_standby_slots on the primary and sync_replication_slots on standbys")
 	}
+}
+
+// warnOfIdleSlots names the slots of other states. If their directories were deleted, nothing else drops them.
+func (r *reader) warnOfIdleSlots() error {
+	slots, err := catalog.IdleSlots(r.session.ctx, r.session.conn, slotName.String())
+	for _, s := range slots {
+		if s.Name != r.slot && !strings.HasPrefix(s.Name, slotPrefix(r.site.State)) {
+			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it; if that flow's state is "+
+				"gone, run: "+dropStatement(s.Name), "retained", s.Retained)
+		}
+	}
+	return err
 }
 
 // broken returns the error for a flow that cannot go on from its position.
@@ -180,7 +194,7 @@ func (r *reader) checkSlot() error {
 	case slot.Lost != "":
 		return r.broken("the server has invalidated the replication slot %s (%s)", r.slot, slot.Lost)
 	case slot.Confirmed > r.at.LSN:
-		return r.broken("the replication slot %s begins at %v, behind the flow's position %v: this is not the latest "+
+		return r.broken("the replication slot %s begins at %v, after the flow's position %v: this is not the latest "+
 			"checkpoint, or the slot was made anew or read by another program", r.slot, slot.Confirmed, r.at.LSN)
 	}
 	return nil

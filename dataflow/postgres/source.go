@@ -28,7 +28,7 @@ type source struct {
 	reviewPeriod    time.Duration // between two comparisons with the catalog
 
 	site     operator.Site
-	restored string // the slot of the checkpoint, which keeps its name when the step or the state gets another
+	restored operator.Split // the slot of the checkpoint, which keeps its name when the step or the state gets another
 }
 
 func newSource(db Database) *source {
@@ -49,7 +49,7 @@ func (s *source) Buffers(subtasks int) (least, most int64) {
 // Start checks the server and the tables, and changes nothing. If the server is away and has answered an earlier
 // attempt, the reader waits for it.
 func (s *source) Start(ctx context.Context, site operator.Site) error {
-	s.site, s.restored = site, ""
+	s.site, s.restored = site, operator.Split{}
 	if len(s.tables) == 0 {
 		return operator.Permanent(errors.New("the feed has no table; add one with postgres.ReadTable or ReadChanges"))
 	}
@@ -120,13 +120,13 @@ func (s *source) Resumes(positions []operator.Committed) error {
 
 func (s *source) Restored(positions []operator.Committed) {
 	if len(positions) > 0 && slotName.MatchString(positions[0].Split.ID) {
-		s.restored = positions[0].Split.ID
+		s.restored = positions[0].Split
 	}
 }
 
 func (s *source) Splits(context.Context) ([]operator.Split, error) {
-	if s.restored != "" {
-		return []operator.Split{{ID: s.restored}}, nil
+	if s.restored.ID != "" {
+		return []operator.Split{s.restored}, nil
 	}
 	name := fmt.Sprintf("%s%08x", slotPrefix(s.site.State), crc32.ChecksumIEEE([]byte(s.site.Step)))
 	return []operator.Split{{ID: name, Payload: []byte(s.db.address())}}, nil
@@ -141,36 +141,49 @@ func (s *source) Open(_ context.Context, split operator.Split, offset []byte) (d
 }
 
 func (s *source) Reserved(split operator.Split) string {
-	return fmt.Sprintf("the replication slot %s of %s, which retains WAL until you run: "+
-		"SELECT pg_drop_replication_slot('%[1]s'); DROP PUBLICATION IF EXISTS %[1]s", split.ID, split.Payload)
+	return fmt.Sprintf("the replication slot %s of %s, which retains WAL until you run: %s", split.ID, split.Payload,
+		dropStatement(split.ID))
+}
+
+// dropStatement returns the statements that drop a slot whose name matches slotName, and its publication.
+func dropStatement(slot string) string {
+	return fmt.Sprintf("SELECT pg_drop_replication_slot('%s'); DROP PUBLICATION IF EXISTS %[1]s", slot)
 }
 
 // Forget drops the slots and publications of the state, also those of steps that the flow no longer has.
 func (s *source) Forget(ctx context.Context, r operator.Recovery) error {
-	prefixes := []string{slotPrefix(r.State)}
-	if s.restored != "" {
-		prefixes = append(prefixes, s.restored)
-	}
-	var last error
+	var last error // says more than the end of ctx
 	err := remote.NewOutage(nil).Retry(ctx, func() error {
-		conn, err := s.db.connectPrimary(ctx)
-		if err == nil {
-			defer conn.Close(ctx)
-		}
-		for _, prefix := range prefixes {
-			if err == nil {
-				err = catalog.DropAll(ctx, conn, prefix)
-			}
-		}
+		err := s.dropSlots(ctx, r.State)
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
 		return err
 	}, s.awaited)
 	if err != nil {
-		return fmt.Errorf("drop the replication slots %s* of %s: %w", prefixes[0], s.db.address(), last)
+		return fmt.Errorf("drop the replication slots %s* of %s: %w", slotPrefix(r.State), s.db.address(), last)
 	}
 	return nil
+}
+
+func (s *source) dropSlots(ctx context.Context, state string) error {
+	conn, err := s.db.connectPrimary(ctx)
+	if err != nil {
+		return err
+	}
+	defer hangUp(conn)
+	if s.restored.ID != "" {
+		found, err := catalog.DropAll(ctx, conn, s.restored.ID)
+		if err != nil {
+			return err
+		}
+		if origin := string(s.restored.Payload); !found && origin != s.db.address() {
+			return fmt.Errorf("it has none, and the flow has created its slot in %s; give the URL of that database",
+				origin)
+		}
+	}
+	_, err = catalog.DropAll(ctx, conn, slotPrefix(state))
+	return err
 }
 
 // awaited is [Database.awaited] that also waits for a slot.

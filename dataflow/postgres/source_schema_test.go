@@ -124,7 +124,7 @@ func TestColumnsChange(t *testing.T) {
 	f.stop()
 
 	for _, c := range []struct{ change, want string }{
-		{"ALTER n TYPE int8", "another type"},
+		{"ALTER n TYPE int8, ALTER id TYPE int8", "another type"},
 		{"ALTER n TYPE int8 USING n * 10", "rewritten"},
 		{"DROP n, ADD n int8 DEFAULT 3", "replaced"},
 	} {
@@ -157,6 +157,7 @@ func TestChangesThatCannotBeMended(t *testing.T) {
 		"dropped":     {"DROP TABLE items", "does not exist"},
 		"made again":  {"DROP TABLE items;" + feedItems, "is another table"},
 		"another key": {"ALTER TABLE items DROP CONSTRAINT items_pkey", "no primary key"},
+		"other keys":  {"ALTER TABLE items ALTER id TYPE int USING id + 10", "may have other keys"},
 		"unpublished": {"ALTER PUBLICATION SLOT DROP TABLE items; ALTER PUBLICATION SLOT ADD TABLE items",
 			"publication"},
 	} {
@@ -239,6 +240,7 @@ func TestPublicationYoungerThanSlot(t *testing.T) {
 	t.Parallel()
 	f := newItemFlow(t, pgtest.New(t))
 	f.Exec("CREATE PUBLICATION p FOR TABLE items")
+	f.Exec("ALTER DATABASE " + f.Value("SELECT current_database()") + " SET client_min_messages = error")
 	f.opts = append(f.opts, postgres.Publication("p"))
 	f.startConsistent()
 	f.stop()
@@ -247,4 +249,43 @@ func TestPublicationYoungerThanSlot(t *testing.T) {
 	f.Exec("ALTER PUBLICATION q RENAME TO p")
 	f.start()
 	f.awaitFailure("the publication did not exist", "forget")
+}
+
+// Renaming a value of an enum changes rows without a message in the stream. Adding one changes none.
+func TestEnumChanges(t *testing.T) {
+	t.Parallel()
+	type row struct{ Moods string }
+	f := newFeedFlow(t, pgtest.New(t, "CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN moods AS mood[]",
+		"CREATE TABLE items (id int PRIMARY KEY, moods moods); INSERT INTO items VALUES (1, '{ok}')"))
+	feedTable[int, row](f, "items", postgres.FixedKeys())
+	f.startConsistent()
+	f.Exec("ALTER TYPE mood ADD VALUE 'sad'")
+	f.Exec("INSERT INTO items VALUES (2, '{sad}')")
+	f.awaitRows("items", "SELECT moods FROM items")
+
+	f.Exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
+	f.awaitFailure(`"fine" in place of "ok"`, "Reread")
+	f.tables = nil
+	feedTable[int, row](f, "items", postgres.FixedKeys(), postgres.Reread("fine"))
+	f.start()
+	f.awaitRows("items", "SELECT moods FROM items")
+}
+
+// The first NULL in a column stops the flow. Its user follows the errors, and the flow keeps its rows.
+func TestRemedyOfNull(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.New(t))
+	f.startConsistent()
+	f.Exec("ALTER TABLE items ALTER n DROP NOT NULL; INSERT INTO items VALUES (3, NULL)")
+	f.awaitFailure("make the field a pointer")
+	f.Exec("DELETE FROM items WHERE id = 1")
+
+	type feedItem struct {
+		ID int
+		N  *int
+	}
+	f.tables = nil
+	feedTable[int, feedItem](f, "items")
+	f.start()
+	f.awaitRows("items", "TABLE items")
 }

@@ -237,3 +237,52 @@ func TestOtherServers(t *testing.T) {
 	}
 	f.awaitConfirmed()
 }
+
+// The server holds all changes back while a standby that must have them first is away.
+func TestAbsentStandbyIsNamed(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.At(t, pgserver.Start(t).URL()))
+	f.startConsistent()
+	pgserver.SQL(t, f.URL, "SELECT pg_create_physical_replication_slot('spare', true)",
+		"ALTER SYSTEM SET synchronized_standby_slots = spare", "SELECT pg_reload_conf()")
+	f.awaitWait("the standby with the slot spare")
+	pgserver.SQL(t, f.URL, "ALTER SYSTEM RESET synchronized_standby_slots", "SELECT pg_reload_conf()")
+	f.changeItems()
+	f.awaitThat("end of the wait", func() bool { return len(f.job.Stats().Waits) == 0 })
+}
+
+func TestSlotOfDeletedStateIsNamed(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.New(t))
+	f.startConsistent()
+	f.stop()
+	f.awaitFreeSlot()
+
+	next := newFeedFlow(t, f.DB)
+	next.config.Dir = "" // the end of the run drops its own slot
+	feedTable[int, feedItem](next, "items")
+	next.startConsistent()
+	next.stop()
+	_, statement, _ := strings.Cut(next.log.String(), "is gone, run: ")
+	statement, _, _ = strings.Cut(statement, `"`)
+	f.Exec(statement)
+	if left := f.Value(feedLeftovers); left != "" {
+		t.Errorf("%q has left %s\n%s", statement, left, &next.log)
+	}
+}
+
+// A server that is still creating the slot must not go on with that after the flow has ended.
+func TestStopWhileSlotIsCreated(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.At(t, pgserver.Start(t).URL()))
+	f.config.Dir = ""
+	if _, err := f.Connect().Exec(t.Context(), "BEGIN; SELECT pg_current_xact_id()"); err != nil {
+		t.Fatal(err)
+	}
+	f.start()
+	f.awaitWait("the open transaction")
+	f.stop()
+	if left := f.Value(feedLeftovers); left != "" {
+		t.Errorf("%s is left\n%s", left, &f.log)
+	}
+}

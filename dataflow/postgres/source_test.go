@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
 func TestSourceKit(t *testing.T) {
@@ -370,5 +371,42 @@ func TestLastWindowCloses(t *testing.T) {
 	f.awaitThat("window of the change", func() bool { return len(panes.Values()) == 2 })
 	if p := panes.Values(); p[0].Value != 2 || p[1].Value != 1 || p[1].End.Before(before) || p[1].Start.After(after) {
 		t.Errorf("got %v for a change between %v and %v", p, before, after)
+	}
+}
+
+// The stream also has transactions that were prepared, replicated, interleaved or copied, from a database in Latin-1
+// whose keys have several texts for one value. A second slot with the plugin test_decoding counts the changes.
+func TestUnusualTransactions(t *testing.T) {
+	t.Parallel()
+	type key struct {
+		Name   string
+		Amount string
+		Raw    string
+	}
+	type row struct {
+		Name string
+		N    int
+	}
+	server := pgserver.Start(t, "max_prepared_transactions = 1")
+	pgserver.SQL(t, server.URL(), "CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
+	f := newFeedFlow(t, pgtest.At(t, "postgres://postgres@"+server.Address()+"/latin?client_encoding=UTF8"))
+	f.Exec(`CREATE TABLE items (name char(6), amount numeric DEFAULT 1.0, raw bytea DEFAULT '\xff', n int DEFAULT 0,
+		PRIMARY KEY (name, amount, raw)); INSERT INTO items VALUES ('Zoë'), ('Åsa')`)
+	feedChanges[key, row](f, "items", nil)
+	f.startConsistent()
+
+	pgserver.SQL(t, f.URL, "SELECT pg_create_logical_replication_slot('judge', 'test_decoding')",
+		"BEGIN; INSERT INTO items VALUES ('früh'); PREPARE TRANSACTION 'p'",
+		"UPDATE items SET amount = 1.00 WHERE name = 'Åsa'", "COMMIT PREPARED 'p'",
+		"BEGIN; DELETE FROM items; PREPARE TRANSACTION 'p'", "ROLLBACK PREPARED 'p'",
+		"COPY items (name) FROM PROGRAM 'seq 700'", "SELECT pg_logical_emit_message(false, 'other', 'text')",
+		"SELECT pg_replication_origin_create('o')", "SELECT pg_replication_origin_session_setup('o')",
+		"INSERT INTO items VALUES ('Zoë') ON CONFLICT (name, amount, raw) DO UPDATE SET n = 1")
+	f.awaitRows("items", "SELECT name, n FROM items")
+
+	const others = 3 // the snapshot, and the deletion of the changed key
+	want := f.Value("SELECT count(*) FROM pg_logical_slot_get_changes('judge', NULL, NULL) WHERE data LIKE 'table %'")
+	if got := strconv.Itoa(len(f.lines("items")) - others); got != want {
+		t.Errorf("%s changes, want %s", got, want)
 	}
 }

@@ -27,7 +27,7 @@ type stream struct {
 
 func (r *reader) startStream() error {
 	c := r.session
-	if err := c.stream.Start(c.ctx, r.slot, r.publicationName(), r.at.LSN, c.server.ReportPeriod()); err != nil {
+	if err := c.stream.Start(c.ctx, r.slot, r.publicationName(), r.at.LSN, c.server.SenderTimeout); err != nil {
 		return catalog.ExplainInUse(c.ctx, c.conn, r.slot, err)
 	}
 	context.AfterFunc(c.ctx, c.stream.Interrupt)

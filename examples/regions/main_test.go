@@ -43,8 +43,8 @@ func (a *receiver) sums() string {
 	return fmt.Sprintf("%d|%d", n, ids)
 }
 
-// TestShop runs the flow twice, with changes before and during each run, and compares its three outputs with SQL.
-func TestShop(t *testing.T) {
+// TestRegions runs the flow twice, with changes before and during each run, and compares its three outputs with SQL.
+func TestRegions(t *testing.T) {
 	url, dir := pgserver.Database(t), t.TempDir()
 	pgserver.SQL(t, url, tables)
 	conn, err := postgres.Database{URL: url}.Connect(t.Context())
@@ -65,7 +65,7 @@ func TestShop(t *testing.T) {
 	}
 	for range 2 {
 		trades()
-		r := startShop(t, "-postgres-url", url, "-alerts", server.URL, "-archive", filepath.Join(dir, "out/orders"),
+		r := start(t, "-postgres-url", url, "-alerts", server.URL, "-archive", filepath.Join(dir, "out/orders"),
 			"-state", filepath.Join(dir, "state"), "-parallelism", "2", "-interval", "100ms")
 		r.awaitTotals(url)
 		trades()
@@ -101,7 +101,7 @@ type run struct {
 	messages strings.Builder
 }
 
-func startShop(t *testing.T, args ...string) *run {
+func start(t *testing.T, args ...string) *run {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &run{t: t, cancel: cancel, code: make(chan int, 1)}
 	go func() {

@@ -19,16 +19,16 @@ type Server struct {
 	MayCreate      bool   // the user may create publications
 	WALLevel       string
 	MaxSenders     int
-	SenderTimeout  int  // in milliseconds; 0 for none
-	KeepsAnyWAL    bool // no limit applies to the WAL that slots retain
-	OutrunsStandby bool // it has standbys, and may send a change before they have it
+	SenderTimeout  time.Duration // 0 for none
+	KeepsAnyWAL    bool          // no limit applies to the WAL that slots retain
+	OutrunsStandby bool          // it has standbys, and may send a change before they have it
 }
 
 const describeServer = `
 SELECT current_setting('server_version_num')::int / 10000, quote_ident(current_user), quote_ident(current_database()),
 	has_database_privilege(current_database(), 'CREATE'), current_setting('wal_level'),
 	current_setting('max_wal_senders')::int,
-	(SELECT setting::int FROM pg_catalog.pg_settings WHERE name = 'wal_sender_timeout'),
+	(SELECT setting::int * interval '1 ms' FROM pg_catalog.pg_settings WHERE name = 'wal_sender_timeout'),
 	coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1',
 	coalesce(current_setting('synchronized_standby_slots', true), '') = ''
 		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical')`
@@ -46,22 +46,13 @@ func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
 	case s.Version < minVersion:
 		return nil, refuse("the server has version %d; changes can be read from version %d on", s.Version, minVersion)
 	case s.WALLevel != "logical":
-		return nil, refuse("the server has wal_level = %s; restart it after you run: ALTER SYSTEM SET wal_level = "+
-			"logical",
-			s.WALLevel)
+		return nil, refuse("the server has wal_level = %s; restart it after you run: "+
+			"ALTER SYSTEM SET wal_level = logical", s.WALLevel)
 	case s.MaxSenders == 0:
 		return nil, refuse("the server allows no replication; restart it after you run: " +
 			"ALTER SYSTEM SET max_wal_senders = 10")
 	}
 	return s, nil
-}
-
-// ReportPeriod returns how often a client of replication reports to the server.
-func (s *Server) ReportPeriod() time.Duration {
-	if s.SenderTimeout == 0 {
-		return time.Second
-	}
-	return min(time.Second, time.Duration(s.SenderTimeout)*time.Millisecond/4)
 }
 
 // ExplainReplication adds the remedy to the error of opening a replication connection.
@@ -84,4 +75,16 @@ func code(err error) string {
 		return e.Code
 	}
 	return ""
+}
+
+const absentStandby = `
+SELECT coalesce(min(name), '')
+FROM regexp_split_to_table(lower(current_setting('synchronized_standby_slots', true)), '[\s,"]+') name
+WHERE name <> '' AND NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = name AND active)`
+
+// AbsentStandby returns the slot of a standby that is not connected, and without which the server sends no changes. It
+// returns "" if there is none.
+func AbsentStandby(ctx context.Context, conn *pgx.Conn) (slot string, err error) {
+	err = conn.QueryRow(ctx, absentStandby).Scan(&slot)
+	return slot, err
 }

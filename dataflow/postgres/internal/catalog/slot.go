@@ -88,8 +88,8 @@ SELECT slot_name::text FROM pg_catalog.pg_replication_slots
 WHERE starts_with(slot_name, $1) AND database = current_database()
 UNION SELECT pubname::text FROM pg_catalog.pg_publication WHERE starts_with(pubname, $1)`
 
-// DropAll drops the slots and the publications whose names have a prefix.
-func DropAll(ctx context.Context, conn *pgx.Conn, prefix string) error {
+// DropAll drops the slots and the publications whose names have a prefix. It reports whether there were any.
+func DropAll(ctx context.Context, conn *pgx.Conn, prefix string) (found bool, err error) {
 	rows, _ := conn.Query(ctx, listNames, prefix) // rows has the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	for _, name := range names {
@@ -100,5 +100,22 @@ func DropAll(ctx context.Context, conn *pgx.Conn, prefix string) error {
 			_, err = conn.Exec(ctx, "DROP PUBLICATION IF EXISTS "+pgx.Identifier{name}.Sanitize())
 		}
 	}
-	return err
+	return len(names) > 0, err
+}
+
+// An IdleSlot is the slot of a flow that does not run.
+type IdleSlot struct {
+	Name     string
+	Retained string // the size of its WAL, such as "12 MB"
+}
+
+const listIdleSlots = `
+SELECT slot_name::text, coalesce(pg_size_pretty(pg_current_wal_lsn() - restart_lsn), 'none')
+FROM pg_catalog.pg_replication_slots
+WHERE slot_name ~ $1 AND NOT active AND database = current_database() ORDER BY 1`
+
+// IdleSlots returns the slots of the database that match a regular expression, and that no process uses.
+func IdleSlots(ctx context.Context, conn *pgx.Conn, pattern string) ([]IdleSlot, error) {
+	rows, _ := conn.Query(ctx, listIdleSlots, pattern) // rows has the error
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[IdleSlot])
 }

@@ -47,6 +47,7 @@ type Detail struct {
 	Version   uint32
 	CanToast  bool
 	IsVirtual bool
+	Labels    map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
 }
 
 const describeProperties = `
@@ -70,7 +71,11 @@ FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n 
 WHERE relkind <> 'p' ORDER BY 3`
 
 const describeDetails = `
-SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v'
+SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v', (
+	WITH RECURSIVE types (oid) AS (
+		SELECT atttypid UNION SELECT greatest(typbasetype, typelem) FROM types JOIN pg_catalog.pg_type USING (oid)
+	)
+	SELECT jsonb_object_agg(e.oid, enumlabel) FROM types JOIN pg_catalog.pg_enum e ON enumtypid = types.oid)
 FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped`
 
 // DescribeTable returns the table with a name as SQL has it.

@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -65,6 +67,20 @@ func TestForgetDropsTheSlot(t *testing.T) {
 	await("row", hasRow)
 	stop()
 	run("1", append([]string{"plan"}, local...)...)
+	var out bytes.Buffer
+	elsewhere := []string{"forget", "-yes", "-state", local[1], "-url", pgtest.New(t).URL}
+	code := execute(t.Context(), &out, elsewhere...)
+	if code == 0 || !strings.Contains(out.String(), path.Base(db.URL)) {
+		t.Errorf("forget in another database has ended with %d:\n%s", code, &out)
+	}
+	run("0", append([]string{"forget", "-yes"}, local...)...)
+	if left, _ := filepath.Glob(filepath.Join(local[1], "history*")); left != nil {
+		t.Errorf("forget has left %s", left)
+	}
+
+	stop = background(t, local...) // it starts anew
+	await("row", hasRow)
+	stop()
 	run("0", append([]string{"forget", "-yes"}, local...)...)
 
 	address := fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))

@@ -24,6 +24,8 @@ type Column struct {
 	Version   uint32 `json:"version"` // the transaction that has last changed its definition
 	Field     string `json:"field"`   // the schema of its Go type
 	IsInteger bool   `json:"integer,omitempty"`
+
+	Labels map[uint32]string `json:"labels,omitempty"` // of an enum, by OID
 }
 
 // A Difference says how a table has changed. At most one field is set.
@@ -50,6 +52,12 @@ func (s *Shape) Compare(now *Shape) Difference {
 	for oid, node := range s.Files {
 		isRewritten = isRewritten || now.Files[oid] != 0 && now.Files[oid] != node
 	}
+	for i, c := range now.Key {
+		// Reading the table again would add the new keys, and leave the old ones.
+		if how := c.valueChange(s.Key[i], isRewritten); how != "" && s.IsKept && !c.widens(s.Key[i]) {
+			return Difference{Broken: fmt.Sprintf("may have other keys, because column %q %s", c.Name, how)}
+		}
+	}
 	for _, pair := range [][2][]Column{{s.Key, now.Key}, {s.Columns, now.Columns}} {
 		for _, c := range pair[1] {
 			if how := c.changeSince(pair[0], isRewritten); how != "" {
@@ -64,8 +72,7 @@ func (s *Shape) Compare(now *Shape) Difference {
 			"nor those that were detached"}
 	case isRewritten:
 		return Difference{Suspect: "files have been replaced; that is harmless after VACUUM FULL, but the stream " +
-			"does " +
-			"not report that a partition was truncated"}
+			"does not report that a partition was truncated"}
 	}
 	return Difference{}
 }
@@ -77,12 +84,28 @@ func (c Column) changeSince(before []Column, isRewritten bool) string {
 		return "is new to the flow, so the rows that it has read lack the value"
 	case before[i].Number != c.Number:
 		return "has been replaced"
-	case before[i].Type != c.Type:
-		return "has another type"
 	case before[i].Field != c.Field:
 		return "has a field of another type"
-	case isRewritten && before[i].Version != c.Version:
+	case before[i].Type != c.Type:
+		return "has another type"
+	}
+	return c.valueChange(before[i], isRewritten)
+}
+
+// valueChange says why the values of a column may have changed without a message in the stream, or returns "".
+func (c Column) valueChange(before Column, isRewritten bool) string {
+	if isRewritten && before.Version != c.Version {
 		return "has been rewritten"
 	}
+	for _, oid := range slices.Sorted(maps.Keys(before.Labels)) {
+		if label, ok := c.Labels[oid]; ok && label != before.Labels[oid] {
+			return fmt.Sprintf("has the value %q in place of %q", label, before.Labels[oid])
+		}
+	}
 	return ""
+}
+
+// widens reports whether a column of integers has got another size, which keeps its values.
+func (c Column) widens(before Column) bool {
+	return c.IsInteger && before.IsInteger && c.Type != before.Type
 }

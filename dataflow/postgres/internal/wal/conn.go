@@ -33,6 +33,7 @@ type Conn struct {
 // Connect opens a connection. It changes config.
 func Connect(ctx context.Context, config *pgconn.Config) (*Conn, error) {
 	config.RuntimeParams["replication"] = "database"
+	config.RuntimeParams["client_min_messages"] = "warning" // only a warning reports skipped changes
 	config.DialFunc = dialSockets(config.DialFunc)
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
@@ -42,8 +43,8 @@ func Connect(ctx context.Context, config *pgconn.Config) (*Conn, error) {
 }
 
 // Start starts the stream of a slot with the first transaction that commits at from or later. From then on the
-// connection reports to the server in each period, also while nobody reads, or the server would end it.
-func (c *Conn) Start(ctx context.Context, slot, publication string, from position.LSN, period time.Duration) error {
+// connection reports to the server, also while nobody reads. Timeout is the server's wal_sender_timeout.
+func (c *Conn) Start(ctx context.Context, slot, publication string, from position.LSN, timeout time.Duration) error {
 	names := strings.ReplaceAll(pgx.Identifier{publication}.Sanitize(), "'", "''")
 	err := pglogrepl.StartReplication(ctx, c.PgConn, pgx.Identifier{slot}.Sanitize(), pglogrepl.LSN(from),
 		pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'",
@@ -52,6 +53,12 @@ func (c *Conn) Start(ctx context.Context, slot, publication string, from positio
 		return err
 	}
 
+	period := time.Second
+	if timeout > 0 {
+		period = min(period, timeout/4)
+	}
+	// While the server skips a large transaction, it answers only after half of its timeout.
+	c.socket.readTimeout = max(minReadTimeout, timeout)
 	c.socket.isStreaming.Store(true)
 	ctx, c.stop = context.WithCancel(context.Background())
 	c.reporting.Go(func() {

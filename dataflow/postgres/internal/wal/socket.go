@@ -18,8 +18,8 @@ const (
 	// gatherTime is the least time between two reads of a stream that has little input. The server sends each change by
 	// itself, and a read for each would cost more than all other work.
 	gatherTime = time.Millisecond
-	// maxSilence ends a connection on which no report is answered.
-	maxSilence = 2 * time.Minute
+	// minReadTimeout is the least time after which a connection ends on which no report is answered.
+	minReadTimeout = 2 * time.Minute
 )
 
 // A socket is the connection below TLS.
@@ -28,6 +28,7 @@ type socket struct {
 	in            *bufio.Reader
 	isStreaming   atomic.Bool
 	isInterrupted atomic.Bool
+	readTimeout   time.Duration // set before isStreaming
 	nextRead      time.Time
 }
 
@@ -60,8 +61,12 @@ func (s *socket) fill(b []byte) (int, error) {
 	if !s.isStreaming.Load() {
 		return s.Conn.Read(b)
 	}
-	time.Sleep(time.Until(s.nextRead))
-	_ = s.SetReadDeadline(time.Now().Add(maxSilence)) // if the connection is closed, Read says so
+	if pause := time.Until(s.nextRead); pause > 0 {
+		setLowWater(s.Conn, SocketBuffer/4) // or each change would wake Go's poller meanwhile
+		time.Sleep(pause)
+		setLowWater(s.Conn, 1)
+	}
+	_ = s.SetReadDeadline(time.Now().Add(s.readTimeout)) // if the connection is closed, Read says so
 	if s.isInterrupted.Load() {
 		return 0, os.ErrDeadlineExceeded
 	}

@@ -1,0 +1,19 @@
+package wal
+
+import (
+	"net"
+	"syscall"
+)
+
+// setLowWater sets the number of bytes from which a TCP connection counts as readable.
+func setLowWater(conn net.Conn, bytes int) {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return
+	}
+	if raw, err := tcp.SyscallConn(); err == nil { // if the connection is closed, Read says so
+		_ = raw.Control(func(fd uintptr) {
+			_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, bytes)
+		})
+	}
+}
