@@ -4,8 +4,8 @@
 #   with.sh DIR COMMAND...
 #
 # The command gets $KAFKA_BROKERS, $OBJECT_STORES, $POSTGRES_URL, $POSTGRES_PROGRAMS, $OPENMSISTREAM,
-# $CONFLUENT_PYTHON and $PYARROW_PYTHON. Servers whose variable is not set are installed below DIR, started, and stopped
-# at the end.
+# $CONFLUENT_PYTHON, $PYARROW_PYTHON and $WEBHOOKS_PYTHON. Servers whose variable is not set are installed below DIR,
+# started, and stopped at the end.
 set -euo pipefail
 dir=${1:?a directory}
 shift
@@ -33,9 +33,9 @@ if [[ -z ${POSTGRES_URL:-} ]]; then
 fi
 POSTGRES_PROGRAMS=${POSTGRES_PROGRAMS:-$("$here/postgres.sh" programs "$dir/postgres")}
 WEBHOOKS_PYTHON=${WEBHOOKS_PYTHON:-$("$here/webhooks.sh" "$dir/webhooks")}
-export WEBHOOKS_PYTHON
 OPENMSISTREAM=${OPENMSISTREAM:-$("$here/openmsistream.sh" "$dir/openmsistream")}
 CONFLUENT_PYTHON=${CONFLUENT_PYTHON:-$("$here/confluent.sh" "$dir/confluent")}
 PYARROW_PYTHON=${PYARROW_PYTHON:-$("$here/pyarrow.sh" "$dir/pyarrow")}
-export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS OPENMSISTREAM CONFLUENT_PYTHON PYARROW_PYTHON
+export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS
+export OPENMSISTREAM CONFLUENT_PYTHON PYARROW_PYTHON WEBHOOKS_PYTHON
 "$@"
