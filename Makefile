@@ -111,6 +111,7 @@ servers: ## Start the servers that tests of connectors and examples use, on loop
 	@brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); echo "export KAFKA_BROKERS=$$brokers"
 	@stores=$$(test/servers/objects.sh start "$(SERVERS)/objects"); echo "export OBJECT_STORES='$$stores'"
 	@python=$$(test/servers/pyarrow.sh "$(SERVERS)/pyarrow"); echo "export PYARROW_PYTHON=$$python"
+	@python=$$(test/servers/webhooks.sh "$(SERVERS)/webhooks"); echo "export WEBHOOKS_PYTHON=$$python"
 	@url=$$(test/servers/postgres.sh start "$(SERVERS)/postgres"); echo "export POSTGRES_URL=$$url"
 	@programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); echo "export POSTGRES_PROGRAMS=$$programs"
 

@@ -86,8 +86,8 @@ func TestServices(t *testing.T) {
 		"-interval", "100ms", "-parallelism", "1", "-postgres-url", url, "-hooks-address", hooks,
 		"-store-endpoint", objectStore(t), "-bucket", newBucket(t), "-out-url", server.URL,
 	}
-	forth := append([]string{"run", "forth", "-state", t.TempDir()}, args...)
-	back := append([]string{"run", "back", "-state", t.TempDir()}, args...)
+	forth := append([]string{"-flow", "forth", "-state", t.TempDir()}, args...)
+	back := append([]string{"-flow", "back", "-state", t.TempDir()}, args...)
 
 	p, reader := firstServices.services(t, forth...).start(t), firstServices.services(t, back...).start(t)
 	p.sendWebhook(t, hooks, 1)
