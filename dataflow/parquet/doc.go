@@ -9,12 +9,12 @@
 //
 // # Fields
 //
-// Records are structs. A field takes the column that its tag names, or the one with its own name, in any case.
-// Columns without a field are not read.
+// Records are structs. A field takes the column that its tag names, or the one with its own name, apart from case and
+// underscores. Columns without a field are not read.
 //
 //	type Order struct {
 //		ID     int64     `parquet:"order_id"`
-//		Placed time.Time `parquet:"placed,micros"`
+//		Placed time.Time `parquet:"placed,millis"`
 //		Total  string    `parquet:"total,decimal(12,2)"`
 //		Coupon *string   `parquet:"coupon,optional"`
 //		Items  []Item
@@ -29,7 +29,7 @@
 //
 //   - optional: when reading, the column may be missing, and null becomes zero.
 //   - millis, micros, nanos: the unit in which a time is written, and finer parts are cut off. Without a unit a time is
-//     written in microseconds, and refused if it has nanoseconds. A duration is an integer in the unit, which it needs.
+//     written in microseconds. A duration is an integer in the unit, which it needs.
 //   - date: a time is written as the date in its own zone.
 //   - decimal(PRECISION,SCALE): a string, a number or a type with a text form is written as a decimal.
 //

@@ -132,6 +132,7 @@ var conversions = []struct {
 	refusal  string
 }{
 	{value: 7, from: "amount", want: int8(7)},
+	{value: 7, from: "order_id", to: "OrderID,optional", want: 7},
 	{value: 7, from: "price", want: 0, refusal: `no column Amount; its columns are "price"`},
 	{value: 7, from: "price", to: ",optional", want: 0, refusal: "no column for any field"},
 	{value: (*int)(nil), want: 0, refusal: "it is null; make the field a pointer"},
@@ -173,8 +174,8 @@ var conversions = []struct {
 	{value: UUID{15: 1}, want: "00000000-0000-0000-0000-000000000001"},
 	{value: "\xff", want: "", refusal: "is not UTF-8"},
 	{value: time.Time{}, want: (*time.Time)(nil)},
-	{value: fine, want: fine, refusal: "has nanoseconds"},
-	{value: fine, from: ",micros", want: fine.Truncate(time.Microsecond).UTC()},
+	{value: fine, want: fine.Truncate(time.Microsecond).UTC()},
+	{value: fine, from: ",millis", want: fine.Truncate(time.Millisecond).UTC()},
 	{value: fine, from: ",nanos", want: fine.UTC()},
 	{value: fine, from: ",date", want: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)},
 	{value: fine.AddDate(300, 0, 0), from: ",nanos", want: fine, refusal: "out of the range"},

@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ type putter func(v *vector, p unsafe.Pointer) error
 func putterOf(s *shape) (pq.Node, putter, error) {
 	switch t := s.typ; {
 	case t == timeType:
-		node, put := timePutter(s.flags.unit)
+		node, put := timePutter(cmp.Or(s.flags.unit, time.Microsecond))
 		return node, put, nil
 	case t == durationType && s.flags.unit == 0:
 		return nil, nil, errors.New("a duration is stored as an integer; tag it millis, micros or nanos")
@@ -108,13 +109,9 @@ type integer interface {
 
 func putAs[N integer](v *vector, p unsafe.Pointer) error { return v.addNumber(uint64(*(*N)(p))) }
 
-func timePutter(tagged time.Duration) (pq.Node, putter) {
-	if tagged == day {
+func timePutter(unit time.Duration) (pq.Node, putter) {
+	if unit == day {
 		return pq.Date(), putDate
-	}
-	unit := tagged
-	if tagged == 0 {
-		unit = time.Microsecond
 	}
 	stored := map[time.Duration]pq.TimeUnit{
 		time.Millisecond: pq.Millisecond, time.Microsecond: pq.Microsecond, time.Nanosecond: pq.Nanosecond,
@@ -126,10 +123,6 @@ func timePutter(tagged time.Duration) (pq.Node, putter) {
 		seconds, nanoseconds := t.Unix(), uint32(t.Nanosecond())
 		if seconds > most || seconds < -most {
 			return fmt.Errorf("the time %v is out of the range of its unit; tag the field with a larger unit", t)
-		}
-		if tagged == 0 && nanoseconds%1000 != 0 {
-			return fmt.Errorf(`the time %v has nanoseconds; tag the field parquet:",micros" to cut them off, or `+
-				`parquet:",nanos" to keep them`, t.Round(0))
 		}
 		return v.addNumber(uint64(seconds*perSecond + int64(nanoseconds/uint32(unit))))
 	}

@@ -137,12 +137,14 @@ func (n *node) element() *node {
 	return r.children[0]
 }
 
-// child returns the member with a name, or the one whose name differs only in case or in the space around it. It
-// returns nil if there is none.
+// child returns the member with a name, or else the one whose name differs only in case and the space around it, or
+// else also in underscores. It returns nil if there is none.
 func (n *node) child(name string) (found *node, err error) {
+	bare := func(s string) string { return strings.ReplaceAll(strings.TrimSpace(s), "_", "") }
 	for _, same := range []func(string) bool{
 		func(s string) bool { return s == name },
 		func(s string) bool { return strings.EqualFold(strings.TrimSpace(s), strings.TrimSpace(name)) },
+		func(s string) bool { return strings.EqualFold(bare(s), bare(name)) },
 	} {
 		for _, c := range n.children {
 			if !same(c.Name()) {
