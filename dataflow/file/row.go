@@ -43,51 +43,21 @@ func (r *reader) refuseRow(ctx context.Context, cause error, in intake) error {
 	if err != nil {
 		return err
 	}
-	if n == 0 {
-		unread := r.scanner.Unread()
-		if n = bytes.IndexByte(unread, '\n') + 1; n == 0 {
-			n = len(unread)
-		}
-	}
-	r.raw = r.scanner.Take(n)
+	r.raw = r.scanner.TakeRow(n)
 	in.Refuse(cause)
 	return nil
 }
 
-// measureRow buffers the rest of a row and returns its length. It returns 0 if a quoted column is not closed properly
-// within the limit for a line.
+// measureRow is [text.Scanner.MeasureRow] for a text that may still grow.
 func (r *reader) measureRow(ctx context.Context, isOpen bool) (int, error) {
 	patient, cancel := context.WithTimeout(ctx, r.csv.patience)
 	defer cancel()
 
-	for n := 0; ; {
-		rest := r.scanner.Unread()[n:]
-		end := bytes.IndexByte(rest, '\n') + 1
-		isWhole := end > 0 || r.scanner.EOF
-		if end == 0 {
-			end = len(rest)
-		}
-		if n+end > r.scanner.MaxLine+len("\r\n") || isWhole && end == 0 {
-			return 0, nil
-		}
-		if !isWhole {
-			err := r.fillPatiently(ctx, patient)
-			if ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-				return 0, nil
-			} else if err != nil {
-				return 0, err
-			}
-			continue
-		}
-
-		n += end
-		var isBroken bool
-		if isOpen, isBroken = r.csv.ScanQuotes(text.TrimEnd(rest[:end]), isOpen); isBroken {
-			return 0, nil
-		} else if !isOpen {
-			return n, nil
-		}
+	n, err := r.scanner.MeasureRow(isOpen, r.csv.ScanQuotes, func() error { return r.fillPatiently(ctx, patient) })
+	if ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
+		return 0, nil
 	}
+	return n, err
 }
 
 // fillPatiently reads more bytes. It waits for a writer until patient ends.
@@ -163,9 +133,6 @@ func (r *reader) refuseOpenRow(ctx context.Context, in intake) error {
 	return r.refuse(r.scanner.Take(n), errOpenRow, in)
 }
 
-// markBytes is the length of the beginning of a file whose numbers show the decimal marks of its columns.
-const markBytes = 1 << 20
-
 // learnMarks passes the beginning of the text to the decoder, for an ambiguous number in the latest line. Of a followed
 // file it passes only lines above that one, because a replay could find more below it.
 func (r *reader) learnMarks(ctx context.Context) error {
@@ -173,7 +140,7 @@ func (r *reader) learnMarks(ctx context.Context) error {
 	if c.hasSampled {
 		return nil
 	}
-	limit, isWhole := int64(markBytes), r.input.bytes != nil
+	limit, isWhole := int64(plaintext.MarkBytes), r.input.bytes != nil
 	if r.input.tail != nil {
 		limit = min(maxHead, r.scanner.Last.Pos)
 	}

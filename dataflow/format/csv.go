@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"reflect"
 	"sync"
@@ -18,7 +19,7 @@ func CSV[T any](options ...CSVOption) Format[T] {
 
 func newCSV(record reflect.Type, options []CSVOption) *csvFormat {
 	f := &csvFormat{
-		record: record, rows: plaintext.CSV{Comma: ',', NoHeader: true, MultiLine: true, Caller: plaintext.Format},
+		record: record, rows: plaintext.CSV{NoHeader: true, MultiLine: true, Caller: plaintext.Format},
 	}
 	var mistakes []error
 	for _, o := range options {
@@ -29,6 +30,7 @@ func newCSV(record reflect.Type, options []CSVOption) *csvFormat {
 		mistakes = append(mistakes, o(&f.rows))
 	}
 
+	f.delimiter, f.rows.Comma = f.rows.Comma, cmp.Or(f.rows.Comma, ',')
 	invalid := errors.Join(mistakes...)
 
 	var err error
@@ -46,6 +48,7 @@ func newCSV(record reflect.Type, options []CSVOption) *csvFormat {
 type csvFormat struct {
 	record    reflect.Type
 	rows      plaintext.CSV
+	delimiter rune // of the option, or 0
 	columns   []plaintext.Column
 	decoders  sync.Pool // of *plaintext.CSVDecoder, which cache strings and layouts of times
 	encoder   *plaintext.CSVEncoder

@@ -30,17 +30,12 @@ func jsonLines(record reflect.Type) container.Handle {
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			return f.append(dst, reflect.NewAt(record, p).Interface())
 		},
-		Decode: func(line []byte, p unsafe.Pointer) (bool, error) {
-			if len(bytes.TrimSpace(line)) == 0 {
-				return false, nil
-			}
-			return true, f.decode(line, p)
-		},
+		Decode: plaintext.NewJSON(record).DecodeLine,
 	})
 }
 
 // CSVFile returns the format of CSV files that begin with the names of their columns. Fields take their columns as in
-// file.ReadCSV. Quoted columns may have line ends.
+// file.ReadCSV, and without [Delimiter] the header shows the separator. Quoted columns may have line ends.
 func CSVFile[T any](options ...CSVOption) File[T] {
 	return File[T](csvFile(reflect.TypeFor[T](), options))
 }
@@ -48,7 +43,7 @@ func CSVFile[T any](options ...CSVOption) File[T] {
 func csvFile(record reflect.Type, options []CSVOption) container.Handle {
 	f := newCSV(record, options)
 	rows := f.rows
-	rows.NoHeader = false
+	rows.NoHeader, rows.Comma = false, f.delimiter
 	c := lines.Codec{
 		Extension: ".csv", CannotWrite: f.encodeErr, CannotRead: f.decodeErr,
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {

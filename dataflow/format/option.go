@@ -8,7 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
-// A CSVOption is an option of [CSV].
+// A CSVOption is an option of [CSV] and [CSVFile].
 type CSVOption func(*plaintext.CSV) error
 
 // Delimiter sets the character between columns; the default is a comma.
@@ -75,6 +75,23 @@ func NoQuotes() CSVOption {
 func EscapeFormulas() CSVOption {
 	return func(c *plaintext.CSV) error {
 		c.EscapeFormulas = true
+		return nil
+	}
+}
+
+// SkipRepeatedHeaders makes [CSVFile] skip lines that repeat the header, as in files that were concatenated.
+func SkipRepeatedHeaders() CSVOption {
+	return func(c *plaintext.CSV) error {
+		c.Repeats = plaintext.SkipRepeats
+		return nil
+	}
+}
+
+// KeepRepeatedHeaders makes [CSVFile] read every line below the header as a record, even if it has the names of the
+// columns.
+func KeepRepeatedHeaders() CSVOption {
+	return func(c *plaintext.CSV) error {
+		c.Repeats = plaintext.KeepRepeats
 		return nil
 	}
 }

@@ -1,6 +1,7 @@
 package lines
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,11 +17,15 @@ import (
 
 // A decoder reads lines. Its file has the context, so it passes none.
 type decoder struct {
+	file    *io.SectionReader
 	scanner text.Scanner
 	format  text.Format
 	decode  func(line []byte, record unsafe.Pointer) (bool, error)
 	line    []byte             // the latest one
 	at      container.Position // behind it
+
+	csv      *plaintext.CSVDecoder // nil for other formats
+	hasMarks bool                  // learnMarks was called
 }
 
 func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container.Decoder, error) {
@@ -31,12 +36,12 @@ func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container
 		return nil, err
 	}
 
-	d := &decoder{format: format, decode: c.Decode, at: at}
-	d.scanner = text.Scanner{MaxLine: maxRecord, AllowNUL: true}
+	d := &decoder{file: f, format: format, decode: c.Decode, at: at}
+	d.scanner = text.Scanner{MaxLine: maxRecord}
 	if c.NewCSV != nil {
-		csv := c.NewCSV()
-		d.decode, d.scanner.Quoted, d.scanner.EndsInQuotes = csv.Decode, true, csv.EndsInQuotes
-		if err := d.readHeader(f, csv); err != nil {
+		d.csv = c.NewCSV()
+		d.decode, d.scanner.Quoted, d.scanner.EndsInQuotes = d.csv.Decode, true, d.csv.EndsInQuotes
+		if err := d.readHeader(); err != nil {
 			return nil, err
 		}
 	}
@@ -50,17 +55,27 @@ func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container
 // maxPreamble is the number of lines, such as a title, that may stand above a header.
 const maxPreamble = 10
 
-// remedies changes the advice in errors about headers, which is for the options of package file.
+// remedies changes the advice in errors, which is for the options of package file.
 var remedies = strings.NewReplacer(
 	"file.Delimiter", "format.Delimiter",
 	"read with file.NoHeader", "read with format.Lines(format.CSV[T](), \".csv\")",
 	"name its encoding with file.Encoding", "convert it",
+	"name the encoding of the file with file.Encoding", "convert the file",
+	"file.SkipRepeatedHeaders", "format.SkipRepeatedHeaders",
+	"file.KeepRepeatedHeaders", "format.KeepRepeatedHeaders",
+	"; file.Decompress(file.Plain) accepts any bytes", "",
 )
 
+// scanHead returns a scanner for the text of CSV from its start.
+func (d *decoder) scanHead() (*text.Scanner, error) {
+	in, err := openText(d.file, d.format, 0)
+	return &text.Scanner{Input: in, MaxLine: maxRecord, Quoted: true, EndsInQuotes: d.csv.EndsInQuotes}, err
+}
+
 // readHeader gives the header to a decoder of CSV, and moves behind it.
-func (d *decoder) readHeader(f *io.SectionReader, csv *plaintext.CSVDecoder) (err error) {
-	head := d.scanner
-	if head.Input, err = openText(f, d.format, 0); err != nil {
+func (d *decoder) readHeader() error {
+	head, err := d.scanHead()
+	if err != nil {
 		return err
 	}
 	defer head.Input.Close()
@@ -69,7 +84,7 @@ func (d *decoder) readHeader(f *io.SectionReader, csv *plaintext.CSVDecoder) (er
 	for found := false; !found; {
 		line, err := head.NextOrWait(context.Background())
 		if err == nil {
-			found, err = csv.Header(line)
+			found, err = d.csv.Header(line)
 		}
 		switch isTitle := errors.Is(err, plaintext.ErrNotHeader); {
 		case isTitle && len(above) < maxPreamble:
@@ -89,32 +104,83 @@ func (d *decoder) readHeader(f *io.SectionReader, csv *plaintext.CSVDecoder) (er
 }
 
 func (d *decoder) Next(record unsafe.Pointer) (err error) {
-	for ok := false; !ok; {
-		if d.line, err = d.scanner.NextOrWait(context.Background()); errors.Is(err, text.ErrTooLong) {
-			return fmt.Errorf("%s: %w, or a quote is left open", d.where(), errTooLong)
-		} else if err != nil {
-			return err
+	for ok := false; !ok && err == nil; {
+		if ok, err = d.nextLine(record); err == nil || container.IsBadRecord(err) {
+			d.at.Byte, d.at.Row = d.scanner.Pos, d.scanner.Line
 		}
-		if ok, err = d.decode(d.line, record); err != nil {
-			if err = d.explain(err); !container.IsBadRecord(err) {
-				return err
-			}
-			ok = true
-		}
-		d.at.Byte, d.at.Row = d.scanner.Pos, d.scanner.Line
 	}
 	return err
 }
 
-// explain decides whether the error of the latest line concerns others, too.
-func (d *decoder) explain(err error) error {
-	switch {
-	case errors.Is(err, plaintext.ErrOtherHeader):
-		return fmt.Errorf("%s is a second header with the columns in another order", d.where())
-	case errors.Is(err, plaintext.ErrQuotes) && d.scanner.Line > d.scanner.Last.Line+1:
-		return fmt.Errorf("%s: %w; the end of the record is unknown", d.where(), err)
+// nextLine returns false if the next line has no record.
+func (d *decoder) nextLine(record unsafe.Pointer) (ok bool, err error) {
+	switch d.line, err = d.scanner.NextOrWait(context.Background()); {
+	case err == nil:
+		ok, err = d.decode(d.line, record)
+	case errors.Is(err, text.ErrTooLong):
+		const maxRaw = 4 << 10 // bytes in the dead letter
+		d.line, _, _ = bytes.Cut(bytes.Clone(d.scanner.Unread()[:maxRaw]), []byte{'\n'})
+		if err := d.scanner.SkipLine(context.Background()); err != nil {
+			return false, err
+		}
+		err = fmt.Errorf("%w, or a quote is left open", errTooLong)
+	case !errors.Is(err, text.ErrNUL):
+		return false, err
 	}
-	return blame(d.where(), d.line, err)
+	if errors.Is(err, plaintext.ErrUnknownMark) && d.csv != nil && !d.hasMarks {
+		if err := d.learnMarks(); err != nil {
+			return false, err
+		}
+		ok, err = d.decode(d.line, record)
+	}
+	if err != nil {
+		return false, d.refuse(err)
+	}
+	return ok, nil
+}
+
+// learnMarks passes the beginning of the text to the decoder of CSV, for a number such as 1.234.
+func (d *decoder) learnMarks() error {
+	head, err := d.scanHead()
+	if err != nil {
+		return err
+	}
+	defer head.Input.Close()
+	for d.hasMarks = true; head.Pos < plaintext.MarkBytes; {
+		line, err := head.NextOrWait(context.Background())
+		if err == io.EOF || errors.Is(err, text.ErrTooLong) || errors.Is(err, text.ErrCutOff) {
+			break
+		} else if err != nil && !errors.Is(err, text.ErrNUL) {
+			return err
+		}
+		d.csv.LearnMarks(line, false)
+	}
+	return nil
+}
+
+// refuse returns the error of the latest line as that of a record, unless it concerns the rest of the file. After a
+// stray quote, the lines that it seemed to enclose are read again.
+func (d *decoder) refuse(cause error) error {
+	advice := remedies.Replace(cause.Error())
+	switch {
+	case errors.Is(cause, plaintext.ErrOtherHeader), errors.As(cause, &plaintext.FormError{}) && d.scanner.Last.Pos == 0:
+		return fmt.Errorf("%s: %s", d.where(), advice)
+	case errors.Is(cause, plaintext.ErrQuotes) && d.csv != nil:
+		d.scanner.Rewind()
+		n, err := d.scanner.MeasureRow(false, d.csv.ScanQuotes, func() error {
+			if err := d.scanner.Fill(context.Background()); err != io.EOF {
+				return err
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		d.line = d.scanner.TakeRow(n)
+	case advice != cause.Error():
+		cause = errors.New(advice)
+	}
+	return blame(d.where(), d.line, cause)
 }
 
 func (d *decoder) where() string {

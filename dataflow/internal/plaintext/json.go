@@ -1,9 +1,11 @@
 package plaintext
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"strings"
 	"unicode/utf8"
@@ -96,4 +98,46 @@ func findInvalid(v any) error {
 		}
 		return &NotUTF8{where, text}
 	})
+}
+
+var (
+	errSeveral = FormError{Err: errors.New("a JSON value goes on in the next line, but a record is one " +
+		"line; convert the file with jq -c . or, if it is an array, with jq -c '.[]'")}
+	errArray = FormError{Err: errors.New("the line is an array, but a record is one line; convert the " +
+		"file with jq -c '.[]'")}
+)
+
+// DecodeLine is Decode for a line of a file. It returns false if the line is blank.
+func (d *JSON) DecodeLine(line []byte, record unsafe.Pointer) (bool, error) {
+	text := bytes.TrimSpace(line)
+	if len(text) == 0 {
+		return false, nil
+	}
+
+	if err := d.Decode(text, record); err != nil {
+		return false, d.explainLine(text, err)
+	}
+	return true, nil
+}
+
+// explainLine adds the cause to an error if the file has another form or encoding.
+func (d *JSON) explainLine(text []byte, err error) error {
+	if notUTF8 := (*NotUTF8)(nil); errors.As(err, &notUTF8) {
+		return fmt.Errorf("%w; name the encoding of the file with file.Encoding", err)
+	}
+	array := text[0] == '[' && !d.AllowsArray()
+	var value json.RawMessage
+	open := errors.Is(json.NewDecoder(bytes.NewReader(text)).Decode(&value), io.ErrUnexpectedEOF)
+	switch {
+	case open && (array || len(text) == 1):
+		return errSeveral
+	case open:
+		return fmt.Errorf("%w: the line is cut off, or the value goes on in the next line", err)
+	case array:
+		return errArray
+	case bytes.IndexByte(text, '\r') >= 0: // white space in JSON
+		return FormError{Err: fmt.Errorf("%w: %w", err, ErrLoneReturn)}
+	}
+
+	return err
 }

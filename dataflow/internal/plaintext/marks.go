@@ -21,6 +21,9 @@ type shownMark struct {
 	isMixed bool
 }
 
+// MarkBytes is the length of the beginning of a file whose numbers show the decimal marks of its columns.
+const MarkBytes = 1 << 20
+
 // LearnMarks notes the decimal marks of a line. The caller passes the lines of the text in order, from its first.
 // Decode then reads ambiguous numbers with the mark of their column, unless the column has shown both marks. With
 // firstOnly, the first mark of a column is final.

@@ -2,6 +2,7 @@ package text
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,6 +150,43 @@ func (s *Scanner) Take(n int) []byte {
 	s.lastStart, s.start = s.start, s.start+n
 	s.scanned, s.inQuotes = s.start, false
 	return line
+}
+
+// MeasureRow buffers the rest of a row of CSV by calling fill, and returns its length. It returns 0 if a quoted column
+// is not closed properly within the limit for a line.
+func (s *Scanner) MeasureRow(
+	isOpen bool, scanQuotes func(line []byte, wasOpen bool) (isOpen, isBroken bool), fill func() error,
+) (int, error) {
+	for n := 0; ; {
+		rest := s.Unread()[n:]
+		end := bytes.IndexByte(rest, '\n') + 1
+		isWhole := end > 0 || s.EOF
+		if end == 0 {
+			end = len(rest)
+		}
+		if n+end > s.MaxLine+len("\r\n") || isWhole && end == 0 {
+			return 0, nil
+		}
+		if !isWhole {
+			if err := fill(); err != nil {
+				return 0, err
+			}
+			continue
+		}
+
+		n += end
+		var isBroken bool
+		if isOpen, isBroken = scanQuotes(TrimEnd(rest[:end]), isOpen); isBroken {
+			return 0, nil
+		} else if !isOpen {
+			return n, nil
+		}
+	}
+}
+
+// TakeRow is Take for the result of MeasureRow. If that is 0, it takes one line.
+func (s *Scanner) TakeRow(n int) []byte {
+	return s.Take(cmp.Or(n, bytes.IndexByte(s.Unread(), '\n')+1, len(s.Unread())))
 }
 
 // SkipRest skips the buffered part of a line with its end, and ignores quotes. It reports whether
