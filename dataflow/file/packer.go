@@ -56,6 +56,12 @@ func (k *packer) write(b batch, n int) (err error) {
 	if k.current == nil && n > 0 {
 		k.current = k.begin()
 	}
+	if t, s := k.current, k.writer.sink; n > 0 && t.lastOf != nil && s.partition == nil {
+		first := reflect.ValueOf(b.at(0))
+		if ok, err := t.spool.AddAll(t.lastOf, first.UnsafePointer(), first.Type().Elem().Size(), n); ok {
+			return s.wrapPathError("write to", s.dir, err)
+		}
+	}
 	for ; i < n; i++ {
 		switch err := k.current.add(b.at(i)); {
 		case err == nil:

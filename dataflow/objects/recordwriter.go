@@ -70,6 +70,14 @@ func (w *recordWriter) write(
 		w.current = w.collect()
 	}
 	c, late := w.current, int64(0)
+	if len(w.sink.partitions) == 0 && w.choose(first, slices.Min(times)) == nil && !c.last.isLate &&
+		slices.Max(times) < c.last.period.End {
+		if ok, err := c.spool.AddAll(c.last.Part, first, size, len(times)); err != nil {
+			return err
+		} else if ok {
+			times = nil
+		}
+	}
 	for i, at := range times {
 		p := unsafe.Add(first, uintptr(i)*size)
 		err := w.choose(p, at)

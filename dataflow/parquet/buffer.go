@@ -12,23 +12,23 @@ import (
 // An encoder writes the files of one type of records. Several goroutines may use it.
 type encoder struct {
 	*layout
-	shred shredder
+	fields members
 }
 
 func newEncoder(record *shape, codec compress.Codec) (*encoder, error) {
 	var w schemaWalk
-	root, shred := w.group(record, levels{})
+	root, fields := w.group(record, levels{})
 	if len(w.errs) > 0 {
 		return nil, errors.Join(w.errs...)
 	}
 	l, err := newLayout(root, codec)
-	return &encoder{l, shred}, err
+	return &encoder{l, fields}, err
 }
 
 // A buffer has the rows of one row group, by column.
 type buffer struct {
 	layout  *layout
-	shred   shredder
+	fields  members
 	vectors []vector
 	rows    int
 }
@@ -43,8 +43,8 @@ type vector struct {
 	continued                int // values that do not begin a row
 }
 
-func (l *layout) newBuffer(shred shredder) *buffer {
-	b := &buffer{layout: l, shred: shred, vectors: make([]vector, len(l.columns))}
+func (l *layout) newBuffer(fields members) *buffer {
+	b := &buffer{layout: l, fields: fields, vectors: make([]vector, len(l.columns))}
 	for i, c := range l.columns {
 		b.vectors[i].column = c
 	}
@@ -52,16 +52,34 @@ func (l *layout) newBuffer(shred shredder) *buffer {
 }
 
 func (b *buffer) Add(record unsafe.Pointer) error {
-	if err := b.shred(b, record, 0); err != nil {
-		for i := range b.vectors {
-			for v := &b.vectors[i]; max(len(v.definitions), len(v.numbers))-v.continued > b.rows; {
-				v.removeLast()
-			}
-		}
+	if err := b.fields.shred(b, record, 0); err != nil {
+		b.removeUncounted()
 		return err
 	}
 	b.rows++
 	return nil
+}
+
+// AddAll implements [container.BatchBuffer], column by column.
+func (b *buffer) AddAll(first unsafe.Pointer, size uintptr, n int) bool {
+	defer b.removeUncounted()
+	defer func() { _ = recover() }() // MarshalText panics again in Add, whose caller knows the record
+	for i := range b.fields {
+		if !b.fields[i].shredAll(b, first, size, n) {
+			return false
+		}
+	}
+	b.rows += n
+	return true
+}
+
+// removeUncounted removes the values behind the last complete row.
+func (b *buffer) removeUncounted() {
+	for i := range b.vectors {
+		for v := &b.vectors[i]; max(len(v.definitions), len(v.numbers))-v.continued > b.rows; {
+			v.removeLast()
+		}
+	}
 }
 
 // addAbsent adds a null or an empty list to a range of columns.

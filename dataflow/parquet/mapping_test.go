@@ -245,6 +245,28 @@ func TestRefusalLeavesNothing(t *testing.T) {
 	}
 }
 
+// TestAddAll compares batches with single records. A refused batch leaves nothing.
+func TestAddAll(t *testing.T) {
+	b := formatOf[everything]().NewBuffer()
+	for i, change := range []func(rows []everything){
+		func([]everything) {},
+		func(rows []everything) { rows[0].Text, rows[2].Text = "ä"[:1], "ä"[1:] },
+		func(rows []everything) { rows[1].Text = "a\xff" },
+		func(rows []everything) { rows[2].Best = &item{Name: "\xff"} },
+		func([]everything) {},
+	} {
+		rows := samples()
+		change(rows)
+		ok := b.(container.BatchBuffer).AddAll(unsafe.Pointer(&rows[0]), unsafe.Sizeof(rows[0]), len(rows))
+		if ok != reflect.DeepEqual(rows, samples()) {
+			t.Errorf("batch %d: got %v", i, ok)
+		}
+	}
+	if !bytes.Equal(pieceOf(t, b), encode(t, slices.Repeat(samples(), 2)...)) {
+		t.Error("the files differ")
+	}
+}
+
 // TestJoinAndResume joins small pieces and a large one, with a format of another type, and reads from positions.
 func TestJoinAndResume(t *testing.T) {
 	rows := randomRows(42_000)

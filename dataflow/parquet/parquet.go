@@ -78,7 +78,7 @@ func newFormat(record reflect.Type, opts []Option) *container.Format {
 	if f.CannotWrite = errors.Join(invalid, err); f.CannotWrite == nil {
 		var e *encoder
 		e, f.CannotWrite = newEncoder(written, codecs[o.compression])
-		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.shred) }
+		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.fields) }
 		f.Join, f.WriteBytes = e.join, writeBytes
 	}
 	return f

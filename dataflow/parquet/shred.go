@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+	"unicode/utf8"
 	"unsafe"
 
 	pq "github.com/parquet-go/parquet-go"
@@ -65,7 +66,8 @@ func (w *schemaWalk) present(s *shape, at levels) (pq.Node, shredder) {
 	case nullKind:
 		return w.present(s.elem, at)
 	case structKind:
-		return w.group(s, at)
+		node, fields := w.group(s, at)
+		return node, fields.shred
 	case sliceKind:
 		return w.list(s, at)
 	case mapKind:
@@ -74,32 +76,66 @@ func (w *schemaWalk) present(s *shape, at levels) (pq.Node, shredder) {
 	return w.leaf(s, at)
 }
 
-func (w *schemaWalk) group(s *shape, at levels) (pq.Node, shredder) {
-	type member struct {
-		offset uintptr
-		shred  shredder
-		word   int // the column of a number that is copied as it is, or -1
-	}
-	g, members := orderedGroup{Group: pq.Group{}}, make([]member, len(s.fields))
+// A member is a field of a struct that is written.
+type member struct {
+	field
+	shred  shredder
+	column int // its first
+}
+
+func (w *schemaWalk) group(s *shape, at levels) (pq.Node, members) {
+	g, all := orderedGroup{Group: pq.Group{}}, make(members, len(s.fields))
 	for i, f := range s.fields {
+		first := w.columns
 		node, shred := w.node(f.shape, at)
 		g.Group[f.name], g.fields = node, append(g.fields, namedNode{node, f.name})
-		members[i] = member{f.offset, shred, -1}
-		if at == (levels{}) && f.isWord() {
-			members[i].word = w.columns - 1
+		all[i] = member{f, shred, first}
+	}
+	return g, all
+}
+
+type members []member
+
+func (all members) shred(b *buffer, p unsafe.Pointer, repetition byte) error {
+	for i := range all {
+		if err := all[i].shred(b, unsafe.Add(p, all[i].offset), repetition); err != nil {
+			return err
 		}
 	}
-	return g, func(b *buffer, p unsafe.Pointer, repetition byte) error {
-		for i := range members {
-			if m := &members[i]; m.word >= 0 {
-				v := &b.vectors[m.word]
-				v.numbers = append(v.numbers, *(*uint64)(unsafe.Add(p, m.offset)))
-			} else if err := m.shred(b, unsafe.Add(p, m.offset), repetition); err != nil {
-				return err
+	return nil
+}
+
+// shredAll adds a field of n records that are size bytes apart. It returns false if one must be refused.
+func (m *member) shredAll(b *buffer, first unsafe.Pointer, size uintptr, n int) bool {
+	v, first := &b.vectors[m.column], unsafe.Add(first, m.offset)
+	at := func(i int) unsafe.Pointer { return unsafe.Add(first, uintptr(i)*size) }
+	switch numbers, text := v.numbers, v.bytes; {
+	case m.isWord():
+		for i := range n {
+			numbers = append(numbers, *(*uint64)(at(i)))
+		}
+		v.numbers = numbers
+	case m.typ.Kind() == reflect.String && !m.hasText && m.flags.precision == 0:
+		// Strings are UTF-8 if they are so when joined, and none begins within a character.
+		for i := range n {
+			s := *(*string)(at(i))
+			if len(s) > maxValue || s != "" && !utf8.RuneStart(s[0]) {
+				return false
+			}
+			numbers, text = append(numbers, uint64(len(s))), append(text, s...)
+		}
+		if !utf8.Valid(text[len(v.bytes):]) {
+			return false
+		}
+		v.numbers, v.bytes = numbers, text
+	default:
+		for i := range n {
+			if m.shred(b, at(i), 0) != nil {
+				return false
 			}
 		}
-		return nil
 	}
+	return true
 }
 
 // isWord reports whether a shape is a plain number of 64 bits.

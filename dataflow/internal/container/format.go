@@ -46,6 +46,12 @@ type Buffer interface {
 	WritePiece(w io.Writer) error
 }
 
+// A BatchBuffer is a Buffer that takes several records faster than one after the other.
+type BatchBuffer interface {
+	// AddAll copies n records that are size bytes apart. If Add would refuse one, it copies none and returns false.
+	AddAll(first unsafe.Pointer, size uintptr, n int) bool
+}
+
 // A Position is a place between two records of a file. Checkpoints contain it.
 type Position struct {
 	Section int `json:"section,omitempty"`

@@ -82,10 +82,26 @@ func (s *Spool) Add(p *Part, record unsafe.Pointer) error {
 		}
 		return BadRecord{err}
 	}
+	return s.count(p, 1)
+}
+
+// AddAll adds records as a [BatchBuffer] does. If it returns false, the caller must call Add for each.
+func (s *Spool) AddAll(p *Part, first unsafe.Pointer, size uintptr, n int) (bool, error) {
+	if p.buffer == nil {
+		p.buffer = s.format.NewBuffer()
+	}
+	if b, ok := p.buffer.(BatchBuffer); !ok || !b.AddAll(first, size, n) {
+		return false, nil
+	}
+	return true, s.count(p, n)
+}
+
+// count notes new records in the buffer of a part, and keeps the limit.
+func (s *Spool) count(p *Part, records int) error {
 	size := p.buffer.Size()
 	s.buffered += size - p.size
 	p.size = size
-	p.Records++
+	p.Records += int64(records)
 	if s.buffered > s.limit {
 		return s.spill(s.limit / 2)
 	}
