@@ -99,7 +99,7 @@ func (c *commit) makeVisible(ctx context.Context, i int) error {
 		return storeError(fmt.Sprintf("write file %q to", o.Path), c.bucket, err)
 	}
 
-	if err := c.site.Refuse(o.record(), err); err != nil {
+	if err := c.refuse(o.record(), err); err != nil {
 		return err
 	}
 	c.outcomes[i] = dropped

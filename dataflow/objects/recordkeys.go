@@ -3,6 +3,7 @@ package objects
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,10 +13,10 @@ import (
 
 // The keys of a sink of records, below its prefix:
 //
-//	DIR/STEP-STATE-GENERATION-NUMBER-SUBTASK.EXT                   an object
-//	DIR/_SUCCESS                                                   the mark of a complete period
-//	_temporary/STATE/STEP/pieces/GENERATION-NUMBER-SUBTASK/INDEX   a piece of an open object
-//	_temporary/STATE/STEP/periods/END_DIR                          a period that has no mark yet
+//	DIR/STEP-STATE-ID.EXT                   an object; see objectID
+//	DIR/_SUCCESS                            the mark of a complete period
+//	_temporary/STATE/STEP/pieces/ID/INDEX   a piece of an open object
+//	_temporary/STATE/STEP/periods/END_DIR   a period that has no mark yet
 //
 // Readers leave out names that begin with an underscore.
 
@@ -58,8 +59,8 @@ func (o *recordOptions) suffix() string {
 
 // objectID tells the objects of a step and a state directory apart. Those of a writer sort in the order of their
 // records.
-func objectID(p operator.Place, number uint64) string {
-	return fmt.Sprintf("%04d-%08d-%03d", p.Generation, number, p.Subtask)
+func objectID(p operator.Place, o openObject) string {
+	return fmt.Sprintf("%04d-%08d-%08d-%03d", p.Generation, o.checkpoint, o.number, p.Subtask)
 }
 
 func (s *recordSink) objectKey(dir, state, id string) string {
@@ -72,16 +73,17 @@ func (s *recordSink) longestKey(dir string) string {
 	return s.objectKey(dir, strings.Repeat("0", stateAndID), "")
 }
 
-// stateOf returns the state directory that has written an object of a step, or "" for other keys.
-func stateOf(key, step string) string {
+// parseKey returns the state directory and the first checkpoint of an object of a step, or "" for other keys.
+func parseKey(key, step string) (state string, checkpoint uint64) {
 	rest, ok := strings.CutPrefix(key[strings.LastIndexByte(key, '/')+1:], step+"-")
 	if m := stateAndNumbers.FindStringSubmatch(rest); ok && m != nil {
-		return m[1]
+		checkpoint, _ = strconv.ParseUint(m[2], 10, 64)
+		return m[1], checkpoint
 	}
-	return ""
+	return "", 0
 }
 
-var stateAndNumbers = regexp.MustCompile(`^(\w+)-\d{4,}-\d{8,}-\d{3,}\.`)
+var stateAndNumbers = regexp.MustCompile(`^(\w+)-\d{4,}-(\d{8,})-\d{8,}-\d{3,}\.`)
 
 // temporary returns the prefix of the sink's own objects of a kind.
 func (s *recordSink) temporary(state, kind string) string {

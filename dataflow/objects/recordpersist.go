@@ -50,7 +50,7 @@ func (t *recordTransaction) persist(ctx context.Context) (_ []byte, err error) {
 
 	pieces := map[string]*io.SectionReader{} // by key
 	for _, a := range w.roller.roll(t.arrivals(), t.since, t.now, t.barrier) {
-		id := objectID(place, a.number)
+		id := objectID(place, a.openObject)
 		prefix := s.temporary(place.State, "pieces") + id + "/"
 		o := storedObject{s.objectKey(a.dir, place.State, id), a.period, prefix, a.pieces}
 		var spooled []*io.SectionReader

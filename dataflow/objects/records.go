@@ -20,11 +20,11 @@ import (
 
 // Write writes records to objects in a format, exactly once. Their keys are
 //
-//	PREFIX/PARTITIONS/NAME-STATE-GENERATION-NUMBER-SUBTASK.EXTENSION
+//	PREFIX/PARTITIONS/NAME-STATE-GENERATION-CHECKPOINT-NUMBER-SUBTASK.EXTENSION
 //
 // with the name of the step and the identity of the flow's state directory. By default each subtask writes one object
 // for each partition and checkpoint, which appears when the checkpoint is complete. The options are [Prefix],
-// [PartitionByTime], [PartitionBy], [Roll], [MarkSuccess] and [Compress].
+// [PartitionByTime], [PartitionBy], [Roll], [MarkSuccess], [Compress] and [AllowRepeats].
 //
 // A record that the format cannot encode, or whose partition cannot be in a key, is refused; see [dataflow.OnRefused].
 func Write[T any](s dataflow.Stream[T], name string, to Bucket, f format.File[T], opts ...WriteOption) {
@@ -45,6 +45,7 @@ type recordOptions struct {
 	partitions   []partition
 	rolling      rolling
 	marksSuccess bool
+	mayRepeat    bool
 }
 
 // A partition is a level of directories that are named after a value of the records.
@@ -163,6 +164,15 @@ func Roll(size int64, age time.Duration) WriteOption {
 func MarkSuccess() WriteOption {
 	return recordOption(func(o *recordOptions) error {
 		o.marksSuccess = true
+		return nil
+	})
+}
+
+// AllowRepeats lets [Write] resume from an older checkpoint than the latest although the bucket has objects of later
+// ones. Their records are then there twice.
+func AllowRepeats() WriteOption {
+	return recordOption(func(o *recordOptions) error {
+		o.mayRepeat = true
 		return nil
 	})
 }

@@ -114,6 +114,7 @@ type recordTrial struct {
 	tokens  [][]byte // of the latest checkpoint, and of failed ones before it
 	failed  bool     // the latest checkpoint is not durable
 	durable [][]byte
+	kept    []uint64 // if the flow goes back, to the first of them
 	late    atomic.Int64
 }
 
@@ -139,6 +140,9 @@ func (x *recordTrial) restart() (err error) {
 	})
 	s, _ := operator.As[*recordSink](x.sink)
 	ctx, site, r := x.t.Context(), x.site(), operator.Recovery{State: x.state, Restored: x.checkpoint}
+	if x.kept != nil {
+		r.Restored, r.Kept, site.Restored, site.Kept = x.kept[0], x.kept, x.kept[0], x.kept
+	}
 	site.Count = func(name string, n int64) {
 		if name == "late" {
 			x.late.Add(n)
@@ -366,6 +370,64 @@ func TestAnotherRun(t *testing.T) {
 			t.Errorf("got %v, want a permanent error with a remedy", err)
 		}
 		x.opts = append(x.opts, Prefix("other"))
+		x.must(x.restart())
+	})
+}
+
+// wantRemedy checks that an error is permanent and has some advice.
+func wantRemedy(t *testing.T, err error, advice string) {
+	t.Helper()
+	if !operator.IsPermanent(err) || !strings.Contains(err.Error(), advice) {
+		t.Fatalf("got %v, want a permanent error with %q", err, advice)
+	}
+}
+
+// TestGoingBack resumes from a checkpoint with an open object and from a savepoint, and follows the errors' advice.
+func TestGoingBack(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		roll := Roll(1<<20, time.Hour)
+		x, tokens := newRecordTrial(t, b, 1, roll), map[uint64][][]byte{}
+		for i, barrier := range []operator.Barrier{{Savepoint: true}, running, {Last: true}} {
+			x.add(0, i+1)
+			x.complete(barrier)
+			tokens[x.checkpoint] = x.durable
+		}
+		from := func(n uint64, opts ...WriteOption) error {
+			x.durable, x.kept, x.opts = tokens[n], []uint64{n, 3}, append(opts, roll)
+			return x.restart()
+		}
+		wantRemedy(t, from(2), "go back to a savepoint")
+		x.must(from(2, AllowRepeats()))
+		wantRemedy(t, from(1), "Move away the objects of all checkpoints after 1")
+		x.must(from(1, Prefix("other")))
+		x.want(0, "1", "2 3")
+
+		later := slices.Max(slices.Collect(maps.Keys(contentsOf(t, b, ""))))
+		x.must(client(t, b.Store).RemoveObject(t.Context(), b.Name, later, minio.RemoveObjectOptions{}))
+		x.must(from(1))
+		x.add(0, 2, 3, 4)
+		x.complete(running)
+		x.complete(operator.Barrier{Last: true})
+		x.want(0, "1", "2 3 4")
+	})
+}
+
+// TestRefusedObject has a policy that drops records. It must not drop a whole object.
+func TestRefusedObject(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		x := newRecordTrial(t, behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if isPut(r) {
+				answer(http.StatusBadRequest, "XMinioParentIsObject")(w, r, store)
+				return
+			}
+			store.ServeHTTP(w, r)
+		}), 1)
+		x.add(0, 1, 2)
+		x.prepare(running)
+		wantRemedy(t, x.commitAll(), "objects.SkipLost")
+		x.opts = append(x.opts, SkipLost())
 		x.must(x.restart())
 	})
 }

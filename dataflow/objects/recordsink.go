@@ -65,6 +65,15 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 		return err
 	}
 	session := s.files.current()
+	session.refuse = func(_ any, err error) error { // the flow's policy would count the object as one record
+		if !s.files.skipsLost {
+			return operator.Permanent(fmt.Errorf("%w. To go on without its records, use the option objects.SkipLost",
+				err))
+		}
+		site.Count("lost", 1)
+		site.Log.Warn("left out an object that the store refuses", "err", err)
+		return nil
+	}
 	if site.Buffers > 0 {
 		session.smallLimit = min(maxSmall, site.Buffers/8/smallCopies)
 	}
@@ -77,16 +86,15 @@ const claimedKeys = 1000
 // Claim returns an error if the flow would repeat records: because it resumes from an older checkpoint than the latest,
 // or because it starts anew where a step with its name has written.
 func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
-	if n := len(r.Kept); n > 0 && r.Kept[n-1] > r.Restored {
-		return operator.Permanent(fmt.Errorf("%s has the records of checkpoints after %d, up to %d, and the flow "+
-			"would repeat them; resume from the latest checkpoint", s.files.bucket, r.Restored, r.Kept[n-1]))
+	if s.goesBack(r.Restored, r.Kept) {
+		return s.checkNoneAfter(ctx, r)
 	}
 	if r.Restored > 0 {
 		return nil
 	}
 	other, seen := "", 0
 	err := s.files.current().list(ctx, s.files.prefix, func(o minio.ObjectInfo) bool {
-		if state := stateOf(o.Key, s.step); state != "" && state != r.State {
+		if state, _ := parseKey(o.Key, s.step); state != "" && state != r.State {
 			other = o.Key
 		}
 		seen++
@@ -101,6 +109,28 @@ func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
 		return nil // the access key may only write
 	}
 	return err
+}
+
+// goesBack reports whether the flow resumes from an older checkpoint than its latest, and must not repeat records.
+func (s *recordSink) goesBack(restored uint64, kept []uint64) bool {
+	return !s.mayRepeat && len(kept) > 0 && kept[len(kept)-1] > restored
+}
+
+// checkNoneAfter returns an error if the sink has objects that begin after the restored checkpoint.
+func (s *recordSink) checkNoneAfter(ctx context.Context, r operator.Recovery) error {
+	later, its := "", uint64(0)
+	err := s.files.current().list(ctx, s.files.prefix, func(o minio.ObjectInfo) bool {
+		if state, checkpoint := parseKey(o.Key, s.step); state == r.State && checkpoint > r.Restored {
+			later, its = o.Key, checkpoint
+		}
+		return later == ""
+	})
+	if later == "" {
+		return err
+	}
+	return operator.Permanent(fmt.Errorf("%s has the object %q of checkpoint %08d, whose records the flow would "+
+		"repeat. Move away the objects of all checkpoints after %d and the _SUCCESS of their periods, write to "+
+		"another prefix, or use the option objects.AllowRepeats", s.files.bucket, later, its, r.Restored))
 }
 
 // CheckToken returns an error if the sink cannot finish the objects of a token.
@@ -146,13 +176,20 @@ func (s *recordSink) CommitAll(ctx context.Context, _ uint64, outputs []operator
 		}
 		tokens = append(tokens, k)
 	}
+	latest, site := latestTokens(tokens), &session.site
+	for _, k := range latest {
+		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && s.goesBack(site.Restored, site.Kept) {
+			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later records "+
+				"that the flow would repeat; go back to a savepoint, or use the option objects.AllowRepeats",
+				k.Open[0].Key, site.Restored))
+		}
+	}
 	if err := forEach(ctx, len(tokens), func(ctx context.Context, i int) error {
 		return s.commitFinished(ctx, session, tokens[i])
 	}); err != nil {
 		return err
 	}
 
-	latest := latestTokens(tokens)
 	for _, k := range latest {
 		if k.State != session.site.State || k.Generation != session.site.Generation {
 			if err := s.finishOpen(ctx, session, k); err != nil {

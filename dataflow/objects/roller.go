@@ -41,6 +41,8 @@ type openObject struct {
 	isLate bool // its period was complete before its first record; each such record must not become an object
 	size   int64
 	pieces int // in the store
+
+	checkpoint uint64 // that has its first record
 }
 
 // An arrival has the records of a directory in one transaction.
@@ -72,6 +74,7 @@ func (r *roller) roll(arrivals []arrival, since, now time.Time, b operator.Barri
 			if !ok {
 				r.objects++
 				o := openObject{number: r.objects, dir: in.dir, period: in.period, since: since, isLate: in.isLate}
+				o.checkpoint = b.Checkpoint
 				a = action{openObject: o, from: i}
 			}
 			a.size, a.to = a.size+size, i+1

@@ -25,6 +25,8 @@ type session struct {
 	ledger          *ledger
 	abortOldUploads func() // aborts the uploads of earlier attempts; only its first call has an effect
 
+	refuse func(file any, err error) error // decides on a file that the store refuses
+
 	fileSlots chan struct{} // has an element for each file that is being uploaded
 	partSlots chan struct{} // has an element for each part that is being sent
 
@@ -45,7 +47,7 @@ func startSession(ctx context.Context, site operator.Site, o options) (*session,
 	context.AfterFunc(ctx, connections.CloseIdleConnections)
 	s := &session{
 		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutage(site.Wait), smallLimit: maxSmall,
-		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests),
+		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
 	}
 	if site.Buffers > 0 {
 		s.smallLimit = (site.Buffers - requestBytes) / smallCopies

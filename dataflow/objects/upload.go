@@ -83,7 +83,7 @@ func (t *transaction) upload(u *upload) error {
 
 	if isRefusal(err) {
 		u.refused = true
-		return s.site.Refuse(u.record(), u.refusal(err))
+		return s.refuse(u.record(), u.refusal(err))
 	}
 	return storeError(fmt.Sprintf("write file %q to", u.Path), s.bucket, err)
 }
