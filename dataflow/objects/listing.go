@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,7 @@ func (l *listing) Reads(resource string) bool {
 
 func (l *listing) List(ctx context.Context) (files []container.File, err error) {
 	oldest := time.Now().Add(-l.maxAge)
+	var tableErr error
 	err = l.session.Load().list(ctx, l.prefix, func(o minio.ObjectInfo) bool {
 		name := objectName(l.bucket, o.Key)
 		matches, _ := path.Match(l.pattern, path.Base(o.Key))
@@ -67,9 +69,12 @@ func (l *listing) List(ctx context.Context) (files []container.File, err error) 
 		if o.Size > 0 && l.Covers(name) && (matches || l.pattern == "") && isRecent {
 			files = append(files, container.File{Name: name, Version: o.ETag, Size: o.Size})
 		}
-		return true
+		if rest, ok := l.below(o.Key); ok && l.pattern == "" {
+			tableErr = container.CheckNoTable(rest, "use the option objects.Match")
+		}
+		return tableErr == nil
 	})
-	return files, err
+	return files, cmp.Or(err, tableErr)
 }
 
 func (l *listing) Open(f container.File) (container.Input, error) {

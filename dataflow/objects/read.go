@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -44,7 +45,7 @@ func newSource(g *dataflow.Graph, name string, from Place, f container.Handle) *
 }
 
 // Follow lists the objects again after each interval, and reads those that are new, whatever their keys and times are.
-// An object that is replaced is read again. The source never ends.
+// An object that gets another ETag is read again. The source never ends.
 //
 // Checkpoints have the key of each object until it leaves the listing. Delete old objects, or set [MaxAge].
 func Follow[T any](interval time.Duration) dataflow.ReadOption[T] {
@@ -73,6 +74,9 @@ func MaxAge[T any](age time.Duration) dataflow.ReadOption[T] {
 // Match reads only the objects whose names after the last slash match a pattern of [path.Match], such as "*.parquet".
 func Match[T any](pattern string) dataflow.ReadOption[T] {
 	return container.Option[T](packageName, "Match", func(s *container.Source) error {
+		if strings.Contains(pattern, "/") {
+			return fmt.Errorf("%q matches no name, because it has a slash; give the directory to Bucket.At", pattern)
+		}
 		s.Store.(*listing).pattern = pattern
 		_, err := path.Match(pattern, "")
 		return err

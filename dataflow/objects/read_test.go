@@ -154,6 +154,40 @@ func TestListing(t *testing.T) {
 	})
 }
 
+// TestPageIsNoListing has a proxy that answers with a web page. A source that took it for an empty listing would forget
+// its objects, and read them again.
+func TestPageIsNoListing(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		putObjects(t, b, map[string]string{"a": "a"})
+		var hasFailed atomic.Bool
+		near := behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if r.URL.Query().Has("list-type") && !hasFailed.Swap(true) {
+				_, _ = io.WriteString(w, "<!DOCTYPE html><html><body>Back soon</body></html>")
+				return
+			}
+			store.ServeHTTP(w, r)
+		})
+		if splits := started(t, sourceOf(t, near, "", Follow[string](time.Second))); len(splits) != 1 {
+			t.Errorf("got %d splits, want 1", len(splits))
+		}
+	})
+}
+
+func TestDeltaTable(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		s := sourceOf(t, b, "t", Follow[string](time.Nanosecond))
+		started(t, s)
+		putObjects(t, b, map[string]string{"t/a.txt": "a", "t/_delta_log/0.json": "{}"})
+		_, err := s.Splits(t.Context())
+		wantRemedy(t, err, "objects.Match")
+		if splits := started(t, sourceOf(t, b, "t", Match[string]("*.txt"))); len(splits) != 1 {
+			t.Errorf("with the remedy: got %d splits, want 1", len(splits))
+		}
+	})
+}
+
 // TestSlowUpload completes an upload after a later object was listed. Its ETag is not a hash of its content.
 func TestSlowUpload(t *testing.T) {
 	t.Parallel()

@@ -1,9 +1,12 @@
 package objects
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -128,11 +131,32 @@ func (s Store) connect(stall time.Duration) (*minio.Core, *http.Transport, error
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:      credentials.New(keys),
 		Secure:     endpoint.Scheme == "https",
-		Transport:  connections,
+		Transport:  listGuard{connections},
 		Region:     s.Region,
 		MaxRetries: 1, // session.do repeats requests
 	})
 	return client, connections, err
+}
+
+// A listGuard treats a web page in place of a listing as an outage. Proxies send such pages with the status 200, and
+// the client would take them for an empty bucket.
+type listGuard struct{ http.RoundTripper }
+
+func (g listGuard) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := g.RoundTripper.RoundTrip(r)
+	if err != nil || answer.StatusCode != http.StatusOK || !r.URL.Query().Has("list-type") {
+		return answer, err
+	}
+	body := bufio.NewReader(answer.Body)
+	if head, _ := body.Peek(512); bytes.Contains(bytes.ToLower(head), []byte("<html")) {
+		_ = answer.Body.Close()
+		return nil, errors.New("the answer is a web page, and not a listing")
+	}
+	answer.Body = struct {
+		io.Reader
+		io.Closer
+	}{body, answer.Body}
+	return answer, nil
 }
 
 // keys returns the source of the keys for requests. It makes no request.

@@ -121,6 +121,18 @@ func TestRemedies(t *testing.T) {
 	}
 }
 
+func TestDeltaTable(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, dir+"/a.parquet", encode(t, item{}))
+	writeFile(t, dir+"/_delta_log/0.json", []byte("{}"))
+	if _, err := directory(dir).List(t.Context()); !strings.Contains(fmt.Sprint(err), "by a pattern") {
+		t.Errorf("got %v, want a remedy", err)
+	}
+	if files, err := directory(dir + "/*.parquet").List(t.Context()); len(files) != 1 {
+		t.Errorf("with the remedy: got %v, %v", files, err)
+	}
+}
+
 func TestChangedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.parquet")
 	writeFile(t, path, encode(t, item{Name: "a"}))

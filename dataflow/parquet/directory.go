@@ -47,6 +47,9 @@ func (d directory) List(ctx context.Context) (files []container.File, err error)
 		if err != nil || paths.IsPattern(string(d)) {
 			below = filepath.Base(path)
 		}
+		if err := container.CheckNoTable(filepath.ToSlash(below), "name them by a pattern"); err != nil {
+			return nil, err
+		}
 		if below == "." || !container.IsHidden(filepath.ToSlash(below)) {
 			visible = append(visible, path)
 		}

@@ -224,6 +224,7 @@ func (s *Source) Forgotten() (ids []string) {
 func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	s.mu.Lock()
 	known, splits, isRecent := s.listed, s.splits, time.Since(s.listedAt) < s.Every
+	isFirst, log := s.listedAt.IsZero(), s.site.Log
 	s.mu.Unlock()
 	if isRecent {
 		return splits, nil
@@ -236,6 +237,9 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	if len(files) == 0 && !s.Grows() {
 		return nil, operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot "+
 			"or an underscore are left out", s.Store))
+	} else if len(files) == 0 && isFirst {
+		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern", "place",
+			s.Store.String())
 	}
 	listed := make(map[File][]operator.Split, len(files))
 	splits = nil
