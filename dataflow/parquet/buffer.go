@@ -41,6 +41,7 @@ type vector struct {
 	// The levels of all values. Each slice is empty if the column has only the level 0.
 	definitions, repetitions []byte
 	continued                int // values that do not begin a row
+	plainGroups              int // further row groups for which no dictionary is tried
 }
 
 func (l *layout) newBuffer(fields members) *buffer {
@@ -131,7 +132,7 @@ func (b *buffer) Size() (size int) {
 func (b *buffer) reset() {
 	for i := range b.vectors {
 		v := &b.vectors[i]
-		*v = vector{v.column, v.numbers[:0], v.bytes[:0], v.definitions[:0], v.repetitions[:0], 0}
+		*v = vector{v.column, v.numbers[:0], v.bytes[:0], v.definitions[:0], v.repetitions[:0], 0, v.plainGroups}
 	}
 	b.rows = 0
 }

@@ -79,8 +79,12 @@ func (w *pageWriter) writeChunk(file *fileWriter, n *node, v *vector) meta.Colum
 // makeDictionary returns the distinct strings of a vector, and sets the indexes. It returns nil for other types, and as
 // soon as the strings turn out to repeat too seldom.
 func (w *pageWriter) makeDictionary(v *vector) *vector {
-	const sample = 16 << 10
+	const sample, pause = 16 << 10, 3
 	if v.kind != pq.ByteArray || len(v.numbers) == 0 {
+		return nil
+	}
+	if v.plainGroups > 0 {
+		v.plainGroups--
 		return nil
 	}
 	defer clear(w.numbers) // its keys point into the vector
@@ -95,6 +99,7 @@ func (w *pageWriter) makeDictionary(v *vector) *vector {
 			w.numbers[value] = index
 			entries.numbers, entries.bytes = append(entries.numbers, size), append(entries.bytes, value...)
 			if len(entries.bytes) > dictionaryBytes || i >= sample && int(index) > i*3/4 {
+				v.plainGroups = pause
 				return nil
 			}
 		}
