@@ -432,6 +432,25 @@ func TestRefusedObject(t *testing.T) {
 	})
 }
 
+// TestPartitionsInKeys writes partitions with odd values, and reads them back.
+func TestPartitionsInKeys(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		values := []string{"", "..", "50% + more", "NULL", "a/b", "k=v", "ä:\\"}
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			Write(dataflowtest.FromSlice(g, "in", values), "out", b, textLines, PartitionBy("p", strings.Clone))
+		})
+		var out *dataflowtest.Collected[string]
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			fromKey := FromPartition("p", func(line *string, value string) { *line = value })
+			out = dataflowtest.Collect(Read(g, "in", b.At(""), textLines, fromKey), "out")
+		})
+		if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, values) {
+			t.Errorf("got %q, want %q", got, values)
+		}
+	})
+}
+
 func TestRoller(t *testing.T) {
 	start := time.Unix(0, 0)
 	r := roller{rolling: rolling{size: 10, age: time.Minute}}

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
 
 // A recordSink writes records to objects. A finished object is a file of the sink of files, and is committed as those
@@ -65,13 +66,14 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 		return err
 	}
 	session := s.files.current()
-	session.refuse = func(_ any, err error) error { // the flow's policy would count the object as one record
+	session.refuse = func(f any, err error) error { // the flow's policy would count the object as one record
+		key, answer := f.(transfer.File).Path, errors.Unwrap(err)
 		if !s.files.skipsLost {
-			return operator.Permanent(fmt.Errorf("%w. To go on without its records, use the option objects.SkipLost",
-				err))
+			return operator.Permanent(fmt.Errorf("%s refuses the object %q: %w; remove what is in its way or, to go "+
+				"on without its records, use the option objects.SkipLost", s.files.bucket, key, answer))
 		}
 		site.Count("lost", 1)
-		site.Log.Warn("left out an object that the store refuses", "err", err)
+		site.Log.Warn("left out an object that the store refuses", "key", key, "err", answer)
 		return nil
 	}
 	if site.Buffers > 0 {

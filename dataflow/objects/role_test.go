@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -152,5 +153,24 @@ func TestRoleServiceAway(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// TestRoleExpiresEarly has a store that refuses a key before its time, as it does if the machine's clock is behind.
+func TestRoleExpiresEarly(t *testing.T) {
+	newRoleStub(t)
+	onStores(t, func(t *testing.T, b Bucket) {
+		var hasFailed atomic.Bool
+		near := behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if isPut(r) && !hasFailed.Swap(true) {
+				answer(http.StatusBadRequest, "ExpiredToken")(w, r, store)
+				return
+			}
+			store.ServeHTTP(w, r)
+		})
+		x := newRecordTrial(t, withRole(near, ContainerRole), 1)
+		x.add(0, 1)
+		x.complete(running)
+		x.want(0, "1")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,6 +99,9 @@ func (s *session) do(ctx context.Context, request func() error) error {
 	return s.outage.Retry(ctx, request, func(err error) string {
 		if operator.IsUnavailable(err) { // only the source of keys returns such errors
 			return fmt.Sprintf("the keys of %s, whose service does not give them", s.bucket.Store.AccessKey)
+		}
+		if role := s.bucket.Store.AccessKey; codeOf(err) == "ExpiredToken" && strings.HasPrefix(role, rolePrefix) {
+			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", role)
 		}
 		if !isUnavailable(err) {
 			faults++

@@ -245,6 +245,26 @@ func TestKills(t *testing.T) {
 	})
 }
 
+// TestPeriods has no other partitions, so the sink takes whole batches unless they cross the edge of an hour.
+func TestPeriods(t *testing.T) {
+	onStores(t, func(t *testing.T, b objects.Bucket, _ *minio.Client) {
+		const sales = 2500
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			objects.Write(gen.Records(g, "in", sales, saleOf, gen.Splits[sale](1), byTime), "out", b,
+				parquet.Format[sale](), objects.PartitionByTime(time.Hour))
+		})
+		var out *dataflowtest.Collected[sale]
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			hour := objects.FromPartition("hour", func(s *sale, hour string) { s.Region = hour })
+			out = dataflowtest.Collect(objects.Read(g, "in", b.At(""), parquet.Format[sale](), hour), "out")
+		})
+		isMisplaced := func(s sale) bool { return s.Region != fmt.Sprintf("%02d", s.N/1000) }
+		if all := out.Values(); len(all) != sales || slices.ContainsFunc(all, isMisplaced) {
+			t.Errorf("got %d sales, want %d, each in its hour", len(all), sales)
+		}
+	})
+}
+
 // TestStoreAway takes the store from a flow that writes sales and follows them. Both steps name it, and nothing
 // restarts.
 func TestStoreAway(t *testing.T) {
@@ -293,6 +313,9 @@ func TestStoreAway(t *testing.T) {
 
 		var out *dataflowtest.Collected[sale]
 		dataflowtest.Run(t, func(g *dataflow.Graph) { out = dataflowtest.Collect(read(g, direct, "a"), "out") })
+		if len(out.Values()) == 0 {
+			t.Error("the bucket has no sales")
+		}
 		byNumber := func(a, b sale) int { return int(a.N - b.N) }
 		for n, s := range slices.SortedFunc(slices.Values(out.Values()), byNumber) {
 			if s.N != int64(n) {
