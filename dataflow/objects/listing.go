@@ -66,7 +66,7 @@ func (l *listing) List(ctx context.Context) (files []container.File, err error) 
 		name := objectName(l.bucket, o.Key)
 		matches, _ := path.Match(l.pattern, path.Base(o.Key))
 		isRecent := l.maxAge == 0 || o.LastModified.After(oldest)
-		if o.Size > 0 && l.Covers(name) && (matches || l.pattern == "") && isRecent {
+		if !strings.HasSuffix(o.Key, "/") && l.Covers(name) && (matches || l.pattern == "") && isRecent {
 			files = append(files, container.File{Name: name, Version: o.ETag, Size: o.Size})
 		}
 		if rest, ok := l.below(o.Key); ok && l.pattern == "" {

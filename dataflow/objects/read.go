@@ -41,7 +41,9 @@ func newSource(g *dataflow.Graph, name string, from Place, f container.Handle) *
 	if l.bucket.Name == "" {
 		g.Fail(name, errors.New("the bucket has no name"))
 	}
-	return &container.Source{Store: l, Format: f.Format(), Package: packageName, StoreBytes: blockBytes}
+	return &container.Source{
+		Store: l, Format: f.Format(), Package: packageName, StoreBytes: blockBytes, SkipsEmpty: true,
+	}
 }
 
 // Follow lists the objects again after each interval, and reads those that are new, whatever their keys and times are.

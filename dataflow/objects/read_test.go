@@ -141,6 +141,7 @@ func TestListing(t *testing.T) {
 		if !slices.Equal(got, odd) {
 			t.Errorf("got %q, want %q", got, odd)
 		}
+		started(t, sourceOf(t, b, "in/empty"))
 		for want, s := range map[int]dataflow.Source[string]{
 			1010: sourceOf(t, b, "many/", MaxAge[string](time.Hour)),
 			505:  sourceOf(t, b, "", Match[string]("*.1")),

@@ -48,6 +48,9 @@ func (t *recordTransaction) persist(ctx context.Context) (_ []byte, err error) {
 	}
 	defer t.removeFinished()
 
+	if reached := s.reached.Load(); reached != nil && t.barrier.Idle { // its open objects would hold back marks
+		t.barrier.Watermark = max(t.barrier.Watermark, *reached)
+	}
 	pieces := map[string]*io.SectionReader{} // by key
 	for _, a := range w.roller.roll(t.arrivals(), t.since, t.now, t.barrier) {
 		id := objectID(place, a.openObject)

@@ -315,13 +315,14 @@ func TestSuccess(t *testing.T) {
 		x.complete(at(70), operator.Barrier{Watermark: minute(59), Idle: true})
 		x.want(1, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=01/ 61 62")
 
-		// Late records share an object. An idle subtask holds back only the hour in which it has an open one.
+		// Late records share an object. An idle subtask finishes its own when the others have passed the hour.
 		x.add(1, 119)
 		for n := range 2 {
 			x.add(0, n)
 			x.complete(at(130), operator.Barrier{Watermark: minute(59), Idle: true})
 		}
-		x.want(4, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=01/ 61 62")
+		x.want(2, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57",
+			"hour=01/_SUCCESS", "hour=01/ 61 62", "hour=01/ 119")
 		end := operator.Barrier{Watermark: operator.MaxTimestamp, Last: true}
 		x.complete(end, end)
 		x.want(0, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=00/ 0 1",

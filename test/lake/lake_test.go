@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/objects"
 	"github.com/flyball-stream/flyball/dataflow/parquet"
@@ -261,6 +262,32 @@ func TestPeriods(t *testing.T) {
 		isMisplaced := func(s sale) bool { return s.Region != fmt.Sprintf("%02d", s.N/1000) }
 		if all := out.Values(); len(all) != sales || slices.ContainsFunc(all, isMisplaced) {
 			t.Errorf("got %d sales, want %d, each in its hour", len(all), sales)
+		}
+	})
+}
+
+// TestFollowSmallObjects adds objects with one record each. Their event time must complete the hours before it.
+func TestFollowSmallObjects(t *testing.T) {
+	onStores(t, func(t *testing.T, b objects.Bucket, c *minio.Client) {
+		j, err := newJob(actors.Config{Dir: t.TempDir(), Parallelism: 2}, func(g *dataflow.Graph) {
+			follow := objects.Follow[sale](time.Millisecond)
+			archive(objects.Read(g, "in", b.At("in"), format.JSONLines[sale](), follow, byTime), b, "a")
+		})
+		must(t, err)
+		defer j.Close()
+		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+		ended := make(chan error, 1)
+		go func() { ended <- j.Run(ctx) }()
+		defer func() { stop(); t.Log(<-ended) }()
+		for hour, want := range []string{"a/_temporary/", "a/date=1970-01-01/hour=00/_SUCCESS"} {
+			line := strings.NewReader(fmt.Sprintf(`{"At":"1970-01-01T%02d:30:00Z"}`, hour))
+			_, err := c.PutObject(ctx, b.Name, fmt.Sprint("in/", hour), line, line.Size(), minio.PutObjectOptions{})
+			must(t, err)
+			for ; len(keysOf(t, c, b, want)) == 0; <-time.After(50 * time.Millisecond) {
+				if len(ended) > 0 || ctx.Err() != nil {
+					t.Fatalf("the flow has ended without %s", want)
+				}
+			}
 		}
 	})
 }

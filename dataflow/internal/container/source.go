@@ -63,6 +63,7 @@ type Source struct {
 	Every           time.Duration // between listings; 0 for only one
 	Cuts            bool          // each section is a split
 	SkipsUnreadable bool
+	SkipsEmpty      bool // an empty file has no records, in any format
 	Partitions      []Partition
 
 	mu       sync.Mutex

@@ -163,7 +163,8 @@ func (d *decoder) learnMarks() error {
 func (d *decoder) refuse(cause error) error {
 	advice := remedies.Replace(cause.Error())
 	switch {
-	case errors.Is(cause, plaintext.ErrOtherHeader), errors.As(cause, &plaintext.FormError{}) && d.scanner.Last.Pos == 0:
+	case errors.Is(cause, plaintext.ErrOtherHeader),
+		errors.As(cause, &plaintext.FormError{}) && d.scanner.Last.Pos == 0:
 		return fmt.Errorf("%s: %s", d.where(), advice)
 	case errors.Is(cause, plaintext.ErrQuotes) && d.csv != nil:
 		d.scanner.Rewind()
