@@ -36,3 +36,12 @@ func ExampleFile() {
 	// .txt "Bo\n"
 	// .bin "\x02Bo"
 }
+
+// These formats are for objects.Read. Exports that were concatenated have several headers, but in a list of words
+// "word" is a record.
+func ExampleCSVFile() {
+	type entry struct{ Word string }
+	_ = format.CSVFile[entry](format.SkipRepeatedHeaders())
+	_ = format.CSVFile[entry](format.KeepRepeatedHeaders())
+	// Output:
+}

@@ -35,6 +35,7 @@ func archive(bucket objects.Bucket) {
 			objects.PartitionBy("region", func(s Sale) string { return s.Region }),
 			objects.Roll(128<<20, 15*time.Minute),
 			objects.Compress(file.Zstd),
+			objects.AllowRepeats(), // after a start from an older checkpoint
 			objects.MarkSuccess())
 	})
 }

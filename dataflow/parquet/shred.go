@@ -79,8 +79,9 @@ func (w *schemaWalk) present(s *shape, at levels) (pq.Node, shredder) {
 // A member is a field of a struct that is written.
 type member struct {
 	field
-	shred  shredder
-	column int // its first
+	shred    shredder
+	column   int  // its first
+	isCopied bool // it is a number of 64 bits without levels
 }
 
 func (w *schemaWalk) group(s *shape, at levels) (pq.Node, members) {
@@ -89,7 +90,7 @@ func (w *schemaWalk) group(s *shape, at levels) (pq.Node, members) {
 		first := w.columns
 		node, shred := w.node(f.shape, at)
 		g.Group[f.name], g.fields = node, append(g.fields, namedNode{node, f.name})
-		all[i] = member{f, shred, first}
+		all[i] = member{f, shred, first, at == (levels{}) && f.isWord()}
 	}
 	return g, all
 }
@@ -98,7 +99,10 @@ type members []member
 
 func (all members) shred(b *buffer, p unsafe.Pointer, repetition byte) error {
 	for i := range all {
-		if err := all[i].shred(b, unsafe.Add(p, all[i].offset), repetition); err != nil {
+		if m := &all[i]; m.isCopied {
+			v := &b.vectors[m.column]
+			v.numbers = append(v.numbers, *(*uint64)(unsafe.Add(p, m.offset)))
+		} else if err := m.shred(b, unsafe.Add(p, m.offset), repetition); err != nil {
 			return err
 		}
 	}
@@ -110,7 +114,7 @@ func (m *member) shredAll(b *buffer, first unsafe.Pointer, size uintptr, n int) 
 	v, first := &b.vectors[m.column], unsafe.Add(first, m.offset)
 	at := func(i int) unsafe.Pointer { return unsafe.Add(first, uintptr(i)*size) }
 	switch numbers, text := v.numbers, v.bytes; {
-	case m.isWord():
+	case m.isCopied:
 		for i := range n {
 			numbers = append(numbers, *(*uint64)(at(i)))
 		}
