@@ -48,7 +48,8 @@ func (t *recordTransaction) persist(ctx context.Context) (_ []byte, err error) {
 	}
 	defer t.removeFinished()
 
-	if reached := s.reached.Load(); reached != nil && t.barrier.Idle { // its open objects would hold back marks
+	// An idle writer follows the others, or its open objects would hold back marks.
+	if reached := w.session.reached.Load(); reached != nil && t.barrier.Idle {
 		t.barrier.Watermark = max(t.barrier.Watermark, *reached)
 	}
 	pieces := map[string]*io.SectionReader{} // by key

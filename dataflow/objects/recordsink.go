@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 
@@ -28,8 +27,6 @@ type recordSink struct {
 	recordOptions
 	files   sink
 	marking marking // only CommitAll uses it
-	// reached is the watermark of all writers at the latest commit on this host, or nil.
-	reached atomic.Pointer[operator.Timestamp]
 }
 
 // Sharded returns true: each writer has its own objects.
@@ -65,7 +62,6 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 		}
 	}
 	s.marking = marking{}
-	s.reached.Store(nil)
 	if err := s.files.Start(ctx, site); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (s *recordSink) mark(ctx context.Context, session *session, tokens []*recor
 		return err
 	}
 	watermark, isOpen, noted := watermarkOf(latest), map[period]bool{}, s.marking.noted
-	s.reached.Store(&watermark)
+	session.reached.Store(&watermark)
 	for _, k := range latest {
 		for _, o := range k.Open {
 			isOpen[o.Period] = true

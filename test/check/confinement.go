@@ -118,7 +118,7 @@ var allowances = []allowance{
 	{"dataflow/objects/blobskeys.go", []power{clock}, "temporary keys expire"},
 	{"dataflow/objects/blobsrequest.go", []power{lock, clock},
 		"a transport reads a body after its request has failed, and stores refuse a wrong clock"},
-	{"dataflow/objects/session.go", []power{spawn, lock}, "requests run side by side"},
+	{"dataflow/objects/session.go", []power{spawn, lock, atomic}, "requests run side by side"},
 	{"dataflow/objects/sink.go", []power{lock}, "commits use the session of the current attempt"},
 	{"dataflow/objects/listing.go", []power{atomic, clock}, "readers use the current session; objects have an age"},
 	{"dataflow/objects/recordwriter.go", []power{clock}, "objects are rolled by age"},

@@ -158,7 +158,7 @@ func (d *decoder) learnMarks() error {
 	return nil
 }
 
-// refuse returns the error of the latest line as that of a record, unless it concerns the rest of the file. After a
+// refuse returns the error of the latest line as a bad record, unless it concerns the rest of the file. After a
 // stray quote, the lines that it seemed to enclose are read again.
 func (d *decoder) refuse(cause error) error {
 	advice := remedies.Replace(cause.Error())
