@@ -114,6 +114,7 @@ type recordTrial struct {
 	tokens  [][]byte // of the latest checkpoint, and of failed ones before it
 	failed  bool     // the latest checkpoint is not durable
 	durable [][]byte
+	kept    []uint64 // if the flow goes back, to the first of them
 	late    atomic.Int64
 }
 
@@ -139,6 +140,9 @@ func (x *recordTrial) restart() (err error) {
 	})
 	s, _ := operator.As[*recordSink](x.sink)
 	ctx, site, r := x.t.Context(), x.site(), operator.Recovery{State: x.state, Restored: x.checkpoint}
+	if x.kept != nil {
+		r.Restored, r.Kept, site.Restored, site.Kept = x.kept[0], x.kept, x.kept[0], x.kept
+	}
 	site.Count = func(name string, n int64) {
 		if name == "late" {
 			x.late.Add(n)
@@ -311,13 +315,14 @@ func TestSuccess(t *testing.T) {
 		x.complete(at(70), operator.Barrier{Watermark: minute(59), Idle: true})
 		x.want(1, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=01/ 61 62")
 
-		// Late records share an object. An idle subtask holds back only the hour in which it has an open one.
+		// Late records share an object. An idle subtask finishes its own when the others have passed the hour.
 		x.add(1, 119)
 		for n := range 2 {
 			x.add(0, n)
 			x.complete(at(130), operator.Barrier{Watermark: minute(59), Idle: true})
 		}
-		x.want(4, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=01/ 61 62")
+		x.want(2, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57",
+			"hour=01/_SUCCESS", "hour=01/ 61 62", "hour=01/ 119")
 		end := operator.Barrier{Watermark: operator.MaxTimestamp, Last: true}
 		x.complete(end, end)
 		x.want(0, "hour=00/_SUCCESS", "hour=00/ 58 59", "hour=00/ 57", "hour=00/ 0 1",
@@ -367,6 +372,83 @@ func TestAnotherRun(t *testing.T) {
 		}
 		x.opts = append(x.opts, Prefix("other"))
 		x.must(x.restart())
+	})
+}
+
+// wantRemedy checks that an error is permanent and has some advice.
+func wantRemedy(t *testing.T, err error, advice string) {
+	t.Helper()
+	if !operator.IsPermanent(err) || !strings.Contains(err.Error(), advice) {
+		t.Fatalf("got %v, want a permanent error with %q", err, advice)
+	}
+}
+
+// TestGoingBack resumes from a checkpoint with an open object and from a savepoint, and follows the errors' advice.
+func TestGoingBack(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		roll := Roll(1<<20, time.Hour)
+		x, tokens := newRecordTrial(t, b, 1, roll), map[uint64][][]byte{}
+		for i, barrier := range []operator.Barrier{{Savepoint: true}, running, {Last: true}} {
+			x.add(0, i+1)
+			x.complete(barrier)
+			tokens[x.checkpoint] = x.durable
+		}
+		from := func(n uint64, opts ...WriteOption) error {
+			x.durable, x.kept, x.opts = tokens[n], []uint64{n, 3}, append(opts, roll)
+			return x.restart()
+		}
+		wantRemedy(t, from(2), "go back to a savepoint")
+		x.must(from(2, AllowRepeats()))
+		wantRemedy(t, from(1), "Move away the objects of all checkpoints after 1")
+		x.must(from(1, Prefix("other")))
+		x.want(0, "1", "2 3")
+
+		later := slices.Max(slices.Collect(maps.Keys(contentsOf(t, b, ""))))
+		x.must(client(t, b.Store).RemoveObject(t.Context(), b.Name, later, minio.RemoveObjectOptions{}))
+		x.must(from(1))
+		x.add(0, 2, 3, 4)
+		x.complete(running)
+		x.complete(operator.Barrier{Last: true})
+		x.want(0, "1", "2 3 4")
+	})
+}
+
+// TestRefusedObject has a policy that drops records. It must not drop a whole object.
+func TestRefusedObject(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		x := newRecordTrial(t, behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if isPut(r) {
+				answer(http.StatusBadRequest, "XMinioParentIsObject")(w, r, store)
+				return
+			}
+			store.ServeHTTP(w, r)
+		}), 1)
+		x.add(0, 1, 2)
+		x.prepare(running)
+		wantRemedy(t, x.commitAll(), "objects.SkipLost")
+		x.opts = append(x.opts, SkipLost())
+		x.must(x.restart())
+	})
+}
+
+// TestPartitionsInKeys writes partitions with odd values, and reads them back.
+func TestPartitionsInKeys(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, b Bucket) {
+		values := []string{"", "..", "50% + more", "NULL", "a/b", "k=v", "ä:\\"}
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			Write(dataflowtest.FromSlice(g, "in", values), "out", b, textLines, PartitionBy("p", strings.Clone))
+		})
+		var out *dataflowtest.Collected[string]
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			fromKey := FromPartition("p", func(line *string, value string) { *line = value })
+			out = dataflowtest.Collect(Read(g, "in", b.At(""), textLines, fromKey), "out")
+		})
+		if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, values) {
+			t.Errorf("got %q, want %q", got, values)
+		}
 	})
 }
 

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -24,6 +26,10 @@ type session struct {
 	smallLimit      int64 // of smallBytes
 	ledger          *ledger
 	abortOldUploads func() // aborts the uploads of earlier attempts; only its first call has an effect
+
+	refuse func(file any, err error) error // decides on a file that the store refuses
+	// reached is the watermark of all writers of records at the latest commit on this host, or nil.
+	reached atomic.Pointer[operator.Timestamp]
 
 	fileSlots chan struct{} // has an element for each file that is being uploaded
 	partSlots chan struct{} // has an element for each part that is being sent
@@ -45,7 +51,7 @@ func startSession(ctx context.Context, site operator.Site, o options) (*session,
 	context.AfterFunc(ctx, connections.CloseIdleConnections)
 	s := &session{
 		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutage(site.Wait), smallLimit: maxSmall,
-		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests),
+		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
 	}
 	if site.Buffers > 0 {
 		s.smallLimit = (site.Buffers - requestBytes) / smallCopies
@@ -96,6 +102,9 @@ func (s *session) do(ctx context.Context, request func() error) error {
 	return s.outage.Retry(ctx, request, func(err error) string {
 		if operator.IsUnavailable(err) { // only the source of keys returns such errors
 			return fmt.Sprintf("the keys of %s, whose service does not give them", s.bucket.Store.AccessKey)
+		}
+		if role := s.bucket.Store.AccessKey; codeOf(err) == "ExpiredToken" && strings.HasPrefix(role, rolePrefix) {
+			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", role)
 		}
 		if !isUnavailable(err) {
 			faults++

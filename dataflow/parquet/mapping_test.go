@@ -132,6 +132,7 @@ var conversions = []struct {
 	refusal  string
 }{
 	{value: 7, from: "amount", want: int8(7)},
+	{value: 7, from: "order_id", to: "OrderID,optional", want: 7},
 	{value: 7, from: "price", want: 0, refusal: `no column Amount; its columns are "price"`},
 	{value: 7, from: "price", to: ",optional", want: 0, refusal: "no column for any field"},
 	{value: (*int)(nil), want: 0, refusal: "it is null; make the field a pointer"},
@@ -173,8 +174,8 @@ var conversions = []struct {
 	{value: UUID{15: 1}, want: "00000000-0000-0000-0000-000000000001"},
 	{value: "\xff", want: "", refusal: "is not UTF-8"},
 	{value: time.Time{}, want: (*time.Time)(nil)},
-	{value: fine, want: fine, refusal: "has nanoseconds"},
-	{value: fine, from: ",micros", want: fine.Truncate(time.Microsecond).UTC()},
+	{value: fine, want: fine.Truncate(time.Microsecond).UTC()},
+	{value: fine, from: ",millis", want: fine.Truncate(time.Millisecond).UTC()},
 	{value: fine, from: ",nanos", want: fine.UTC()},
 	{value: fine, from: ",date", want: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)},
 	{value: fine.AddDate(300, 0, 0), from: ",nanos", want: fine, refusal: "out of the range"},
@@ -241,6 +242,28 @@ func TestRefusalLeavesNothing(t *testing.T) {
 	}
 	if got, err := decode[nested](pieceOf(t, b), container.Position{}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %d rows and the error %v, want the %d good ones", len(got), err, len(want))
+	}
+}
+
+// TestAddAll compares batches with single records. A refused batch leaves nothing.
+func TestAddAll(t *testing.T) {
+	b := formatOf[everything]().NewBuffer()
+	for i, change := range []func(rows []everything){
+		func([]everything) {},
+		func(rows []everything) { rows[0].Text, rows[2].Text = "ä"[:1], "ä"[1:] },
+		func(rows []everything) { rows[1].Text = "a\xff" },
+		func(rows []everything) { rows[2].Best = &item{Name: "\xff"} },
+		func([]everything) {},
+	} {
+		rows := samples()
+		change(rows)
+		ok := b.(container.BatchBuffer).AddAll(unsafe.Pointer(&rows[0]), unsafe.Sizeof(rows[0]), len(rows))
+		if ok != reflect.DeepEqual(rows, samples()) {
+			t.Errorf("batch %d: got %v", i, ok)
+		}
+	}
+	if !bytes.Equal(pieceOf(t, b), encode(t, slices.Repeat(samples(), 2)...)) {
+		t.Error("the files differ")
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/objects"
 	"github.com/flyball-stream/flyball/dataflow/parquet"
@@ -245,6 +246,52 @@ func TestKills(t *testing.T) {
 	})
 }
 
+// TestPeriods has no other partitions, so the sink takes whole batches unless they cross the edge of an hour.
+func TestPeriods(t *testing.T) {
+	onStores(t, func(t *testing.T, b objects.Bucket, _ *minio.Client) {
+		const sales = 2500
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			objects.Write(gen.Records(g, "in", sales, saleOf, gen.Splits[sale](1), byTime), "out", b,
+				parquet.Format[sale](), objects.PartitionByTime(time.Hour))
+		})
+		var out *dataflowtest.Collected[sale]
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			hour := objects.FromPartition("hour", func(s *sale, hour string) { s.Region = hour })
+			out = dataflowtest.Collect(objects.Read(g, "in", b.At(""), parquet.Format[sale](), hour), "out")
+		})
+		isMisplaced := func(s sale) bool { return s.Region != fmt.Sprintf("%02d", s.N/1000) }
+		if all := out.Values(); len(all) != sales || slices.ContainsFunc(all, isMisplaced) {
+			t.Errorf("got %d sales, want %d, each in its hour", len(all), sales)
+		}
+	})
+}
+
+// TestFollowSmallObjects adds objects with one record each. Their event time must complete the hours before it.
+func TestFollowSmallObjects(t *testing.T) {
+	onStores(t, func(t *testing.T, b objects.Bucket, c *minio.Client) {
+		j, err := newJob(actors.Config{Dir: t.TempDir(), Parallelism: 2}, func(g *dataflow.Graph) {
+			follow := objects.Follow[sale](time.Millisecond)
+			archive(objects.Read(g, "in", b.At("in"), format.JSONLines[sale](), follow, byTime), b, "a")
+		})
+		must(t, err)
+		defer j.Close()
+		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+		ended := make(chan error, 1)
+		go func() { ended <- j.Run(ctx) }()
+		defer func() { stop(); t.Log(<-ended) }()
+		for hour, want := range []string{"a/_temporary/", "a/date=1970-01-01/hour=00/_SUCCESS"} {
+			line := strings.NewReader(fmt.Sprintf(`{"At":"1970-01-01T%02d:30:00Z"}`, hour))
+			_, err := c.PutObject(ctx, b.Name, fmt.Sprint("in/", hour), line, line.Size(), minio.PutObjectOptions{})
+			must(t, err)
+			for ; len(keysOf(t, c, b, want)) == 0; <-time.After(50 * time.Millisecond) {
+				if len(ended) > 0 || ctx.Err() != nil {
+					t.Fatalf("the flow has ended without %s", want)
+				}
+			}
+		}
+	})
+}
+
 // TestStoreAway takes the store from a flow that writes sales and follows them. Both steps name it, and nothing
 // restarts.
 func TestStoreAway(t *testing.T) {
@@ -293,6 +340,9 @@ func TestStoreAway(t *testing.T) {
 
 		var out *dataflowtest.Collected[sale]
 		dataflowtest.Run(t, func(g *dataflow.Graph) { out = dataflowtest.Collect(read(g, direct, "a"), "out") })
+		if len(out.Values()) == 0 {
+			t.Error("the bucket has no sales")
+		}
 		byNumber := func(a, b sale) int { return int(a.N - b.N) }
 		for n, s := range slices.SortedFunc(slices.Values(out.Values()), byNumber) {
 			if s.N != int64(n) {

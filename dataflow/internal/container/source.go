@@ -63,6 +63,7 @@ type Source struct {
 	Every           time.Duration // between listings; 0 for only one
 	Cuts            bool          // each section is a split
 	SkipsUnreadable bool
+	SkipsEmpty      bool // an empty file has no records, in any format
 	Partitions      []Partition
 
 	mu       sync.Mutex
@@ -224,6 +225,7 @@ func (s *Source) Forgotten() (ids []string) {
 func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	s.mu.Lock()
 	known, splits, isRecent := s.listed, s.splits, time.Since(s.listedAt) < s.Every
+	isFirst, log := s.listedAt.IsZero(), s.site.Log
 	s.mu.Unlock()
 	if isRecent {
 		return splits, nil
@@ -236,6 +238,9 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	if len(files) == 0 && !s.Grows() {
 		return nil, operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot "+
 			"or an underscore are left out", s.Store))
+	} else if len(files) == 0 && isFirst {
+		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern", "place",
+			s.Store.String())
 	}
 	listed := make(map[File][]operator.Split, len(files))
 	splits = nil
