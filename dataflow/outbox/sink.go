@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -76,7 +77,7 @@ func (s *sink) open(p operator.Place) *writer {
 		sink: s, site: s.site, limit: limit,
 		open: transaction{
 			State: p.State, Step: p.Step, Generation: p.Generation, Subtask: p.Subtask, Header: s.header,
-			spare: make(chan []byte, piecesInLimit/2),
+			Salt: rand.Uint32(), spare: make(chan []byte, piecesInLimit/2),
 		},
 	}
 	if s.files == nil || s.site.Host == "" {

@@ -17,6 +17,7 @@ type transaction struct {
 	State, Step string
 	Generation  uint64
 	Subtask     int
+	Salt        uint32 // random for each writer, because a copy of a state directory repeats the generations
 	Number      uint64 // among the transactions of the writer
 	Header      []byte
 	Spilled     int // pieces in the store
@@ -31,11 +32,11 @@ const tokenMagic = "outbox 1\n"
 // attemptID begins the IDs of all pieces of a step in an attempt. Those of later attempts sort after them.
 func attemptID(state, step string, generation uint64) string {
 	sum := sha256.Sum256([]byte(state + "/" + step))
-	return fmt.Sprintf("%x-%016x", sum[:12], generation)
+	return fmt.Sprintf("%x-%016x", sum[:8], generation)
 }
 
 func (x *transaction) id() string {
-	return fmt.Sprintf("%s-%x-%x", attemptID(x.State, x.Step, x.Generation), x.Subtask, x.Number)
+	return fmt.Sprintf("%s-%x-%x-%x", attemptID(x.State, x.Step, x.Generation), x.Salt, x.Subtask, x.Number)
 }
 
 func (x *transaction) pieceID(i int) string { return fmt.Sprintf("%s-%x", x.id(), i) }
