@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,11 +30,12 @@ const (
 
 // A client sends the requests of one attempt.
 type client struct {
-	to     Endpoint
-	header http.Header
-	site   operator.Site
-	outage *remote.Outage
-	http   http.Client
+	to       Endpoint
+	header   http.Header
+	refusing []int
+	site     operator.Site
+	outage   *remote.Outage
+	http     http.Client
 
 	mu        sync.Mutex
 	notBefore time.Time // from Retry-After; it holds for all requests
@@ -98,13 +100,14 @@ func (c *client) try(ctx context.Context, id string, body []byte) error {
 	switch code := r.StatusCode; {
 	case code/100 == 2:
 		return nil
-	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge,
-		code == http.StatusUnprocessableEntity:
+	case slices.Contains(c.refusing, code):
 		return refusal{fmt.Errorf("%s answers %s: %q", q.URL.Host, status, answer[:min(len(answer), maxQuoted)])}
 	case code/100 == 3:
 		status += "; this redirect is not followed, so name the final URL"
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		status += "; check the token and the secret"
+	case code/100 == 4 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests:
+		status += "; check the URL, or if the record is the cause, use the option http.RefuseOn"
 	}
 	c.obey(r.Header.Get("Retry-After"))
 	return fmt.Errorf("the receiver %s, which answers %s", q.URL.Host, status)
@@ -126,6 +129,7 @@ func (c *client) newRequest(ctx context.Context, id string, body []byte) (*http.
 	}
 
 	q.Header = c.header.Clone()
+	q.Host = cmp.Or(q.Header.Get("Host"), q.Host)
 	q.Header.Set("Content-Type", cmp.Or(q.Header.Get("Content-Type"), "application/json"))
 	q.Header.Set("Idempotency-Key", id)
 	if c.to.TokenHeader != "" {

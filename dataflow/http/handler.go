@@ -60,13 +60,22 @@ func (r *reader) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		r.pending.Add(-taken.bytes)
 	}
 	if e != nil {
-		r.source.site.Count("answered_"+strconv.Itoa(e.status), 1)
+		r.report(e)
 		e.write(w)
 		return
 	}
 	w.Header().Set("Content-Length", "0")
 	w.WriteHeader(http.StatusAccepted)
 	_ = control.Flush()
+}
+
+// report counts a rejection, and logs one of each status in a minute. Few senders show the answer to anyone.
+func (r *reader) report(e *rejection) {
+	r.source.site.Count("answered_"+strconv.Itoa(e.status), 1)
+	minute := time.Now().Unix() / 60
+	if last, _ := r.logged.Swap(e.status, minute); last != minute && e != errAbsent {
+		r.source.site.Log.Warn("a webhook is turned away", "status", e.status, "why", fmt.Sprintf("%.200s", e.reason))
+	}
 }
 
 func (r *reader) await(q *request) *rejection {
@@ -103,7 +112,7 @@ func (r *reader) receive(w http.ResponseWriter, q *http.Request, into *request) 
 	if into.body, err = r.source.decode(body); err != nil {
 		return &rejection{http.StatusBadRequest, err.Error()}
 	}
-	into.id, into.header = l.idOf(q.Header), l.keptHeaders(q.Header)
+	into.id, into.header = toUTF8(l.idOf(q.Header)), l.keptHeaders(q.Header)
 	return nil
 }
 

@@ -3,6 +3,7 @@ package http
 import (
 	"cmp"
 	"crypto/hmac"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
@@ -26,7 +28,7 @@ type Listener struct {
 
 	// Secret has the keys of signatures. They are those of Standard Webhooks, unless SignatureHeader is set.
 	Secret secret.Ref `help:"key of signatures, as env:NAME or @FILE"`
-	// SignatureHeader names a header with the HMAC-SHA256 of the body in hex, which may follow "sha256=".
+	// SignatureHeader names a header with the HMAC-SHA256 of the body in hex or base64, which may follow "sha256=".
 	// Such a signature covers no time, so MaxAge does not apply.
 	SignatureHeader string        `help:"header with the HMAC-SHA256 of the body, such as X-Hub-Signature-256"`
 	MaxAge          time.Duration `help:"how far the time of a signature may be from now; 0 = 5m"`
@@ -36,7 +38,7 @@ type Listener struct {
 	Key             string        `help:"PEM file of its private key"`
 
 	// IDHeader names the header by which repeated requests are known. The default is the first of Webhook-Id,
-	// X-GitHub-Delivery and Idempotency-Key that a request has.
+	// Svix-Id, X-GitHub-Delivery and Idempotency-Key that a request has.
 	IDHeader string        `help:"header with the ID of a request"`
 	Remember time.Duration `help:"time for which a repeated ID is dropped; 0 = 24h, negative = never"`
 	// Headers names the headers that [Webhook.Header] gets, separated by commas.
@@ -106,14 +108,18 @@ func (l *Listener) verify(keys [][]byte, h http.Header, body []byte, now time.Ti
 		return nil
 	}
 	if l.SignatureHeader != "" {
-		got, err := hex.DecodeString(strings.TrimPrefix(h.Get(l.SignatureHeader), "sha256="))
+		text := strings.TrimPrefix(h.Get(l.SignatureHeader), "sha256=")
+		got, err := hex.DecodeString(text)
+		if err != nil {
+			got, err = base64.StdEncoding.DecodeString(text)
+		}
 		if err != nil || !slices.ContainsFunc(keys, func(k []byte) bool { return hmac.Equal(mac(k, "", body), got) }) {
 			return fmt.Errorf("the header %s lacks a valid signature", l.SignatureHeader)
 		}
 		return nil
 	}
 
-	id, timestamp := h.Get(headerID), h.Get(headerTimestamp)
+	id, timestamp := standardHeader(h, headerID), standardHeader(h, headerTimestamp)
 	seconds, err := strconv.ParseInt(timestamp, 10, 40)
 	if err != nil || id == "" {
 		return fmt.Errorf("the request lacks a valid %s or %s", headerID, headerTimestamp)
@@ -122,7 +128,7 @@ func (l *Listener) verify(keys [][]byte, h http.Header, body []byte, now time.Ti
 		return fmt.Errorf("the header %s is more than %v from now", headerTimestamp, l.MaxAge)
 	}
 	for _, want := range sign(keys, id, timestamp, body) {
-		for got := range strings.FieldsSeq(h.Get(headerSignature)) {
+		for got := range strings.FieldsSeq(standardHeader(h, headerSignature)) {
 			if hmac.Equal([]byte(got), []byte(want)) {
 				return nil
 			}
@@ -135,7 +141,7 @@ func (l *Listener) idOf(h http.Header) string {
 	if l.IDHeader != "" {
 		return h.Get(l.IDHeader)
 	}
-	return cmp.Or(h.Get(headerID), h.Get("X-GitHub-Delivery"), h.Get("Idempotency-Key"))
+	return cmp.Or(standardHeader(h, headerID), h.Get("X-GitHub-Delivery"), h.Get("Idempotency-Key"))
 }
 
 // keptHeaders returns the headers that a record keeps, or nil.
@@ -146,8 +152,25 @@ func (l *Listener) keptHeaders(h http.Header) (kept map[string]string) {
 			if kept == nil {
 				kept = map[string]string{}
 			}
-			kept[name] = strings.Join(values, ", ")
+			kept[name] = toUTF8(strings.Join(values, ", "))
 		}
 	}
 	return kept
+}
+
+// standardHeader returns a header of Standard Webhooks, which Svix sends under names of its own.
+func standardHeader(h http.Header, name string) string {
+	return cmp.Or(h.Get(name), h.Get(strings.Replace(name, "Webhook", "Svix", 1)))
+}
+
+// toUTF8 converts the value of a header from Latin-1, which Python sends, unless it is UTF-8. Sinks would refuse it.
+func toUTF8(value string) string {
+	if utf8.ValidString(value) {
+		return value
+	}
+	var text []byte
+	for _, c := range []byte(value) {
+		text = utf8.AppendRune(text, rune(c))
+	}
+	return string(text)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
@@ -66,6 +67,12 @@ func Header(name, value string) PostOption {
 	return postOption(func(p *poster) { p.header.Add(name, value) })
 }
 
+// RefuseOn makes answers with these statuses refuse the record, as 400 does. Otherwise they are repeated without end.
+// It is for receivers that answer a repetition with 409, or a record about something that is gone with 404.
+func RefuseOn(statuses ...int) PostOption {
+	return postOption(func(p *poster) { p.refusing = append(p.refusing, statuses...) })
+}
+
 // AtOnce sends records without waiting for their checkpoint. After a failure some are sent again under new idempotency
 // keys, so the flow cannot be [dataflow.ExactlyOnce].
 func AtOnce() PostOption { return postOption(func(p *poster) { p.isAtOnce = true }) }
@@ -83,6 +90,7 @@ func newPoster(
 	g *dataflow.Graph, name string, to Endpoint, parallelism int, opts []PostOption,
 ) (p *poster, others []dataflow.Option) {
 	p = &poster{to: to, layout: layout{Lanes: 8, Batch: 1}, header: http.Header{}}
+	p.refusing = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
 	for _, o := range opts {
 		if own, ok := o.(postOption); ok {
 			own(p)
@@ -107,6 +115,9 @@ func (p *poster) checkOptions() error {
 	}
 	if p.layout.Batch < 1 {
 		return fmt.Errorf("option Batch: %d; want 1 or more", p.layout.Batch)
+	}
+	if slices.Min(p.refusing) < 300 || slices.Max(p.refusing) > 599 {
+		return errors.New("option RefuseOn: want statuses from 300 to 599")
 	}
 	for name, values := range p.header {
 		for _, value := range values {

@@ -251,7 +251,7 @@ func TestRedirectKeepsTokenAtHome(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := &receiver{before: func(w nethttp.ResponseWriter, q *nethttp.Request, _ []event) bool {
 			isFirst := q.URL.Host == "receiver.test"
-			if got := q.Header.Get("X-Key"); (got == "t") != isFirst || q.Referer() != "" {
+			if got := q.Header.Get("X-Key"); (got == "t") != isFirst || q.Referer() != "" || (q.Host == "h") != isFirst {
 				t.Errorf("%s got %v", q.URL, q.Header)
 			}
 			if isFirst {
@@ -261,7 +261,7 @@ func TestRedirectKeepsTokenAtHome(t *testing.T) {
 			return isFirst
 		}}
 		to := http.Endpoint{URL: string(secretFile(t, inMemory.URL)), Token: secretFile(t, "t"), TokenHeader: "X-Key"}
-		must(t, start(t, slow(""), r.post(10, to)).wait())
+		must(t, start(t, slow(""), r.post(10, to, http.Header("Host", "h"))).wait())
 		r.want(t, 10)
 	})
 }
@@ -294,7 +294,7 @@ func TestRetryAfterAndNewToken(t *testing.T) {
 
 // TestRefused follows the remedy of a refused record, and changes the options meanwhile.
 func TestRefused(t *testing.T) {
-	for _, status := range []int{400, 413, 422} {
+	for _, status := range []int{400, 409, 413, 422} {
 		virtual.Test(t, func(t *testing.T) {
 			r := &receiver{before: func(w nethttp.ResponseWriter, _ *nethttp.Request, events []event) bool {
 				if len(events) > 2 {
@@ -306,9 +306,9 @@ func TestRefused(t *testing.T) {
 				}
 				return true
 			}}
-			cfg := slow(t.TempDir())
-			wantError(t, start(t, cfg, r.post(30, inMemory, http.Batch(9), http.Concurrency(1))).wait(), "not 29")
-			must(t, start(t, cfg, r.post(30, inMemory, dataflow.OnRefused(dataflow.Drop))).wait())
+			cfg, on := slow(t.TempDir()), http.RefuseOn(409)
+			wantError(t, start(t, cfg, r.post(30, inMemory, on, http.Batch(9), http.Concurrency(1))).wait(), "not 29")
+			must(t, start(t, cfg, r.post(30, inMemory, on, dataflow.OnRefused(dataflow.Drop))).wait())
 			r.want(t, 29)
 			if r.repeats == 0 {
 				t.Error("the second run has repeated nothing")
@@ -337,6 +337,43 @@ func TestStopWhileAway(t *testing.T) {
 		r.isAway.Store(false)
 		must(t, start(t, cfg, r.post(100, inMemory)).wait())
 		r.want(t, 100)
+	})
+}
+
+// TestCopyOfState resumes from a state directory, and then from its backup with other records.
+func TestCopyOfState(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, dir, backup := new(receiver), t.TempDir(), t.TempDir()
+		run := func(dir string) {
+			j := start(t, slow(dir), func(g *dataflow.Graph) {
+				in := gen.Records(g, "in", -1, func(int64) event { return event{Text: dir} }, gen.Rate[event](10))
+				http.PostJSON(in, "out", inMemory, keyOf, http.WithTransport(r))
+			})
+			time.Sleep(5 * time.Second)
+			must(t, j.stop())
+		}
+		run(dir)
+		must(t, os.CopyFS(backup, os.DirFS(dir)))
+		run(dir)
+		run(backup)
+		must(t, r.err)
+	})
+}
+
+// TestLongOutage outlasts the timeouts of several checkpoints.
+func TestLongOutage(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, cfg := new(receiver), slow("")
+		cfg.CheckpointTimeout = 10 * time.Second
+		r.isAway.Store(true)
+		j := start(t, cfg, r.post(100, inMemory))
+		time.Sleep(2 * time.Minute)
+		r.isAway.Store(false)
+		must(t, j.wait())
+		r.want(t, 100)
+		if stats := j.Stats(); stats.Restarts() > 0 {
+			t.Errorf("%d restarts", stats.Restarts())
+		}
 	})
 }
 

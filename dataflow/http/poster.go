@@ -23,6 +23,7 @@ type poster struct {
 	to            Endpoint
 	header        http.Header
 	layout        layout
+	refusing      []int // statuses
 	isAtOnce      bool
 	allowsRepeats bool
 	transport     http.RoundTripper // nil except in tests
@@ -47,7 +48,7 @@ func (p *poster) Start(ctx context.Context, site operator.Site) error {
 	transport.MaxIdleConnsPerHost = maxLanes
 	context.AfterFunc(ctx, transport.CloseIdleConnections)
 
-	c := &client{to: p.to, header: p.header, site: site, outage: remote.NewOutage(site.Wait)}
+	c := &client{to: p.to, header: p.header, refusing: p.refusing, site: site, outage: remote.NewOutage(site.Wait)}
 	c.http = http.Client{Transport: cmp.Or[http.RoundTripper](p.transport, transport), CheckRedirect: c.checkRedirect}
 	p.client = c
 	_, err = c.newRequest(ctx, "", nil) // reads the secrets

@@ -1,6 +1,7 @@
 package http_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -8,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	nethttp "net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -101,7 +104,7 @@ func TestRequests(t *testing.T) {
 	a, dir := freeAddress(t), t.TempDir()
 	l := http.Listener{Address: a, MaxBody: 100, Headers: "X-Event, X-Other"}
 	stop := listen(t, dir, l)
-	wantStatus(t, "an ID", post(a, `{"N":1}`, "Idempotency-Key", "a", "x-event", "push"), 202)
+	wantStatus(t, "an ID", post(a, `{"N":1}`, "Idempotency-Key", "a", "x-event", "p\xfcsh"), 202)
 	wantStatus(t, "the same ID", post(a, `{"N":-1}`, "Idempotency-Key", "a"), 202)
 	wantStatus(t, "no ID", post(a, `{"N":2}`), 202)
 	wantStatus(t, "no ID again", post(a, `{"N":3}`), 202)
@@ -116,7 +119,7 @@ func TestRequests(t *testing.T) {
 	wantStatus(t, "long chunks", send("POST", a, io.MultiReader(strings.NewReader(long))), 413)
 	wantStatus(t, "gzip", post(a, `{}`, "Content-Encoding", "gzip"), 415)
 	got := stop()
-	if len(got) != 3 || got[0].ID != "a" || got[0].Header["X-Event"] != "push" || got[1].Body.N != 2 {
+	if len(got) != 3 || got[0].ID != "a" || got[0].Header["X-Event"] != "püsh" || got[1].Body.N != 2 {
 		t.Errorf("got %+v", got)
 	}
 
@@ -147,6 +150,8 @@ func TestSignatures(t *testing.T) {
 	stop := listen(t, "", http.Listener{Address: a, Secret: secretFile(t, keys)})
 	wantStatus(t, "the old key", post(a, body, standard("old", 0)...), 202)
 	wantStatus(t, "the new key", post(a, body, standard("newer", 0)...), 202)
+	svix := strings.Split(strings.ReplaceAll(strings.Join(standard("old", 0), "\n"), "webhook-", "svix-"), "\n")
+	wantStatus(t, "the first again, from Svix", post(a, body, svix...), 202)
 	wantStatus(t, "another key", post(a, body, standard("other", 0)...), 401)
 	wantStatus(t, "other bytes", post(a, `{"N":1}`, standard("old", 0)...), 401)
 	wantStatus(t, "too old", post(a, body, standard("old", 6*time.Minute)...), 401)
@@ -163,6 +168,7 @@ func TestSignatures(t *testing.T) {
 	})
 	wantStatus(t, "HMAC", post(a, body, header, signature, "Authorization", "Bearer t"), 202)
 	wantStatus(t, "HMAC of other bytes", post(a, `{}`, header, signature, "Authorization", "Bearer t"), 401)
+	wantStatus(t, "base64", post(a, body, header, encode(hmacOf("a key", body)), "Authorization", "Bearer t"), 202)
 	wantStatus(t, "no HMAC", post(a, body, "Authorization", "Bearer t"), 401)
 	wantStatus(t, "another token", post(a, body, header, signature, "Authorization", "Bearer u"), 401)
 }
@@ -173,6 +179,7 @@ func startSource(t *testing.T, l http.Listener, site operator.Site) (dataflow.So
 	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) { http.ReadJSON[event](g, "in", l) })
 	starter, _ := operator.As[operator.Starter](s)
 	site.Count, site.Gauge = func(string, int64) {}, func(string, func() float64) {}
+	site.Log = cmp.Or(site.Log, slog.New(slog.DiscardHandler))
 	return s, starter.Start(t.Context(), site)
 }
 
@@ -217,6 +224,25 @@ func TestTimeouts(t *testing.T) {
 	fmt.Fprint(c, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n{")
 	if answer, _ := io.ReadAll(c); !strings.HasPrefix(string(answer), "HTTP/1.1 408") {
 		t.Errorf("a slow sender got %q", answer)
+	}
+}
+
+func TestRejectionIsLogged(t *testing.T) {
+	log, err := os.CreateTemp(t.TempDir(), "")
+	must(t, err)
+	defer log.Close()
+	l := http.Listener{Address: freeAddress(t)}
+	s, err := startSource(t, l, operator.Site{Log: slog.New(slog.NewTextHandler(log, nil))})
+	must(t, err)
+	r, err := s.Open(t.Context(), operator.Split{}, nil)
+	must(t, err)
+	defer r.Close()
+	for range 10 {
+		post(l.Address, `{"N":"one"}`)
+	}
+	text, _ := os.ReadFile(log.Name())
+	if n := strings.Count(string(text), "status=400"); n == 0 || n == 10 {
+		t.Errorf("the log has %q, want a line in a minute", text)
 	}
 }
 

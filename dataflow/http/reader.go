@@ -33,6 +33,7 @@ type reader struct {
 	arrived  chan struct{}
 	pending  atomic.Int64 // bytes of the requests that are being received, queued or taken
 	unusable sync.Once    // logs a secret that cannot be read
+	logged   sync.Map     // for each status, the minute of its last line in the log
 
 	// Only the goroutine of Read uses these.
 	notBefore time.Time // of the next batch
