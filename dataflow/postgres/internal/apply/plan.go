@@ -21,8 +21,9 @@ import (
 type Plan struct {
 	Table *schema.Table
 
-	columns []schema.Column
-	keys    int
+	columns  []schema.Column
+	keys     int
+	isParent bool // it takes changes, and a foreign key refers to it
 
 	copy                          string
 	stage, create, delete, upsert string // empty if rows are appended
@@ -46,10 +47,11 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 	}
 	if p.keys == 0 {
 		p.copy = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.SQL, schema.List(p.columns))
-	} else {
-		p.planChanges(slot)
+		return p, nil
 	}
-	return p, nil
+	p.planChanges(slot)
+	const isParent = "SELECT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = $1)"
+	return p, conn.QueryRow(ctx, isParent, t.OID).Scan(&p.isParent)
 }
 
 func (p *Plan) planChanges(slot int) {

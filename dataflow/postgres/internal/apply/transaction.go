@@ -28,8 +28,8 @@ type Care int
 
 // The degrees of care.
 const (
-	// Bulk deletes from all tables, the last first, and then inserts into all. That suits foreign keys to earlier
-	// tables.
+	// Bulk deletes, which frees unique values, and then inserts into the tables in order. Rows that a foreign key may
+	// refer to are deleted last, when their children have left them.
 	Bulk Care = iota
 	// Halving writes each piece under a savepoint. If that fails, it writes each half so, down to the record.
 	Halving
@@ -65,7 +65,7 @@ func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 		return err
 	}
 
-	write := x.writeByHalving
+	write := (&halver{Transaction: x, postponed: map[rowID]change{}}).write
 	if x.Care == Bulk {
 		write = x.writeInBulk
 	}
@@ -84,6 +84,7 @@ func (x *Transaction) exec(ctx context.Context, sql string) (err error) {
 }
 
 func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
+	var parents []*Plan // with deletions
 	for _, w := range slices.Backward(writes) {
 		if w.Plan.keys == 0 {
 			continue
@@ -93,7 +94,9 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		if err == nil {
 			err = x.copyPieces(ctx, w)
 		}
-		if err == nil && x.deletes {
+		if x.deletes && w.Plan.isParent {
+			parents = append(parents, w.Plan)
+		} else if err == nil && x.deletes {
 			err = x.exec(ctx, w.Plan.delete)
 		}
 		if err != nil {
@@ -107,6 +110,11 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		}
 		if err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+		}
+	}
+	for _, p := range parents {
+		if err := x.exec(ctx, p.delete); err != nil {
+			return fmt.Errorf("table %s: %w", p.Table.SQL, err)
 		}
 	}
 	return nil
@@ -145,77 +153,4 @@ func (x *Transaction) copy(ctx context.Context, p *Plan) error {
 		x.lines = nil // a goroutine of the client may still read them
 	}
 	return err
-}
-
-func (x *Transaction) writeByHalving(ctx context.Context, writes []Write) error {
-	for _, w := range writes {
-		if err := x.exec(ctx, w.Plan.create); err != nil {
-			return err
-		}
-		for _, piece := range w.Pieces {
-			records, err := piece.Load(ctx)
-			if err != nil {
-				return err
-			}
-			var all [][]byte
-			for _, record := range records.All() {
-				all = append(all, record)
-			}
-			err = x.halve(ctx, w.Plan, all, 0, func(i int, err error) error {
-				return w.Refuse(fmt.Sprint(piece.ID, "-", i), w.Plan.describe(all[i]), explain(w.Plan, err))
-			})
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// halve writes the records that the server takes, in order, and passes the indexes of the others to refuse. First is
-// the index of the first record.
-func (x *Transaction) halve(
-	ctx context.Context, p *Plan, records [][]byte, first int, refuse func(int, error) error,
-) error {
-	refusal := x.tryRecords(ctx, p, records)
-	if !IsRefusal(refusal) {
-		return refusal
-	}
-	if err := x.exec(ctx, "ROLLBACK TO records; RELEASE records"); err != nil {
-		return err
-	}
-	if len(records) == 1 {
-		return refuse(first, refusal)
-	}
-	half := len(records) / 2
-	if err := x.halve(ctx, p, records[:half], first, refuse); err != nil {
-		return err
-	}
-	return x.halve(ctx, p, records[half:], first+half, refuse)
-}
-
-// tryRecords writes records under a savepoint, which is left if that fails.
-func (x *Transaction) tryRecords(ctx context.Context, p *Plan, records [][]byte) error {
-	if err := x.exec(ctx, "SAVEPOINT records"); err != nil {
-		return err
-	}
-	for _, record := range records {
-		x.add(p, record)
-	}
-	if err := x.copy(ctx, p); err != nil {
-		return err
-	}
-	if p.keys == 0 {
-		return x.exec(ctx, "RELEASE records")
-	}
-	return x.exec(ctx, fmt.Sprintf("%s; %s; TRUNCATE %s; RELEASE records", p.delete, p.upsert, p.stage))
-}
-
-// explain returns a refusal as an error for which IsRefusal is false, because the policy has it now.
-func explain(p *Plan, refusal error) error {
-	e, _ := errors.AsType[*pgconn.PgError](refusal)
-	if e.Detail != "" {
-		return fmt.Errorf("table %s: %s: %s (SQLSTATE %s)", p.Table.SQL, e.Message, e.Detail, e.Code)
-	}
-	return fmt.Errorf("table %s: %s (SQLSTATE %s)", p.Table.SQL, e.Message, e.Code)
 }

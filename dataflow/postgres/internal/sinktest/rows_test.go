@@ -135,15 +135,41 @@ func TestKeys(t *testing.T) {
 		must(t, upsert(t, target(db, "g"), set(1, "free"), set(2, "a"), set(1, "b")))
 		wantRows(t, db, "TABLE g ORDER BY id", "1|b", "2|a")
 	})
-	t.Run("foreign keys", func(t *testing.T) {
-		db.Exec(`CREATE TABLE parent (id int PRIMARY KEY, name text); INSERT INTO parent VALUES (1, 'a');
-			CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent); INSERT INTO child VALUES (1, 1)`)
-		must(t, run(t, func(g *dataflow.Graph) {
-			postgres.WriteTable(tableOf(g, "p", del[string](1), set(2, "b")), "parents", target(db, "parent"))
-			postgres.WriteTable(tableOf(g, "c", del[int](1), set(2, 2)), "children", target(db, "child"))
-		}))
-		wantRows(t, db, "SELECT * FROM parent FULL JOIN child ON parent = parent.id", "2|b|2|2")
+	t.Run("a unique value is taken before it is free", func(t *testing.T) {
+		db.Exec("CREATE TABLE h (id int PRIMARY KEY, name text UNIQUE); INSERT INTO h VALUES (2, 'a'), (3, 'b')")
+		must(t, upsert(t, target(db, "h"), set(4, "b"), set(1, "a"), set(2, "b"), set(3, "c"), set(4, "d")))
+		wantRows(t, db, "TABLE h ORDER BY id", "1|a", "2|b", "3|c", "4|d")
 	})
+	t.Run("uuid", func(t *testing.T) {
+		db.Exec("CREATE TABLE i (id uuid PRIMARY KEY, n int); INSERT INTO i VALUES (repeat('0', 32)::uuid)")
+		must(t, upsert(t, target(db, "i"), del[int]([16]byte{})))
+		wantRows(t, db, "TABLE i")
+	})
+}
+
+// TestForeignKeys deletes a parent, one of whose children gets another. A refused record must not affect them.
+func TestForeignKeys(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	for _, action := range []string{"NO ACTION", "CASCADE"} {
+		for refused, last := range []dataflow.Update[int, int]{del[int](3), set(3, 99)} {
+			db.Exec(`DROP TABLE IF EXISTS parent, child; CREATE TABLE parent (id int PRIMARY KEY, name text);
+				CREATE TABLE child (id int PRIMARY KEY, note text DEFAULT 'new',
+					parent int REFERENCES parent ON DELETE ` + action + `);
+				INSERT INTO parent VALUES (1, 'a'); INSERT INTO child VALUES (1, '', 1), (2, 'kept', 1)`)
+			j := start(t, actors.Config{CheckpointInterval: -1}, func(g *dataflow.Graph) {
+				drop := dataflow.OnRefused(dataflow.Drop)
+				parents := tableOf(g, "p", del[string](1), del[string](2), set(2, "b"))
+				postgres.WriteTable(parents, "parents", target(db, "parent"), drop)
+				postgres.WriteTable(tableOf(g, "c", del[int](1), set(2, 2), last), "kids", target(db, "child"), drop)
+			})
+			must(t, j.wait())
+			wantRows(t, db, "SELECT * FROM parent FULL JOIN child ON parent = parent.id", "2|b|2|kept|2")
+			if got := j.count("dropped"); got != int64(refused) {
+				t.Errorf("%s: %d records are dropped, want %d", action, got, refused)
+			}
+		}
+	}
 }
 
 // nanoseconds is a time that can be part of a key.
