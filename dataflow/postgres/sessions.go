@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,18 +23,29 @@ type sessions struct {
 	connect connectFunc
 	outage  *remote.Outage
 	attempt context.Context
-	idle    chan *pgx.Conn // nil stands for a connection that is not open
+	idle    chan backend
 }
+
+// A backend is a connection and its process in the server. The zero value is not open.
+type backend struct {
+	conn   *pgx.Conn
+	pid    int32
+	opened time.Time
+}
+
+// maxBackendAge is the time after which a connection is replaced. Vacuum cannot reach its temporary tables, which
+// would in the end bring the database to the wraparound of transaction IDs.
+const maxBackendAge = time.Hour
 
 // newSessions returns up to n connections, which end with ctx.
 func newSessions(ctx context.Context, db Database, connect connectFunc, outage *remote.Outage, n int) *sessions {
-	s := &sessions{db: db, connect: connect, outage: outage, attempt: ctx, idle: make(chan *pgx.Conn, n)}
+	s := &sessions{db: db, connect: connect, outage: outage, attempt: ctx, idle: make(chan backend, n)}
 	for range n {
-		s.idle <- nil
+		s.idle <- backend{}
 	}
 	context.AfterFunc(ctx, func() {
 		for range n {
-			hangUp(<-s.idle)
+			hangUp((<-s.idle).conn)
 		}
 	})
 	return s
@@ -51,9 +64,9 @@ func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
 }
 
 func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error) {
-	var conn *pgx.Conn
+	var b backend
 	select {
-	case conn = <-s.idle:
+	case b = <-s.idle:
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.attempt.Done():
@@ -62,31 +75,94 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	var isSound bool
 	defer func() {
 		if !isSound {
-			hangUp(conn)
-			conn = nil
+			hangUp(b.conn)
+			b = backend{}
 		}
-		s.idle <- conn
+		s.idle <- b
 	}()
 
-	if conn == nil {
-		if conn, err = s.connect(ctx); err != nil {
+	if b.conn == nil || time.Since(b.opened) > maxBackendAge {
+		hangUp(b.conn)
+		if b, err = s.open(ctx); err != nil {
 			return err
 		}
 	}
-	err = f(conn)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	socket, pid := b.conn.PgConn().Conn(), b.pid
+	defer time.AfterFunc(slowRequest, func() { s.watch(ctx, socket, pid) }).Stop()
+	err = f(b.conn)
 	isSound = err == nil
 	return err
 }
 
-// inspect calls f with a connection of its own, for the checks at the start of an attempt. It does not wait for a
-// server that is away, so that a flow with a wrong address ends.
-func (d Database) inspect(ctx context.Context, connect connectFunc, f func(*pgx.Conn) error) error {
-	conn, err := connect(ctx)
-	if err == nil {
-		defer hangUp(conn)
-		err = f(conn)
+// open connects. It asks for the process, because a proxy makes up the one in the handshake.
+func (s *sessions) open(ctx context.Context) (b backend, err error) {
+	if b.conn, err = s.connect(ctx); err != nil {
+		return b, err
 	}
-	if d.awaited(err) != "" {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	b.opened = time.Now()
+	err = b.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&b.pid)
+	return b, err
+}
+
+// slowRequest is the time after which the server is asked about a request, and between such questions.
+const slowRequest = 3 * time.Second
+
+// describeWait says what the process $1 waits for. It has no row if that has ended, or has long waited for its client.
+const describeWait = `
+SELECT concat(CASE
+	WHEN wait_event_type = 'Lock' THEN 'a lock of process ' || (pg_blocking_pids(pid))[1] || ' in'
+	WHEN wait_event = 'SyncRep' THEN 'a synchronous standby of' END)
+FROM pg_catalog.pg_stat_activity
+WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interval '3 minutes') IS NOT TRUE`
+
+// watch reports what a slow request waits for, until ctx ends. It closes the socket if the server does not work on the
+// request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit.
+func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32) {
+	end := func() {}
+	defer func() { end() }()
+	for pauses := (remote.Backoff{First: slowRequest, Max: slowRequest}); ctx.Err() == nil; _ = pauses.Pause(ctx) {
+		what, err := s.askAbout(ctx, pid)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, pgx.ErrNoRows):
+			_ = socket.Close()
+			return
+		case err != nil:
+			what = s.db.awaited(err)
+		case what != "":
+			what += " the database " + s.db.address()
+		}
+		next := func() {}
+		if what != "" {
+			next = s.outage.Begin(what)
+		}
+		end()
+		end = next
+	}
+}
+
+func (s *sessions) askAbout(ctx context.Context, pid int32) (what string, err error) {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer hangUp(conn)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	err = conn.QueryRow(ctx, describeWait, pid).Scan(&what)
+	return what, err
+}
+
+// inspect calls f once, for the checks at the start of an attempt. It does not wait for a server that is away, so that
+// a flow with a wrong address ends.
+func (s *sessions) inspect(ctx context.Context, f func(*pgx.Conn) error) error {
+	err := s.try(ctx, f)
+	if s.db.awaited(err) != "" {
 		return operator.Unavailable(err)
 	}
 	return markLasting(err)
@@ -95,6 +171,9 @@ func (d Database) inspect(ctx context.Context, connect connectFunc, f func(*pgx.
 // markLasting marks errors as permanent that only a user can mend: a wrong password, database, name or privilege.
 func markLasting(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && strings.HasPrefix(e.Message, "unsupported startup parameter") { // says PgBouncer
+		return operator.Permanent(fmt.Errorf("%w; connect to the server itself, not to a pooler", err))
+	}
 	if !ok || !strings.Contains("0A 28 3D 3F 42", e.Code[:2]) {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -37,7 +38,7 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.site = site
 	s.commits = newSessions(ctx, db, db.connectDurably, outage, 1)
 	s.aside = newSessions(ctx, db, db.connectDurably, outage, 1)
-	return db.inspect(ctx, db.connectDurably, func(conn *pgx.Conn) error { return s.prepare(ctx, conn) })
+	return s.aside.inspect(ctx, func(conn *pgx.Conn) error { return s.prepare(ctx, conn) })
 }
 
 // connectDurably connects to the primary, and makes sure that it answers a commit only when that is on its disk.
@@ -46,8 +47,10 @@ func (d Database) connectDurably(ctx context.Context) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
 	_, err = conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false)
-		WHERE current_setting('synchronous_commit') = 'off'`)
+		WHERE current_setting('synchronous_commit') = 'off'; `+catalog.LiftTimeouts)
 	if err != nil {
 		hangUp(conn)
 		return nil, err

@@ -104,6 +104,7 @@ var allowances = []allowance{
 	{"dataflow/kafka/transactions/commands.go", []power{clock}, "the age of a transaction is shown"},
 	{"dataflow/kafka/writer.go", []power{clock}, "a topic may take only records of a certain age"},
 	{"test/kit/pgserver/pgserver.go", []power{clock}, "a server is asked again until it has started"},
+	{"dataflow/postgres/sessions.go", []power{spawn, clock}, "slow requests are watched, and connections age"},
 	{"dataflow/postgres/lookup.go", []power{clock}, "rows expire, and a query times out"},
 	{"dataflow/postgres/internal/lookup/cache.go", []power{lock}, "the calls of all subtasks share the rows"},
 	{"examples/regions/play.go", []power{spawn, clock, random}, "it trades at random, and receives alerts meanwhile"},

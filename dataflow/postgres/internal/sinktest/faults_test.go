@@ -92,6 +92,18 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
+// TestSilentProxy ends the session of a commit, and leaves the connection of the sink open.
+func TestSilentProxy(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, itemsTable)
+	r := newRelay(t, db, func(_, server net.Conn, _ []byte) {
+		server.Close()
+		<-t.Context().Done()
+	})
+	must(t, insert(t, postgres.Target{Database: r.Database, Table: "t"}, item{1, "a"}))
+	wantRows(t, db, "TABLE t", "1|a")
+}
+
 // TestOldAttempt holds back the COMMIT of an attempt until the next one waits for it, or for ever.
 func TestOldAttempt(t *testing.T) {
 	t.Parallel()
