@@ -43,7 +43,7 @@ func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
 			return failure
 		}
-		if err := c.diagnose(ctx, conn, parts, failure); err != nil {
+		if err := c.diagnose(ctx, conn, failure); err != nil {
 			return err
 		}
 		if !apply.IsRefusal(failure) || c.care == apply.Undeferred {
@@ -55,7 +55,7 @@ func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
 
 // A commitPart is the share of one sink in a commit.
 type commitPart struct {
-	apply.Write // without a plan if there are no records
+	apply.Write // without a plan if there is nothing to write
 	entry       ledger.Entry
 	previous    uint64
 }
@@ -77,11 +77,19 @@ func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error)
 			return nil, operator.Permanent(fmt.Errorf("the checkpoint has output of step %q for another service; give "+
 				"the step another name, and start once with -drop-state", s.site.Step))
 		}
+		p.entry.State, p.entry.Step = first.State, first.Step
 		plan, err := apply.NewPlan(ctx, conn, layout, i)
+		if operator.IsPermanent(err) { // the table may have changed since it got these records
+			if committed, err := p.entry.Read(ctx, conn); err != nil {
+				return nil, err
+			} else if committed >= c.checkpoint {
+				continue
+			}
+		}
 		if err != nil {
 			return nil, err
 		}
-		p.entry.Schema, p.entry.State, p.entry.Step = plan.Table.Schema, first.State, first.Step
+		p.entry.Schema = plan.Table.Schema
 		p.Write = apply.Write{Plan: plan, Pieces: b.Pieces, Refuse: func(id, record string, err error) error {
 			if c.refused[id] {
 				return nil
@@ -113,7 +121,7 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) er
 		}
 	}
 
-	if _, err := conn.Exec(ctx, "SET LOCAL lock_timeout TO DEFAULT"); err != nil {
+	if _, err := conn.Exec(ctx, "SET LOCAL lock_timeout = 0"); err != nil {
 		return err
 	}
 	if err := (&apply.Transaction{Conn: conn, Care: c.care}).Write(ctx, writes); err != nil {
@@ -154,9 +162,13 @@ WHERE usename = current_user AND datname = current_database() AND pid <> pg_back
 	AND application_name COLLATE "C" BETWEEN $1 AND $2`
 
 // diagnose removes the cause of a failed transaction, or returns a better error for it, if it can.
-func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, parts []commitPart, failure error) error {
+func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error) error {
 	if sqlState(failure) == "55P03" { // a lock has timed out
 		_, err := conn.Exec(ctx, endOthers, c.name(0), c.name(c.site.Generation))
+		return err
+	}
+	parts, err := c.plan(ctx, conn) // the transaction may have waited for a change of a table
+	if err != nil {
 		return err
 	}
 	for _, p := range parts {

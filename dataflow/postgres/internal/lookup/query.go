@@ -132,8 +132,16 @@ func (q *Query) Fetch(ctx context.Context, conn *pgx.Conn, keys []string, rows [
 
 // excuse returns nil if the server cannot read a key, and otherwise the failure of its query. A view may fail, too.
 func (q *Query) excuse(ctx context.Context, conn *pgx.Conn, key string, failure error) error {
+	now, err := schema.Describe(ctx, conn, q.table.SQL)
+	if err != nil {
+		return err
+	}
 	for i, text := range strings.Split(key, "\x00")[:len(q.key)] {
-		types := []uint32{q.key[i].Column.Base}
+		c := q.key[i].Column
+		if !slices.ContainsFunc(now.Columns, func(n schema.Column) bool { return n.SQL == c.SQL && n.Base == c.Base }) {
+			return fmt.Errorf("column %s of %s has changed its type; the next attempt uses the new one", c.SQL, now.SQL)
+		}
+		types := []uint32{c.Base}
 		_, err := conn.PgConn().ExecParams(ctx, "SELECT $1", [][]byte{[]byte(text)}, types, nil, nil).Close()
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "22") {
 			return nil

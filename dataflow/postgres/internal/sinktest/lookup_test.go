@@ -5,6 +5,7 @@ package sinktest
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -115,5 +116,21 @@ func TestLookupCache(t *testing.T) {
 		if hits := j.count("cache_hits"); len(all) != n || hits < c.least || hits > c.most {
 			t.Errorf("%+v: got %d matches and %d hits", c, len(all), hits)
 		}
+	}
+}
+
+// TestLookupWiderKey asks for a key that the column has taken only since the start of the flow.
+func TestLookupWiderKey(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, "CREATE TABLE t (id int PRIMARY KEY, name text)")
+	widen := sync.OnceFunc(func() { db.Exec("ALTER TABLE t ALTER id TYPE bigint; INSERT INTO t VALUES (2^40, 'a')") })
+	var matches *dataflowtest.Collected[postgres.Match[int64, named]]
+	must(t, run(t, func(g *dataflow.Graph) {
+		key := func(int64) int64 { widen(); return 1 << 40 }
+		found := postgres.Lookup[named](gen.Sequence(g, "in", 1), "find", index(db, "t", ""), key)
+		matches = dataflowtest.Collect(found, "out")
+	}))
+	if got := matches.Values(); len(got) != 1 || !got[0].Found {
+		t.Errorf("got %+v", got)
 	}
 }

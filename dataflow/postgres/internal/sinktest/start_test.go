@@ -3,6 +3,7 @@
 package sinktest
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,7 +112,14 @@ func TestTableChanges(t *testing.T) {
 	writes()
 	db.Exec("ALTER TABLE t ALTER id TYPE bigint, ALTER name TYPE varchar(9), ADD more int")
 	writes()
-	db.Exec("ALTER TABLE t ADD need int NOT NULL DEFAULT 0; ALTER TABLE t ALTER need DROP DEFAULT")
+	migration, err := db.Connect().Begin(t.Context())
+	must(t, err)
+	_, err = migration.Exec(t.Context(), `ALTER TABLE t ADD need int NOT NULL DEFAULT 0;
+		ALTER TABLE t ALTER need DROP DEFAULT`)
+	must(t, err)
+	lock := fmt.Sprint("a lock of process ", migration.Conn().PgConn().PID())
+	j.await(lock, func() bool { return strings.Contains(j.why(), lock) })
+	must(t, migration.Commit(t.Context()))
 	mend(t, db, j.wait())
 
 	j = start(t, cfg, build)
@@ -119,4 +127,29 @@ func TestTableChanges(t *testing.T) {
 	j.stop()
 	must(t, j.wait())
 	wantRows(t, db, "SELECT count(*) = max(id) + 1 FROM t", "t")
+}
+
+// TestMigration changes the table between two runs. The last checkpoint has rows for the old one, which are committed.
+func TestMigration(t *testing.T) {
+	t.Parallel()
+	db, cfg := pgtest.New(t, itemsTable), actors.Config{Dir: t.TempDir(), CheckpointInterval: -1}
+	must(t, start(t, cfg, func(g *dataflow.Graph) {
+		postgres.Write(gen.Records(g, "in", 1, func(i int64) item { return item{i, "a"} }), "out", target(db, "t"))
+	}).wait())
+	for _, c := range []struct{ change, table string }{{"DROP name", "t"}, {"RENAME TO u", "u"}} {
+		db.Exec("ALTER TABLE t " + c.change)
+		must(t, start(t, cfg, func(g *dataflow.Graph) {
+			postgres.Write(gen.Sequence(g, "in", 1), "out", target(db, c.table))
+		}).wait())
+	}
+	wantRows(t, db, "TABLE u", "0")
+}
+
+// TestTransactionTimeout checks that a commit is free of a limit that a large one would meet each time.
+func TestTransactionTimeout(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, `CREATE TABLE t (n int, timeout text DEFAULT current_setting('transaction_timeout'));
+		DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET transaction_timeout = 900000', current_database()); END$$`)
+	must(t, insert(t, target(db, "t"), 1))
+	wantRows(t, db, "TABLE t", "1|0")
 }
