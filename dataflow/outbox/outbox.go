@@ -72,6 +72,9 @@ type Records struct{ data []byte } // each record follows its length
 
 const lengthBytes = 4
 
+// Size returns the bytes that the records take in their piece, which is a little more than their sum.
+func (r Records) Size() int { return len(r.data) }
+
 // All yields the index and the bytes of each record. The caller may keep the bytes, but not change them.
 func (r Records) All() iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {

@@ -45,9 +45,6 @@ func (w *writer) add(ctx context.Context, record unsafe.Pointer) error {
 	}
 
 	w.endPiece()
-	if w.last == nil {
-		w.last = make([]byte, 0, w.pieceBytes()+w.pieceBytes()/16)
-	}
 	if w.held+w.pieceBytes() <= w.limit {
 		return nil
 	}
@@ -59,6 +56,9 @@ func (w *writer) endPiece() {
 	select {
 	case w.last = <-w.open.spare:
 	default:
+		if w.held >= w.pieceBytes() { // a busy writer will fill the next one, too
+			w.last = make([]byte, 0, w.pieceBytes()+w.pieceBytes()/16)
+		}
 	}
 }
 

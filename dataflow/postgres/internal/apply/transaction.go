@@ -126,6 +126,7 @@ func (x *Transaction) copyPieces(ctx context.Context, w Write) error {
 		if err != nil {
 			return err
 		}
+		x.lines = slices.Grow(x.lines, records.Size())
 		for _, record := range records.All() {
 			x.add(w.Plan, record)
 		}
