@@ -158,7 +158,7 @@ func (l *Listener) keptHeaders(h http.Header) (kept map[string]string) {
 	return kept
 }
 
-// standardHeader returns a header of Standard Webhooks, which Svix sends under names of its own.
+// standardHeader returns a header of Standard Webhooks, which Svix sends under other names.
 func standardHeader(h http.Header, name string) string {
 	return cmp.Or(h.Get(name), h.Get(strings.Replace(name, "Webhook", "Svix", 1)))
 }

@@ -251,7 +251,7 @@ func TestRedirectKeepsTokenAtHome(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := &receiver{before: func(w nethttp.ResponseWriter, q *nethttp.Request, _ []event) bool {
 			isFirst := q.URL.Host == "receiver.test"
-			if got := q.Header.Get("X-Key"); (got == "t") != isFirst || q.Referer() != "" || (q.Host == "h") != isFirst {
+			if (q.Header.Get("X-Key") == "t") != isFirst || q.Referer() != "" || (q.Host == "h") != isFirst {
 				t.Errorf("%s got %v", q.URL, q.Header)
 			}
 			if isFirst {

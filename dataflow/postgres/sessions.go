@@ -111,7 +111,7 @@ func (s *sessions) open(ctx context.Context) (b backend, err error) {
 // slowRequest is the time after which the server is asked about a request, and between such questions.
 const slowRequest = 3 * time.Second
 
-// describeWait says what the process $1 waits for. It has no row if that has ended, or has long waited for its client.
+// describeWait names the wait of the process $1. It has no row if that has ended, or has long waited for its client.
 const describeWait = `
 SELECT concat(CASE
 	WHEN wait_event_type = 'Lock' THEN 'a lock of process ' || (pg_blocking_pids(pid))[1] || ' in'
@@ -119,7 +119,7 @@ SELECT concat(CASE
 FROM pg_catalog.pg_stat_activity
 WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interval '3 minutes') IS NOT TRUE`
 
-// watch reports what a slow request waits for, until ctx ends. It closes the socket if the server does not work on the
+// watch reports the cause of a slow request, until ctx ends. It closes the socket if the server does not work on the
 // request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit.
 func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32) {
 	end := func() {}

@@ -79,6 +79,7 @@ var allowances = []allowance{
 	{"cluster/cmd/flyball-transfer/status.go", []power{clock}, "the age of a report is shown"},
 	{"cluster/cmd/flyball/process_windows.go", []power{exit}, "the code of the started program is passed on"},
 	{"dataflow/transfer/sent.go", []power{lock}, "readers report to the checkpoints"},
+	{"dataflow/outbox/sink.go", []power{random}, "IDs must differ between copies of a state directory"},
 	{"dataflow/http/client.go", []power{lock, clock}, "requests are signed with the time, and share a Retry-After"},
 	{"dataflow/http/poster.go", []power{spawn, lock}, "the records of different keys are sent at the same time"},
 	{"dataflow/http/port.go", []power{spawn, lock, atomic, clock}, "a server outlives the attempts of its flows"},

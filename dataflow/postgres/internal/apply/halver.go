@@ -81,7 +81,7 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 	return h.writePostponed(ctx)
 }
 
-// halve writes changes of one table in order, except those that it postpones or refuses.
+// halve writes, postpones or refuses each of some changes of one table, in order.
 func (h *halver) halve(ctx context.Context, changes []change) error {
 	first, hasRoom := changes[0], h.bytes < maxPostponed
 	if !hasRoom || !slices.ContainsFunc(changes, change.deletesParent) {
@@ -128,7 +128,8 @@ func (h *halver) writePostponed(ctx context.Context) error {
 			}
 		}
 		isStuck := len(failed) == len(left)
-		if left = failed; isStuck {
+		left = failed
+		if isStuck {
 			break
 		}
 		slices.Reverse(left) // a chain in which each waits for the next then takes one more round
