@@ -65,8 +65,12 @@ func (j *jury) preloadTitle() string {
 // checkpointTitle returns the title for the reason why checkpoints are slow.
 func checkpointTitle(h *nodev1.Findings_Hop, c *nodev1.CheckpointStats) string {
 	switch cause := stats.Cause(h.Cause); {
+	case cause == stats.CauseOutside && h.Step != "":
+		return fmt.Sprintf("the service of %q holds checkpoints up", h.Step)
 	case cause == stats.CauseOutside:
 		return "the bucket is unavailable"
+	case cause == stats.CauseSink && h.Step == "": // the leader commits for several
+		return "a sink holds checkpoints up"
 	case cause == stats.CauseSink:
 		return fmt.Sprintf("the sink %q holds checkpoints up", h.Step)
 	case cause == stats.CauseDisk && h.Step != "":
