@@ -23,6 +23,14 @@ type Event struct {
 	change unsafe.Pointer // to the table's Change. The steps that read it are in the source's task
 }
 
+// String returns the kind of the change. The step of its table shows the row.
+func (e Event) String() string {
+	if e.change == nil {
+		return "no change"
+	}
+	return fmt.Sprintf("%s in table %d of the feed", (*changeHead)(e.change).op, e.table+1)
+}
+
 // Follow adds a source that reads the changes of a database by logical replication. It first reads the rows of each
 // table, without blocking writers. Checkpoints are taken between the database's transactions.
 //

@@ -96,5 +96,6 @@ func (t *followed) complete(c *changeHead, row, stored unsafe.Pointer) error {
 // The remedies for a flow whose rows differ from the table's.
 const (
 	rereadRemedy = `to read the table again, give it the option postgres.Reread("LABEL") with a new label`
-	forgetRemedy = "to read all tables again, run the command forget, or cancel -forget, and start the flow anew"
+	forgetRemedy = "to read all tables again, run the command forget or cancel -forget, empty the flow's output, " +
+		"and start the flow anew"
 )

@@ -43,6 +43,7 @@ func (r *reader) prepare() error {
 	}
 	if err == nil && r.firstEnd == 0 {
 		r.firstEnd = max(position.LSN(r.session.identity.XLogPos), r.at.LSN)
+		r.site.Log.Info("following the database", "slot", r.slot)
 		r.warnOfSettings()
 		err = r.warnOfIdleSlots()
 	}
@@ -65,8 +66,8 @@ func (r *reader) warnOfIdleSlots() error {
 	slots, err := catalog.IdleSlots(r.session.ctx, r.session.conn, slotName.String())
 	for _, s := range slots {
 		if s.Name != r.slot && !strings.HasPrefix(s.Name, slotPrefix(r.site.State)) {
-			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it; if that flow's state is "+
-				"gone, run: "+dropStatement(s.Name), "retained", s.Retained)
+			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it; each flow logs its slot at "+
+				"its start. If that flow's state is gone, run: "+dropStatement(s.Name), "retained", s.Retained)
 		}
 	}
 	return err

@@ -63,7 +63,8 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
 				c.SQL)
 		case i < 0 || !isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type:
-			err = fmt.Errorf("column %s was missing or had another type; %s", c.SQL, rereadRemedy)
+			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, remove its field; %s",
+				c.SQL, rereadRemedy)
 		}
 		at = append(at, i)
 	}

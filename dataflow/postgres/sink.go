@@ -102,8 +102,22 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		if err == nil && committed > r.Restored {
 			return s.entry.Ahead(committed, r.Restored)
 		}
+		if err == nil && committed == 0 && s.key != nil {
+			return s.warnOfRows(ctx, conn)
+		}
 		return err
 	})
+}
+
+// warnOfRows warns if a table that the sink has never written to has rows. No change of the flow would delete them.
+func (s *sink) warnOfRows(ctx context.Context, conn *pgx.Conn) error {
+	table, hasRows := s.encoder.Layout.Table, false
+	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows)
+	if hasRows {
+		s.site.Log.Warn("the table has rows already, which stay unless the flow has their keys; if they are of an "+
+			"earlier run, forget this state, empty the table, and start again", "table", table)
+	}
+	return err
 }
 
 func (s *sink) spill() ledger.Spill { return ledger.Spill{Schema: s.entry.Schema} }

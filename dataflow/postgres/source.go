@@ -160,6 +160,9 @@ func (s *source) Forget(ctx context.Context, r operator.Recovery) error {
 		}
 		return err
 	}, s.awaited)
+	if origin := string(s.restored.Payload); err != nil && origin != "" && origin != s.db.address() {
+		last = fmt.Errorf("%w; the flow has created its slot in %s, so give the URL of that database", last, origin)
+	}
 	if err != nil {
 		return fmt.Errorf("drop the replication slots %s* of %s: %w", slotPrefix(r.State), s.db.address(), last)
 	}
@@ -177,9 +180,8 @@ func (s *source) dropSlots(ctx context.Context, state string) error {
 		if err != nil {
 			return err
 		}
-		if origin := string(s.restored.Payload); !found && origin != s.db.address() {
-			return fmt.Errorf("it has none, and the flow has created its slot in %s; give the URL of that database",
-				origin)
+		if !found && string(s.restored.Payload) != s.db.address() {
+			return errors.New("it has none")
 		}
 	}
 	_, err = catalog.DropAll(ctx, conn, slotPrefix(state))

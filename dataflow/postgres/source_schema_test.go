@@ -289,3 +289,20 @@ func TestRemedyOfNull(t *testing.T) {
 	f.start()
 	f.awaitRows("items", "TABLE items")
 }
+
+func TestRowsOfEarlierRunAreNamed(t *testing.T) {
+	t.Parallel()
+	f := newFeedFlow(t, pgtest.New(t, feedItems, "CREATE TABLE copy (LIKE items INCLUDING ALL)"))
+	f.config.Dir = "" // each run starts anew
+	f.tables = append(f.tables, func(feed *postgres.Feed) {
+		items := postgres.ReadTable[int, feedItem](feed, "items", "items")
+		postgres.WriteTable(items, "copy", postgres.Target{Database: f.from, Table: "copy"})
+	})
+	for _, want := range []bool{false, true} {
+		f.startConsistent()
+		f.stop()
+		if got := strings.Contains(f.log.String(), "has rows already"); got != want {
+			t.Fatalf("warned: %v, want %v\n%s", got, want, &f.log)
+		}
+	}
+}

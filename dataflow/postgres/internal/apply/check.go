@@ -24,8 +24,9 @@ func (p *Plan) CheckTable(ctx context.Context, conn *pgx.Conn) error {
 		case isWritten && c.Generated:
 			errs = append(errs, fmt.Errorf(`column %s of %s is generated; tag its field db:"-"`, c.SQL, t.SQL))
 		case !isWritten && c.NotNull && !c.Default:
-			errs = append(errs, fmt.Errorf("column %s of %s needs a value; add a field for it, give it a default, or "+
-				"run: ALTER TABLE %[2]s ALTER %[1]s DROP NOT NULL", c.SQL, t.SQL))
+			errs = append(errs, fmt.Errorf("column %s of %s needs a value. A field for it helps only rows that no "+
+				"checkpoint has yet; give it a default, or run: ALTER TABLE %[2]s ALTER %[1]s DROP NOT NULL",
+				c.SQL, t.SQL))
 		}
 	}
 	if len(errs) > 0 || p.keys == 0 {

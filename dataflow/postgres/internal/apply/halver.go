@@ -170,8 +170,12 @@ func (h *halver) try(ctx context.Context, changes ...change) error {
 // explain returns a refusal as an error for which IsRefusal is false, because the policy has it now.
 func explain(p *Plan, refusal error) error {
 	e, _ := errors.AsType[*pgconn.PgError](refusal)
+	text, remedy := e.Message, ""
 	if e.Detail != "" {
-		return fmt.Errorf("table %s: %s: %s (SQLSTATE %s)", p.Table.SQL, e.Message, e.Detail, e.Code)
+		text += ": " + e.Detail
 	}
-	return fmt.Errorf("table %s: %s (SQLSTATE %s)", p.Table.SQL, e.Message, e.Code)
+	if e.Code == "23505" && p.keys > 0 {
+		remedy = "; if rows exchange such values, make the constraint DEFERRABLE"
+	}
+	return fmt.Errorf("table %s: %s (SQLSTATE %s)%s", p.Table.SQL, text, e.Code, remedy)
 }
