@@ -64,7 +64,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 			if errors.Is(err, wal.ErrNoPublication) {
 				err = r.broken("%w", err)
 			}
-			return fmt.Errorf("read database %s: %w", r.db.address(), lasting(err))
+			return fmt.Errorf("read database %s: %w", r.db.address(), markLasting(err))
 		default:
 			r.site.Count("reconnects", 1)
 			r.site.Log.Warn("lost the connection to the database", "err", err)

@@ -65,7 +65,7 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 	if s.db.awaited(err) != "" {
 		return operator.Unavailable(err)
 	}
-	return lasting(err)
+	return markLasting(err)
 }
 
 // check returns an error if the tables cannot be published and read.
@@ -87,14 +87,6 @@ func (s *source) check(c *session) error {
 	}
 	for _, b := range all {
 		err = errors.Join(err, c.server.CheckMember(p, b.table, b.columns()))
-	}
-	return err
-}
-
-// lasting marks the errors of a wrong password, database or privilege as permanent.
-func lasting(err error) error {
-	if code := sqlState(err); strings.HasPrefix(code, "28") || code == "3D000" || code == "42501" {
-		return operator.Permanent(err)
 	}
 	return err
 }
