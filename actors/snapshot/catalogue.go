@@ -56,7 +56,7 @@ func (s *Store) saveCatalogue(next catalogue, m *Manifest) error {
 	}
 
 	if m != nil {
-		if err := writeRecord(s.cfg.disk, s.manifestPath(m.ID), (*plain)(m)); err != nil {
+		if err := m.writeFile(s.cfg.disk, s.manifestPath(m.ID)); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -22,13 +23,58 @@ const maxRecord = 1 << 30
 // EncodeRecord returns the record of a value: a line with its schema, its bytes and a line with the name of this
 // release, all compressed, and then a checksum.
 func EncodeRecord[T any](v *T) ([]byte, error) {
+	b, err := appendValue(nil, v)
+	//lint:ignore SA1019 stored state has this format
+	return volume.AppendChecksum(s2.Encode(nil, b)), err
+}
+
+// appendValue appends the uncompressed part of a record.
+func appendValue[T any](b []byte, v *T) ([]byte, error) {
 	c, err := codec.For[T]()
+	if err != nil {
+		return b, err
+	}
+	b, err = c.Append(append(b, c.Schema().String()+"\n"...), v)
+	return appendRelease(b), err
+}
+
+// bulkyTokens is the size of tokens from which the file of a manifest is not compressed. They are then the records of
+// an outbox, which cost more CPU time to compress than to write.
+const bulkyTokens = 1 << 20
+
+// encodeFile returns the record of a manifest for a disk.
+func (m *Manifest) encodeFile() ([]byte, error) {
+	tokens := 0
+	for i := range m.Tasks {
+		for _, c := range m.Tasks[i].Commits {
+			tokens += len(c.Token)
+		}
+	}
+	if tokens < bulkyTokens {
+		return m.MarshalBinary()
+	}
+
+	// This is a block of S2 with one literal: its size, the tag for a length of four bytes, and that length less one.
+	const room, longLiteral = binary.MaxVarintLen64 + 5, 63 << 2
+	b, err := appendValue(make([]byte, room, tokens+tokens/8), (*plain)(m))
 	if err != nil {
 		return nil, err
 	}
-	b, err := c.Append([]byte(c.Schema().String()+"\n"), v)
-	//lint:ignore SA1019 stored state has this format
-	return volume.AppendChecksum(s2.Encode(nil, appendRelease(b))), err
+	size := len(b) - room
+	header := append(binary.AppendUvarint(nil, uint64(size)), longLiteral)
+	header = binary.LittleEndian.AppendUint32(header, uint32(size-1))
+	b = b[room-len(header):]
+	copy(b, header)
+	return volume.AppendChecksum(b), nil
+}
+
+// writeFile is writeRecord for a manifest.
+func (m *Manifest) writeFile(d volume.Disk, path string) error {
+	b, err := m.encodeFile()
+	if err != nil {
+		return err
+	}
+	return d.WriteFile(path, b)
 }
 
 // DecodeRecord sets v to the value of a record, which an earlier release may have written. The error wraps ErrFormat if

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -43,4 +44,19 @@ func schemaOf[T any](t *testing.T) string {
 		t.Fatal(err)
 	}
 	return fmt.Sprintf("\t%s\n", c.Schema())
+}
+
+func TestBulkyTokens(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{bulkyTokens - 1, bulkyTokens, 3 * bulkyTokens} {
+		token := bytes.Repeat([]byte{'x'}, size)
+		b, err := (&Manifest{Tasks: []TaskSnapshot{{Commits: []PendingCommit{{Token: token}}}}}).encodeFile()
+		if err != nil || (len(b) > size) != (size >= bulkyTokens) {
+			t.Fatalf("a token of %d bytes gives a file of %d: %v", size, len(b), err)
+		}
+		var got Manifest
+		if err := got.UnmarshalBinary(b); err != nil || !bytes.Equal(got.Tasks[0].Commits[0].Token, token) {
+			t.Errorf("a token of %d bytes has changed: %v", size, err)
+		}
+	}
 }
