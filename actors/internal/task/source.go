@@ -55,6 +55,7 @@ type source struct {
 
 	watermark operator.Timestamp // as announced to the chain
 	lastTime  operator.Timestamp // latest event time of the finished splits
+	endedAt   operator.Timestamp // highest watermark of a split that has ended while more may come
 	isIdle    bool               // no split has records at the moment
 
 	// Event time is aligned across the sources of a job: none runs far ahead of the others.
@@ -84,7 +85,7 @@ func newSource(t *Task) *source {
 		lifetime: lifetime, endLifetime: endLifetime, cut: cut{deadline: operator.MaxTimestamp},
 		mayGrow: step.Source.Source.Grows(), unassigned: operator.MinTimestamp,
 		watermark: t.env.Restored.Watermark(step.Name), lastTime: operator.MinTimestamp,
-		limit: operator.MinTimestamp, reported: operator.MinTimestamp,
+		limit: operator.MinTimestamp, reported: operator.MinTimestamp, endedAt: operator.MinTimestamp,
 		rate:       meter.NewRateMeter(),
 		microBatch: microBatch{isEnabled: t.env.MicroBatches, deadline: operator.MaxTimestamp},
 	}
@@ -375,6 +376,9 @@ func (s *source) emitRefused(
 func (s *source) finishSplit(split *openSplit) {
 	split.Done, split.Watermark = true, split.time.watermark()
 	s.lastTime = max(s.lastTime, split.time.latest)
+	if s.mayGrow {
+		s.endedAt = max(s.endedAt, split.Watermark)
+	}
 	s.finished = append(s.finished, split.Split)
 	s.removeSplit(split)
 }
@@ -390,7 +394,7 @@ func (s *source) removeSplit(split *openSplit) {
 
 // advance announces the watermark of the source: the lowest one of its splits that are not idle, and of the
 // splits that no task has, because this task may get them. If all splits are idle, they do not hold each
-// other back, and the watermark is the highest one.
+// other back, and the watermark is the highest one. Splits that have ended count as idle.
 func (s *source) advance() error {
 	if !s.spec.EventTime {
 		s.isIdle = s.spec.Preload && !s.hasEnded // a join follows the event time of its other input
@@ -399,7 +403,7 @@ func (s *source) advance() error {
 	if s.isHeld || s.awaitsPreload() {
 		return nil
 	}
-	low, highest := s.unassigned, operator.MinTimestamp
+	low, highest := s.unassigned, s.endedAt
 	isActive := s.unassigned < operator.MaxTimestamp
 
 	// A source that grows may have thousands of splits. Its ranks find the lowest active one without a search.

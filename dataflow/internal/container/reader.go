@@ -59,13 +59,12 @@ func isUnreadable(err error) bool {
 
 // A reader reads one split.
 type reader struct {
-	source   *Source
-	site     operator.Site
-	input    input
-	decoder  Decoder  // nil until the first read, and after an error
-	at       Position // behind the latest read
-	values   []string // of the source's partitions
-	hasEnded bool
+	source  *Source
+	site    operator.Site
+	input   input
+	decoder Decoder  // nil until the first read, and after an error
+	at      Position // behind the latest read
+	values  []string // of the source's partitions
 }
 
 func (s *Source) open(split operator.Split, offset []byte) (*reader, error) {
@@ -76,7 +75,6 @@ func (s *Source) open(split operator.Split, offset []byte) (*reader, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := &reader{source: s, site: s.site, input: input{store: s.Store, file: p.File}}
-	r.hasEnded = p.Size == 0 && s.SkipsEmpty
 	if offset == nil {
 		r.at = Position{Section: p.Section, End: p.End}
 	} else if json.Unmarshal(offset, &r.at) != nil || min(r.at.Row, r.at.Byte, int64(r.at.Section)) < 0 {
@@ -87,7 +85,6 @@ func (s *Source) open(split operator.Split, offset []byte) (*reader, error) {
 
 // An intake is an [operator.Intake] of any type of records.
 type intake interface {
-	Len() int
 	Full() bool
 	TakeAt(operator.Timestamp)
 	Refuse(error)
@@ -98,7 +95,7 @@ func (r *reader) read(ctx context.Context, in intake, slot func() unsafe.Pointer
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if r.hasEnded {
+	if r.input.file.Size == 0 && r.source.SkipsEmpty {
 		return io.EOF
 	}
 	r.input.ctx = ctx
@@ -108,10 +105,7 @@ func (r *reader) read(ctx context.Context, in intake, slot func() unsafe.Pointer
 	if err == nil {
 		err = r.fill(in, slot)
 	}
-	if err = r.input.explain(err); err == io.EOF && in.Len() > 0 && r.source.Grows() {
-		r.hasEnded = true
-		return nil // a batch that ends its split does not move the watermark, and small files have no other
-	} else if err == nil || err == io.EOF {
+	if err = r.input.explain(err); err == nil || err == io.EOF {
 		return err
 	}
 
