@@ -19,7 +19,7 @@ import (
 )
 
 // firstServices is the commit that has fixed the stored formats of the connectors for services.
-const firstServices version = ""
+const firstServices version = "b36dc390"
 
 // services returns the command line of testdata/servers/services, built with the version.
 func (v version) services(t *testing.T, args ...string) program {
