@@ -80,7 +80,7 @@ func checkUnits(single, batches []batchEnd) error {
 	var before batchEnd
 	for _, e := range batches {
 		if !e.isInUnit && !endsUnit[e.records] {
-			return fmt.Errorf("Continues returns 0 after %d records, where no unit ends", e.records)
+			return fmt.Errorf("method Continues returns 0 after %d records, where no unit ends", e.records)
 		}
 		for n := before.records + 1; before.isInUnit && n < e.records; n++ {
 			if endsUnit[n] {
