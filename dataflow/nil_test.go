@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
@@ -195,6 +196,7 @@ func otherCalls(g *dataflow.Graph) map[string]call {
 
 		"file.Encoding":     {file.Encoding[string, *encoding.Decoder], encoding.Encoding(charmap.Windows1252)},
 		"file.InZone":       {file.InZone, time.UTC},
+		"file.Partition":    {file.Partition[string], first},
 		"file.Position":     {file.Position[string], func(*string, int, int64) {}},
 		"file.ReadCSV":      {file.ReadCSV[entry], g, "x", "in.csv"},
 		"file.ReadElements": {file.ReadElements[string], g, "x", "in", file.Elements[string]{Decoder: decode}},
@@ -207,6 +209,7 @@ func otherCalls(g *dataflow.Graph) map[string]call {
 		"file.TryReadCSV":   {file.TryReadCSV[entry], g, "x", "in.csv"},
 		"file.TryReadJSON":  {file.TryReadJSON[entry], g, "x", "in"},
 		"file.WriteCSV":     {file.WriteCSV[entry], dataflow.Map(s, "row", rowOf), "x", "out"},
+		"file.WriteFormat":  {file.WriteFormat[string], s, "x", "out", format.JSONLines[string]()},
 		"file.WriteJSON":    {file.WriteJSON[string], s, "x", "out"},
 		"file.WriteJSONTo":  {file.WriteJSONTo[string], s, "x", "out", first},
 		"file.WriteLines":   {file.WriteLines, s, "x", "out"},
@@ -255,6 +258,7 @@ func use(g *dataflow.Graph, result any) {
 		file.ReadCSV(g, "x", "in.csv", r)
 	case file.WriteOption:
 		file.WriteCSV(dataflowtest.FromSlice(g, "rows", []entry{{}}), "x", "out", r)
+		file.WriteFormat(dataflowtest.FromSlice(g, "lines", []string{""}), "y", "parts", format.JSONLines[string](), r)
 	case interface{ Validate() error }: // an aggregate or a side
 		if err := r.Validate(); err != nil {
 			g.Fail("x", err)
@@ -290,7 +294,7 @@ func hold[H any](g *dataflow.Graph, handle H) {
 var plain = regexp.MustCompile(`^((\.\.\.)?(string|float64)|int|int64|rune|time\.Duration|Guarantee|Release|` +
 	`Policy|Compression|window\.Spec|Frame|Output\[V\]|\*Stream\[T\])$`)
 
-var refusal = regexp.MustCompile(`is nil|zero value|has no (Add|Merge|Subtract)`)
+var refusal = regexp.MustCompile(`is nil|zero value|format is missing|has no (Add|Merge|Subtract)`)
 
 // TestNilsAreRefused passes nil or a zero value for each parameter that can have
 // one. The build must refuse each. The test also fails if calls lacks an exported
