@@ -225,6 +225,12 @@ measure/flink: ## Compare queries of Nexmark with Apache Flink, in out/flink.md 
 	@mkdir -p out
 	$(call program,flink) $(FLAGS) | tee out/flink.md
 
+measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
+	@mkdir -p out
+	trap 'test/servers/kafka.sh stop "$(SERVERS)/kafka"' EXIT; \
+		brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); \
+		$(call program,kafka) -brokers "$$brokers" $(FLAGS) | tee out/kafka.md
+
 measure/spill: ## Measure state that is larger than memory, in out/spill (half an hour); its section flink needs Java
 	$(call program,spill) $(FLAGS)
 

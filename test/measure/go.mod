@@ -17,10 +17,17 @@ require (
 	github.com/prometheus/procfs v0.22.0
 	github.com/tidwall/geojson v1.4.5
 	github.com/tidwall/rtree v1.10.0
+	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/valyala/fastjson v1.6.10
 	github.com/wcharczuk/go-chart/v2 v2.1.2
 	golang.org/x/sync v0.23.0
 	golang.org/x/sys v0.49.0
+)
+
+require (
+	github.com/pierrec/lz4/v4 v4.1.34 // indirect
+	github.com/twmb/franz-go/pkg/kmsg v1.15.3 // indirect
 )
 
 require (
@@ -35,6 +42,7 @@ require (
 	github.com/dgraph-io/ristretto/v2 v2.2.0 // indirect
 	github.com/emirpasic/gods v1.18.1 // indirect
 	github.com/fatih/color v1.14.1 // indirect
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0
 	github.com/fsnotify/fsnotify v1.10.1 // indirect
 	github.com/go-logr/logr v1.4.3 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
@@ -88,3 +96,5 @@ require (
 )
 
 replace github.com/flyball-stream/flyball => ../..
+
+replace github.com/flyball-stream/flyball/dataflow/kafka => ../../dataflow/kafka

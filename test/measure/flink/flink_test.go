@@ -21,16 +21,19 @@ func TestTrialText(t *testing.T) {
 func TestTable(t *testing.T) {
 	rows := []row{
 		{query: generator, pairs: []pair{{cost: [2]float64{0.1, 0.2}}}},
-		{query: "q0", every: time.Second, pairs: []pair{{cost: [2]float64{0.15, 0.3}}}},
+		{query: "q0", every: time.Second, pairs: []pair{
+			{events: 5e6, cost: [2]float64{0.15, 0.3}, checkpoints: [2]int64{4, 3}},
+		}},
 		{query: "q9", every: time.Second, pairs: []pair{
 			{cost: [2]float64{1.1, 0.7}, peak: [2]float64{900, 99}},
 			{cost: [2]float64{0.9, 1.0}, peak: [2]float64{800, 100}},
 			{cost: [2]float64{1.0, 0.6}, peak: [2]float64{800, 90}},
 		}},
 	}
-	want := heading + `| generator | – | 0.10 (0.10 – 0.10) | 0.20 (0.20 – 0.20) | 2.00 (2.00 – 2.00) | – | 0, 0 |
-| q0 | 1s | 0.15 (0.15 – 0.15) | 0.30 (0.30 – 0.30) | 2.00 (2.00 – 2.00) | – | 0, 0 |
-| q9 | 1s | 1.00 (0.90 – 1.10) | 0.70 (0.60 – 1.00) | 0.64 (0.60 – 1.11) | 0.50 (0.44 – 1.00) | 900, 100 |
+	want := heading +
+		`| generator | – | 0.10 (0.10 – 0.10) | 0.20 (0.20 – 0.20) | 2.00 (2.00 – 2.00) | – | 0, 0 | 0 | 0, 0 |
+| q0 | 1s | 0.15 (0.15 – 0.15) | 0.30 (0.30 – 0.30) | 2.00 (2.00 – 2.00) | – | 0, 0 | 5 | 4, 3 |
+| q9 | 1s | 1.00 (0.90 – 1.10) | 0.70 (0.60 – 1.00) | 0.64 (0.60 – 1.11) | 0.50 (0.44 – 1.00) | 900, 100 | 0 | 0, 0 |
 `
 	if got := table(rows); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

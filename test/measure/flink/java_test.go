@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/measure/jvm"
 )
 
 // TestMain runs trials if the test binary was started as Flyball's process.
@@ -20,12 +22,13 @@ func TestMain(m *testing.M) {
 
 // TestSameRows builds Flink's side and compares the numbers of rows of all queries. It needs Java and Maven.
 func TestSameRows(t *testing.T) {
-	s := survey{java: java{source: "java", options: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}, log: io.Discard}
+	s := survey{log: io.Discard}
+	s.java = jvm.Project{Source: "java", Options: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
 	s.trial = trial{Parallelism: 1, Seed: 1, Texts: "shared", Backend: "hashmap"}
-	if err := s.java.build(t.Context()); err != nil {
+	if err := s.java.Build(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	defer os.RemoveAll(s.java.dir)
+	defer s.java.Remove()
 	sides, err := s.start(t.Context())
 	defer sides[flink].stop()
 	defer sides[flyball].stop()

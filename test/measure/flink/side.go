@@ -31,7 +31,7 @@ const (
 
 // start starts the process of each engine.
 func (s *survey) start(ctx context.Context) (sides [2]*side, err error) {
-	command, err := s.java.command(s.trial.Parallelism)
+	command, err := s.java.Command("nexmark.Main", fmt.Sprint(s.trial.Parallelism))
 	if err != nil {
 		return sides, err
 	}

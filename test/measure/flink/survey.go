@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/measure/jvm"
 )
 
 // A survey has the settings of all trials.
 type survey struct {
-	java        java
+	java        jvm.Project
 	trial       trial // what all trials have in common
 	queries     []string
 	every       []time.Duration // between checkpoints
@@ -19,6 +21,7 @@ type survey struct {
 	pairs       int             // of trials in each process, for each time between checkpoints
 	checkpoints int             // least number in a trial
 	warm        int64           // events that Flink gets before it is measured
+	events      int64           // of each trial; 0 for as many as the checkpoints need
 	most        int64           // events of a trial; 0 for no limit
 	profiles    string          // directory
 	log         io.Writer
@@ -38,6 +41,7 @@ type row struct {
 
 // A pair has the costs of two trials that ran one after the other, in core-seconds for a million events.
 type pair struct {
+	events      int64
 	cost        [2]float64
 	checkpoints [2]int64
 	peak        [2]float64 // MiB
@@ -168,6 +172,9 @@ func (s *side) measureFixed(t trial) error {
 // enough returns the number of events for which the faster engine takes the wanted number of checkpoints and a part of
 // the next.
 func (s *survey) enough(t trial, speed float64) int64 {
+	if s.events > 0 {
+		return s.events
+	}
 	seconds := (float64(s.checkpoints) + 0.5) * t.Interval.Seconds()
 	const round = 100_000
 	events := int64(seconds*float64(t.Parallelism)*speed/round)*round + round
@@ -179,6 +186,7 @@ func (s *survey) enough(t trial, speed float64) int64 {
 
 // runPair runs a trial on both sides, beginning with the one that has the number first.
 func runPair(sides [2]*side, t trial, first int) (p pair, err error) {
+	p.events = t.Events
 	for turn := range sides {
 		i := (first + turn) % len(sides)
 		sides[i].resetPeak()

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-const heading = `| query | checkpoint every | Flink | Flyball | ratio | without generators | MiB |
-|---|---|---|---|---|---|---|
+const heading = `| query | checkpoint every | Flink | Flyball | ratio | without generators | MiB ` +
+	`| million events | checkpoints |
+|---|---|---|---|---|---|---|---|---|
 `
 
 // table returns the rows in Markdown, as docs/speed.md has them. The first row has the costs of the generators.
@@ -25,11 +26,21 @@ func table(rows []row) string {
 		if median(r.costs(flink)) > 2*alone[flink] && median(r.costs(flyball)) > 2*alone[flyball] {
 			engines = spread(r.ratios(alone))
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %.0f, %.0f |\n", r.query, every,
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %.0f, %.0f | %s |\n", r.query, every,
 			spread(r.costs(flink)), spread(r.costs(flyball)), spread(r.ratios([2]float64{})), engines,
-			r.peak(flink), r.peak(flyball))
+			r.peak(flink), r.peak(flyball), r.lengths())
 	}
 	return b.String()
+}
+
+// lengths returns the cells with the medians of the events and of each engine's checkpoints.
+func (r row) lengths() string {
+	var events, theirs, ours []float64
+	for _, p := range r.pairs {
+		events = append(events, float64(p.events)/1e6)
+		theirs, ours = append(theirs, float64(p.checkpoints[flink])), append(ours, float64(p.checkpoints[flyball]))
+	}
+	return fmt.Sprintf("%.0f | %.0f, %.0f", median(events), median(theirs), median(ours))
 }
 
 // costs returns the costs of one engine.
