@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261228103612-258b0cdf6cd7
+	github.com/flyball-stream/flyball v0.0.0-20261228114355-aec024ecc92d
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
