@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
@@ -368,6 +369,7 @@ func TestMoveNeedsDisk(t *testing.T) {
 		virtual.Test(t, func(t *testing.T) {
 			a := newArchive(t, 2)
 			a.src.endless, a.src.splits["0"] = true, a.src.splits["0"][:archiveKeys]
+			a.cfg.Assign = plan.Assign // with -scatter, one host may outgrow its disk before the move
 			var isLoading atomic.Bool
 			a.cfg.Goals.Disk, a.cfg.Faults = disk, func(point string) {
 				if point == env.BeforeLoad {
