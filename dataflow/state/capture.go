@@ -26,8 +26,8 @@ import "errors"
 //     its copy and call Update only afterwards, when it is too late. So prepareRead encodes such entries.
 //   - It deletes an entry. prepareDelete encodes it, and notes the deletion in the current epoch for the next capture.
 //     A run begins with its deletions, because its keys may have been deleted and put again; see openRun.
-//   - It makes the hash table grow, or eviction rebuilds it. Entries may then move behind the cursor of the walk. So
-//     resetSlots starts the walk again, and the marks of encoded entries keep them from being written twice.
+//   - It makes the group evict, which rebuilds it. Entries may then move behind the cursor of the walk. So
+//     rebuild starts the walk again, and the marks of encoded entries keep them from being written twice.
 //
 // Eviction. The pages of an extent never change, so a capture cannot mark an evicted entry as encoded; it marks whole
 // extents. That suffices because entries are encoded whenever they cross between memory and the disk: a pending entry

@@ -60,8 +60,8 @@ func (t *Table) KeyMemory() int64 {
 	}
 	t.keySamples++
 	g, entries, bytes := t.owned[t.keySamples%len(t.owned)], 0, 0
-	for pos := 0; pos < min(g.len(), sampleReach) && entries < sampleSize; pos++ {
-		if g.meta(pos).live() {
+	for i := 0; i < min(g.len(), sampleReach) && entries < sampleSize; i++ {
+		if pos := g.shuffled(i); g.hasEntry(pos) {
 			entries, bytes = entries+1, bytes+t.keySizer.Of(g.entry(pos))
 		}
 	}

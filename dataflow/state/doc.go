@@ -27,7 +27,7 @@
 //
 // # Memory
 //
-// A key group has a hash table that contains its entries, and not pointers to them. In most states the entries have
+// A key group has its entries side by side, and a hash table of their positions. In most states the entries have
 // strings, and the garbage collector would follow each of their pointers in each collection. So a group copies strings
 // into an arena if the types allow it, see [TableSpec]. The collector then scans neither strings nor entries.
 //

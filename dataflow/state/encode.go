@@ -19,6 +19,9 @@ func (t *Table) capture(full bool) {
 		g.frozen = full || g.hasChanges(t.b.epoch)
 		g.captured, g.dirty = g.dirty, g.captured[:0]
 		g.cursor, g.run, g.runBegun = 0, run{}, false
+		// If most entries have changed, a walk through all is faster, because it goes in the order of memory.
+		isDelta := g.plan.since == g.plan.upto-1 && g.plan.replaces == 0
+		g.walksChanged = isDelta && len(g.captured) <= g.len()/2
 		g.blockBytes = BlockBytes
 		if t.encodedBytes(g) > 16*LargeBlockBytes {
 			g.blockBytes = LargeBlockBytes
@@ -153,7 +156,7 @@ func (t *Table) trackBuffer(g *group) {
 // still get by their mean size: the mean of the table or of this run, whichever is larger.
 func (t *Table) expectedBytes(g *group) int {
 	n := g.count()
-	if g.walksChanged() {
+	if g.walksChanged {
 		n = min(n, g.capturedEntries())
 	}
 	mean := t.putSize.mean(guessedPut)
@@ -257,7 +260,7 @@ func (t *Table) encodeGroup(g *group, budget int) int {
 			return spent
 		}
 	}
-	changedOnly := g.walksChanged()
+	changedOnly := g.walksChanged
 	end := g.len()
 	if changedOnly {
 		end = len(g.captured)
@@ -282,14 +285,6 @@ func (t *Table) encodeGroup(g *group, budget int) int {
 	}
 	t.b.sliced += entries
 	return spent
-}
-
-// walksChanged reports whether the walk of the capture visits only the positions in g.captured, and not all slots. It
-// does if these positions have all entries of the run, and are at most half as many as the slots. With more positions a
-// walk through all slots is faster, because it goes in the order of memory.
-func (g *group) walksChanged() bool {
-	delta := g.plan.since == g.plan.upto-1 && g.plan.replaces == 0
-	return delta && len(g.captured) <= g.len()/2
 }
 
 // walkPosition returns the position that the walk visits at a step. It may have no entry.

@@ -1,10 +1,6 @@
 package state
 
-import (
-	"unsafe"
-
-	"github.com/flyball-stream/flyball/dataflow/internal/raw"
-)
+import "unsafe"
 
 // Get returns the value of key, or nil. The caller may only read the value. To change it, call Update, even if it is a
 // map or holds a pointer.
@@ -97,7 +93,7 @@ func (t *Table) Delete(key unsafe.Pointer, hash uint64) bool {
 		return g.cold != nil && t.deleteCold(g, key, uint32(hash))
 	}
 	t.prepareDelete(g, pos)
-	t.remove(g, pos)
+	t.remove(g, pos, uint32(hash))
 	return true
 }
 
@@ -106,20 +102,21 @@ func (t *Table) Len() int { return t.live }
 
 // find returns the position of key, or -1 if it is not there. LowHash is the low half of its hash.
 func (t *Table) find(g *group, key unsafe.Pointer, lowHash uint32) int {
-	if len(g.tags) == 0 {
+	x := &g.index
+	if len(x.buckets) == 0 {
 		return -1
 	}
 	tag := tagOf(lowHash)
-	for word := g.scale.home(lowHash); ; word = g.nextWord(word) {
-		tags := g.tags[word]
-		for m := match(tags, tag); m != 0; m &= m - 1 {
-			pos := word*slotsPerWord + firstSlot(m)
+	for at := x.home(lowHash); ; at = x.next(at) {
+		b := &x.buckets[at]
+		for m := b.match(tag); m != 0; m &= m - 1 {
+			pos := int(b.positions[firstSlot(m)])
 			if e := g.entry(pos); t.keyWords > 0 && sameWords(e, key, t.keyWords) ||
 				t.keyWords == 0 && t.keyType.Equal(e, key) {
 				return pos
 			}
 		}
-		if match(tags, tagEmpty) != 0 {
+		if b.match(tagEmpty) != 0 {
 			return -1
 		}
 	}
@@ -139,10 +136,12 @@ func (t *Table) insert(g *group, key unsafe.Pointer, lowHash uint32) int {
 	if g.arena.isSparse() {
 		t.compact(g)
 	}
-	if g.isFull() {
-		t.rebuild(g, g.scaleForMore())
+	if room := g.index.room(); g.index.used == room {
+		t.reindex(g, max(room, 2*g.live, 1)) // this also frees the slots of deleted entries
 	}
-	pos, before := g.takeSlot(lowHash), g.arena.size+g.arena.largeSize
+	pos, before := t.takePosition(&g.rows, lowHash), g.arena.size+g.arena.largeSize
+	g.index.add(lowHash, pos)
+	g.live++
 	if t.keyShape == nil {
 		t.keyType.Copy(g.entry(pos), key)
 	} else {
@@ -156,60 +155,70 @@ func (t *Table) insert(g *group, key unsafe.Pointer, lowHash uint32) int {
 	return pos
 }
 
-// rebuild moves the live entries of a group to new slots; see resetSlots.
-func (t *Table) rebuild(g *group, to scale) {
-	old, hashes, ranks, moved := g.entries, g.hashes, g.ranks, make([]uint32, g.len())
-	g.resetSlots(to, t.keepsHashes)
-	g.entries = t.newEntries(g.len())
-	if t.spills {
-		g.ranks = make([]uint8, g.len())
-		t.b.spill.credit -= int64(max(g.len()-len(moved), 0)) * int64(g.entrySize)
+// reindex gives a group a new index with room for some entries.
+func (t *Table) reindex(g *group, entries int) {
+	before := g.index.memory()
+	g.index = newIndex(entries)
+	t.b.spill.credit -= int64(max(g.index.memory()-before, 0))
+
+	// The hashes are computed first, so that the CPU waits for many buckets at the same time.
+	var some [LocateSize]struct{ hash, pos uint32 }
+	for pos := 0; pos < g.len(); {
+		n := 0
+		for ; n < len(some) && pos < g.len(); pos++ {
+			if g.hasEntry(pos) {
+				some[n].hash, some[n].pos = t.lowHashAt(g, pos), uint32(pos)
+				n++
+			}
+		}
+		for _, e := range some[:n] {
+			g.index.add(e.hash, int(e.pos))
+		}
 	}
-	for i := range moved {
-		e := unsafe.Add(old, uintptr(i)*g.entrySize)
-		if !(*meta)(unsafe.Add(e, g.metaOffset)).live() {
+}
+
+func (t *Table) lowHashAt(g *group, pos int) uint32 {
+	if t.keepsHashes {
+		return g.hashes[pos]
+	}
+	return uint32(t.hash(g.entry(pos)))
+}
+
+// rebuild moves the live entries of a group to new memory without gaps, and gives it an index with room for some
+// entries. The walk of a capture in progress begins again, because entries get new positions. The walk skips the
+// entries that it has encoded already.
+func (t *Table) rebuild(g *group, entries int) {
+	r, moved := t.newRows(), make([]uint32, g.len())
+	for r.capacity < g.live {
+		t.grow(&r, g.live-r.capacity)
+	}
+	g.index = newIndex(entries)
+	for old := range moved {
+		if !g.hasEntry(old) {
 			continue
 		}
-		var pos int
-		if hashes != nil {
-			pos = g.takeSlot(hashes[i])
-		} else {
-			pos = g.takeSlot(uint32(t.hash(e)))
-		}
-		if t.isScanned {
-			t.entryType.Copy(g.entry(pos), e)
-		} else {
-			copy(raw.Bytes(g.entry(pos), g.entrySize), raw.Bytes(e, g.entrySize))
-		}
+		lowHash := t.lowHashAt(g, old)
+		pos := t.takePosition(&r, lowHash)
+		t.copyEntries(r.entry(pos), g.entry(old), 1)
+		g.index.add(lowHash, pos)
 		if t.spills {
-			g.ranks[pos] = ranks[i]
+			r.ranks[pos] = g.ranks[old]
 		}
-		moved[i] = uint32(pos) + 1
+		moved[old] = uint32(pos) + 1
 	}
+	g.rows, g.cursor = r, 0
 	g.dirty, g.captured = remap(g.dirty, moved), remap(g.captured, moved)
 	t.moves++
 }
 
-// newEntries returns memory for n entries.
-func (t *Table) newEntries(n int) unsafe.Pointer {
-	if t.isScanned {
-		return t.entryType.Make(n).Data
-	}
-	words := (uintptr(n)*t.entryType.Size() + 7) / 8
-	return unsafe.Pointer(unsafe.SliceData(make([]uint64, words)))
-}
-
 // remove removes the entry at pos.
-func (t *Table) remove(g *group, pos int) {
+func (t *Table) remove(g *group, pos int, lowHash uint32) {
 	if t.valueShape != nil {
 		t.release(g, pos)
 	}
-	g.remove(pos)
-	if t.isScanned {
-		t.entryType.Zero(g.entry(pos))
-	} else {
-		clear(raw.Bytes(g.entry(pos), g.entrySize))
-	}
+	g.index.remove(lowHash, pos)
+	t.freePosition(&g.rows, pos)
+	g.live--
 	if g.arena.isNearlyEmpty() {
 		t.compact(g)
 	}

@@ -2,7 +2,7 @@ package state
 
 import "slices"
 
-// A group of a backend with a disk has a byte for each slot that says how long its entry should stay in memory. The
+// A group of a backend with a disk has a byte for each entry that says how long it should stay in memory. The
 // group's clock ticks 16 times while as many entries are added as it has. A new entry gets the time of the clock. One
 // that is used again after a tick gets a later time, so that keys that come only once do not displace it.
 const (
@@ -75,14 +75,14 @@ func (t *Table) victims(g *group, n int) []victim {
 	return all
 }
 
-// evict moves n entries of a group to the disk, and frees their memory. The group gets new slots, and the old ones keep
+// evict moves n entries of a group to the disk, and frees their memory. The group gets new slabs, and the old ones keep
 // their keys and values, so that pointers from earlier calls of Get stay readable.
 func (t *Table) evict(g *group, n int) {
 	defer t.countWait(t.counts.Waited, t.b.now())
 	if n > 0 {
 		t.writeVictims(g, t.victims(g, n))
 	}
-	t.rebuild(g, scaleFor(g.live+g.live/8))
+	t.rebuild(g, g.live+g.live/2)
 	if t.valueShape != nil {
 		t.compact(g)
 	}
@@ -149,27 +149,20 @@ func (t *Table) encodeVictim(g *group, pos int, e *coldEntry) {
 	e.keyLen = min(e.keyLen, len(e.data)) // after an error, which keeps the extent from being written
 }
 
-func (t *Table) lowHashAt(g *group, pos int) uint32 {
-	if g.hashes != nil {
-		return g.hashes[pos]
-	}
-	return uint32(t.hash(g.entry(pos)))
-}
-
 // smallGroup is the memory, in bytes, below which a group is evicted whole. Parts of it would not fill a page.
 const smallGroup = 2 * PageBytes
 
 // evictBytes evicts entries until the table takes about the given bytes less, and returns how many it has freed. Has
 // is the memory of its entries.
 //
-// The groups take turns, and each gives up two fifths of its entries. Less would make the new slots and the small
+// The groups take turns, and each gives up two fifths of its entries. Less would make the new slabs and the small
 // extents cost more; more would leave memory unused.
 func (t *Table) evictBytes(want, has int64) (freed int64) {
 	for idle := 0; freed < want && idle < len(t.owned) && t.b.mayWrite(); {
 		t.turn = (t.turn + 1) % len(t.owned)
 		g := t.owned[t.turn]
 		before := t.groupMemory(g)
-		if g.len() == 0 || g == t.b.spill.loading.group || before < (has-freed)/int64(2*len(t.owned)) {
+		if g.index.room() == 0 || g == t.b.spill.loading.group || before < (has-freed)/int64(2*len(t.owned)) {
 			idle++
 			continue
 		}

@@ -1,35 +1,16 @@
 package state
 
-import (
-	"math/bits"
-	"unsafe"
-)
-
-// A group has the entries of one key group of a table. It is a hash table with open addressing, in which a look-up
-// probes eight slots at a time. (It is a Swiss table, like those of Abseil and Go's maps since 1.24.)
-//
-// For each slot, tags has one byte: 7 bits of the hash of its key, or a mark that the slot has no entry. Eight tags are
-// a word. A look-up compares all tags of a word with a few arithmetic operations. So it mispredicts no branch while it
-// waits for memory, and usually reads only one entry.
-//
-// The position of an entry is the number of its slot. It stays the same until the group is rebuilt.
+// A group has the entries of one key group of a table.
 type group struct {
-	tags        []uint64
-	entries     unsafe.Pointer // one entry for each slot
-	scale       scale          // of tags
-	hashes      []uint32       // low halves of the hashes of keys that take long to hash, by position; or nil
-	entrySize   uintptr        // of an entry
-	valueOffset uintptr        // offset of the value in an entry
-	metaOffset  uintptr        // offset of the meta in an entry
-	number      int
-	live        int // entries in memory
-	used        int // slots with a tag other than tagEmpty, so also slots of deleted entries
+	index index
+	rows
+	number int
+	live   int // entries in memory
 
 	arena arena // contents of strings and slices in entries; only used if the table has shapes
 
 	// These fields are for a backend with a disk.
-	cold      *cold   // nil until the group evicts an entry
-	ranks     []uint8 // by position; see markUsed
+	cold      *cold // nil until the group evicts an entry
 	clock     uint8
 	sinceTick int
 	outside   struct{ entries, bytes int } // memory behind the pointers of the entries that have been measured
@@ -40,7 +21,8 @@ type group struct {
 	// These fields are for the capture in progress.
 	frozen       bool     // the capture has not yet written all entries of its run
 	captured     []uint32 // the list dirty as it was when the capture began
-	cursor       int      // steps of the walk through captured, or through all slots; see walksChanged
+	cursor       int      // steps of the walk through captured, or through all positions
+	walksChanged bool     // the walk goes through captured
 	plan         plan
 	blockBytes   int    // at which a block of the run is full
 	buf          []byte // the open block
@@ -76,7 +58,7 @@ const (
 	epochFirst    = 2
 
 	flagStored = 1 << 30 // a block has the key, so a later run must record its deletion
-	flagLive   = 1 << 31 // the slot has an entry
+	flagLive   = 1 << 31 // the position has an entry
 	epochMask  = flagStored - 1
 )
 
@@ -84,60 +66,9 @@ func (p *meta) live() bool          { return p.saved&flagLive != 0 }
 func (p *meta) savedEpoch() uint32  { return p.saved & epochMask }
 func (p *meta) markSaved(at uint32) { p.saved = p.saved&^epochMask | at | flagStored }
 
-// len returns the number of slots.
-func (g *group) len() int { return len(g.tags) * slotsPerWord }
-
-func (g *group) entry(pos int) unsafe.Pointer { return unsafe.Add(g.entries, uintptr(pos)*g.entrySize) }
-
-func (g *group) value(pos int) unsafe.Pointer { return unsafe.Add(g.entry(pos), g.valueOffset) }
-
-func (g *group) meta(pos int) *meta { return (*meta)(unsafe.Add(g.entry(pos), g.metaOffset)) }
-
-// hasEntry reports whether the slot at pos has an entry. It reads only the tags.
-func (g *group) hasEntry(pos int) bool {
-	return g.tags[pos/slotsPerWord]>>(8*(pos%slotsPerWord))&0x80 != 0
-}
-
-// slotsPerWord is the number of slots whose tags fit into a word, so that they are probed at once.
-const slotsPerWord = 8
-
-// Tags of slots without an entry. All other tags have their high bit set.
-const (
-	tagEmpty   = 0x00 // a probe ends here
-	tagDeleted = 0x01 // the entry was deleted while its word was full; a probe continues
-)
-
-const (
-	lowBits  = 0x0101010101010101
-	highBits = 0x8080808080808080
-)
-
-// tagOf returns the tag for the low half of a hash. It uses bits 22 to 28, which hardly influence the word where a
-// probe begins; see scale.home.
-func tagOf(lowHash uint32) uint64 { return uint64(lowHash>>22&0x7f | 0x80) }
-
-// nextWord returns the word that a probe visits after the given one.
-func (g *group) nextWord(word int) int {
-	if word+1 == len(g.tags) {
-		return 0
-	}
-	return word + 1
-}
-
-// match returns a word that has the high bit set in each byte where word has the given tag. It may also set the high
-// bit of the byte above such a byte, so the caller must compare the keys as well (Warren, Hacker's Delight, 6-1).
-func match(word, tag uint64) uint64 {
-	x := word ^ tag*lowBits
-	return (x - lowBits) &^ x & highBits
-}
-
-// firstSlot returns the first slot whose bit is set in m, which match returned. If no bit is set, it returns 8, which
-// leads to the first slot of the next word.
-func firstSlot(m uint64) int { return bits.TrailingZeros64(m) >> 3 }
-
 // markDirty adds pos to the list of changed positions. Short-lived entries, such as short windows, reuse positions,
 // which the list then has more than once. So that it does not grow without limit, it is rebuilt from the entries when
-// it has about twice as many positions as the group has slots.
+// it has about twice as many positions as the group.
 func (g *group) markDirty(pos int, epoch uint32) {
 	if len(g.dirty) < 2*g.len()+64 {
 		g.dirty = append(g.dirty, uint32(pos))
@@ -149,65 +80,6 @@ func (g *group) markDirty(pos int, epoch uint32) {
 			g.dirty = append(g.dirty, uint32(i))
 		}
 	}
-}
-
-// isFull reports whether the group needs more slots before the next entry.
-func (g *group) isFull() bool { return g.used >= g.scale.maxUsed() }
-
-// scaleForMore returns the scale that a full group needs for more entries. It is the current scale if at most 5/8 of
-// the slots have live entries, because a rebuild frees the slots of deleted entries.
-func (g *group) scaleForMore() scale {
-	if len(g.tags) > 0 && (g.live+1)*8 <= g.len()*5 {
-		return g.scale
-	}
-	return g.scale.next()
-}
-
-// resetSlots gives the group new, empty slots. The walk of a capture in progress begins again, because entries get new
-// positions. The walk skips the entries that it has encoded already.
-func (g *group) resetSlots(to scale, keepsHashes bool) {
-	g.scale = to
-	g.tags = make([]uint64, to.words())
-	if keepsHashes {
-		g.hashes = make([]uint32, g.len())
-	}
-	g.live, g.used, g.cursor = 0, 0, 0
-}
-
-// takeSlot finds a free slot for a new key, sets its tag, and returns its position. LowHash is the low half of the
-// key's hash.
-func (g *group) takeSlot(lowHash uint32) int {
-	for at := g.scale.home(lowHash); ; at = g.nextWord(at) {
-		word := &g.tags[at]
-		m := match(*word, tagDeleted)
-		if m == 0 {
-			if m = match(*word, tagEmpty); m == 0 {
-				continue
-			}
-			g.used++
-		}
-		g.live++
-		slot := firstSlot(m)
-		*word = *word&^(0xff<<(8*slot)) | tagOf(lowHash)<<(8*slot)
-		pos := at*slotsPerWord + slot
-		if g.hashes != nil {
-			g.hashes[pos] = lowHash
-		}
-		return pos
-	}
-}
-
-// remove frees the slot at pos. The caller clears the entry.
-func (g *group) remove(pos int) {
-	word, shift := &g.tags[pos/slotsPerWord], 8*(pos%slotsPerWord)
-	if match(*word, tagEmpty) != 0 {
-		// A probe ends at a word with an empty slot. This word has one, so no look-up needs the slot to stay in use.
-		*word &^= 0xff << shift
-		g.used--
-	} else {
-		*word = *word&^(0xff<<shift) | tagDeleted<<shift
-	}
-	g.live--
 }
 
 // remap converts a list of positions after a group was rebuilt, and drops the positions of deleted entries. For each

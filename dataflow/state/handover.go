@@ -214,7 +214,7 @@ func (t *Table) decodeGroup(g *group, f EncodedGroup, value *codec.Untyped) erro
 	t.groups[g.number] = g // load looks it up there
 	defer func() { t.groups[g.number], t.live = nil, live }()
 
-	if g.scale.maxUsed() < f.Entries-g.evicted() { // at once, and not step by step
+	if g.index.room() < f.Entries-g.evicted() { // at once, and not step by step
 		t.reserve(g, f.Entries-g.evicted())
 	}
 	if err := t.load(Stored{Group: g.number, Entries: f.Entries, Data: f.Data}, value, false); err != nil {

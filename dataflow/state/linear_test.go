@@ -88,8 +88,8 @@ func TestRestoreHashesOnce(t *testing.T) {
 		if n != want {
 			t.Errorf("%s: hashed %d times, want %d", test.name, n, want)
 		}
-		if g := m.table.groups[0]; g.scale != scaleFor(entries) {
-			t.Errorf("%s: %d slots for %d entries", test.name, g.len(), entries)
+		if g := m.table.groups[0]; g.len() != entries || g.index.room() > entries*5/4 {
+			t.Errorf("%s: %d slots for %d entries", test.name, g.index.room(), entries)
 		}
 	}
 }

@@ -7,38 +7,28 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/codec"
 )
 
-// reserve gives a group slots for some entries that are about to be loaded, or for as many as its memory allows. Blocks
-// have their entries in the order of the slots, so these keep the factor of their scale; see scale.home.
+// reserve makes room in a group's index for some entries that are about to be loaded, or for as many as its memory
+// allows.
 func (t *Table) reserve(g *group, entries int) {
-	s := scaleFor(entries)
 	if t.spills {
 		t.b.trim()
-		for s.mask > 0 && t.slotBytes(s) > t.b.spill.limit/8 {
-			s.mask >>= 1
-		}
+		entries = int(min(int64(entries), t.b.spill.limit/8/int64(g.entrySize)))
 	}
-	if s.maxUsed() > g.scale.maxUsed() {
-		t.rebuild(g, s)
+	if entries > g.index.room() {
+		t.reindex(g, entries+entries/8)
 	}
-}
-
-func (t *Table) slotBytes(s scale) int64 {
-	return int64(s.words()) * slotsPerWord * int64(t.entryType.Size())
 }
 
 // makeRoomToLoad is makeRoom for the group that is being loaded. Other groups go first. If this one is too large, it
-// is evicted whole, and keeps its number of slots.
+// is evicted whole.
 func (t *Table) makeRoomToLoad(g *group) {
 	s := &t.b.spill
-	isFull := g.isFull() && t.slotBytes(g.scale) > s.limit/16
-	if s.credit >= 0 && !isFull {
+	if s.credit >= 0 {
 		return
 	}
 	t.b.trim()
-	if g.live > 0 && (isFull || t.groupMemory(g) > s.limit/4) {
-		slots := g.scale
+	if g.live > 0 && t.groupMemory(g) > s.limit/4 {
 		t.evict(g, g.live)
-		t.rebuild(g, slots)
 	}
 }
 
@@ -97,7 +87,7 @@ func (t *Table) passOn(g *group, data []byte) (n int, err error) {
 		entry:  func(i int) (*coldEntry, Due) { return &entries[i].coldEntry, Due{} },
 		remove: func(int) { t.live++ },
 	})
-	each := float64(g.entrySize+2)*5/4 + outside.mean(0) // a fifth of the slots is empty
+	each := float64(g.entrySize+10) + outside.mean(0) // with its rank and its part of the index
 	g.cold.entryMemory.add(len(entries), int(each*float64(len(entries))))
 	clear(entries)
 	if cap(entries) <= keptItems {
@@ -120,7 +110,7 @@ func (t *Table) readEncoded(
 		return nil, err
 	}
 	if pos := t.findLoaded(g, scratch, e.hash); pos >= 0 {
-		t.remove(g, pos)
+		t.remove(g, pos, e.hash)
 	}
 	if kind == kindDelete {
 		return rest, nil

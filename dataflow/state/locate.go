@@ -14,7 +14,7 @@ const LocateSize = 64
 // with the given hashes, up to [LocateSize] of them. It announces those that are evicted to the disk. It waits for
 // neither, and changes nothing.
 //
-// Fetch looks only into the word where the probe for a hash begins. If the entry is elsewhere, a later look-up takes
+// Fetch looks only into the bucket where the probe for a hash begins. If the entry is elsewhere, a later look-up takes
 // longer, but its result is the same.
 func (t *Table) Fetch(hashes []uint64) {
 	var at [LocateSize]int
@@ -22,21 +22,33 @@ func (t *Table) Fetch(hashes []uint64) {
 	if t.hasEvicted {
 		t.fetchCold(hashes)
 	}
-	for i, h := range hashes {
-		if g := t.group(h); len(g.tags) > 0 {
-			word := g.scale.home(uint32(h))
-			at[i] = word*slotsPerWord + firstSlot(match(g.tags[word], tagOf(uint32(h))))
-		}
+	if t.live < fewEntries {
+		return
 	}
-	for i, h := range hashes { // without a matching tag, at[i] may be behind the last slot
-		if g := t.group(h); at[i] < g.len() {
+	t.guess(hashes, &at)
+	for i, h := range hashes {
+		if at[i] >= 0 {
+			g := t.group(h)
 			codec.Touch(g.entry(at[i]), g.entrySize)
 		}
 	}
 }
 
-// Moves returns a number that changes whenever values may have moved. It counts deletions, rebuilt groups, and groups
-// that came or went.
+// fewEntries is the number of entries below which a table stays in the CPU's caches.
+const fewEntries = 1024
+
+// guess sets the positions that the keys with some hashes most likely have; see index.guess.
+func (t *Table) guess(hashes []uint64, at *[LocateSize]int) {
+	for i, h := range hashes {
+		at[i] = -1
+		if x := &t.group(h).index; len(x.buckets) > 0 {
+			at[i] = x.guess(uint32(h))
+		}
+	}
+}
+
+// Moves returns a number that changes whenever values may have moved. It counts deletions, and groups that grew,
+// were rebuilt, came or went.
 func (t *Table) Moves() uint64 { return t.moves }
 
 // Locate looks up many keys before they are updated one by one, so that the look-ups wait for memory at the same time.
@@ -44,8 +56,8 @@ func (t *Table) Moves() uint64 { return t.moves }
 // if the key is not in memory. The entries count as changed, as after [Table.Update]. The pointers are valid until the
 // next capture, and only while [Table.Moves] stays the same.
 //
-// Nearly every key is in the word where its probe begins, so the look-up in that word is written out here: without a
-// call in the loop, the CPU runs many keys ahead of the memory that it waits for.
+// Nearly every key is in the bucket where its probe begins, and is found without a call. So
+// the CPU runs many keys ahead of the memory that it waits for.
 func (t *Table) Locate(keys unsafe.Pointer, hashes []uint64, values []unsafe.Pointer) {
 	if t.putOnly {
 		panic(misused)
@@ -57,16 +69,14 @@ func (t *Table) Locate(keys unsafe.Pointer, hashes []uint64, values []unsafe.Poi
 	} else if t.hasEvicted {
 		t.fetchCold(hashes)
 	}
+	var at [LocateSize]int
 	for i, h := range hashes {
-		g, key := t.group(h), unsafe.Add(keys, uintptr(i)*size)
-		values[i] = nil
-		if len(g.tags) == 0 {
-			continue
+		if i%LocateSize == 0 {
+			t.guess(hashes[i:min(i+LocateSize, len(hashes))], &at)
 		}
-		word := g.scale.home(uint32(h))
-		// Without a matching tag, pos is in the next word, or behind the last one. The comparison of keys decides.
-		pos := word*slotsPerWord + firstSlot(match(g.tags[word], tagOf(uint32(h))))
-		if words == 0 || pos >= g.len() || !sameWords(g.entry(pos), key, words) || !g.meta(pos).live() {
+		g, key, pos := t.group(h), unsafe.Add(keys, uintptr(i)*size), at[i%LocateSize]
+		values[i] = nil
+		if words == 0 || pos < 0 || !sameWords(g.entry(pos), key, words) {
 			if pos = t.find(g, key, uint32(h)); pos < 0 {
 				continue
 			}

@@ -158,10 +158,8 @@ func (t *Table) attach(g *group, isLoaded bool) {
 // forgetCaptures resets everything in a group that belongs to the captures of its last backend.
 func (g *group) forgetCaptures() {
 	*g = group{
-		tags: g.tags, entries: g.entries, scale: g.scale, hashes: g.hashes, arena: g.arena,
-		entrySize: g.entrySize, valueOffset: g.valueOffset, metaOffset: g.metaOffset,
-		number: g.number, live: g.live, used: g.used, attached: true,
-		cold: g.cold, ranks: g.ranks, clock: g.clock, outside: g.outside,
+		index: g.index, rows: g.rows, arena: g.arena, number: g.number, live: g.live, attached: true,
+		cold: g.cold, clock: g.clock, outside: g.outside,
 	}
 }
 

@@ -93,11 +93,15 @@ func (t *Table) beginLoading(value *codec.Untyped) (decoder *codec.Untyped, end 
 	return value.Sharing(), func() { t.decodedValue = nil }
 }
 
-// trim makes a restored group smaller if it has too many slots. That happens if its blocks had some keys more than
-// once. The group may be nil.
+// trim makes a restored group smaller if it has too much memory. That happens if its blocks had deletions, or some keys
+// more than once. The group may be nil.
 func (t *Table) trim(g *group) {
-	if g != nil && g.scale != scaleFor(g.live) {
-		t.rebuild(g, scaleFor(g.live))
+	switch {
+	case g == nil:
+	case g.len() > g.live+g.live/8:
+		t.rebuild(g, g.live+g.live/8)
+	case g.index.room() > 2*g.live+usedSlots:
+		t.reindex(g, g.live+g.live/8)
 	}
 }
 
@@ -124,9 +128,6 @@ func (t *Table) load(s Stored, value *codec.Untyped, toDisk bool) error {
 	if len(s.Data) == 0 {
 		return errors.New("a block is empty")
 	}
-	// Make space for all entries first. A block has them in the order of their slots. If the table grew step by step,
-	// the entries so far would crowd in some of its words, and each further one would be probed through long rows of
-	// full words.
 	t.b.switchLoading(t, g)
 	if g.len() == 0 && !toDisk {
 		t.reserve(g, s.Entries-g.evicted())
@@ -217,7 +218,7 @@ func (t *Table) readKey(g *group, data []byte, deleted bool) (pos int, rest []by
 	pos = t.findLoaded(g, key, lowHash)
 	if deleted {
 		if pos >= 0 {
-			t.remove(g, pos)
+			t.remove(g, pos, lowHash)
 		}
 		return 0, rest, nil
 	}

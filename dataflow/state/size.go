@@ -73,12 +73,12 @@ type outsideMemory struct {
 	sizer *codec.Sizer // nil if entries have no pointers, or arenas count the memory
 	mean  meanSize
 	group int // index in table.owned of the group where the next sample begins
-	pos   int // position in that group where the next sample begins
+	pos   int // where in that group it begins; see rows.shuffled
 	skip  int // number of samples to skip because the last one took long
 }
 
 const (
-	// sampleSize is the number of entries in a sample, and sampleReach the number of slots in which it looks for them.
+	// sampleSize is the number of entries in a sample, and sampleReach the positions at which it looks for them.
 	sampleSize, sampleReach = 16, 256
 	// After a sample, one further sample is skipped for each samplePause bytes in it, because the task processes no
 	// records while it measures entries.
@@ -107,9 +107,9 @@ func (t *Table) sample() {
 			w.group, w.pos = w.group+1, 0
 			continue
 		}
-		if g.meta(w.pos).live() {
+		if pos := g.shuffled(w.pos); g.hasEntry(pos) {
 			entries++
-			bytes += w.sizer.Of(g.entry(w.pos))
+			bytes += w.sizer.Of(g.entry(pos))
 		}
 		w.pos++
 	}
@@ -162,7 +162,7 @@ func (t *Table) measureEntry(g *group, entry unsafe.Pointer) {
 // groupBytes is the memory that an empty group takes in a table.
 const groupBytes = int(unsafe.Sizeof(group{}) + unsafe.Sizeof(&group{}))
 
-// memory takes a sample and estimates the memory of the table, in bytes. It includes slots without entries, and the
+// memory takes a sample and estimates the memory of the table, in bytes. It includes unused positions, and the
 // memory behind the pointers of entries.
 func (t *Table) memory() int64 {
 	t.sample()
@@ -191,7 +191,7 @@ func (t *Table) entryMemory() (bytes int64) {
 
 // groupMemory is entryMemory for one group.
 func (t *Table) groupMemory(g *group) int64 {
-	n := g.len()*int(g.entrySize) + 8*cap(g.tags) + cap(g.ranks) + 4*(cap(g.hashes)+cap(g.dirty)+cap(g.captured))
+	n := g.rows.memory() + g.index.memory() + 4*(cap(g.dirty)+cap(g.captured))
 	mean := t.outside.mean.mean(0)
 	outside := float64(g.live) * mean
 	if m := g.outside; t.spills && m.entries > 0 { // entries may have grown since, which the samples show

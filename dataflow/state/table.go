@@ -169,7 +169,7 @@ func (t *Table) setKeys(spec TableSpec) (err error) {
 
 // newGroup returns an empty group.
 func (t *Table) newGroup(number int) *group {
-	return &group{number: number, entrySize: t.entryType.Size(), valueOffset: t.valueOffset, metaOffset: t.metaOffset}
+	return &group{number: number, rows: t.newRows()}
 }
 
 // setShapes sets the shapes if the types have them. Entries are then in memory that the garbage collector does not
