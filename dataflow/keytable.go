@@ -98,7 +98,12 @@ func (e *entryKeys) streamKey(entry unsafe.Pointer) (k key) {
 
 // hash returns the hash of an entry, which is in the key group of its key of the stream.
 func (e *entryKeys) hash(entry unsafe.Pointer) uint64 {
-	hash := e.stream.hash(e.streamKey(entry))
+	var hash uint64
+	if e.stream.isDirect() {
+		hash = e.stream.hashOf(unsafe.Add(entry, e.keyOffset))
+	} else {
+		hash = e.stream.hash(e.streamKey(entry))
+	}
 	if e.sub == nil {
 		return hash
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -192,6 +193,10 @@ func (m *processor) Process(port int, b operator.Batch, out operator.Outbox) err
 	return m.s.flush()
 }
 
+// recordsAhead is the number of records that are requested from memory at a time. A batch has usually left the CPU's
+// caches while it waited in its channel.
+const recordsAhead = 8
+
 // apply processes the records of a batch. After each record, it fires the event-time timers that
 // the record has set and that are already due.
 func (m *processor) apply(input *processorInput, in *operator.UntypedKeyed) (err error) {
@@ -200,6 +205,9 @@ func (m *processor) apply(input *processorInput, in *operator.UntypedKeyed) (err
 	for ; i < len(in.Times); i++ {
 		if i%state.LocateSize == 0 {
 			s.fetch(in.Hashes[i:])
+		}
+		if i%recordsAhead == 0 && i+2*recordsAhead <= len(in.Times) {
+			codec.Touch(input.Value.At(in.Values, i+recordsAhead), recordsAhead*input.Value.Size())
 		}
 		record := input.Value.At(in.Values, i)
 		err := m.enterRecord(input.Key.At(in.Keys, i), in.Hashes[i], in.Times[i])

@@ -119,6 +119,7 @@ type header struct {
 	measured int   // number of records that are included in bytes
 	bytes    int
 	borrowed bool
+	shared   bool // see Share
 	released bool
 }
 

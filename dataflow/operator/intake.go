@@ -3,6 +3,7 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -185,12 +186,38 @@ func (in *Intake[T]) Slots(n int) []T {
 func (in *intake) Take(n int) {
 	t, values := in.view.Value, &in.records.Values
 	slots := t.Sub(*values, values.Len, values.Len+n)
-	for i := range n {
+	for i := takeValid(in, slots); i < n; i++ {
 		if to, from := t.Extend(values), t.At(slots, i); to != from { // an earlier record was refused and left a gap
 			t.Copy(to, from)
 		}
 		admit(in, MinTimestamp)
 	}
+}
+
+// takeValid adds the records in slots up to the first whose event time must be checked, and returns their number.
+func takeValid(in *intake, slots raw.Slice) int {
+	r := in.records
+	if in.required && (in.timeOf == nil || in.ahead > 0) {
+		return 0
+	}
+	times := slices.Grow(r.Times, slots.Len)[:len(r.Times)+slots.Len]
+	added := times[len(r.Times):]
+	if in.timeOf == nil {
+		for i := range added {
+			added[i] = MinTimestamp
+		}
+	} else {
+		for i := range added {
+			at := in.timeOf(unsafe.Add(slots.Data, uintptr(i)*in.view.Value.Size()))
+			if in.required && (at == MinTimestamp || isOutOfRange(at)) {
+				added = added[:i]
+				break
+			}
+			added[i], in.latest = at, max(in.latest, at)
+		}
+	}
+	r.Values.Len, r.Times = r.Values.Len+len(added), times[:len(r.Times)+len(added)]
+	return len(added)
 }
 
 // TakeAt adds the first record of Slots with its event time, as Append does.

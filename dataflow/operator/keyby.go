@@ -52,8 +52,12 @@ func (k *keyer) Process(_ int, b Batch, out Outbox) error {
 			return err
 		}
 		next := from + to.Keys.Len
-		value.AppendAll(&to.Values, value.Sub(in.Values, from, next))
-		to.Times = append(to.Times, in.Times[from:next]...)
+		if to.Keys.Len == in.Len() && mayTrade(in, &to.UntypedRecords) {
+			in.Values, in.Times, to.Values, to.Times = to.Values, to.Times, in.Values, in.Times
+		} else {
+			value.AppendAll(&to.Values, value.Sub(in.Values, from, next))
+			to.Times = append(to.Times, in.Times[from:next]...)
+		}
 		if err := k.checkKeys(to); err != nil {
 			return err
 		}
@@ -65,6 +69,11 @@ func (k *keyer) Process(_ int, b Batch, out Outbox) error {
 	}
 	in.Release()
 	return nil
+}
+
+// mayTrade reports whether two batches may exchange the memory of their records: both pools would keep it.
+func mayTrade(a, b *UntypedRecords) bool {
+	return a.pool != nil && a.pool.keeps(b) && b.pool.keeps(a)
 }
 
 func (k *keyer) apply(values raw.Slice, to *UntypedKeyed) (err error) {

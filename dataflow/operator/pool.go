@@ -50,10 +50,13 @@ func newPool(newBatch func() Batch, scatter scatterFunc) *pool {
 	if p.Key != nil {
 		p.fixed, p.keySizer = p.fixed+int(p.Key.Size())+keyOverhead, codec.SizerOf(p.Key.Reflect())
 	}
-	p.limit = max(1, min(BatchSize, BatchBytes/p.fixed))
+	p.limit = limitFor(p.fixed)
 	p.hasPointers = p.keySizer != nil || p.valueSizer != nil
 	return p
 }
+
+// limitFor returns the number of records of a size in a full batch.
+func limitFor(size int) int { return max(1, min(BatchSize, BatchBytes/size)) }
 
 // keyOverhead is what a key counts besides its own size: its hash, and 8 bytes more.
 const keyOverhead = 16
@@ -65,7 +68,9 @@ func (p *pool) get() *UntypedRecords {
 		return r
 	}
 	r := p.bare()
-	r.Values, r.Times = p.Value.Make(p.limit), make([]Timestamp, 0, p.limit)
+	// As many as without keys, so that KeyBy can trade the memory.
+	n := min(limitFor(int(p.Value.Size())+8), p.limit+p.limit/2)
+	r.Values, r.Times = p.Value.Make(n), make([]Timestamp, 0, n)
 	if p.Key != nil {
 		k := keyedOf(r)
 		k.Keys, k.Hashes = p.Key.Make(p.limit), make([]uint64, 0, p.limit)
@@ -89,13 +94,12 @@ func (p *pool) put(r *UntypedRecords) {
 	if r.released {
 		panic(errReleased)
 	}
+	if r.shared {
+		r.shared = false
+		return
+	}
 	r.released = true
-	switch {
-	case p == nil: // the batch did not come from a pool
-		return
-	case r.Values.Cap > 2*p.limit: // an operator has made it too large to keep
-		return
-	case r.Values.Cap < p.limit: // Intake.Trim has replaced its memory
+	if p == nil || !p.keeps(r) { // a batch need not come from a pool
 		return
 	}
 
@@ -107,6 +111,12 @@ func (p *pool) put(r *UntypedRecords) {
 	p.Value.Truncate(&r.Values, 0)
 	r.Times, r.measured, r.bytes, r.borrowed = r.Times[:0], 0, 0, false
 	p.free.Put(r)
+}
+
+// keeps reports whether the memory of a batch suits the pool. Intake.Trim makes it smaller, and an operator may make it
+// too large.
+func (p *pool) keeps(r *UntypedRecords) bool {
+	return min(r.Values.Cap, cap(r.Times)) >= p.limit && r.Values.Cap <= 2*p.limit
 }
 
 // append appends the records of src with indexes from to to-1.

@@ -265,11 +265,21 @@ func (s *stage) Emit(port int, b operator.Batch) error {
 	}
 	to := s.outputs[port]
 	for _, c := range to[:len(to)-1] {
-		if err := c.receive(b.Clone()); err != nil {
+		if err := c.receive(copyFor(c, b)); err != nil {
 			return err
 		}
 	}
 	return to[len(to)-1].receive(b)
+}
+
+// copyFor returns a batch for a consumer that leaves b as it is.
+func copyFor(c consumer, b operator.Batch) operator.Batch {
+	if s, ok := c.(*stage); ok {
+		if _, ok := s.op.(operator.Sharer); ok {
+			return operator.Share(b)
+		}
+	}
+	return b.Clone()
 }
 
 // advance sets the watermark of the input. A lower watermark than before has no effect.

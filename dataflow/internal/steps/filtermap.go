@@ -22,6 +22,9 @@ func (m *filterMapper[T, U]) Process(_ int, b operator.Batch, out operator.Outbo
 	return m.to.Flush(out)
 }
 
+// LeavesInput implements [operator.Sharer].
+func (*filterMapper[T, U]) LeavesInput() {}
+
 func (m *filterMapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (err error) {
 	i := 0
 	defer operator.Guard(&err, &i, in.Values)
@@ -30,11 +33,17 @@ func (m *filterMapper[T, U]) apply(in *operator.Records[T], out operator.Outbox)
 		if err != nil {
 			return err
 		}
-		for end := min(i+room, len(in.Values)); i < end; i++ {
-			if u, ok := m.f(in.Values[i]); ok {
-				to.Append(u, in.Times[i])
+		n := len(to.Values)
+		values, times := to.Values[:n+room], to.Times[:n+room]
+		for ; n < len(values) && i < len(in.Values); i++ {
+			var ok bool
+			if values[n], ok = m.f(in.Values[i]); ok { // in place, which saves a copy
+				times[n] = in.Times[i]
+				n++
 			}
 		}
+		clear(values[n:min(n+1, len(values))]) // a dropped record
+		to.Values, to.Times = values[:n], times[:n]
 	}
 	return nil
 }

@@ -26,6 +26,9 @@ func (m *mapper[T, U]) Process(_ int, b operator.Batch, out operator.Outbox) err
 	return m.to.Flush(out)
 }
 
+// LeavesInput implements [operator.Sharer].
+func (*mapper[T, U]) LeavesInput() {}
+
 func (m *mapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (err error) {
 	i := 0
 	defer operator.Guard(&err, &i, in.Values)
@@ -34,11 +37,12 @@ func (m *mapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (err 
 		if err != nil {
 			return err
 		}
-		from := i
-		for end := min(i+room, len(in.Values)); i < end; i++ {
-			to.Values = append(to.Values, m.f(in.Values[i]))
+		from, n := i, len(to.Values)
+		values := to.Values[:n+min(room, len(in.Values)-i)]
+		for ; n < len(values); n, i = n+1, i+1 {
+			values[n] = m.f(in.Values[i])
 		}
-		to.Times = append(to.Times, in.Times[from:i]...)
+		to.Values, to.Times = values, append(to.Times, in.Times[from:i]...)
 	}
 	return nil
 }
