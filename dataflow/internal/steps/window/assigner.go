@@ -15,6 +15,8 @@ import (
 type assigner interface {
 	// open lets the assigner follow the key groups that leave a backend. The operator starts from the watermark.
 	open(b *state.Backend, watermark operator.Timestamp)
+	// fetchKeys requests what assign needs for the keys with some hashes from memory.
+	fetchKeys(hashes []uint64)
 	// assign adds a record to its windows. It returns false if none of them accepts records any more.
 	assign(a arrival, watermark operator.Timestamp) bool
 	// matchAgain is called after assign with the same record. If windows of the record have fired already, it matches
@@ -74,6 +76,8 @@ func newPaneAssigner(spec layout, k *keys, m matcher, coGroup bool) *paneAssigne
 func (c *paneAssigner) open(b *state.Backend, watermark operator.Timestamp) {
 	c.line.open(b, watermark)
 }
+
+func (c *paneAssigner) fetchKeys(hashes []uint64) { c.line.members.fetch(hashes) }
 
 const paneSize = int64(unsafe.Sizeof(numberedPane{}))
 
@@ -254,6 +258,8 @@ func (c *sessionAssigner) open(b *state.Backend, watermark operator.Timestamp) {
 }
 
 func (c *sessionAssigner) memoryOf(s *span[recordLists]) int64 { return s.data.memory() }
+
+func (c *sessionAssigner) fetchKeys(hashes []uint64) { c.sessions.byKey.fetch(hashes) }
 
 // assign gives a new session the number of its record. So sessions with the same end fire in the order of arrival, in
 // whatever order a restore reads their key groups.

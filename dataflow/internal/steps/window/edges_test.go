@@ -254,11 +254,11 @@ func TestIdleKeysRetire(t *testing.T) {
 		t.Errorf("%d keys are active inside their windows, want 50", got)
 	}
 	s.host.watermark(sec(4))
-	if a, m := len(op.line.active), len(op.line.members.first); a != 0 || m != 50 {
+	if a, m := len(op.line.active), op.line.members.len; a != 0 || m != 50 {
 		t.Errorf("within the allowance %d keys are active and %d kept, want 0 and 50", a, m)
 	}
 	s.host.watermark(sec(104))
-	if m, p := len(op.line.members.first), len(op.line.panes); m != 0 || p != 0 {
+	if m, p := op.line.members.len, len(op.line.panes); m != 0 || p != 0 {
 		t.Errorf("past the allowance %d keys and %d panes are kept, want none", m, p)
 	}
 }

@@ -115,6 +115,7 @@ func (o *session) apply(in *operator.UntypedKeyed, out operator.Outbox) (err err
 
 // fetchSessions fetches the sessions of some records, from i on.
 func (o *session) fetchSessions(in *operator.UntypedKeyed, i int) {
+	o.sessions.byKey.fetch(ahead(in.Hashes, i))
 	for j, hash := range ahead(in.Hashes, i) {
 		if k, at := o.sessions.byKey.get(o.keys.At(in.Keys, i+j), hash), in.Times[i+j]; k != nil {
 			from, to := k.touching(at, at.Add(o.spec.Gap))
@@ -168,7 +169,7 @@ func (o *session) advance(last operator.Timestamp, out operator.Outbox) (err err
 }
 
 func (o *session) prefetch(next []ending[struct{}]) {
-	if !o.cells.entries.HasEvicted() {
+	if !o.cells.isLarge() {
 		return
 	}
 	for _, e := range next {

@@ -89,7 +89,7 @@ func (s *side) willNeed(hash uint64, list *numberList) {
 
 // fetch fetches the next records of a key from the disk if a loop over their numbers needs them in round i.
 func (s *side) fetch(hash uint64, numbers []uint64, i int) {
-	if len(numbers) > fewRecords && s.table.mustFetch(i) {
+	if len(numbers) > fewRecords && s.table.mustFetch(i) && s.table.entries.HasEvicted() {
 		s.fetchAll(hash, ahead(numbers, i))
 	}
 }

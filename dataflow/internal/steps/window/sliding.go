@@ -112,6 +112,7 @@ func (o *sliding) apply(in *operator.UntypedKeyed, out operator.Outbox) (err err
 	for ; i < len(in.Times); i++ {
 		if o.cells.mustFetch(i) {
 			o.fetchPanes(in, i)
+			o.line.members.fetch(ahead(in.Hashes, i))
 		}
 
 		p := o.lastPane

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/footprint"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -270,7 +271,17 @@ func (l *timeline[X]) prefetch(ms []*member[X], i int, next method, start operat
 	if i%prefetched != 0 {
 		return
 	}
-	l.handler.prefetch(ms[i:min(i+prefetched, len(ms))], next, start)
+	end := min(i+prefetched, len(ms))
+	for _, m := range ms[end:min(end+prefetched, len(ms))] {
+		codec.Touch(unsafe.Pointer(m), unsafe.Sizeof(*m))
+	}
+	if next == expireMethod {
+		for _, m := range ms[i:end] {
+			l.members.willNeed(m.hash)
+			codec.Touch(unsafe.Pointer(unsafe.SliceData(m.panes)), 1)
+		}
+	}
+	l.handler.prefetch(ms[i:end], next, start)
 }
 
 // expire drops a pane.
