@@ -11,8 +11,8 @@ import (
 const LocateSize = 64
 
 // Fetch brings entries into the CPU's caches before they are looked up one by one. It requests the entries of the keys
-// with the given hashes, up to [LocateSize] of them. It announces those that are evicted to the disk. It waits for
-// neither, and changes nothing.
+// with the given hashes, up to [LocateSize] of them. It announces those that are evicted to the disk. It does not wait
+// for the disk, and changes nothing.
 //
 // Fetch looks only into the bucket where the probe for a hash begins. If the entry is elsewhere, a later look-up takes
 // longer, but its result is the same.
@@ -26,13 +26,30 @@ func (t *Table) Fetch(hashes []uint64) {
 		return
 	}
 	t.guess(hashes, &at)
+	var entries [LocateSize]unsafe.Pointer
+	n := 0
 	for i, h := range hashes {
 		if at[i] >= 0 {
 			g := t.group(h)
-			codec.Touch(g.entry(at[i]), g.entrySize)
+			entries[n] = g.entry(at[i])
+			codec.Touch(entries[n], g.entrySize)
+			n++
+		}
+	}
+
+	// A look-up compares the contents of the key, and the step will most likely read those of the value.
+	pointers := t.entryType.Pointers()
+	for _, offset := range pointers[:min(len(pointers), fetchedPointers)] {
+		for _, e := range entries[:n] {
+			if p := *(*unsafe.Pointer)(unsafe.Add(e, offset)); p != nil {
+				codec.Touch(p, 1)
+			}
 		}
 	}
 }
+
+// fetchedPointers is the number of an entry's pointers that Fetch follows.
+const fetchedPointers = 2
 
 // fewEntries is the number of entries below which a table stays in the CPU's caches.
 const fewEntries = 1024
@@ -56,8 +73,8 @@ func (t *Table) Moves() uint64 { return t.moves }
 // if the key is not in memory. The entries count as changed, as after [Table.Update]. The pointers are valid until the
 // next capture, and only while [Table.Moves] stays the same.
 //
-// Nearly every key is in the bucket where its probe begins, and is found without a call. So
-// the CPU runs many keys ahead of the memory that it waits for.
+// Nearly every key is in the bucket where its probe begins, and is found without a call. So the CPU runs many keys
+// ahead of the memory that it waits for.
 func (t *Table) Locate(keys unsafe.Pointer, hashes []uint64, values []unsafe.Pointer) {
 	if t.putOnly {
 		panic(misused)

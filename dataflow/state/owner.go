@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -22,14 +23,21 @@ func Owner(t reflect.Type) (func(key unsafe.Pointer), error) {
 	return owner(k, c), nil
 }
 
-// owner implements [Owner]. It copies a key by encoding and decoding it. The copy matters because a key is often a
-// part of a line, and lines share memory: without a copy, a word of five bytes would keep kilobytes in memory.
+// owner implements [Owner]. It copies a key with other pointers than strings by encoding and decoding it. The copy
+// matters because a key is often a part of a line, and lines share memory: without a copy, a word of five bytes would
+// keep kilobytes in memory.
 func owner(t *codec.KeyType, c KeyCodec) func(key unsafe.Pointer) {
-	switch {
+	isNoString := func(p part) bool { return p.kind != reflect.String }
+	switch s := shapeOf(t.Reflect()); {
 	case codec.SizerOf(t.Reflect()) == nil:
 		return nil
-	case t.Reflect().Kind() == reflect.String:
-		return func(key unsafe.Pointer) { *(*string)(key) = strings.Clone(*(*string)(key)) }
+	case t.Reflect().Kind() == reflect.String || s != nil && !slices.ContainsFunc(s.parts, isNoString):
+		return func(key unsafe.Pointer) {
+			for _, offset := range t.Pointers() {
+				text := (*string)(unsafe.Add(key, offset))
+				*text = strings.Clone(*text)
+			}
+		}
 	}
 
 	var buf []byte

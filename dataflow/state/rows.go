@@ -3,6 +3,7 @@ package state
 import (
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 )
 
@@ -52,11 +53,15 @@ func (r *rows) memory() int {
 	return r.capacity*int(r.entrySize) + 8*cap(r.slabs) + 4*cap(r.hashes) + cap(r.ranks)
 }
 
-// takePosition returns the position for a new entry, whose key and value are zero.
+// takePosition returns the position for a new entry, whose key and value are zero. It requests the memory of the next
+// one, which the CPU cannot foresee, because many groups take turns.
 func (t *Table) takePosition(r *rows, lowHash uint32) int {
 	if r.free != 0 {
 		pos := int(r.free - 1)
 		r.free = r.meta(pos).changed
+		if r.free != 0 {
+			codec.Touch(r.entry(int(r.free-1)), r.entrySize)
+		}
 		if t.keepsHashes {
 			r.hashes[pos] = lowHash
 		}
@@ -75,6 +80,9 @@ func (t *Table) takePosition(r *rows, lowHash uint32) int {
 		r.ranks = append(r.ranks, 0)
 	}
 	r.n++
+	if r.n < r.capacity {
+		codec.Touch(r.entry(r.n), r.entrySize)
+	}
 	return r.n - 1
 }
 

@@ -81,6 +81,9 @@ func (t *Type) Size() uintptr { return t.size }
 // HasPointers reports whether values have pointers.
 func (t *Type) HasPointers() bool { return len(t.pointers) > 0 }
 
+// Pointers returns the offsets of the pointers in a value. The caller must not change them.
+func (t *Type) Pointers() []uintptr { return t.pointers }
+
 // New returns a pointer to a new zero value.
 func (t *Type) New() unsafe.Pointer { return reflect.New(t.of).UnsafePointer() }
 
