@@ -101,6 +101,7 @@ func (o *tumbling) Process(port int, b operator.Batch, out operator.Outbox) erro
 func (o *tumbling) apply(in *operator.UntypedKeyed, out operator.Outbox) (err error) {
 	i := 0
 	defer operator.GuardUntyped(&err, &i, o.in.Value, &in.Values)
+	var recent recentCells
 	for ; i < len(in.Times); i++ {
 		if o.cells.mustFetch(i) {
 			o.fetchPanes(in, i)
@@ -117,7 +118,7 @@ func (o *tumbling) apply(in *operator.UntypedKeyed, out operator.Outbox) (err er
 		}
 
 		key, value := o.record(in, i)
-		acc, created := o.cells.update(key, in.Hashes[i], uint64(w.start))
+		acc, created := recent.update(&o.cells, key, in.Hashes[i], uint64(w.start))
 		if created {
 			o.initCell(acc, w, key, in.Hashes[i])
 		}
