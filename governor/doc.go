@@ -63,7 +63,8 @@
 //     CPU. Capture, Encode and Blocked are not part of it. Each nanosecond is
 //     counted once: encoding while the task waits for credit is Encode, not Blocked.
 //   - Dry: the time in which no input was on its way to the task. The governor takes it
-//     as a sign that the window is too small if a sender had no credit.
+//     as a sign that the window is too small if a sender had no credit. LongestDry is its
+//     longest uninterrupted part.
 //   - Checkpoint.Due: the time until the next checkpoint begins, from the coordinator.
 //     Pending: a checkpoint has begun, and this task has not captured its state yet.
 //     Writing: it has captured its state, which is not durable yet.

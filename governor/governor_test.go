@@ -469,7 +469,7 @@ func TestGovernorShrinksWindowBeforeBarrier(t *testing.T) {
 	b.learnCheckpoints(0, time.Second)
 	c := &b.obs.Checkpoint
 	c.Due, c.Interval, c.Dirty = 20*time.Second, 20*time.Second, 1e8
-	b.dry(10, 1e5)
+	b.dry(14, 1e5)
 	far := b.inFlight()
 	if b.d.Reason.WindowBound != BoundQueue || b.d.Pace.Share != maxEncodeShare {
 		t.Fatalf("got %v, share %v; want a queue and a task with half its time to encode", b.d.Reason, b.d.Pace.Share)

@@ -18,6 +18,7 @@ type Observation struct {
 	Busy       time.Duration
 	Blocked    time.Duration // waiting for downstream credit
 	Dry        time.Duration // time in which no input was on its way to the task
+	LongestDry time.Duration // longest part of Dry without an interruption; 0 if unknown
 	Checkpoint Checkpoint
 	Channels   []Channel // input channels, at the end of the period
 	Outputs    []Output

@@ -1,5 +1,7 @@
 package governor
 
+import "time"
+
 // queue determines how much work, in seconds, must wait for the task so that it never
 // runs out of input while its senders have more. It finds the value by trial. If the
 // task ran dry although a sender had no credit, the queue was too short. Otherwise a
@@ -18,7 +20,7 @@ const (
 	// again, which is tens of microseconds.
 	minQueue = 2e-3
 
-	initialQueue         = 10e-3
+	initialQueue         = 4e-3
 	queueGrowth          = 1.25 // factor after a period in which the task ran dry
 	queueDecay           = 0.97 // factor after any other period
 	dryLimit             = 0.02 // share of a period from which on the task counts as dry
@@ -37,11 +39,22 @@ func (q *queue) learn(obs *Observation, most float64) {
 	}
 	q.checkpointPeriods = 0
 	idle := obs.CPUShare < busyCPUs
-	if obs.Dry.Seconds() > dryLimit*obs.Period.Seconds() && idle && starved(obs) {
+	if q.avoidable(obs, most).Seconds() > dryLimit*obs.Period.Seconds() && idle && starved(obs) {
 		q.seconds = min(most, max(initialQueue, q.seconds)*queueGrowth)
 	} else {
 		q.seconds *= queueDecay
 	}
+}
+
+// avoidable returns the dry time that a longer queue might have saved. When all windows
+// of another task fire, the senders wait for that task for longer than any queue within
+// the goal would last. A task that is mostly dry has a distant sender instead, and gains
+// from each record in flight.
+func (q *queue) avoidable(obs *Observation, most float64) time.Duration {
+	if obs.Dry < obs.Period*3/4 && q.minWork()+obs.LongestDry.Seconds() > most {
+		return obs.Dry - obs.LongestDry
+	}
+	return obs.Dry
 }
 
 // minWork returns the work that should wait for the task, in seconds.

@@ -86,7 +86,8 @@ func (r *regulator) observe(now int64) {
 	o.Now, o.Period = time.Duration(now), grown(&before.at, now)
 	o.Records, o.Bytes = update(&before.records, m.RecordsIn.Load()), update(&before.bytes, m.BytesIn.Load())
 	o.Blocked = grown(&before.blocked, m.Blocked.Read(now))
-	o.Dry = grown(&before.idle, t.idleTimeAt(now))
+	o.Dry = grown(&before.idle, t.idle.at(now))
+	o.LongestDry = min(o.Dry, time.Duration(reset(&t.idle.longest)))
 
 	o.Checkpoint = r.observeCheckpoint(now)
 	o.Checkpoint.Capture = grown(&before.capture, m.Capture.Load())

@@ -70,11 +70,10 @@ type Task struct {
 	isOpen      bool // all steps are open
 	hasFailed   bool // the attempt is over
 
-	sampler   meter.Sampler
-	sample    meter.Sample
-	yielded   int64 // when the task last yielded its CPU, monotonic
-	idleSince int64 // when the task ran out of records, monotonic; 0 while records wait
-	idleTime  int64 // nanoseconds without waiting records, up to idleSince
+	sampler meter.Sampler
+	sample  meter.Sample
+	yielded int64 // when the task last yielded its CPU, monotonic
+	idle    idleTime
 }
 
 // String returns the vertex and the subtask.
@@ -90,11 +89,10 @@ func (t *Task) Receive(msg any) {
 		return
 	}
 	began := t.env.Clock.Mono()
-	t.idleTime = t.idleTimeAt(began)
+	t.idle.pause(began, t.hasWaitingRecords())
 	ended := t.handleMeasured(msg, began)
-	t.idleSince = 0
 	if !t.hasWaitingRecords() {
-		t.idleSince = ended
+		t.idle.since = ended
 	}
 
 	// The control period ends here and not in a message, which might wait behind thousands of batches.
@@ -331,14 +329,6 @@ func (t *Task) hasWaitingRecords() bool {
 		}
 	}
 	return false
-}
-
-// idleTimeAt returns the time for which no records have waited, up to now.
-func (t *Task) idleTimeAt(now int64) int64 {
-	if t.idleSince == 0 {
-		return t.idleTime
-	}
-	return t.idleTime + now - t.idleSince
 }
 
 // fail reports an error to the leader. The task ignores all further messages, because the attempt is over.
