@@ -1,62 +1,57 @@
 package main
 
 import (
-	"errors"
+	"maps"
 	"net"
-	"os"
 
-	"github.com/flyball-stream/flyball/actors"
-	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/wire"
 	"github.com/flyball-stream/flyball/cluster/link"
-	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// apart distributes a flow over two hosts, which reach each other over TCP like two nodes. The hosts share the
-// process, so its resources can be measured. The returned function closes everything that the job leaves open.
-func apart(g *plan.Graph, cfg *actors.Config) (end func() error, err error) {
-	names := []string{"a", "b"}
+// links connects hosts over TCP, as the nodes of a cluster are connected. The hosts share the process, so that one
+// clock and one probe measure them all.
+type links map[string]*link.Network
+
+// connect opens a link for each host.
+func (l links) connect(hosts []string) error {
 	addresses := map[string]string{}
-	for _, name := range names {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+	for _, name := range hosts {
+		free, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
-			return nil, err
+			return err
 		}
-		addresses[name] = l.Addr().String()
-		if err := l.Close(); err != nil {
-			return nil, err
+		addresses[name] = free.Addr().String()
+		if err := free.Close(); err != nil {
+			return err
 		}
 	}
-	var ends []func() error
-	end = func() (err error) {
-		for _, f := range ends {
-			err = errors.Join(err, f())
-		}
-		return err
-	}
-	cfg.Job = 1
-	for i, name := range names {
-		other := names[1-i]
-		n, err := link.New(link.Config{
-			Name: name, Address: addresses[name], Peers: map[string]string{other: addresses[other]},
-		})
+	for _, name := range hosts {
+		peers := maps.Clone(addresses)
+		delete(peers, name)
+		n, err := link.New(link.Config{Name: name, Address: addresses[name], Peers: peers})
 		if err != nil {
-			return end, err
+			return err
 		}
-		ends = append([]func() error{n.Close}, ends...)
-		c := *cfg
-		c.Name, c.Others, c.Exchange = name, []string{other}, host.NewExchange(n, nil)
-		if i == 0 {
-			defer func() { *cfg = c }()
-			continue
-		}
-		if c.Dir, err = os.MkdirTemp("", "apart-"); err != nil {
-			return end, err
-		}
-		h, _, err := actors.NewHost(g, c)
-		if err != nil {
-			return end, err
-		}
-		ends = append([]func() error{h.Close, func() error { return os.RemoveAll(c.Dir) }}, ends...)
+		l[name] = n
 	}
-	return end, nil
+	return nil
+}
+
+// overTCP is for [actors.Config.Fabric]. A panic ends the process of the trial, and the survey shows its message.
+func overTCP(hosts ...string) wire.Fabric {
+	l := links{}
+	if err := l.connect(hosts); err != nil {
+		panic(err)
+	}
+	return l
+}
+
+// Node returns the link of a host.
+func (l links) Node(name string) wire.Network { return l[name] }
+
+// Close closes all links.
+func (l links) Close() {
+	for _, n := range l {
+		_ = n.Close() // the trial is over
+	}
 }

@@ -56,14 +56,8 @@ func (t trial) Try(ctx context.Context) (result, error) {
 		b.Policy = func() governor.BatchPolicy { return overheard{of(), &r.heard} }
 	}
 	cfg.Events.Checkpoint = r.heard.checkpoint
-	if t.Policy == farPolicy {
-		end, err := apart(g, &cfg)
-		if end != nil {
-			defer end()
-		}
-		if err != nil {
-			return result{}, err
-		}
+	if err := t.place(g, &cfg); err != nil {
+		return result{}, err
 	}
 	if r.job, err = actors.New(g, cfg); err != nil {
 		return result{}, err

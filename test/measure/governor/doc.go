@@ -9,7 +9,7 @@
 //
 //   - A setting is an operator with the size of its state, its checkpoints and its input.
 //   - A trial is one run of a setting with one policy, in a new process.
-//   - A section has the settings of one table: saturated, batches, lengths, open, goals, grid or hosts.
+//   - A section has the settings of one table, such as saturated; README.md lists them.
 //   - A shift is a sequence of micro-batches within a trial that one policy sizes, before another one takes over.
 //   - A result has the measurements of a trial, and is one line of results.jsonl.
 //   - A row of the report has medians of the results of a setting and a policy, with their spread.

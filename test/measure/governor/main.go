@@ -58,7 +58,7 @@ func (o *options) flags() {
 	flag.StringVar(&o.operator, "operator", "",
 		"operators, separated by commas; empty is all of them")
 	flag.StringVar(&o.only, "section", "",
-		"sections, separated by commas: saturated, batches, open, lengths, grid, goals, hosts; empty is all")
+		fmt.Sprint("sections, separated by commas; empty is all of ", allSections))
 	flag.Int64Var(&o.state, "state", 40, "size of state, MiB")
 	flag.Int64Var(&o.batchState, "batch-state", 8, "size of state in section batches, MiB")
 	flag.Int64Var(&o.memory, "memory", 1024, "memory goal of -soak, MiB")
@@ -84,7 +84,7 @@ func (s *survey) flags() {
 	flag.StringVar(&s.inputs.Words, "text", "", "a text; empty is the sample")
 }
 
-var allSections = []section{saturated, batches, open, lengths, grid, goals, hosts}
+var allSections = []section{saturated, batches, open, lengths, grid, goals, hosts, spilled, nodes, nodesSpilled}
 
 func findSection(name string) (section, error) {
 	if !slices.Contains(allSections, section(name)) {

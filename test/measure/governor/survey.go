@@ -22,7 +22,8 @@ type survey struct {
 	state           int64
 	batchState      int64
 	goal            time.Duration // for all operators; 0 computes a goal for each operator
-	goals           map[string]time.Duration
+	goals           map[aimed]time.Duration
+	stateMemory     int64 // of the current operator in the sections with a disk
 	load            float64
 	large           bool
 	inputs          operators.Inputs
@@ -97,6 +98,8 @@ func (s *survey) operator(ctx context.Context, op operators.Operator) error {
 		switch next.Section {
 		case lengths:
 			of = []policy{bothPolicy}
+		case spilled, nodes, nodesSpilled:
+			n = s.runs
 		case hosts:
 			n, of = s.runs, []policy{ourPolicy, farPolicy}
 		}
@@ -128,10 +131,12 @@ func (s *survey) rest(home setting) (all []setting) {
 			all = append(all, next)
 		}
 	}
-	if slices.Contains(s.sections, hosts) {
-		next := home
-		next.Section = hosts
-		all = append(all, next)
+	for _, of := range append([]section{hosts}, places...) {
+		if slices.Contains(s.sections, of) {
+			next := home
+			next.Section = of
+			all = append(all, next)
+		}
 	}
 	if s.quick || !s.large && home.Operator != "running" {
 		return all
@@ -208,31 +213,48 @@ func (s *survey) turns(
 	return measure.Median(first), nil
 }
 
-// aim sets the goal of an operator to a third of the p99 in its first saturated trial without a policy. It does
-// nothing if one goal is set for all operators.
+// aimed is what has a goal of its own: an operator in section saturated, or in one of the other places.
+type aimed struct {
+	operator string
+	section  section
+}
+
+func (s setting) aimed() aimed {
+	if slices.Contains(places, s.Section) {
+		return aimed{s.Operator, s.Section}
+	}
+	return aimed{s.Operator, saturated}
+}
+
+// aim sets a goal to a third of the p99 in the first saturated trial without a policy. That trial also shows how much
+// memory the state needs.
 func (s *survey) aim(at setting, r result) {
-	if _, known := s.goals[at.Operator]; known || at.Section != saturated || r.Policy != nonePolicy {
+	of := at.aimed()
+	if _, known := s.goals[of]; known || at.Section != of.section || r.Policy != nonePolicy {
 		return
 	}
 	if s.goals == nil {
-		s.goals = map[string]time.Duration{}
+		s.goals = map[aimed]time.Duration{}
 	}
 	third := time.Duration(r.Inside.P99 / 3 * float64(time.Millisecond))
-	s.goals[at.Operator] = max(third.Round(time.Millisecond), time.Millisecond)
+	s.goals[of] = max(third.Round(time.Millisecond), time.Millisecond)
+	if at.Section == saturated {
+		s.stateMemory = r.Derived + r.Tables/2
+	}
 }
 
-// goalOf returns the goal of an operator. It is 0 before the first trial, which needs none.
-func (s *survey) goalOf(operator string) time.Duration {
+// goalOf returns the goal of a setting. It is 0 before the first trial, which needs none.
+func (s *survey) goalOf(at setting) time.Duration {
 	if s.goal > 0 {
 		return s.goal
 	}
-	return s.goals[operator]
+	return s.goals[at.aimed()]
 }
 
 func (s *survey) trial(at setting, law policy, number int, capacity float64) trial {
 	t := trial{
-		setting: at, Policy: law, Run: number, Capacity: capacity, Goal: s.goalOf(at.Operator), Inputs: s.inputs,
-		Warm: warming(s.warm, at.State), For: s.measured,
+		setting: at, Policy: law, Run: number, Capacity: capacity, Goal: s.goalOf(at), Inputs: s.inputs,
+		Warm: warming(s.warm, at.State), For: s.measured, StateMemory: s.stateMemory,
 	}
 	if at.Shape != "" {
 		t.Rate = s.load * capacity
@@ -283,6 +305,9 @@ func (s *survey) try(ctx context.Context, t trial) (r result, err error) {
 	}
 	if r.Attempts > 1 {
 		return r, fmt.Errorf("%v: the flow failed and was restarted", t)
+	}
+	if t.Section.spills() && r.Evicted == 0 {
+		return r, fmt.Errorf("%v: all state has stayed in memory; raise -state or -for", t)
 	}
 	r.RSS = max(r.RSS, p.Peak())
 	fmt.Fprintf(s.out, "%10.0f records/s\n", r.perSecond())

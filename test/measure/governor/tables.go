@@ -71,6 +71,7 @@ var (
 		metric("99 % of periods ms", func(r result) float64 { return r.Worst }, 1, 0),
 		metric("of none's speed", func(r result) float64 { return r.perSecond() / max(1, r.Capacity) }, 1, 2),
 	}
+	onDisk = []measure.Column[row]{percent("on the disk", func(r result) float64 { return r.Evicted }, 0)}
 	shaped = []measure.Column[row]{measure.NewColumn("input", func(r row) string { return r.Shape })}
 )
 
@@ -118,6 +119,9 @@ func tables(results []result) string {
 		columns []measure.Column[row]
 	}{
 		{saturated, continuous, "Saturated", slices.Concat(what, metrics)},
+		{spilled, continuous, "Spilled", slices.Concat(what, metrics, onDisk)},
+		{nodes, continuous, "Three nodes", slices.Concat(what, metrics)},
+		{nodesSpilled, continuous, "Three nodes, spilled", slices.Concat(what, metrics, onDisk)},
 		{hosts, continuous, "One host and two", slices.Concat(what, metrics)},
 		{batches, batched, "Micro-batches", slices.Concat(what, delays, memories)},
 		{open, continuous, "At a rate", slices.Concat(what, shaped, due, metrics)},

@@ -42,6 +42,10 @@ const (
 	lengths   section = "lengths"   // micro-batches of all lengths
 	hosts     section = "hosts"     // on one host and on two
 	soak      section = "soak"
+
+	spilled      section = "spilled"       // saturated, with memory for half of the entries
+	nodes        section = "nodes"         // saturated, on three hosts
+	nodesSpilled section = "nodes-spilled" // both
 )
 
 // setting has the common values of trials that are compared with each other.
@@ -79,6 +83,8 @@ type trial struct {
 	For      time.Duration // after the time to warm up
 	Goal     time.Duration // for latency
 	Memory   int64         // goal in bytes; 0 is none
+	// StateMemory is the memory for state in the sections with a disk, in bytes.
+	StateMemory int64
 	// Shift is the number of batches in a shift, or 0 without shifts. The first Leave of them are not measured.
 	Shift, Leave int
 	// Stall is the time for which the sink stops every StallEvery.
@@ -89,20 +95,22 @@ type trial struct {
 // result has the measurements of a trial. Times are in milliseconds, sizes in bytes.
 type result struct {
 	trial
-	Seconds     float64
-	Records     int64 // taken by the operator
-	Rows        int64 // at the sink
-	Due         quantiles
-	Inside      quantiles
-	Variation   float64 // standard deviation over mean of the records in 100 ms
-	Kept        float64 // part of the periods that kept the goal
-	Periods     int     // with rows
-	Worst       float64 // goal for the p99 inside that 99% of the periods kept
-	InFlight    int64   // highest
-	RSS         int64   // highest of the whole run
-	Encoded     int64   // bytes of state at the end, as estimated by the engine
-	Entries     int64   // of state at the end
-	Checkpoints []saved
+	Seconds         float64
+	Records         int64 // taken by the operator
+	Rows            int64 // at the sink
+	Due             quantiles
+	Inside          quantiles
+	Variation       float64 // standard deviation over mean of the records in 100 ms
+	Kept            float64 // part of the periods that kept the goal
+	Periods         int     // with rows
+	Worst           float64 // goal for the p99 inside that 99% of the periods kept
+	InFlight        int64   // highest
+	RSS             int64   // highest of the whole run
+	Encoded         int64   // bytes of state at the end, as estimated by the engine
+	Entries         int64   // of state at the end
+	Evicted         float64 // highest share of the entries on the disk
+	Tables, Derived int64   // most memory of the state, and of what is derived from it
+	Checkpoints     []saved
 	// Predictions and Forecasts have the relative errors of the expected durations of checkpoints. Predictions are
 	// made at the barrier, Forecasts by the latest decision before it. The first five checkpoints of a task are left
 	// out.

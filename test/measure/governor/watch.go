@@ -114,10 +114,17 @@ func (w *watch) granted(s *stats.Job) (n int) {
 // state records the size of the state.
 func (w *watch) state(s *stats.Job) {
 	w.Encoded, w.Entries = 0, 0
+	var all, tables, evicted int64
 	for i := range s.Tasks {
 		w.Encoded += s.Tasks[i].Governed.State
 		w.Entries += s.Tasks[i].Entries
+		all += s.Tasks[i].StateBytes
+		for _, one := range s.Tasks[i].States {
+			tables, evicted = tables+one.Memory, evicted+one.Evicted
+		}
 	}
+	w.Tables, w.Derived = max(w.Tables, tables), max(w.Derived, all-tables)
+	w.Evicted = max(w.Evicted, float64(evicted)/float64(max(1, w.Entries)))
 }
 
 // predictions compares the expected duration of a checkpoint with the actual one, for each task of the operator.
