@@ -13,6 +13,7 @@ type CheckpointConfig struct {
 	Timeout  time.Duration // for the tasks' parts; 0 for none
 	Tolerate int           // checkpoints that may fail in a row before the attempt fails
 	Next     uint64        // number of the first checkpoint
+	Resumes  bool          // the attempt begins at a checkpoint
 }
 
 // A coordinator decides when checkpoints start, when they are durable and committed, and when failed checkpoints
@@ -130,6 +131,10 @@ func (c *coordinator) nextDue() time.Time {
 	return c.started.Add(c.cfg.Interval)
 }
 
+// resumedShare divides the first interval of an attempt that resumes. Without any interval, the checkpoint would
+// precede the records.
+const resumedShare = 5
+
 // tick sets the time. Nothing starts before the first tick.
 func (c *coordinator) tick(now time.Time) []command {
 	if c.life == finished {
@@ -138,6 +143,9 @@ func (c *coordinator) tick(now time.Time) []command {
 	c.now = now
 	if c.started.IsZero() {
 		c.started = now
+		if c.cfg.Resumes { // no output has been committed for a while
+			c.started = now.Add(-c.cfg.Interval + c.cfg.Interval/resumedShare)
+		}
 	}
 
 	if c.stage == capturing && c.cfg.Timeout > 0 && now.Sub(c.started) >= c.cfg.Timeout {

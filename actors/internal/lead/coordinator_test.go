@@ -168,3 +168,17 @@ func describe(cmd command) string {
 	}
 	return fmt.Sprintf("%T", cmd)
 }
+
+// TestFirstCheckpointAfterResuming checks that only the first interval of a resumed attempt is short.
+func TestFirstCheckpointAfterResuming(t *testing.T) {
+	for resumes, want := range map[bool]int{false: 10, true: 2} {
+		c := newCoordinator(CheckpointConfig{Interval: 10 * time.Second, Resumes: resumes}, []message.TaskID{{}})
+		second := 0
+		for c.tick(time.Unix(int64(second), 0)) == nil {
+			second++
+		}
+		if next := int(c.nextDue().Unix()); second != want || next != want+10 {
+			t.Errorf("resumes %v: checkpoints at %d s and %d s, want %d and %d", resumes, second, next, want, want+10)
+		}
+	}
+}

@@ -117,6 +117,7 @@ func New(cfg Config) *Leader {
 	}
 	l.splits.startPreloading(cfg.Deploy.Restored)
 
+	cfg.Checkpoints.Resumes = cfg.Deploy.Restored != nil
 	l.coordinator = newCoordinator(cfg.Checkpoints, l.tasks)
 	l.mover = newMover(cfg.Plan, cfg.Deploy.Assignment)
 	if cfg.Batches != nil {
