@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/member"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/stores"
+	"github.com/flyball-stream/flyball/cluster/link"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -21,6 +22,7 @@ import (
 // followState is the state of followCluster. Only its goroutine uses the fields, unless a comment says otherwise.
 type followState struct {
 	uptimes     place.Uptimes
+	met         place.Met
 	load        load
 	disk        place.Disk
 	epochEnding bool // an epoch that this node leads is ending, and the next one cannot begin before
@@ -33,7 +35,16 @@ type followState struct {
 }
 
 func newFollowState() followState {
-	return followState{caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)}
+	return followState{met: place.Met{}, caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)}
+}
+
+// meet notes the peers that are both connected and members, or have ended.
+func (f *followState) meet(peers []link.State, members []string) {
+	for _, p := range peers {
+		if p.Connected && slices.Contains(members, p.Name) || p.HasEnded() {
+			f.met[p.Name] = true
+		}
+	}
 }
 
 // wakeFollower lets followCluster begin its next round at once.
@@ -112,6 +123,7 @@ func (n *Node) followCluster() {
 		}
 		reached, state := n.reachableNodes(), n.control.State()
 		n.follow.uptimes.Update(reached, n.clock.Wall())
+		n.follow.meet(n.network.Peers(), place.Names(reached))
 		n.setPlacement(reached)
 		n.follow.epochEnding = false
 		for _, j := range state.GetJobs() {
@@ -215,7 +227,8 @@ func (n *Node) awaitChange(committed, members <-chan struct{}) {
 func (n *Node) moveJobs(state *controlv1.State, reached []place.Node) {
 	for _, j := range state.GetJobs() {
 		next := place.NextEpoch(j, reached)
-		if next == nil {
+		missing := place.Without(j.Job.Nodes, place.Names(reached))
+		if next == nil || !n.follow.met.Knows(missing, n.clock.Wall().Sub(n.started)) {
 			continue
 		}
 		onlyJoins := len(place.Without(j.Job.Nodes, next.Nodes)) == 0
