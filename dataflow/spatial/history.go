@@ -99,7 +99,7 @@ func (h *historian[K, V]) Derives() bool { return true }
 
 func (h *historian[K, V]) Process(_ int, b operator.Batch, out operator.Outbox) error {
 	in := b.(*operator.Keyed[K, change[K, V]])
-	fetchEvicted(h.table, len(in.Hashes), func(i int) uint64 { return in.Hashes[i] })
+	fetch(h.table, len(in.Hashes), func(i int) uint64 { return in.Hashes[i] })
 	for i, at := range in.Times {
 		var err error
 		if hash := in.Hashes[i]; at < h.clock.ahead.Watermark(hash, h.clock.watermark) {

@@ -138,14 +138,10 @@ func (l *layer) remove(r *resident) {
 	l.census.remove(r)
 }
 
-// end removes a resident whose time is over. If entries are on the disk, it collects some, so that they are fetched
-// together. The operator must call deleteEnded before it returns.
+// end removes a resident whose time is over. It collects some, so that their entries are fetched together. The
+// operator must call deleteEnded before it returns.
 func (l *layer) end(r *resident) {
 	l.remove(r)
-	if !l.entries.HasEvicted() {
-		l.table.delete(r)
-		return
-	}
 	l.ended = append(l.ended, r)
 	if len(l.ended) == state.LocateSize {
 		l.deleteEnded()
@@ -154,7 +150,7 @@ func (l *layer) end(r *resident) {
 
 // deleteEnded deletes the entries that end has collected.
 func (l *layer) deleteEnded() {
-	fetchEvicted(l.entries, len(l.ended), func(i int) uint64 { return l.table.hashOf(l.ended[i]) })
+	fetch(l.entries, len(l.ended), func(i int) uint64 { return l.table.hashOf(l.ended[i]) })
 	for _, r := range l.ended {
 		l.table.delete(r)
 	}

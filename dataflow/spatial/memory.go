@@ -11,13 +11,19 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// fetchEvicted requests n entries from the disk, given their hashes. It does nothing if the table is all in memory.
+// fetchEvicted is fetch for entries that are needed much later. It does nothing if the table is all in memory.
 //
 //go:noinline
 func fetchEvicted(t *state.Table, n int, hash func(i int) uint64) {
-	if !t.HasEvicted() {
-		return
+	if t.HasEvicted() {
+		fetch(t, n, hash)
 	}
+}
+
+// fetch requests n entries from the disk or into the CPU's caches, given their hashes.
+//
+//go:noinline
+func fetch(t *state.Table, n int, hash func(i int) uint64) {
 	var hashes [state.LocateSize]uint64
 	for from := 0; from < n; from += len(hashes) {
 		some := hashes[:min(len(hashes), n-from)]

@@ -152,7 +152,7 @@ func (t *residents[K, V]) share(k residentKey[K], polygons *Shape) {
 // Dropping the version would leave the tile wrong for as long as it lasts.
 func (t *residents[K, V]) receive(b operator.Batch, c *clock, l receiver) (delayed counter) {
 	in := b.(*operator.Keyed[int32, version[K, V]])
-	fetchEvicted(t.table.Table(), len(in.Values), func(i int) uint64 {
+	fetch(t.table.Table(), len(in.Values), func(i int) uint64 {
 		return t.hash(residentKey[K]{in.Keys[i], in.Values[i].Change.ID, in.Values[i].Stamp})
 	})
 	for i := range in.Values {

@@ -61,7 +61,7 @@ func (r *reviews) review(before operator.Timestamp, f func(id unsafe.Pointer, ha
 		return
 	}
 	r.index.Drain(int64(before)-1, func(due []state.Timed[raw.Box]) {
-		fetchEvicted(r.histories, len(due), func(i int) uint64 { return due[i].Hash })
+		fetch(r.histories, len(due), func(i int) uint64 { return due[i].Hash })
 		for i := range due {
 			f(r.id.In(&due[i].Item), due[i].Hash)
 		}
