@@ -164,7 +164,8 @@ func (n *node) countChange() {
 		}
 	}
 	if worn != nil {
-		worn.build(worn.collect(nil))
+		var few [4 * leafSize]entry
+		worn.build(worn.collect(few[:0]))
 	}
 }
 
@@ -175,8 +176,10 @@ func (n *node) collect(to []entry) []entry {
 	return n.high.collect(n.low.collect(to))
 }
 
-// build makes n the root of a balanced tree of the entries.
+// build makes n the root of a balanced tree of the entries. It reuses the nodes and leaves below n, so entries must
+// not share their memory.
 func (n *node) build(entries []entry) {
+	old := *n
 	*n = node{box: Empty, parent: n.parent, changes: max(len(entries), leafSize)}
 	inner := All // the other extreme of each side
 	for _, e := range entries {
@@ -185,7 +188,7 @@ func (n *node) build(entries []entry) {
 			min(inner.MaxX, e.box.MaxX), min(inner.MaxY, e.box.MaxY)}
 	}
 	if len(entries) <= leafSize {
-		n.entries, n.rough = make([]entry, 0, len(entries)), make([]roughBox, 0, len(entries))
+		n.reserve(len(entries), &old)
 		for _, e := range entries {
 			n.add(e)
 		}
@@ -201,10 +204,24 @@ func (n *node) build(entries []entry) {
 	slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.box.side(n.side), b.box.side(n.side)) })
 
 	half := len(entries) / 2
-	children := &[2]node{{parent: n}, {parent: n}} // next to each other, because a search reads both
-	n.median, n.low, n.high = entries[half].box.side(n.side), &children[0], &children[1]
+	n.median, n.low, n.high = entries[half].box.side(n.side), old.low, old.high
+	if n.low == nil {
+		children := &[2]node{{parent: n}, {parent: n}} // next to each other, because a search reads both
+		n.low, n.high = &children[0], &children[1]
+	}
 	n.low.build(entries[:half])
 	n.high.build(entries[half:])
+}
+
+// reserve gives an empty leaf room for size entries, and for at most half as many more; see [ItemBytes].
+func (n *node) reserve(size int, old *node) {
+	if room := cap(old.entries); size <= room && room <= size+size/2 {
+		clear(old.entries) // they would keep items in memory
+		n.entries, n.rough = old.entries[:0], old.rough[:0]
+		return
+	}
+	size += size / 4
+	n.entries, n.rough = make([]entry, 0, size), make([]roughBox, 0, size)
 }
 
 // Search appends the items whose boxes meet a box, in no order. It may also append items that miss it

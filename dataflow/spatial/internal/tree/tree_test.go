@@ -48,6 +48,30 @@ func TestTreeAgainstList(t *testing.T) {
 	}
 }
 
+// TestRebuiltLeaves builds a tree again with ever fewer entries. Leaves must keep no former items and little room.
+func TestRebuiltLeaves(t *testing.T) {
+	var check func(n *node)
+	check = func(n *node) {
+		if n.low != nil {
+			check(n.low)
+			check(n.high)
+		}
+		spare := n.entries[len(n.entries):cap(n.entries)]
+		if len(spare) > len(n.entries)/2 || slices.ContainsFunc(spare, func(e entry) bool { return e.item != nil }) {
+			t.Fatalf("a node with %d entries has the spare ones %v", len(n.entries), spare)
+		}
+	}
+
+	var entries []entry
+	for i := range 200 {
+		entries = append(entries, entry{Box{MaxX: float64(i)}, new(Item)})
+	}
+	for root := new(node); len(entries) > 0; entries = entries[1:] {
+		root.build(entries)
+		check(root)
+	}
+}
+
 func compare(t *testing.T, name string, tree *Tree, items []*boxed, query Box) {
 	t.Helper()
 	distance := func(b Box) float64 {
