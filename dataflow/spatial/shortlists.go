@@ -5,6 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/footprint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/spatial/internal/tree"
@@ -49,7 +50,7 @@ type candidate struct {
 }
 
 func (s *shortlists) byDistance(a, b candidate) int {
-	if a.distance != b.distance {
+	if a.distance != b.distance || a.object == b.object { // reading the objects would wait for memory
 		return cmp.Compare(a.distance, b.distance)
 	}
 	return cmp.Or(s.pairing.objects.table.compare(a.object, b.object), a.object.stamp.compare(b.object.stamp))
@@ -59,6 +60,9 @@ func (s *shortlists) byDistance(a, b candidate) int {
 func (s *shortlists) objectChanged(object *resident, _ bool) {
 	queries, at := s.pairing.queries, object.shape.min
 	s.searches = queries.trees[object.tile].Search(s.searches[:0], boxAt(at))
+	for _, item := range s.searches {
+		codec.Touch(unsafe.Pointer(item), unsafe.Offsetof(resident{}.stamp))
+	}
 	for _, item := range s.searches {
 		search := residentOf(item)
 		circle := &search.shape
@@ -102,7 +106,7 @@ func (s *shortlists) find(search *resident) []candidate {
 			return limit
 		}
 		i, _ := slices.BinarySearchFunc(s.found, c, s.byDistance)
-		if s.found = slices.Insert(s.found, i, c); len(s.found) >= count {
+		if s.found = insertAt(s.found, i, &c); len(s.found) >= count {
 			s.found, limit = s.found[:count], s.found[count-1].distance
 		}
 		return limit
