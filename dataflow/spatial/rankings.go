@@ -7,6 +7,7 @@ import (
 	"sort"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -89,6 +90,7 @@ func (r *rankings[O, K, T, Q]) flush(out operator.Outbox) error { return r.out.F
 func (r *rankings[O, K, T, Q]) add(at operator.Timestamp, out operator.Outbox) error {
 	parts := r.parts.due
 	r.parts.due = parts[:0]
+	r.fetch(parts)
 	bySearch := func(i, j int) int { return cmp.Compare(parts[i].Candidacy.Search, parts[j].Candidacy.Search) }
 
 	// The order within a run matters, because delayed nominations may begin and end one candidacy at the same time.
@@ -109,6 +111,17 @@ func (r *rankings[O, K, T, Q]) add(at operator.Timestamp, out operator.Outbox) e
 			return nil
 		}
 		return r.out.Put(r.result(at), at, out)
+	})
+}
+
+// fetch loads the entries of some parts, and the first candidates of their searches, into the CPU's caches.
+func (r *rankings[O, K, T, Q]) fetch(parts []nomination[O, K, T, Q]) {
+	fetch(r.table.Table(), min(len(parts), fetchSize), func(i int) uint64 {
+		list := r.lists[parts[i].Candidacy.Search]
+		for _, n := range list[:min(len(list), fetchSize)] {
+			codec.Touch(unsafe.Pointer(n), unsafe.Offsetof(n.Object))
+		}
+		return r.hash(parts[i].Candidacy)
 	})
 }
 
