@@ -90,6 +90,9 @@ func (g *grid) eachBlock(shape *Shape, f func(block)) {
 // cover returns the tiles in which a shape may have points, in ascending order. It reuses the memory of scratch.
 func (g *grid) cover(scratch []int32, shape *Shape) []int32 {
 	tiles := scratch[:0]
+	if shape.kind == pointShape {
+		return append(tiles, g.tile(shape.min))
+	}
 	g.eachBlock(shape, func(b block) {
 		for row := b.firstRow; row <= b.lastRow; row++ {
 			for column := b.firstColumn; column <= b.lastColumn; column++ {
@@ -105,6 +108,9 @@ func (g *grid) cover(scratch []int32, shape *Shape) []int32 {
 func (g *grid) boundsIn(tile int32, shape *Shape) tree.Box {
 	if shape.kind == stubShape {
 		return shape.box()
+	}
+	if shape.kind == pointShape {
+		return boxAt(shape.min)
 	}
 	column, row, box := int(tile)%g.columns, int(tile)/g.columns, tree.Empty
 	g.eachBlock(shape, func(b block) {
