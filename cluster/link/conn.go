@@ -2,6 +2,7 @@ package link
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type conn struct {
 	hello *linkv1.Hello // of the other side
 	in    *bufio.Reader
 	out   *bufio.Writer // only with TLS, which makes a record of each write
+	below *recordConn   // only with TLS
 	start time.Time
 
 	// reads and writes are incremented at the beginning and at the end of each call, so they are odd during a call.
@@ -51,8 +53,8 @@ func newConn(raw, text net.Conn) *conn {
 	c := &conn{raw: raw, text: text, start: time.Now()}
 	c.ready.L = &c.mu
 	c.in = bufio.NewReaderSize(c, bufferSize)
-	if text != raw {
-		c.out = bufio.NewWriterSize(text, bufferSize)
+	if secure, ok := text.(*tls.Conn); ok {
+		c.out, c.below = bufio.NewWriterSize(text, bufferSize), secure.NetConn().(*recordConn)
 	}
 	return c
 }
@@ -172,17 +174,59 @@ func (c *conn) wait() (creditsDue, open bool) {
 	return creditsDue, !c.closed
 }
 
-// write writes a packet. Without TLS, one system call sends all parts.
+// write writes a packet. One system call sends all parts.
 func (c *conn) write(p *packet) error {
 	if c.out == nil {
 		p.unsent = p.parts
 		_, err := p.unsent.WriteTo(c.raw)
 		return err
 	}
+	c.below.hold()
 	for _, b := range p.parts {
 		if _, err := c.out.Write(b); err != nil {
 			return err
 		}
 	}
-	return c.out.Flush()
+	if err := c.out.Flush(); err != nil {
+		return err
+	}
+	return c.below.release()
+}
+
+// A recordConn is the connection below TLS, which writes each record alone. It sends the records between hold and
+// release in one write, and all others at once. Records keep their order.
+type recordConn struct {
+	net.Conn
+
+	mu      sync.Mutex // TLS also writes while it reads: alerts and updates of keys
+	holding bool
+	held    []byte // the records of one packet
+}
+
+// Write implements [net.Conn].
+func (c *recordConn) Write(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.holding {
+		return c.Conn.Write(b)
+	}
+	c.held = append(c.held, b...)
+	return len(b), nil
+}
+
+func (c *recordConn) hold() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.holding = true
+}
+
+// release sends the records since hold. TLS does not learn of an error, so the caller must then close the connection.
+func (c *recordConn) release() (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.held) > 0 {
+		_, err = c.Conn.Write(c.held)
+	}
+	c.holding, c.held = false, c.held[:0]
+	return err
 }

@@ -67,7 +67,7 @@ func (f *Files) client(ctx context.Context, raw net.Conn, name string) (net.Conn
 		c.VerifyConnection = verifySignature(c.RootCAs)
 	}
 
-	t := tls.Client(raw, c)
+	t := tls.Client(&recordConn{Conn: raw}, c)
 	if err := t.HandshakeContext(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrTLS, explainExpiry(err))
 	}
@@ -106,7 +106,7 @@ func (f *Files) server(ctx context.Context, raw net.Conn) (t *tls.Conn, isNode b
 		return forHTTP, nil
 	}
 
-	t = tls.Server(raw, c)
+	t = tls.Server(&recordConn{Conn: raw}, c)
 	err = t.HandshakeContext(ctx)
 	if err == nil && t.ConnectionState().NegotiatedProtocol == protocol {
 		isNode = true
