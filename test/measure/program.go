@@ -28,6 +28,8 @@ type Program[T Trial[R], R any] struct {
 	Name string
 	// Text returns the report on some results in Markdown.
 	Text func([]R) string
+	// Digest returns the short tables of docs/results.md, for the file digest.md. It may be nil.
+	Digest func([]R) string
 	// Draw writes pictures to a directory. It may be nil.
 	Draw func(dir string, results []R) error
 
@@ -89,6 +91,11 @@ func (p *Program[T, R]) Measure(add bool, survey func(keep func(R) error) error)
 	}
 	if _, err := os.Stdout.WriteString(text); err != nil {
 		return err
+	}
+	if p.Digest != nil {
+		if err := os.WriteFile(filepath.Join(p.out, "digest.md"), []byte(p.Digest(results)), 0o666); err != nil {
+			return fmt.Errorf("write the digest: %w", err)
+		}
 	}
 	if p.Draw == nil {
 		return nil

@@ -37,3 +37,24 @@ func Table[Row any](w io.Writer, columns []Column[Row], rows []Row) {
 		fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | "))
 	}
 }
+
+// ReadRows returns the rows of all Markdown tables in a text. A row has its cells by the titles of their columns.
+func ReadRows(text string) (rows []map[string]string) {
+	var titles []string
+	for line := range strings.Lines(text) {
+		cells := strings.Split(line, "|")
+		switch {
+		case cells[0] != "":
+			titles = nil
+		case titles == nil:
+			titles = cells
+		case !strings.HasPrefix(line, "|-"):
+			row := map[string]string{}
+			for i := range min(len(titles), len(cells)) {
+				row[strings.TrimSpace(titles[i])] = strings.TrimSpace(cells[i])
+			}
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}

@@ -55,35 +55,50 @@ func compare(metric func(result) float64, digits int) []measure.Column[row] {
 	}
 }
 
-// share returns a column with a percentage of the sums of all trials with or without balance.
-func share(title string, balances bool, parts func(result) (part, all float64), digits int) measure.Column[row] {
-	return measure.NewColumn(title, func(r row) string {
-		results, sum, total := r.static, 0.0, 0.0
-		if balances {
-			results = r.balanced
-		}
-		for _, one := range results {
-			part, all := parts(one)
-			sum, total = sum+part, total+all
-		}
-		return fmt.Sprintf("%.*f %%", digits, 100*sum/total)
-	})
+// A share is a percentage that tells how good or how costly the estimates of load are.
+type share struct {
+	title  string
+	digits int
+	parts  func(result) (part, all float64)
+}
+
+var estimates = []share{
+	{"error of the loads of nodes", 1, func(r result) (_, _ float64) {
+		return r.Accuracy.NodeError, r.Accuracy.Served
+	}},
+	{"error of the loads of partitions", 1, func(r result) (_, _ float64) {
+		return r.Accuracy.PartitionError, r.Accuracy.Served
+	}},
+	{"the partition named hottest is the hottest", 0, func(r result) (_, _ float64) {
+		return float64(r.Accuracy.Right), float64(r.Accuracy.Looks)
+	}},
+	{"or within 10 % of it", 0, func(r result) (_, _ float64) {
+		return float64(r.Accuracy.Close), float64(r.Accuracy.Looks)
+	}},
+	{"statistics in the bytes between nodes", 3, func(r result) (_, _ float64) { return r.Statistics, r.Traffic }},
+}
+
+// of returns the percentage for the sums of a row's trials with or without balance.
+func (e share) of(r row, balances bool) float64 {
+	results, sum, total := r.static, 0.0, 0.0
+	if balances {
+		results = r.balanced
+	}
+	for _, one := range results {
+		part, all := e.parts(one)
+		sum, total = sum+part, total+all
+	}
+	return 100 * sum / total
 }
 
 func estimateColumns(balances bool) []measure.Column[row] {
-	looks := func(n int, r result) (part, all float64) { return float64(n), float64(r.Accuracy.Looks) }
-	return []measure.Column[row]{
-		hotspotColumn, measure.NewColumn("section", func(r row) string { return r.section }),
-		share("error of nodes", balances, func(r result) (_, _ float64) {
-			return r.Accuracy.NodeError, r.Accuracy.Served
-		}, 1),
-		share("error of partitions", balances, func(r result) (_, _ float64) {
-			return r.Accuracy.PartitionError, r.Accuracy.Served
-		}, 1),
-		share("hottest right", balances, func(r result) (_, _ float64) { return looks(r.Accuracy.Right, r) }, 0),
-		share("or within 10 %", balances, func(r result) (_, _ float64) { return looks(r.Accuracy.Close, r) }, 0),
-		share("statistics of traffic", balances, func(r result) (_, _ float64) { return r.Statistics, r.Traffic }, 3),
+	all := []measure.Column[row]{hotspotColumn, measure.NewColumn("section", func(r row) string { return r.section })}
+	for _, e := range estimates {
+		all = append(all, measure.NewColumn(e.title, func(r row) string {
+			return fmt.Sprintf("%.*f %%", e.digits, e.of(r, balances))
+		}))
 	}
+	return all
 }
 
 func tables(results []result) string {
@@ -103,5 +118,40 @@ func tables(results []result) string {
 	table("Points a second, bound by CPUs", compare(throughput, 2), "processor")
 	table("Estimates with balance", estimateColumns(true), "throughput", "latency")
 	table("Estimates on the static grid", estimateColumns(false), "throughput", "latency")
+	return b.String()
+}
+
+// digest returns a table of throughput and latency, and one with the spread of the estimates over all rows.
+func digest(results []result) string {
+	figures := func(section string, balances bool, metric func(result) float64) func(row) []float64 {
+		return func(r row) (v []float64) {
+			for _, one := range results {
+				if one.Section == section && one.Hotspot == r.hotspot && one.Balances == balances {
+					v = append(v, metric(one))
+				}
+			}
+			return v
+		}
+	}
+	speed, p99 := func(r result) float64 { return r.Throughput }, func(r result) float64 { return r.P99 }
+	static, moving := figures("throughput", false, speed), figures("throughput", true, speed)
+	var b strings.Builder
+	measure.Table(&b, []measure.Column[row]{
+		hotspotColumn,
+		measure.Show("static, 1,000 points a second", static, 1e-3, 1), measure.Show("balanced", moving, 1e-3, 1),
+		measure.Show("ratio", func(r row) []float64 { return measure.Ratios(moving(r), static(r)) }, 1, 2),
+		measure.Show("static, p99 latency, s", figures("latency", false, p99), 1e-3, 1),
+		measure.Show("balanced", figures("latency", true, p99), 1e-3, 2),
+	}, rowsOf(results, "throughput"))
+
+	rows := rowsOf(results, "throughput", "latency")
+	b.WriteString("\n| estimates, % | static | balanced |\n|---|---|---|\n")
+	for _, e := range estimates {
+		cell := func(balances bool) string {
+			v := measure.Each(rows, func(r row) float64 { return e.of(r, balances) })
+			return measure.SpreadOf(v).Cell(1, e.digits)
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", e.title, cell(false), cell(true))
+	}
 	return b.String()
 }

@@ -63,7 +63,8 @@ func against(title string, of func(result) float64) measure.Column[pair] {
 var ratios = []measure.Column[pair]{
 	measure.NewColumn("section", func(p pair) string { return string(p.ours.section) }),
 	measure.NewColumn("against", func(p pair) string { return string(p.other.way) }),
-	against("speed", speed), against("p50", p50), against("p99", p99), against("CPU", result.perGB),
+	against("throughput", speed), against("p50 latency", p50), against("p99 latency", p99),
+	against("CPU time of the backup", result.perGB),
 }
 
 // aims has the goals for the ratios and for the CPU time.
@@ -75,7 +76,6 @@ Aims: against connect at least 1.7 times the speed and at most half the p50 of a
 // tables returns the report in Markdown.
 func tables(results []result) string {
 	var b strings.Builder
-	var pairs []pair
 	for _, of := range sections {
 		all := rows(of, results)
 		if len(all) == 0 {
@@ -84,11 +84,19 @@ func tables(results []result) string {
 		fmt.Fprintf(&b, "## %s\n\n", of)
 		measure.Table(&b, columns, all)
 		b.WriteByte('\n')
-		pairs = append(pairs, pairsOf(all)...)
 	}
-	b.WriteString("## How many times as much\n\n")
+	return b.String() + "## How many times as much\n\n" + digest(results) + aims
+}
+
+// digest returns the table of ratios.
+func digest(results []result) string {
+	var b strings.Builder
+	var pairs []pair
+	for _, of := range sections {
+		pairs = append(pairs, pairsOf(rows(of, results))...)
+	}
 	measure.Table(&b, ratios, pairs)
-	return b.String() + aims
+	return b.String()
 }
 
 func pairsOf(all []row) (pairs []pair) {

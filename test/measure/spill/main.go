@@ -20,7 +20,7 @@ func main() {
 	flag.IntVar(&s.rounds, "runs", 3, "rounds of the sections tables and queries")
 	flag.StringVar(&s.dir, "dir", "out", "directory on the disk to measure, for temporary files")
 	flag.StringVar(&s.profiles, "profile", "", "`directory` for profiles: heap in the section resident, else CPU")
-	p := measure.Program[trial, result]{Name: "spill", Text: report}
+	p := measure.Program[trial, result]{Name: "spill", Text: report, Digest: digest}
 	p.Main(func(ctx context.Context) error {
 		chosen, err := measure.Choose("section", *list, sections, findSection)
 		if err != nil {

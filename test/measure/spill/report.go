@@ -73,6 +73,46 @@ func report(results []result) string {
 	return b.String()
 }
 
+// digest returns the main figures of the sections queries, flink and tables.
+func digest(results []result) string {
+	var b strings.Builder
+	measure.Table(&b, []column{
+		measure.NewColumn("query", func(r *row) string { return r.Row }),
+		metric("state, MiB", 0, func(whole, _ result) float64 { return mib(whole.State) }),
+		metric("CPU seconds for a million events", 2, func(_, r result) float64 {
+			return r.CPU / float64(r.Size) * 1e6
+		}),
+		metric("÷ the same without a goal", 2, func(whole, got result) float64 { return got.CPU / whole.CPU }),
+		measure.NewColumn("÷ Flink with RocksDB", func(r *row) string {
+			for _, f := range results {
+				if f.Mode == flinkMode && f.Row == r.Row {
+					return measure.ReadRows(f.Text)[1]["ratio"] // the generator is first
+				}
+			}
+			return "–"
+		}),
+	}, slices.DeleteFunc(rowsOf(results, queryMode), func(r *row) bool { return r.Times == 1 }))
+
+	rows := rowsOf(results, tableMode) // each with the cache is followed by a cold one and a blind one
+	seconds := func(r *row, later int) []float64 {
+		pairs := rows[slices.Index(rows, r)+later].pairs
+		return measure.Each(pairs, func(p pair) float64 { return p.got.Table.Old.Seconds })
+	}
+	b.WriteString("\n")
+	measure.Table(&b, []column{
+		measure.NewColumn("keys, state ÷ memory", func(r *row) string { return fmt.Sprint(r.Row, ", ", r.Times) }),
+		tableMetric("misses a record", 2, func(_, t *tableResult) float64 { return t.Old.Misses }),
+		tableMetric("µs a record in memory", 2, func(whole, _ *tableResult) float64 { return whole.Old.CPU * 1e6 }),
+		tableMetric("file in the page cache", 1, func(_, t *tableResult) float64 { return t.Old.CPU * 1e6 }),
+		measure.Show("without the cache", func(r *row) []float64 { return seconds(r, 1) }, 1e6, 1),
+		measure.Show("speedup by reading ahead", func(r *row) []float64 {
+			return measure.Ratios(seconds(r, 2), seconds(r, 1))
+		}, 1, 1),
+		tableMetric("file ÷ live entries", 1, func(_, t *tableResult) float64 { return t.File }),
+	}, slices.DeleteFunc(slices.Clone(rows[:len(rows)/3*3]), func(r *row) bool { return r.Cold }))
+	return b.String()
+}
+
 func write[R any](b *strings.Builder, title string, rows []R, columns []measure.Column[R]) {
 	if len(rows) > 0 {
 		fmt.Fprintf(b, "%s\n\n", title)

@@ -30,7 +30,7 @@ var figures = []struct {
 	of     func(result) float64
 	digits int
 }{
-	{"cost", func(r result) float64 { return r.Cost }, 3},
+	{"cost", cost, 3},
 	{"within 10 %, % of the time", func(r result) float64 { return 100 * r.Within }, 1},
 	{"arithmetic mean", func(r result) float64 { return r.Arithmetic }, 2},
 	{"without trials", func(r result) float64 { return r.Accepted }, 3},
@@ -104,6 +104,59 @@ func (g grouped) liveTable(b *strings.Builder) {
 	b.WriteString("\n## Live: median, least and most\n\n")
 	measure.Table(b, columns, rows)
 }
+
+// titles describe the methods.
+var titles = map[string]string{
+	tuner: "tuner", static: "best static setting", pid: "Spark's PID", sizing: "dynamic batch sizing",
+	bayes: "Bayesian optimization (Goptuna's TPE)", random: "random search, as many trials",
+}
+
+// digest returns a table of costs for each section that has results.
+func digest(results []result) string {
+	var b strings.Builder
+	if slices.ContainsFunc(results, func(r result) bool { return r.Section == live }) {
+		group(results).liveDigest(&b)
+	}
+	if slices.ContainsFunc(results, func(r result) bool { return r.Section == simulated }) {
+		group(results).simulatedDigest(&b)
+	}
+	return b.String()
+}
+
+func (g grouped) liveDigest(b *strings.Builder) {
+	fmt.Fprintf(b, "| workload, input | tuner | %s | %s |\n|---|---|---|---|\n", titles[static], titles[pid])
+	for _, w := range workloads {
+		for _, in := range liveInputs {
+			cell := func(method string) string {
+				return measure.SpreadOf(measure.Each(g[trial{live, w.name, in.name, method, 0}], cost)).Cell(1, 2)
+			}
+			fmt.Fprintf(b, "| %s, %s | %s | %s | %s |\n", w.name, in.name, cell(tuner), cell(static), cell(pid))
+		}
+	}
+	b.WriteString("\n")
+}
+
+func (g grouped) simulatedDigest(b *strings.Builder) {
+	b.WriteString("| method | daily | bursty | stepped | median of all runs | time within 10 % " +
+		"| cost of trials, median |\n|---|---|---|---|---|---|---|\n")
+	for _, method := range []string{tuner, static, bayes, sizing, random, pid} {
+		var all []result
+		cells, within := titles[method], 0.0
+		for _, in := range inputs {
+			runs := g[trial{Section: simulated, Input: in.name, Method: method}]
+			all, cells = append(all, runs...), cells+" | "+meanCell(measure.Each(runs, cost), 3)
+		}
+		for _, r := range all {
+			within += r.Within / float64(len(all))
+		}
+		if all != nil {
+			fmt.Fprintf(b, "| %s | %.2f | %.0f %% | %.1f %% |\n", cells, measure.Median(measure.Each(all, cost)),
+				100*within, 100*measure.Median(measure.Each(all, func(r result) float64 { return r.TrialCost })))
+		}
+	}
+}
+
+func cost(r result) float64 { return r.Cost }
 
 // draw draws the cost over time of the live runs with the stepped input: the median of the runs of each method.
 func draw(dir string, results []result) error {
