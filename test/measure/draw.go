@@ -2,6 +2,7 @@ package measure
 
 import (
 	"fmt"
+	"math"
 	"os"
 
 	"github.com/wcharczuk/go-chart/v2"
@@ -89,9 +90,13 @@ func (p Picture) dots(c *chart.Chart) {
 	c.XAxis.Ticks = append(c.XAxis.Ticks, chart.Tick{Value: last})
 	if p.Level > 0 {
 		c.Series = append(c.Series, chart.ContinuousSeries{
-			Style:   chart.Style{StrokeColor: Gray, StrokeWidth: 1},
+			Style:   chart.Style{StrokeColor: chart.ColorAlternateGray, StrokeWidth: 1},
 			XValues: []float64{0.5, last}, YValues: []float64{p.Level, p.Level},
 		})
+		step := p.Level / 4 * math.Ceil(highest/p.Level/2)
+		for y := 0.0; y <= highest+step; y += step {
+			c.YAxis.Ticks = append(c.YAxis.Ticks, chart.Tick{Value: y, Label: fmt.Sprintf("%.2f", y)})
+		}
 	}
 	c.YAxis.Range = &chart.ContinuousRange{Max: highest * 1.1}
 	if p.Tilted {
