@@ -3,7 +3,6 @@ package bench
 import (
 	"bufio"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,9 +10,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"text/tabwriter"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/flyball-stream/flyball/test/measure"
 )
 
 var flightsIn = flag.String("flights.in", "", "gzipped file of flights for BenchmarkFlights; empty repeats the sample")
@@ -23,6 +24,7 @@ type contender struct {
 	name    string
 	command []string  // without the last argument, the path of the output
 	seconds []float64 // CPU time of each run
+	elapsed []float64 // seconds
 	peaks   []float64 // resident memory of each run, in MiB
 }
 
@@ -74,10 +76,12 @@ func (c *contender) run(b *testing.B) digest {
 	b.Helper()
 	out := filepath.Join(b.TempDir(), "out")
 	p := exec.Command(c.command[0], append(c.command[1:len(c.command):len(c.command)], out)...)
+	began := time.Now()
 	if text, err := p.CombinedOutput(); err != nil {
 		b.Fatalf("%v: %v\n%s", p, err, text)
 	}
 
+	c.elapsed = append(c.elapsed, time.Since(began).Seconds())
 	used := p.ProcessState.SysUsage().(*syscall.Rusage)
 	c.seconds = append(c.seconds, (p.ProcessState.UserTime() + p.ProcessState.SystemTime()).Seconds())
 	c.peaks = append(c.peaks, float64(used.Maxrss)/1024)
@@ -95,19 +99,15 @@ func (c *contender) over(limit *contender) (ratios []float64) {
 
 // table formats the median, the least and the most of all measurements.
 func table(all []*contender) string {
-	spread := func(values []float64, digits int) string {
-		v := slices.Sorted(slices.Values(values))
-		return fmt.Sprintf("%.*f (%.*f–%.*f)", digits, v[len(v)/2], digits, v[0], digits, v[len(v)-1])
-	}
 	var text strings.Builder
-	t := tabwriter.NewWriter(&text, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(t, "\nprogram\tCPU seconds\tpeak MiB\ttime of the loop's")
-	for _, c := range all {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", c.name, spread(c.seconds, 2), spread(c.peaks, 0), spread(c.over(all[0]), 2))
-	}
-
-	t.Flush()
-	return text.String()
+	measure.Table(&text, []measure.Column[*contender]{
+		measure.NewColumn("program", func(c *contender) string { return c.name }),
+		measure.Show("CPU seconds", func(c *contender) []float64 { return c.seconds }, 1, 2),
+		measure.Show("÷ the loop", func(c *contender) []float64 { return c.over(all[0]) }, 1, 2),
+		measure.Show("elapsed seconds", func(c *contender) []float64 { return c.elapsed }, 1, 2),
+		measure.Show("MiB", func(c *contender) []float64 { return c.peaks }, 1, 0),
+	}, all)
+	return "\n" + text.String()
 }
 
 // A digest describes some rows whatever their order is.
