@@ -209,6 +209,13 @@ stress/cases: ## Run the trial programs in IN=directory, whose program "run" tak
 # program builds a program of test/measure and runs it here, where it finds its data.
 program = go build -C test/measure -o "$(CURDIR)/bin/measure/" ./$(1) && bin/measure/$(1)
 
+# BROKER starts Kafka for the rest of a command line. It leaves the broker of `make servers` alone.
+BROKER = trap 'test/servers/kafka.sh stop "$(SERVERS)/kafka-measure"' EXIT; \
+	KAFKA_BROKERS=$$(test/servers/kafka.sh start "$(SERVERS)/kafka-measure" 19292); export KAFKA_BROKERS
+
+measure/results: ## Measure all tables of docs/results.md and write them there; resumes; needs IN=file (under two hours)
+	export IN="$(IN)"; $(call program,results) $(FLAGS)
+
 measure/bench: ## Run the benchmarks, in out/bench.txt; with FLAGS='-count 6' OLD=file, compare with an earlier run
 	@mkdir -p out
 	go test -C test/measure ./bench/... -run '^$$' -bench . -timeout 60m $(FLAGS) | tee out/bench.txt
@@ -227,9 +234,19 @@ measure/flink: ## Compare queries of Nexmark with Apache Flink, in out/flink.md 
 
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out
-	trap 'test/servers/kafka.sh stop "$(SERVERS)/kafka"' EXIT; \
-		brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); \
-		$(call program,kafka) -brokers "$$brokers" $(FLAGS) | tee out/kafka.md
+	$(BROKER); $(call program,kafka) -brokers "$$KAFKA_BROKERS" $(FLAGS) | tee out/kafka.md
+
+measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB and Polars; needs Python
+	@$(NEEDS_IN)
+	python=$$(test/servers/polars.sh "$(SERVERS)/polars"); PATH="$$python/bin:$$PATH" \
+		go test -C test/measure ./bench -v -run '^$$' -bench Flights -benchtime 1x -flights.in="$(abspath $(IN))" $(FLAGS)
+
+measure/failover: ## Kill one of three nodes N (20) times, and measure the time until new output is committed
+	$(E2E) -run 'TestFailover$$' -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
+
+measure/transfer: ## Compare moving 2 GB of files through Kafka with OpenMSIStream; needs Java, Maven and Python
+	$(BROKER); python=$$(test/servers/openmsistream.sh "$(SERVERS)/openmsistream"); OPENMSISTREAM="$$python" \
+		go test -C cluster/cmd/flyball-transfer -count=1 -timeout 1h -v -run TestJudge -judge 2048 $(FLAGS)
 
 measure/spill: ## Measure state that is larger than memory, in out/spill (half an hour); its section flink needs Java
 	$(call program,spill) $(FLAGS)

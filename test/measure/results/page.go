@@ -1,0 +1,146 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/test/measure"
+)
+
+// publish writes the tables and charts of a section that is done. A quick survey writes to a copy of the page.
+func (v survey) publish(s section) error {
+	dir := "docs"
+	if v.quick {
+		dir = v.path()
+	}
+	path := filepath.Join(dir, "results.md")
+	old, err := os.ReadFile(path)
+	if err != nil && v.quick {
+		old, err = os.ReadFile("docs/results.md")
+	}
+	report, reportErr := os.ReadFile(v.path(s.name, cmp.Or(s.report, output)))
+	if err := cmp.Or(err, reportErr); err != nil {
+		return err
+	}
+	text, m := strings.TrimSpace(s.digest(string(report))), v.readMark(s.name)
+	if measure.ReadRows(text) == nil {
+		return errors.New("its output has no results")
+	}
+
+	const format = "%s\n\n`%s` (%.0f min; other processes used %.2f CPUs)\n\n<!-- commit %s on %s -->"
+	text = fmt.Sprintf(format, text, m.Command, math.Ceil(m.Seconds/60), m.Others, m.Commit, m.Machine)
+	page, err := splice(string(old), s.name, text)
+	if err == nil {
+		page, err = splice(page, "machine", origins(page))
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(os.WriteFile(path, []byte(page), 0o666), v.draw(s.name, dir, parts(page)))
+}
+
+var (
+	part   = regexp.MustCompile(`(?s)<!-- results:(\S+) -->(.*?)<!-- /results -->`)
+	origin = regexp.MustCompile(`<!-- (commit .*) -->`)
+)
+
+// parts returns the text between each pair of markers, by name.
+func parts(page string) map[string]string {
+	all := map[string]string{}
+	for _, found := range part.FindAllStringSubmatch(page, -1) {
+		all[found[1]] = found[2]
+	}
+	return all
+}
+
+// splice replaces a part of the page.
+func splice(page, name, text string) (string, error) {
+	begin := "<!-- results:" + name + " -->"
+	old, ok := parts(page)[name]
+	if !ok || strings.Contains(old, "<!-- results:") {
+		return "", fmt.Errorf("the page needs %s, and <!-- /results --> after it", begin)
+	}
+	return strings.Replace(page, begin+old, begin+"\n\n"+text+"\n\n", 1), nil
+}
+
+// origins says where the parts were measured. It asks the page, which may have parts from other checkouts.
+func origins(page string) string {
+	names, others := map[string][]string{}, ""
+	for _, p := range part.FindAllStringSubmatch(page, -1) {
+		if found := origin.FindStringSubmatch(p[2]); found != nil {
+			names[found[1]] = append(names[found[1]], p[1])
+		} else if p[1] != "machine" {
+			others = "- The other tables name their commits and machines."
+		}
+	}
+	text := ""
+	for _, at := range slices.Sorted(maps.Keys(names)) {
+		if len(names) == 1 && others == "" {
+			return "All tables were measured at " + at + "."
+		}
+		text += fmt.Sprintf("- Measured at %s: %s.\n", at, strings.Join(names[at], ", "))
+	}
+	return strings.TrimSpace(text + others)
+}
+
+// draw writes the charts of a section. They show the figures that the page has.
+func (v survey) draw(name, dir string, parts map[string]string) error {
+	switch name {
+	case "flink-long", "flink-short":
+		return flinkChart(parts).Draw(filepath.Join(dir, "flink.svg"))
+	case "governor":
+		return cmp.Or(governorChart(parts[name], "throughput").Draw(filepath.Join(dir, "governor-throughput.svg")),
+			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")))
+	case "tune":
+		svg, err := os.ReadFile(v.path(name, "tuning.svg"))
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, "tuning.svg"), svg, 0o666)
+	}
+	return nil
+}
+
+func flinkChart(parts map[string]string) measure.Picture {
+	p := measure.Picture{Title: "CPU time: Flyball ÷ Flink", Width: 1060, Height: 360, Level: 1}
+	colors := map[string]measure.Color{"long": measure.Blue, "short": measure.Orange}
+	for _, length := range []string{"long", "short"} {
+		for _, r := range measure.ReadRows(parts["flink-"+length]) {
+			if r["query"] != "generator" {
+				p.Dots = append(p.Dots, dot(r["query"]+" "+length, r["ratio"], colors[length]))
+			}
+		}
+	}
+	place := func(d measure.Dot) int { return strings.Index(queries, strings.Fields(d.Label)[0]) }
+	slices.SortStableFunc(p.Dots, func(a, b measure.Dot) int { return place(a) - place(b) })
+	return p
+}
+
+func governorChart(table, column string) measure.Picture {
+	p := measure.Picture{Title: "The governor's " + column + " ÷ another policy's", Width: 860, Height: 280, Level: 1}
+	colors := map[string]measure.Color{"PID": measure.Blue, "fixed": measure.Orange}
+	for _, r := range measure.ReadRows(table) {
+		against, _, _ := strings.Cut(r["against"], " ")
+		if !strings.Contains(r["operator"], "mean") {
+			p.Dots = append(p.Dots, dot(r["operator"]+", "+against, r[column], colors[against]))
+		}
+	}
+	return p
+}
+
+// dot returns the dot for a cell with a spread, or with a single number.
+func dot(label, cell string, c measure.Color) measure.Dot {
+	d := measure.Dot{Label: label, Color: c}
+	if _, err := fmt.Sscanf(cell, "%f (%f – %f)", &d.Mid, &d.Least, &d.Most); err != nil {
+		d.Least, d.Most = d.Mid, d.Mid
+	}
+	return d
+}

@@ -1,0 +1,68 @@
+package main
+
+import "fmt"
+
+// A section is a measurement with a part of the page.
+type section struct {
+	name        string
+	minutes     int    // expected on two free cores
+	command     string // for the shell; %s is full or quick
+	full, quick string // quick is empty if there is no short form
+	report      string // file that the command writes to its -out; empty if it prints its results
+	digest      func(report string) string
+}
+
+func target(name string) string { return "make measure NAME=" + name + " FLAGS='%s'" }
+
+const (
+	queries       = "-query q0,q5,q8,q9,q18,q19,q20"
+	places        = "-section spilled,nodes,nodes-spilled"
+	quickFlink    = " -processes 1 -pairs 1 -warm 400000 -events 500000"
+	quickGovernor = " -operator running -state 4 -runs 1 -warm 1s -for 1s"
+)
+
+// sections has the headline figures first, each with at least five pairs.
+var sections = []section{
+	{"flink-long", 14, target("flink"), queries, "-query q5" + quickFlink, "", tables},
+	{"flink-short", 8, target("flink"), queries + " -events 5000000", "-query q5" + quickFlink, "", tables},
+	{"kafka", 7, target("kafka"), "-rounds 5", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
+	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
+		"", tables},
+	{"failover", 3, "make measure NAME=failover N=%s", "20", "3", "", tables},
+	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
+		"-section saturated" + quickGovernor, "governor.md", governorDigest},
+
+	{"governor-places", 13, target("governor"), places + " -runs 3 -warm 2s -for 4s", places + quickGovernor,
+		"governor.md", governorDigest},
+	{"flink-verbs", 4, target("flink"), "-query asof,within,pattern -processes 1 -pairs 3 -most 4000000",
+		"-query within" + quickFlink, "", tables},
+	{"bench", 3, "go test -C test/measure ./bench -run xxx -benchtime 1x -bench '%s'",
+		"Plane|Checkpoints|Snapshot|Link", "Link/tls", "", benchDigest},
+	{"state", 2, "go test ./dataflow/state -run xxx -benchtime 1x -bench 'Memory/(table|map)' -count 3 -keys %s",
+		"10000000", "100000", "", stateDigest},
+	{"spatial", 1, "go test -C test/measure ./spatial -v -run xxx -bench . -benchtime %s", "3x", "1x",
+		"", spatialDigest},
+	{"compile", 5, target("compile"), "-runs 3", "-runs 1 -base HEAD -program tutorial", "", compileDigest},
+	{"replica", 2, target("replica"), "-runs 3 -log 128 -syncs 300 -checkpoints 3",
+		"-runs 1 -log 32 -syncs 10 -checkpoints 1 -state 1", "digest.md", tables},
+	{"tune", 9, target("tune"), "-section live", "", "digest.md", tables},
+	{"tune-simulated", 2, target("tune"), "-section simulated -seeds 100", "-section simulated -seeds 1",
+		"digest.md", tables},
+	{"balance", 8, target("balance"), "-section throughput,latency -time 16s",
+		"-section throughput,latency -hotspot zipf -runs 1 -warmup 2s -time 2s", "digest.md", tables},
+	{"transfer", 3, target("transfer"), "-judge.pairs 3", "-judge.pairs 1 -judge 16", "", transferDigest},
+	{"spill", 10, target("spill"), "-section queries,flink,tables", "-section queries,tables -only q19,zipf -quick",
+		"digest.md", tables},
+	{"tiers", 4, target("tiers"), "-size 1000", "-size 20", "tiers.md", tables},
+}
+
+func findSection(name string) (section, error) {
+	var names []string
+	for _, s := range sections {
+		if s.name == name {
+			return s, nil
+		}
+		names = append(names, s.name)
+	}
+	return section{}, fmt.Errorf("%q is not among %v", name, names)
+}
