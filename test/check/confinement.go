@@ -39,6 +39,7 @@ var allowances = []allowance{
 	{"test/measure/kafka/engine.go", []power{spawn}, "a process may end while its output is awaited"},
 	{"test/measure/kafka/side.go", []power{spawn, clock}, "input is paced while two consumers time the output"},
 	{"test/measure/kafka/tally.go", []power{lock}, "a consumer adds results while they are awaited"},
+	{"test/measure/governor/apart.go", []power{crash}, "a trial without links ends its process"},
 	{"test/measure/results/main.go", []power{exit, clock}, "a command times its sections"},
 	{"test/measure/program.go", []power{exit}, "a command ends with a status"},
 	{"test/measure/watch.go", []power{spawn, clock}, "a trial is looked at while it runs"},
