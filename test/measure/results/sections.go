@@ -18,7 +18,7 @@ const (
 	queries       = "-query q0,q5,q8,q9,q18,q19,q20"
 	places        = "-section spilled,nodes,nodes-spilled"
 	quickFlink    = " -processes 1 -pairs 1 -warm 400000 -events 500000"
-	quickGovernor = " -operator running -state 4 -runs 1 -warm 1s -for 1s"
+	quickGovernor = " -operator running -runs 1 -warm 1s -for 1s"
 )
 
 // sections has the headline figures first, each with at least five pairs.
