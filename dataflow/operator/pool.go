@@ -68,7 +68,7 @@ func (p *pool) get() *UntypedRecords {
 		return r
 	}
 	r := p.bare()
-	// As many as without keys, so that KeyBy can trade the memory.
+	// A keyed batch gets the capacity of a batch without keys, so that KeyBy can swap their buffers.
 	n := min(limitFor(int(p.Value.Size())+8), p.limit+p.limit/2)
 	r.Values, r.Times = p.Value.Make(n), make([]Timestamp, 0, n)
 	if p.Key != nil {

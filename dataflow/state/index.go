@@ -6,7 +6,7 @@ import (
 )
 
 // An index finds the positions of a group's entries by the low halves of their hashes. It is a hash table with open
-// addressing, in which a look-up probes eight slots at a time. (It is a Swiss table, like those of Abseil and Go's maps
+// addressing, in which a look-up probes eight slots at a time. (It is a Swiss table, as in Abseil and in Go's maps
 // since 1.24.)
 type index struct {
 	buckets []bucket

@@ -11,7 +11,7 @@ import (
 const LocateSize = 64
 
 // Fetch brings entries into the CPU's caches before they are looked up one by one. It requests the entries of the keys
-// with the given hashes, up to [LocateSize] of them. It announces those that are evicted to the disk. It does not wait
+// with the given hashes, up to [LocateSize] of them. It asks the disk for evicted entries. It does not wait
 // for the disk, and changes nothing.
 //
 // Fetch looks only into the bucket where the probe for a hash begins. If the entry is elsewhere, a later look-up takes
@@ -37,7 +37,7 @@ func (t *Table) Fetch(hashes []uint64) {
 		}
 	}
 
-	// A look-up compares the contents of the key, and the step will most likely read those of the value.
+	// A look-up compares the key's strings, and the step will most likely follow the value's pointers.
 	pointers := t.entryType.Pointers()
 	for _, offset := range pointers[:min(len(pointers), fetchedPointers)] {
 		for _, e := range entries[:n] {

@@ -131,8 +131,8 @@ func (c *coordinator) nextDue() time.Time {
 	return c.started.Add(c.cfg.Interval)
 }
 
-// resumedShare divides the first interval of an attempt that resumes. Without any interval, the checkpoint would
-// precede the records.
+// An attempt that resumes takes its first checkpoint after Interval/resumedShare. An immediate checkpoint would have no
+// output to commit.
 const resumedShare = 5
 
 // tick sets the time. Nothing starts before the first tick.

@@ -272,7 +272,7 @@ func (s *stage) Emit(port int, b operator.Batch) error {
 	return to[len(to)-1].receive(b)
 }
 
-// copyFor returns a batch for a consumer that leaves b as it is.
+// copyFor returns a copy of b, or b itself if the consumer only reads it.
 func copyFor(c consumer, b operator.Batch) operator.Batch {
 	if s, ok := c.(*stage); ok {
 		if _, ok := s.op.(operator.Sharer); ok {

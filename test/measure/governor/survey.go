@@ -22,7 +22,7 @@ type survey struct {
 	state           int64
 	batchState      int64
 	goal            time.Duration // for all operators; 0 computes a goal for each operator
-	goals           map[aimed]time.Duration
+	goals           map[goalKey]time.Duration
 	stateMemory     int64 // of the current operator in the sections with a disk
 	load            float64
 	large           bool
@@ -213,28 +213,28 @@ func (s *survey) turns(
 	return measure.Median(first), nil
 }
 
-// aimed is what has a goal of its own: an operator in section saturated, or in one of the other places.
-type aimed struct {
+// A goalKey identifies a latency goal. An operator has one for each of places, and one for all other sections.
+type goalKey struct {
 	operator string
 	section  section
 }
 
-func (s setting) aimed() aimed {
+func (s setting) goalKey() goalKey {
 	if slices.Contains(places, s.Section) {
-		return aimed{s.Operator, s.Section}
+		return goalKey{s.Operator, s.Section}
 	}
-	return aimed{s.Operator, saturated}
+	return goalKey{s.Operator, saturated}
 }
 
 // aim sets a goal to a third of the p99 in the first saturated trial without a policy. That trial also shows how much
 // memory the state needs.
 func (s *survey) aim(at setting, r result) {
-	of := at.aimed()
+	of := at.goalKey()
 	if _, known := s.goals[of]; known || at.Section != of.section || r.Policy != nonePolicy {
 		return
 	}
 	if s.goals == nil {
-		s.goals = map[aimed]time.Duration{}
+		s.goals = map[goalKey]time.Duration{}
 	}
 	third := time.Duration(r.Inside.P99 / 3 * float64(time.Millisecond))
 	s.goals[of] = max(third.Round(time.Millisecond), time.Millisecond)
@@ -248,7 +248,7 @@ func (s *survey) goalOf(at setting) time.Duration {
 	if s.goal > 0 {
 		return s.goal
 	}
-	return s.goals[at.aimed()]
+	return s.goals[at.goalKey()]
 }
 
 func (s *survey) trial(at setting, law policy, number int, capacity float64) trial {

@@ -15,7 +15,7 @@ import (
 type assigner interface {
 	// open lets the assigner follow the key groups that leave a backend. The operator starts from the watermark.
 	open(b *state.Backend, watermark operator.Timestamp)
-	// fetchKeys requests what assign needs for the keys with some hashes from memory.
+	// fetchKeys loads the windows of the keys with some hashes into the CPU's caches.
 	fetchKeys(hashes []uint64)
 	// assign adds a record to its windows. It returns false if none of them accepts records any more.
 	assign(a arrival, watermark operator.Timestamp) bool

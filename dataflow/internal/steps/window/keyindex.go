@@ -52,7 +52,7 @@ func (x *keyIndex[V]) memoryOf(key *raw.Box) int64 {
 	return x.valueSize + x.copier.Memory(x.keys.In(key))
 }
 
-// slot returns the slot at which the probe for a hash begins. The probe goes on with those of the next numbers.
+// slot returns the slot with a number, which wraps around. A probe visits slot(hash), slot(hash+1) and so on.
 func (x *keyIndex[V]) slot(at uint64) *keySlot[V] { return &x.slots[at&uint64(len(x.slots)-1)] }
 
 // willNeed requests the slot of a hash from memory.
