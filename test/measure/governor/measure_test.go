@@ -179,8 +179,8 @@ func TestSurvey(t *testing.T) {
 		t.Errorf("got %v settings", count)
 	}
 	home.Operator = "join"
-	if len(s.rest(home)) != 5 {
-		t.Errorf("got %d settings of an operator without a grid, want 5", len(s.rest(home)))
+	if got, want := len(s.rest(home)), 5+len(places); got != want {
+		t.Errorf("got %d settings of an operator without a grid, want %d", got, want)
 	}
 	if _, err := findSection("x"); err == nil {
 		t.Error("no error for a section that there is not")
