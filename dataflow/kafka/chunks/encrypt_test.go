@@ -58,7 +58,8 @@ func TestEncryptedRecordHidesChunk(t *testing.T) {
 		t.Error("two chunks of a file have different keys")
 	}
 	all := slices.Concat(r.Key, r.Value, []byte(r.Headers[0].Name), r.Headers[0].Value)
-	for _, part := range []string{"secret", "spectrum", "0.7", "version", headerName} {
+	// Each part is too long to occur in random bytes by chance.
+	for _, part := range []string{"secret", "spectrum", "0.7 0.7 ", "version", headerName} {
 		if bytes.Contains(all, []byte(part)) {
 			t.Errorf("the record contains %q", part)
 		}
