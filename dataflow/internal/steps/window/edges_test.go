@@ -46,6 +46,24 @@ func TestGlobalWindow(t *testing.T) {
 	}
 }
 
+// TestHotKeyAmongNewKeys updates one cell throughout a batch whose other keys make the table grow.
+func TestHotKeyAmongNewKeys(t *testing.T) {
+	const n = 200
+	s := counted(t, window.Global())
+	b := s.pool.Get()
+	for i := range n {
+		for _, key := range []string{"hot", fmt.Sprint(i)} {
+			b.Keys, b.Hashes = append(b.Keys, key), append(b.Hashes, s.hash(key))
+			b.Values, b.Times = append(b.Values, item{}), append(b.Times, 0)
+		}
+	}
+	s.host.process(0, b)
+	got := s.host.watermark(operator.MaxTimestamp)
+	if want := fmt.Sprintf("hot until %d: %d", seconds(operator.MaxTimestamp), n); got[0] != want {
+		t.Errorf("got %q, want %q", got[0], want)
+	}
+}
+
 func TestGlobalJoin(t *testing.T) {
 	s := joined(t, window.Global(), false)
 	end := seconds(operator.MaxTimestamp)
