@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -43,6 +44,17 @@ func TestFetch(t *testing.T) {
 	for i := range 2 * LocateSize {
 		if v := table.Get(i, hash(i)); v == nil || *v != "x" {
 			t.Fatalf("entry %d is gone", i)
+		}
+	}
+}
+
+func TestRecentHashes(t *testing.T) {
+	var r recentHashes
+	var buf [LocateSize]uint64
+	const rival = 5 + uint64(len(r)) // has the slot of 5
+	for _, call := range [][2][]uint64{{{5, 6, 5, 7}, {5, 6, 7}}, {{6, rival, 7, 5}, {rival, 5}}} {
+		if got := r.add(call[0], &buf); !slices.Equal(got, call[1]) {
+			t.Errorf("add(%v) = %v, want %v", call[0], got, call[1])
 		}
 	}
 }

@@ -25,6 +25,8 @@ func (t *Table) Fetch(hashes []uint64) {
 	if t.live < fewEntries {
 		return
 	}
+	var unseen [LocateSize]uint64
+	hashes = t.fetched.add(hashes, &unseen)
 	t.guess(hashes, &at)
 	var entries [LocateSize]unsafe.Pointer
 	n := 0
@@ -46,6 +48,24 @@ func (t *Table) Fetch(hashes []uint64) {
 			}
 		}
 	}
+}
+
+// recentHashes has the low halves of hashes that were fetched lately. In many streams few keys have most records, and
+// their entries are still in the CPU's caches.
+type recentHashes [256]uint32
+
+// add adds up to LocateSize hashes, and returns those that are new in the memory of buf.
+func (r *recentHashes) add(hashes []uint64, buf *[LocateSize]uint64) []uint64 {
+	n := uint(0)
+	for _, h := range hashes {
+		slot := &r[uint8(h)]
+		buf[n%LocateSize] = h
+		if *slot != uint32(h) { // compiled without a branch
+			n++
+		}
+		*slot = uint32(h)
+	}
+	return buf[:n]
 }
 
 // fetchedPointers is the number of an entry's pointers that Fetch follows.

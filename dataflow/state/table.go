@@ -93,6 +93,8 @@ type Table struct {
 	decodedKey           unsafe.Pointer // the last key that a restore has decoded
 	decodedValue         unsafe.Pointer // value that a restore decodes before it copies it to an entry
 
+	fetched recentHashes
+
 	tableSpill
 	presenter Presenter
 }
