@@ -59,9 +59,7 @@ func (c *Context[K, U]) EmitAt(u U, at time.Time) { c.emit(u, operator.Timestamp
 
 func (c *Context[K, U]) emit(u U, at operator.Timestamp) {
 	if c.s.prepareEmit() {
-		c.s.room--
-		to := (*operator.Records[U])(unsafe.Pointer(c.s.batch))
-		to.Values, to.Times = append(to.Values, u), append(to.Times, at)
+		*(*U)(c.s.addRecord(at, unsafe.Sizeof(u))) = u
 	}
 }
 

@@ -156,9 +156,13 @@ func (m *processor) startCall(out operator.Outbox) {
 // enterRecord sets the key and the time of the record in progress.
 func (m *processor) enterRecord(key unsafe.Pointer, hash uint64, at operator.Timestamp) (err error) {
 	s := m.s
-	s.keys.Copy(m.key, key)
 	s.hash, s.at = hash, at
 	s.eventNow = max(at, s.keyWatermark(s.watermark))
+	if s.keys.form == wordForm && s.keys.Size() == 8 { // the most frequent keys need no call
+		*(*uint64)(m.key), *(*uint64)(s.entry) = *(*uint64)(key), *(*uint64)(key)
+		return nil
+	}
+	s.keys.Copy(m.key, key)
 	if s.keys.isDirect() {
 		s.keys.Copy(s.entry, key)
 		return nil

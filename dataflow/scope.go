@@ -99,6 +99,16 @@ func (s *scope) watermarkTime() time.Time { return s.keyWatermark(s.watermark).T
 // be passed on.
 func (s *scope) prepareEmit() bool { return s.room > 0 || s.nextBatch() }
 
+// addRecord adds a record of some size to the output after prepareEmit, and returns its address. The caller assigns
+// the record. Append would copy it twice.
+func (s *scope) addRecord(at operator.Timestamp, size uintptr) unsafe.Pointer {
+	to := s.batch
+	s.room--
+	to.Times = append(to.Times, at)
+	to.Values.Len++
+	return unsafe.Add(to.Values.Data, uintptr(to.Values.Len-1)*size)
+}
+
 //go:noinline
 func (s *scope) nextBatch() bool {
 	if s.outErr == nil {

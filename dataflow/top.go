@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"unsafe"
-
-	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Ranked is a record with its rank among the records of its key.
@@ -67,17 +65,16 @@ func (t *top[K, T]) Process(c *Context[K, Ranked[K, T]], v T) error {
 
 	// The list is changed in place. Value allows this because Set follows.
 	if len(best) < t.n {
-		best = append(t.grow(best), v)
+		best = t.grow(best)[:len(best)+1]
 	}
 	copy(best[at+1:], best[at:])
 	best[at] = v
 
 	for i := at; i < len(best) && c.s.prepareEmit(); i++ {
 		// Records may be large, so each is copied only once, into the batch.
-		c.s.room--
-		to := (*operator.Records[Ranked[K, T]])(unsafe.Pointer(c.s.batch))
-		to.Values = append(to.Values, Ranked[K, T]{c.key, i + 1, best[i]})
-		to.Times = append(to.Times, c.s.at)
+		row := (*Ranked[K, T])(c.s.addRecord(c.s.at, unsafe.Sizeof(Ranked[K, T]{})))
+		row.Key, row.Rank = c.key, i+1
+		row.Value = best[i]
 	}
 	return t.best.Set(c, best)
 }

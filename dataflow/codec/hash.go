@@ -36,6 +36,8 @@ func HashFor[K comparable]() (func(K) uint64, error) {
 		return nil, err
 	case h.isWord: // the most frequent keys need no further call
 		return func(k K) uint64 { return mix(*(*uint64)(unsafe.Pointer(&k))) }, nil
+	case h.isPair:
+		return func(k K) uint64 { return hashOfPair(unsafe.Pointer(&k)) }, nil
 	case h.isString:
 		return func(k K) uint64 { return hashOfString(*(*string)(unsafe.Pointer(&k))) }, nil
 	}
@@ -46,6 +48,7 @@ func HashFor[K comparable]() (func(K) uint64, error) {
 type Hasher struct {
 	program                    hashProgram
 	isScalar, isWord, isString bool
+	isPair                     bool         // of two integers of eight bytes
 	custom                     *raw.Type    // the type, if a part of it encodes itself
 	floats                     equalProgram // of such a type, because the part may contain -0 or NaN
 }
@@ -66,6 +69,8 @@ func HasherOf(t reflect.Type) (*Hasher, error) {
 		h.custom, h.floats = raw.TypeOf(t), floatsOf(t)
 	case len(h.program) == 1 && t.Kind() != reflect.Struct && t.Kind() != reflect.Array:
 		h.isScalar, h.isWord, h.isString = true, h.program[0].op == hash64, h.program[0].op == hashString
+	case len(h.program) == 2:
+		h.isPair = h.program[0].op == hash64 && h.program[1].op == hash64 && t.Size() == 16
 	}
 	return h, nil
 }
@@ -75,6 +80,8 @@ func (h *Hasher) Hash(p unsafe.Pointer) uint64 {
 	switch {
 	case h.isString:
 		return hashOfString(*(*string)(p))
+	case h.isPair:
+		return hashOfPair(p)
 	case h.isScalar:
 		return mix(h.program[0].word(p))
 	case h.custom == nil:
@@ -84,6 +91,10 @@ func (h *Hasher) Hash(p unsafe.Pointer) uint64 {
 	h.custom.Copy(key, p)
 	h.floats.canonicalize(key)
 	return h.program.runCustom(0, key)
+}
+
+func hashOfPair(p unsafe.Pointer) uint64 {
+	return fold(fold(0, (*[2]uint64)(p)[0]), (*[2]uint64)(p)[1])
 }
 
 func hashOfString(s string) uint64 { return xxhash.Sum64String(s) }

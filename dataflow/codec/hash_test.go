@@ -67,6 +67,7 @@ func TestHashAgreesWithEquality(t *testing.T) {
 		{"wider float", hash(t, float32(0.5)), hash(t, 0.5)},
 		{"wider int", hash(t, int8(-3)), hash(t, int64(-3))},
 		{"wider int in a struct", hash(t, struct{ A int16 }{-3}), hash(t, struct{ A int }{-3})},
+		{"wider pair", hash(t, struct{ A, B int16 }{-3, 7}), hash(t, struct{ A, B int64 }{-3, 7})},
 		{"named", hash(t, Cents(9)), hash(t, int64(9))},
 		{"blank", hash(t, userKey{User: 1}), hash(t, struct {
 			A string

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -13,22 +14,26 @@ func KeyBy[K comparable, T any](out *KeyedPool[K, T], f func(T) K, hash func(K) 
 	pool, canonical := out.pool, codec.CanonicalFor[K]()
 	return newKeyer(pool, (*Records[T])(nil), func(values raw.Slice, batch *UntypedKeyed, i *int) {
 		in, to, bytes := raw.Typed[T](values), (*Keyed[K, T])(unsafe.Pointer(batch)), 0
-		for ; *i < len(in) && bytes < BatchBytes; *i++ {
-			key := f(in[*i])
-			to.Hashes = append(to.Hashes, hash(key))
+		keys, hashes, n := to.Keys[:len(in)], to.Hashes[:len(in)], 0
+		for ; n < len(in) && bytes < BatchBytes; n++ {
+			*i = n
+			key := f(in[n])
+			hashes[n] = hash(key)
 			if canonical != nil {
 				key = canonical(key)
 			}
-			to.Keys = append(to.Keys, key)
+			keys[n] = key
 			if pool.keySizer != nil {
-				bytes += pool.keySizer.Of(unsafe.Pointer(&to.Keys[*i]))
+				bytes += pool.keySizer.Of(unsafe.Pointer(&keys[n]))
 			}
 		}
+		to.Keys, to.Hashes = keys[:n], hashes[:n]
 	})
 }
 
-// A keyFunc appends the keys and hashes of values to an empty batch until the keys fill it. The
-// values themselves came from one batch and need no limit. It counts the values in *i.
+// A keyFunc puts the keys and hashes of values into an empty batch, which has the capacity, until the
+// keys fill it. The values themselves came from one batch and need no limit. It sets *i to the index of
+// the value in progress.
 type keyFunc func(values raw.Slice, to *UntypedKeyed, i *int)
 
 type keyer struct {
@@ -77,7 +82,8 @@ func mayTrade(a, b *UntypedRecords) bool {
 }
 
 func (k *keyer) apply(values raw.Slice, to *UntypedKeyed) (err error) {
-	k.at = 0
+	k.out.Key.Grow(&to.Keys, values.Len) // a link may have decoded into smaller slices
+	to.Hashes, k.at = slices.Grow(to.Hashes, values.Len), 0
 	defer GuardUntyped(&err, &k.at, k.in.Value, &values)
 	k.keys(values, to, &k.at)
 	return nil

@@ -113,7 +113,12 @@ func scatter[K comparable, T any](p *pool, src Batch, from int, route []uint16, 
 
 		d.Keys = append(d.Keys, s.Keys[i])
 		d.Hashes = append(d.Hashes, s.Hashes[i])
-		d.Values = append(d.Values, s.Values[i])
+		n := len(d.Values)
+		if n == cap(d.Values) {
+			p.Value.Grow(&recordsOf(&d.header).Values, 1)
+		}
+		d.Values = d.Values[:n+1]
+		d.Values[n] = s.Values[i] // append would copy it twice
 		d.Times = append(d.Times, s.Times[i])
 
 		if len(d.Values) >= p.limit || d.bytes >= BatchBytes {
