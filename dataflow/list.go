@@ -56,7 +56,10 @@ func (l List[T]) Clear(c Scope) error { return l.cell.clear(c) }
 // chunkLen is the number of elements that are stored in one entry. A checkpoint rewrites
 // fewer elements than this for a list that has grown. Smaller chunks would need more
 // entries.
-const chunkLen = 32
+const (
+	chunkLen = 1 << chunkLog
+	chunkLog = 5
+)
 
 // head is the main entry of a list. It holds the last elements and the number of full
 // chunks before them. The chunks are in a table of their own and never change.
@@ -79,6 +82,7 @@ type listCell struct {
 	chunks    *state.Table // of slices, by key and number of the chunk
 	chunkKeys *entryKeys
 	expiry    *expiry
+	spare     spareTails
 }
 
 // newListCell returns the cell of a list. Element and head are nil pointers to its types.
@@ -163,7 +167,9 @@ func (l *listCell) appendCurrent(entry unsafe.Pointer, hash uint64, values raw.S
 			k := l.owner.whole.streamKey(entry)
 			chunk, chunkHash := l.chunk(&k, hash, h.full)
 			l.chunks.Put(chunk, chunkHash, unsafe.Pointer(&h.tail))
-			h.full, h.tail = h.full+1, raw.Slice{}
+			h.full, h.tail = h.full+1, l.spare.get(l.element, chunkLen)
+		} else if h.tail.Len == h.tail.Cap {
+			l.spare.grow(l.element, &h.tail)
 		}
 		l.element.Append(&h.tail, l.element.At(values, i))
 	}
@@ -213,6 +219,8 @@ func (l *listCell) currentChunks(s *scope, f func(first int, chunk raw.Slice) bo
 	}
 
 	full, tail := h.full, h.tail // f may append to the list
+	l.spare.readers++
+	defer func() { l.spare.readers-- }()
 	for n := range full {
 		l.fetchChunks(s.hash, n, full)
 		// There is no chunk if the list was cleared while it was being read.
@@ -272,5 +280,6 @@ func (l *listCell) remove(entry unsafe.Pointer, hash uint64) {
 		l.fetchChunks(hash, n, h.full)
 		l.chunks.Delete(l.chunk(&k, hash, n))
 	}
+	l.spare.put(l.element, &h.tail) // Get has encoded the entry if a capture needs it
 	l.heads.Delete(entry, hash)
 }
