@@ -35,8 +35,12 @@ func TestTable(t *testing.T) {
 | q0 | 1s | 0.15 (0.15 – 0.15) | 0.30 (0.30 – 0.30) | 2.00 (2.00 – 2.00) | – | 0, 0 | 5 | 4, 3 |
 | q9 | 1s | 1.00 (0.90 – 1.10) | 0.70 (0.60 – 1.00) | 0.64 (0.60 – 1.11) | 0.50 (0.44 – 1.00) | 900, 100 | 0 | 0, 0 |
 `
-	if got := table(rows); got != want {
+	if got := tables(rows); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	rows[1].short = true
+	if got, want := tables(rows), table([]row{rows[0], rows[2]})+"\n"+table(rows[:2]); got != want {
+		t.Errorf("with a short trial, got\n%s\nwant\n%s", got, want)
 	}
 }
 

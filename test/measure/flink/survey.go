@@ -22,6 +22,7 @@ type survey struct {
 	checkpoints int             // least number in a trial
 	warm        int64           // events that Flink gets before it is measured
 	events      int64           // of each trial; 0 for as many as the checkpoints need
+	short       int64           // events of further trials; 0 for none
 	most        int64           // events of a trial; 0 for no limit
 	profiles    string          // directory
 	log         io.Writer
@@ -36,6 +37,7 @@ const few = 1000
 type row struct {
 	query string
 	every time.Duration
+	short bool
 	pairs []pair
 }
 
@@ -49,7 +51,7 @@ type pair struct {
 
 // run measures the generators and all queries.
 func (s *survey) run(ctx context.Context) (rows []row, err error) {
-	s.progress = newProgress(s.log, s.processes*(1+len(s.queries)*len(s.every))*s.pairs)
+	s.progress = newProgress(s.log, s.processes*(1+len(s.queries)*len(s.rowsOf("")))*s.pairs)
 	for _, q := range append([]string{generator}, s.queries...) {
 		more, err := s.query(ctx, q)
 		if err != nil {
@@ -63,12 +65,7 @@ func (s *survey) run(ctx context.Context) (rows []row, err error) {
 // query measures one query with several processes. Each process runs only one query, because the code that Java
 // compiled for one can be slower for another.
 func (s *survey) query(ctx context.Context, query string) (rows []row, err error) {
-	for _, d := range s.every {
-		rows = append(rows, row{query: query, every: d})
-		if query == generator {
-			break
-		}
-	}
+	rows = s.rowsOf(query)
 	for i := range s.processes {
 		t := s.trial
 		t.Query, t.Seed = query, uint64(i+1)
@@ -80,6 +77,20 @@ func (s *survey) query(ctx context.Context, query string) (rows []row, err error
 		}
 	}
 	return rows, nil
+}
+
+// rowsOf returns the rows of a query, without pairs.
+func (s *survey) rowsOf(query string) (rows []row) {
+	for _, d := range s.every {
+		rows = append(rows, row{query: query, every: d})
+		if query == generator {
+			break
+		}
+		if s.short > 0 {
+			rows = append(rows, row{query: query, every: d, short: true})
+		}
+	}
+	return rows
 }
 
 // process starts a process of each engine, warms it up and adds pairs to the rows.
@@ -100,6 +111,9 @@ func (s *survey) process(ctx context.Context, t trial, rows []row) error {
 	for i := range rows {
 		t.Interval = rows[i].every
 		t.Events = s.enough(t, speed)
+		if rows[i].short {
+			t.Events = s.short
+		}
 		for turn := range s.pairs {
 			p, err := runPair(sides, t, turn%2)
 			if err != nil {

@@ -11,6 +11,22 @@ const heading = `| query | checkpoint every | Flink | Flyball | ratio | without 
 |---|---|---|---|---|---|---|---|---|
 `
 
+// tables returns a table of the rows, and a second one for the short trials if there are any.
+func tables(rows []row) string {
+	long, short := rows[:1:1], rows[:1:1]
+	for _, r := range rows[1:] {
+		if r.short {
+			short = append(short, r)
+		} else {
+			long = append(long, r)
+		}
+	}
+	if len(short) == 1 {
+		return table(long)
+	}
+	return table(long) + "\n" + table(short)
+}
+
 // table returns the rows in Markdown, as docs/results.md has them. The first row has the costs of the generators.
 // They are taken off for the column "without generators", unless they are half of the cost or more: the difference of
 // two similar results would be noise.

@@ -46,6 +46,27 @@ func tables(out string) (text string) {
 	return text
 }
 
+// flinkDigest joins the tables of long and short trials. Each begins with the row of the generator.
+func flinkDigest(out string) string {
+	columns := []string{
+		"query", "trials", "Flink", "Flyball", "ratio", "without generators", "MiB", "million events", "checkpoints",
+	}
+	text, length := heading(columns...), "long"
+	for i, r := range measure.ReadRows(out) {
+		if i > 0 && r["query"] == "generator" {
+			length = "short"
+			continue
+		}
+		r["trials"] = length
+		var cells []string
+		for _, c := range columns {
+			cells = append(cells, r[c])
+		}
+		text += row(cells...)
+	}
+	return text
+}
+
 // compileDigest leaves out the single released programs.
 func compileDigest(out string) (text string) {
 	for _, line := range find(`^\|(-| (program|tutorial|all but tutorial) \|).*\n`, out) {

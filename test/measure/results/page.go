@@ -94,8 +94,8 @@ func origins(page string) string {
 // draw writes the charts of a section. They show the figures that the page has.
 func (v survey) draw(name, dir string, parts map[string]string) error {
 	switch name {
-	case "flink-long", "flink-short":
-		return flinkChart(parts).Draw(filepath.Join(dir, "flink.svg"))
+	case "flink":
+		return flinkChart(parts[name]).Draw(filepath.Join(dir, "flink.svg"))
 	case "governor":
 		return cmp.Or(governorChart(parts[name], "throughput").Draw(filepath.Join(dir, "governor-throughput.svg")),
 			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")))
@@ -109,14 +109,12 @@ func (v survey) draw(name, dir string, parts map[string]string) error {
 	return nil
 }
 
-func flinkChart(parts map[string]string) measure.Picture {
+func flinkChart(table string) measure.Picture {
 	p := measure.Picture{Title: "CPU time: Flyball ÷ Flink", Width: 1060, Height: 360, Level: 1}
 	colors := map[string]measure.Color{"long": measure.Blue, "short": measure.Orange}
-	for _, length := range []string{"long", "short"} {
-		for _, r := range measure.ReadRows(parts["flink-"+length]) {
-			if r["query"] != "generator" {
-				p.Dots = append(p.Dots, dot(r["query"]+" "+length, r["ratio"], colors[length]))
-			}
+	for _, r := range measure.ReadRows(table) {
+		if r["query"] != "generator" {
+			p.Dots = append(p.Dots, dot(r["query"]+" "+r["trials"], r["ratio"], colors[r["trials"]]))
 		}
 	}
 	place := func(d measure.Dot) int { return strings.Index(queries, strings.Fields(d.Label)[0]) }

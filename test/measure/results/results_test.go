@@ -2,9 +2,11 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -97,5 +99,18 @@ func TestPage(t *testing.T) {
 		if _, err := splice(read("../../../docs/results.md"), s.name, ""); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestFlinkDigest(t *testing.T) {
+	table := func(ratio string) string {
+		return heading("query", "ratio") + row("generator", "1.0") + row("q5", ratio) + "\n"
+	}
+	var got []string
+	for _, d := range flinkChart(flinkDigest("progress\n" + table("0.4") + table("0.6"))).Dots {
+		got = append(got, fmt.Sprint(d.Label, " ", d.Mid))
+	}
+	if want := []string{"q5 long 0.4", "q5 short 0.6"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

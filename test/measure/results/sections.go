@@ -23,8 +23,8 @@ const (
 
 // sections has the headline figures first, each with at least five pairs.
 var sections = []section{
-	{"flink-long", 14, target("flink"), queries, "-query q5" + quickFlink, "", tables},
-	{"flink-short", 8, target("flink"), queries + " -events 5000000", "-query q5" + quickFlink, "", tables},
+	{"flink", 20, target("flink"), queries + " -short 5000000", "-query q5 -short 200000" + quickFlink,
+		"", flinkDigest},
 	{"kafka", 7, target("kafka"), "-rounds 5", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
