@@ -67,14 +67,6 @@ func flinkDigest(out string) string {
 	return text
 }
 
-// compileDigest leaves out the single released programs.
-func compileDigest(out string) (text string) {
-	for _, line := range find(`^\|(-| (program|tutorial|all but tutorial) \|).*\n`, out) {
-		text += line[0]
-	}
-	return text
-}
-
 // governorDigest has the governor's ratios to the other policies.
 func governorDigest(report string) string {
 	text := heading("section", "operator", "against", "throughput", "p99 latency", "duration of a checkpoint")

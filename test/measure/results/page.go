@@ -98,15 +98,20 @@ func (v survey) draw(name, dir string, parts map[string]string) error {
 		return flinkChart(parts[name]).Draw(filepath.Join(dir, "flink.svg"))
 	case "governor":
 		return cmp.Or(governorChart(parts[name], "throughput").Draw(filepath.Join(dir, "governor-throughput.svg")),
-			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")))
+			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")),
+			copyFile(filepath.Join(dir, "governor.svg"), v.path(name, "latency-running.svg")))
 	case "tune":
-		svg, err := os.ReadFile(v.path(name, "tuning.svg"))
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(dir, "tuning.svg"), svg, 0o666)
+		return copyFile(filepath.Join(dir, "tuning.svg"), v.path(name, "tuning.svg"))
 	}
 	return nil
+}
+
+func copyFile(to, from string) error {
+	data, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, data, 0o666)
 }
 
 func flinkChart(table string) measure.Picture {
