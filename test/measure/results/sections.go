@@ -23,12 +23,12 @@ const (
 
 // sections has the headline figures first, each with at least five pairs.
 var sections = []section{
-	{"flink", 20, target("flink"), queries + " -short 5000000", "-query q5 -short 200000" + quickFlink,
+	{"flink", 24, target("flink"), queries + " -short 5000000", "-query q5 -short 200000" + quickFlink,
 		"", flinkDigest},
-	{"kafka", 7, target("kafka"), "-rounds 5", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
+	{"kafka", 13, target("kafka"), "-rounds 5", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
-	{"failover", 3, "make measure NAME=failover N=%s", "20", "3", "", tables},
+	{"failover", 4, "make measure NAME=failover N=%s", "20", "3", "", tables},
 	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
 		"-section saturated" + quickGovernor, "governor.md", governorDigest},
 
