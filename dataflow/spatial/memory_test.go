@@ -225,20 +225,26 @@ func TestAccounts(t *testing.T) {
 		{"evicted outlines", within(20, 2000), 0, 50, 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			before := derivetest.Heap()
-			b := newBench(t, 16, c.build)
-			b.feed("b", c.b, c.note, 0, 0)
-			if c.name == "waiting points" {
-				b.feed("a", c.a, c.note, 5, 0)
-			} else {
-				b.feed("a", c.a, c.note, 0, 0)
+			for {
+				before := derivetest.Heap()
+				b := newBench(t, 16, c.build)
+				b.feed("b", c.b, c.note, 0, 0)
+				if c.name == "waiting points" {
+					b.feed("a", c.a, c.note, 5, 0)
+				} else {
+					b.feed("a", c.a, c.note, 0, 0)
+				}
+				b.watermark(1)
+				if c.evicts {
+					b.disk.EvictAll(t, b.backends...)
+				}
+				benches = append(benches, b)
+				// If the heap has shrunk, memory of an earlier test was freed meanwhile. Then measure again.
+				if grown := derivetest.Heap() - before; grown > 0 {
+					derivetest.CheckAccounts(t, grown-b.disk.Stored, max(c.a, c.b), b.backends...)
+					return
+				}
 			}
-			b.watermark(1)
-			if c.evicts {
-				b.disk.EvictAll(t, b.backends...)
-			}
-			derivetest.CheckAccounts(t, derivetest.Heap()-before-b.disk.Stored, max(c.a, c.b), b.backends...)
-			benches = append(benches, b)
 		})
 	}
 }
