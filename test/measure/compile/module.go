@@ -60,8 +60,9 @@ func newModule(dir, checkout, version string) (*module, error) {
 		return nil, err
 	}
 
-	// A program counts if it has flows or steps of its own.
-	const format = `{{range .Imports}}{{if eq . "` + flyball + `/dataflow"}}{{$.ImportPath}}{{end}}{{end}}`
+	// A program counts if it has flows or steps of its own, and the version has all packages that it imports.
+	const format = `{{range .Imports}}{{if and (eq . "` + flyball + `/dataflow") (not $.DepsErrors)}}` +
+		`{{$.ImportPath}}{{end}}{{end}}`
 	list, err := output(dir, "go", "list", "-e", "-f", format, "./...")
 	if err != nil {
 		return nil, err
