@@ -32,8 +32,8 @@ func To(letters *Stream[DeadLetter]) Policy { return Policy{plan.Keep, letters} 
 
 // OnRefused sets the policy for records that the service behind a sink refuses, for
 // example because they are too large, and for those that it cannot encode.
-// [Fail] is the default. [Drop] counts the records in the step's counter "dropped". Some
-// connectors have options of their own that write refused records elsewhere.
+// [Fail] is the default. [Drop] counts the records in the step's counter
+// "dropped".
 func OnRefused(p Policy) Option {
 	return func(s *plan.Step) { s.OnRefused = p.policy }
 }

@@ -197,5 +197,5 @@
 //
 // # Not supported
 //
-// Object stores, columnar formats, and files that change in other ways than by growing.
+// Files that change in other ways than by growing. For buckets and Parquet, see the packages objects and parquet.
 package file

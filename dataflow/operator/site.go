@@ -36,7 +36,7 @@ type Site struct {
 	// be fast.
 	Gauge func(name string, value func() float64)
 	// Wait reports that the step is waiting for something outside the flow, such as
-	// "broker1:9092, which does not answer", until done is called. The status page,
+	// "broker1:9092, which does not answer", until done is called. The console,
 	// the command why and /readyz show it.
 	Wait func(what string) (done func())
 	// Idle is like Wait for a normal situation, such as an open transaction of
