@@ -15,6 +15,7 @@ const maxFileBytes = 1 << 20
 var largeFiles = map[string]int64{
 	"examples/flights/data/flights-sample.csv.gz":               3 << 20, // real data for examples and benchmarks
 	"test/released/testdata/state/bd19e093/cluster-stop.tar.gz": 2 << 20, // stored state of a release never changes
+	"test/released/testdata/state/d85cc961/cluster-stop.tar.gz": 2 << 20,
 }
 
 // architecture is the page that lists invariants with the tests that check them.

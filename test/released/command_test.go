@@ -22,6 +22,8 @@ func commandLine(t *testing.T, words ...string) program {
 		return suite(words[1:]...)
 	case "second":
 		return second(words[1:]...)
+	case "third":
+		return third(words[1:]...)
 	case "flyball-transfer":
 		return examined().transfer(t, words[1:]...)
 	}
@@ -30,7 +32,9 @@ func commandLine(t *testing.T, words ...string) program {
 }
 
 // chosenFlow has the flow whose flags a program with several flows takes.
-var chosenFlow = map[string][]string{"suite": {"FLYBALL_FLOW=numbers"}, "second": {"FLYBALL_FLOW=connectors"}}
+var chosenFlow = map[string][]string{
+	"suite": {"FLYBALL_FLOW=numbers"}, "second": {"FLYBALL_FLOW=connectors"}, "third": {"FLYBALL_FLOW=connectors"},
+}
 
 // withFlags returns a program and its command with flags.
 func withFlags(t *testing.T, command string, flags ...string) program {

@@ -29,7 +29,9 @@ var (
 // and the others for those of connectors and of flyball-transfer.
 func listCommands(t *testing.T) (all []command) {
 	t.Helper()
-	todo := []string{"suite", "second plan", "second kafka", "flyball-transfer up", "flyball-transfer down"}
+	todo := []string{
+		"suite", "second plan", "second kafka", "third plan", "flyball-transfer up", "flyball-transfer down",
+	}
 	_, common := readHelp(t, "suite")
 	_, own := readHelp(t, "flyball-transfer")
 	for _, name := range own {
@@ -133,7 +135,7 @@ func listVariables(t *testing.T, commands []command) (rows []string) {
 			words = append(words, "-data", "/dev/null/no")
 		case words[0] == "suite":
 			reader, words = words[:1], []string{"suite", "plan", "-flow", "numbers"}
-		case c.words == "second plan":
+		case c.words == "second plan", c.words == "third plan":
 			words = append(words, "-flow", "connectors")
 		default:
 			words = append(words, unheard)

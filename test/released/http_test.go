@@ -44,6 +44,7 @@ func askAll(t *testing.T) metrics {
 	askProgram(t, m)
 	askNode(t, m)
 	scrapeWindows(t, m)
+	askTable(t, m)
 	return m
 }
 
@@ -118,6 +119,22 @@ func scrapeWindows(t *testing.T, m metrics) {
 	}
 }
 
+// askTable reads a row of a served table. Its flow has a disk and a bucket, which have metrics of their own.
+func askTable(t *testing.T, m metrics) {
+	t.Helper()
+	address, dir := freeAddress(t), t.TempDir()
+	p := third("-flow", "trades", "-n", "1000000000", "-rate", "100", "-out", filepath.Join(dir, "out", "x"),
+		"-state", filepath.Join(dir, "state"), "-interval", "300ms", "-http", address,
+		"-memory", "4GiB", "-disk", "1GiB", "-copies-url", "file://"+t.TempDir()).start(t)
+	for _, path := range []string{"/readyz", "/tables/price/1", "/jobs/trades/tables/price/1"} {
+		p.await(t, path, func() bool { return succeeds(address, path) })
+	}
+	p.await(t, "a verdict", func() bool { return strings.Contains(scrape(address), "flyball_job_verdict") })
+	p.awaitCheckpoints(t, 2, dir)
+	m.add(scrape(address))
+	p.signal(t, syscall.SIGKILL)
+}
+
 // serves asks an address for all routes of a table. A row has a method, a path, the beginning of status and content
 // type, and perhaps a body. The rows of the first release come last, because they stop a program.
 func serves(t *testing.T, routes, address string) {
@@ -136,11 +153,11 @@ func serves(t *testing.T, routes, address string) {
 	}
 }
 
-// method matches a method of the node API in a stored list of schemas.
-var method = regexp.MustCompile(`(?m)^rpc (node\.v1\.\w+)\.(\w+) `)
+// method matches a method of the node API in a stored list of schemas, and whether it returns a stream.
+var method = regexp.MustCompile(`(?m)^rpc (node\.v1\.\w+)\.(\w+) .* (true|false)$`)
 
 // servesMethods calls each method of the node API for a name that no job and no node has. A node that serves the
-// method answers with JSON.
+// method answers with JSON, or refuses the content type if the answer would be a stream.
 func servesMethods(t *testing.T, address string) {
 	t.Helper()
 	for _, file := range glob(t, "testdata/api/*.proto.txt") {
@@ -151,6 +168,9 @@ func servesMethods(t *testing.T, address string) {
 		for _, m := range method.FindAllStringSubmatch(string(list), -1) {
 			path := "/" + m[1] + "/" + m[2]
 			status, kind, text, err := answer("POST", address, path, `{"name": "no-such-name"}`)
+			if m[3] == "true" && status == http.StatusUnsupportedMediaType {
+				continue
+			}
 			if err != nil || kind != "application/json" || strings.Contains(text, `"unimplemented"`) {
 				t.Errorf("POST %s is no longer served: %d %s: %v\n%s", path, status, kind, err, head(text))
 			}

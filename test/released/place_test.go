@@ -33,11 +33,13 @@ func built(t *testing.T) {
 		}
 		binaries, module = dir, filepath.Join(dir, "module")
 		err := errors.Join(os.RemoveAll(place), os.MkdirAll(place, 0o777),
-			newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry"))
+			newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",
+				"dataflow/parquet", "dataflow/postgres"))
 		if err != nil {
 			return err
 		}
-		_, err = inModule("go", "build", "-ldflags=-w", "-o", dir+"/", "./flows", "./second", "./suite", "./api/...")
+		_, err = inModule("go", "build", "-ldflags=-w", "-o", dir+"/",
+			"./flows", "./second", "./third", "./suite", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}
@@ -53,6 +55,7 @@ func inModule(name string, args ...string) (string, error) {
 
 func flows(args ...string) program  { return inPlace("flows", args) }
 func second(args ...string) program { return inPlace("second", args) }
+func third(args ...string) program  { return inPlace("third", args) }
 func suite(args ...string) program  { return inPlace("suite", args) }
 
 func inPlace(name string, args []string) program {

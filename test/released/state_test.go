@@ -15,7 +15,7 @@ import (
 )
 
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
-var bounded = []string{"kinds", "windows", "joins", "tables", "files", "own", "places"}
+var bounded = []string{"kinds", "windows", "joins", "tables", "files", "own", "places", "trades"}
 
 // hurry is the file that lets the flow tuned read its input at full speed.
 var hurry = filepath.Join(place, "tuned", "hurry")
@@ -34,8 +34,11 @@ func parameters(name string) []string {
 
 // programOf returns the program that has a flow.
 func programOf(name string) func(args ...string) program {
-	if name == "places" || name == "tuned" {
+	switch name {
+	case "places", "tuned":
 		return second
+	case "trades":
+		return third
 	}
 	return flows
 }

@@ -19,6 +19,7 @@ import (
 var pace = map[string][]string{
 	"kinds": {"-rate", "125"}, "joins": {"-rate", "100"}, "windows": {"-rate", "300"}, "tables": {"-rate", "300"},
 	"files": {"-pace", "4ms"}, "follow": {"-pace", "7ms"}, "own": {"-pace", "14ms"}, "places": {"-rate", "100"},
+	"trades": {"-rate", "100"},
 }
 
 // TestStore builds a release and stores what later ones must keep; see README.md. It changes no file that exists.
@@ -118,7 +119,11 @@ func storeState(t *testing.T, name, how string) {
 		write(t, filepath.Join(place, "follow", "in", "app.log"), os.O_CREATE, log.String())
 	}
 	p := flow(name, append([]string{"-interval", "250ms", "-parallelism", "2"}, pace[name]...)...).start(t)
-	p.awaitCheckpoints(t, 8, name)
+	checkpoints := 8
+	if name == "files" || name == "follow" { // each waits for a second or more behind the slow step
+		checkpoints = 2
+	}
+	p.awaitCheckpoints(t, checkpoints, name)
 	if how == "kill" {
 		_ = p.signal(t, syscall.SIGKILL)
 	} else if code := p.signal(t, syscall.SIGTERM); code != 0 {

@@ -42,8 +42,10 @@ func TestUpgrade(t *testing.T) {
 		u.replace(0, after)
 		u.deleteSavepoint(0, "first")  // today's build asks the release
 		u.deleteSavepoint(2, "second") // and the other way round
-		u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
-		u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
+		if release == "bd19e093" {
+			u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
+			u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
+		}
 		u.replace(1, after)
 		u.replace(2, after)
 		u.awaitState(after, 0, "acc: 1 entry")
