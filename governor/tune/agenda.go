@@ -20,7 +20,7 @@ type agenda struct {
 	widened  [Knobs]bool // a longer time has not made the job faster; see widen
 	probedAt float64     // rate at which the probes began
 
-	fullRate float64 // highest rate for each task while the job was behind; 0 if it never was
+	fullRate float64 // highest rate for each task while the job was behind or saturated; 0 if it never was
 	// overload is the rate for each task at which a trial with fewer tasks has failed; 0 if none has.
 	overload              float64
 	sizedRate, sizedTasks float64 // rate and parallelism when the latter was last found to be the best

@@ -26,6 +26,7 @@
 //  1. A job that is behind gets larger batches and twice the tasks, for as long as that makes it faster. A job is
 //     behind if input waits at its sources, or if queues grow in front of tasks that are fully loaded. If it stays
 //     behind, longer times take the place of the actions 2 to 5, and all this is repeated after a growing wait.
+//     Tasks that keep up but are never idle get the same, if it lowers the cost.
 //  2. The settings that were the best at this rate before are tried.
 //  3. The parallelism that the true rates of the tasks ask for is tried.
 //  4. Each knob is probed alone, far below and far above its value. A knob without effect is dropped.

@@ -32,6 +32,7 @@ type result struct {
 	peak     peak
 	lag      float64 // share of the time in which input has waited
 	score    float64 // +Inf if a guard has ended the trial, NaN if it has ended one before
+	isUrgent bool    // see windowConfig
 }
 
 func (r *result) isAborted() bool { return math.IsInf(r.score, 1) }
@@ -147,7 +148,7 @@ func (t *Tuner) complete(m Measurement) {
 	}
 
 	m.Interval = e.settings()[Interval] // the job's own may be longer, or not the tuner's business
-	r := result{m, e.settings(), e.window.peak, e.window.lag(), m.score(t.cfg.Goals)}
+	r := result{m, e.settings(), e.window.peak, e.window.lag(), m.score(t.cfg.Goals), e.window.isUrgent}
 	t.note(r)
 	if t.hasInputMoved(r) {
 		t.discard("the rate of the input has changed")

@@ -42,7 +42,7 @@ func (t *Tuner) sized() float64 {
 		return max(1, math.Round(a.sizedTasks*m.Rate/a.sizedRate))
 	}
 
-	// Small batches make tasks look busier than they have to be. A job that was behind had full batches.
+	// Small batches make tasks look busier than they have to be. With full queues they had large batches.
 	trueRate := max(a.fullRate, m.Rate/t.memory.Accepted[Parallelism]/m.Load)
 	return max(1, math.Ceil(m.Rate/trueRate/targetLoad))
 }

@@ -13,14 +13,21 @@ const (
 )
 
 // needsRelief reports whether a job is behind, or keeps up only with full queues. Queues fill if batches are small
-// and have a fixed cost, because batches grow only when the source waits.
-func (r *result) needsRelief() bool { return r.Behind || r.Load >= fullLoad && r.lag > calmShare }
+// and have a fixed cost.
+func (r *result) needsRelief() bool {
+	return r.Behind || r.isSaturated() || r.Load >= fullLoad && r.lag > calmShare
+}
+
+// isSaturated reports whether tasks keep up, but are never idle. They join the batches of a standing queue into larger
+// calls, so the sources need not wait, and only the load shows that queue. An urgent measurement is too short to tell
+// it from one that grows or drains.
+func (r *result) isSaturated() bool { return !r.Behind && !r.isUrgent && r.Load >= 0.98 }
 
 // relieve gives a job that needs relief more room, for as long as that helps. Noise may hide that it does, so a job
 // that stays behind gets the reliefs again after a wait.
 func (t *Tuner) relieve() bool {
 	a, b := &t.agenda, &t.baseline
-	if b.Behind && b.lag > behindShare { // growing queues give only an estimate, and with small batches
+	if b.Behind && b.lag > behindShare || b.isSaturated() { // growing queues give only an estimate
 		a.fullRate = max(a.fullRate, b.Rate/t.memory.Accepted[Parallelism])
 	}
 
