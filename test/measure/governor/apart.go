@@ -12,23 +12,21 @@ import (
 // clock and one probe measure them all.
 type links map[string]*link.Network
 
-// connect opens a link for each host.
+// connect opens a link for each host. Listeners stay open, or a connection could take a port before its link does.
 func (l links) connect(hosts []string) error {
-	addresses := map[string]string{}
+	listeners, addresses := map[string]net.Listener{}, map[string]string{}
 	for _, name := range hosts {
-		free, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return err
 		}
-		addresses[name] = free.Addr().String()
-		if err := free.Close(); err != nil {
-			return err
-		}
+		listeners[name], addresses[name] = listener, listener.Addr().String()
 	}
 	for _, name := range hosts {
 		peers := maps.Clone(addresses)
 		delete(peers, name)
-		n, err := link.New(link.Config{Name: name, Address: addresses[name], Peers: peers})
+		listen := func(string, string) (net.Listener, error) { return listeners[name], nil }
+		n, err := link.New(link.Config{Name: name, Address: addresses[name], Peers: peers, Listen: listen})
 		if err != nil {
 			return err
 		}
