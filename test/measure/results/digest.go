@@ -97,14 +97,14 @@ func benchDigest(out string) string {
 }
 
 func stateDigest(out string) string {
-	text := heading("", "table", "Go map")
+	text := heading("", "table with arenas", "table without", "Go map")
 	for _, m := range [][2]string{
 		{"bytes/key", "resident memory for a key, bytes"}, {"collect-ms", "one whole garbage collection, ms"},
 		{"get-ns", "look up a key, ns"}, {"fetched-ns", "the same, fetched ahead"},
 		{"restore-ns", "restore a key from a checkpoint, ns"},
 	} {
 		cell := func(of string) string { return metric(out, "Memory/"+of+`/keys=\d+`, m[0]).Cell(1, 0) }
-		text += row(m[1], cell("table"), cell("map"))
+		text += row(m[1], cell("put_only"), cell("table"), cell("map"))
 	}
 	return text
 }
