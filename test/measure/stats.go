@@ -29,8 +29,14 @@ func (s Spread) Cell(by float64, digits int) string {
 	return fmt.Sprintf("%.*f (%.*f – %.*f)", digits, s.Mid*by, digits, s.Least*by, digits, s.Most*by)
 }
 
-// Median returns the middle of the values, or the lower of two. It returns 0 if there are none.
-func Median(v []float64) float64 { return Quantile(v, 0.5) }
+// Median returns the middle of the values, or the mean of the two in the middle. It returns 0 if there are none.
+func Median(v []float64) float64 {
+	if len(v) == 0 {
+		return 0
+	}
+	v = slices.Sorted(slices.Values(v))
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+}
 
 // Quantile returns the smallest value that a part q of all values does not exceed, or 0 if there are none.
 func Quantile(v []float64, q float64) float64 {

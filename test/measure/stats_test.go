@@ -22,6 +22,9 @@ func TestQuantile(t *testing.T) {
 	if got := SpreadOf(v); got != (Spread{3, 1, 5}) {
 		t.Errorf("got %+v, want 3 between 1 and 5", got)
 	}
+	if got := Median([]float64{8, 1, 4, 2}); got != 3 {
+		t.Errorf("median of four: got %v, want 3", got)
+	}
 }
 
 func TestCell(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/flyball-stream/flyball/test/measure"
 	"github.com/flyball-stream/flyball/test/measure/jvm"
 )
 
@@ -179,7 +180,7 @@ func (s *side) measureFixed(t trial) error {
 		}
 		costs = append(costs, r.CPU)
 	}
-	s.fixed = median(costs)
+	s.fixed = measure.Median(costs)
 	return nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/flyball-stream/flyball/test/measure"
 )
 
 const heading = `| query | checkpoint every | Flink | Flyball | ratio | without generators | MiB ` +
@@ -33,13 +35,13 @@ func tables(rows []row) string {
 func table(rows []row) string {
 	var b strings.Builder
 	b.WriteString(heading)
-	alone := [2]float64{median(rows[0].costs(flink)), median(rows[0].costs(flyball))}
+	alone := [2]float64{measure.Median(rows[0].costs(flink)), measure.Median(rows[0].costs(flyball))}
 	for _, r := range rows {
 		every, engines := "–", "–"
 		if r.query != generator {
 			every = r.every.String()
 		}
-		if median(r.costs(flink)) > 2*alone[flink] && median(r.costs(flyball)) > 2*alone[flyball] {
+		if measure.Median(r.costs(flink)) > 2*alone[flink] && measure.Median(r.costs(flyball)) > 2*alone[flyball] {
 			engines = spread(r.ratios(alone))
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %.0f, %.0f | %s |\n", r.query, every,
@@ -56,7 +58,7 @@ func (r row) lengths() string {
 		events = append(events, float64(p.events)/1e6)
 		theirs, ours = append(theirs, float64(p.checkpoints[flink])), append(ours, float64(p.checkpoints[flyball]))
 	}
-	return fmt.Sprintf("%.0f | %.0f, %.0f", median(events), median(theirs), median(ours))
+	return fmt.Sprintf("%.0f | %.0f, %.0f", measure.Median(events), measure.Median(theirs), measure.Median(ours))
 }
 
 // costs returns the costs of one engine.
@@ -85,11 +87,5 @@ func (r row) peak(side int) (most float64) {
 
 // spread returns the median with the least and the most.
 func spread(v []float64) string {
-	return fmt.Sprintf("%.2f (%.2f – %.2f)", median(v), slices.Min(v), slices.Max(v))
-}
-
-// median returns the middle of the values, or the mean of the two in the middle.
-func median(v []float64) float64 {
-	v = slices.Sorted(slices.Values(v))
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+	return fmt.Sprintf("%.2f (%.2f – %.2f)", measure.Median(v), slices.Min(v), slices.Max(v))
 }
