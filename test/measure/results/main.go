@@ -66,10 +66,11 @@ func (v survey) run(chosen []section) (failed error) {
 		case v.quick && s.quick == "":
 			fmt.Fprintf(v.log, "== %s has no quick form\n", s.name)
 		case !v.again && m.Code == now.Code && m.Command == v.command(s, ""):
-			fmt.Fprintf(v.log, "== %s is done\n", s.name)
+			fmt.Fprintf(v.log, "== %s is done, in %s; -again repeats it\n", s.name, v.path(s.name))
 			failed = errors.Join(failed, v.report(s, v.publish(s)))
 		case s.name == "flights" && !v.quick && os.Getenv("IN") == "":
-			return errors.New("set IN to the path of the full file of flights, or choose others with -section")
+			return errors.New("the section flights needs IN=file; examples/flights/data/README.md says how to " +
+				"make one, and -section selects other sections")
 		default:
 			open, minutes = append(open, s), minutes+s.minutes
 		}
