@@ -49,7 +49,7 @@ func TestReport(t *testing.T) {
 		{trial: trial{Mode: resumeMode}, Peaks: map[string]int64{restoring: 300 << 20}, Failure: "too large"},
 	})
 	for _, want := range []string{
-		"| q18 at 4 × | 8 | 2 | 1.50 (1.50 – 2.50) | 1.25 (1.25 – 1.50) |", "| ttl, 100 % | – | 200 | 300 |",
+		"| q18 at 4 × | 8 | 2 | 2.00 (1.50 – 2.50) | 1.38 (1.25 – 1.50) |", "| ttl, 100 % | – | 200 | 300 |",
 		"ttl has FAILED: too large",
 	} {
 		if !strings.Contains(text, want) {
