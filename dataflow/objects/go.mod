@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261228172120-57980a38dcf5
+	github.com/flyball-stream/flyball v0.0.0-20261229053802-77ef51990647
 	github.com/minio/minio-go/v7 v7.4.1
 )
 

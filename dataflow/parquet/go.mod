@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/parquet
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261228172120-57980a38dcf5
+	github.com/flyball-stream/flyball v0.0.0-20261229053802-77ef51990647
 	github.com/klauspost/compress v1.21.0
 	github.com/parquet-go/parquet-go v0.34.0
 )
