@@ -225,7 +225,9 @@ func TestAccounts(t *testing.T) {
 		{"evicted outlines", within(20, 2000), 0, 50, 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			for {
+			// Memory of an earlier test may be freed during one reading, so the larger of two counts.
+			var grown int64
+			for range 2 {
 				before := derivetest.Heap()
 				b := newBench(t, 16, c.build)
 				b.feed("b", c.b, c.note, 0, 0)
@@ -239,12 +241,9 @@ func TestAccounts(t *testing.T) {
 					b.disk.EvictAll(t, b.backends...)
 				}
 				benches = append(benches, b)
-				// If the heap has shrunk, memory of an earlier test was freed meanwhile. Then measure again.
-				if grown := derivetest.Heap() - before; grown > 0 {
-					derivetest.CheckAccounts(t, grown-b.disk.Stored, max(c.a, c.b), b.backends...)
-					return
-				}
+				grown = max(grown, derivetest.Heap()-before-b.disk.Stored)
 			}
+			derivetest.CheckAccounts(t, grown, max(c.a, c.b), benches[len(benches)-1].backends...)
 		})
 	}
 }
