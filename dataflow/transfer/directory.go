@@ -37,9 +37,11 @@ import (
 // system than Linux. On Windows they also may if they keep the times of creation and modification.
 // Such programs should write to a temporary name and rename the file when it is complete.
 //
-// The source counts sent files and bytes in "files" and "bytes", and versions that were not sent to
-// their end in "changed", "vanished" and "unreadable". "times limited" counts files whose
-// modification time is outside the years 1 to 9999, and was moved to the nearest time within them.
+// The source counts the files and bytes that it has read in "files" and "bytes". It reads ahead, so a
+// stop may leave some of these to the next run; [WhenSent] tells when all are sent. It counts
+// versions that were not sent to their end in "changed", "vanished" and "unreadable". "times
+// limited" counts files whose modification time is outside the years 1 to 9999, and was moved to
+// the nearest time within them.
 func ReadDirectory(
 	g *dataflow.Graph, name, dir string, opts ...dataflow.ReadOption[Chunk],
 ) dataflow.Stream[Chunk] {

@@ -212,15 +212,14 @@ func resumeSender(t *testing.T, r route, proxy *brokerProxy, sent int) int {
 	if got := measured(address, "flyball_step_events_total", `event="bytes"`); got != rest {
 		t.Errorf("the sender has read %.0f bytes, want the last %.0f", got, rest)
 	}
+	// The metrics count what was read ahead, which a stop leaves to the next run.
+	total := (len(r.content) + chunkSize - 1) / chunkSize
+	p.await(t, "the last chunk", func() bool {
+		return slices.ContainsFunc(r.chunks(t), func(c chunk) bool { return c.Index == total-1 })
+	})
 	p.terminate(t)
 
-	var chunks []chunk
-	poll(t, "the last chunk is visible", func() bool {
-		chunks = r.chunks(t)
-		last := chunks[len(chunks)-1]
-		return last.Index == last.Count-1
-	})
-	total := (len(r.content) + chunkSize - 1) / chunkSize
+	chunks := r.chunks(t)
 	for i, c := range chunks {
 		if want := (chunk{chunks[0].Version, i, total, int64(i) * chunkSize}); c != want {
 			t.Fatalf("record %d of the topic is chunk %+v, want %+v", i, c, want)
