@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 
 	"github.com/wcharczuk/go-chart/v2"
 	"github.com/wcharczuk/go-chart/v2/drawing"
@@ -57,6 +58,7 @@ func (p Picture) Draw(path string) error {
 	if len(p.Dots) > 0 {
 		p.dots(&c)
 	}
+	var xs, ys []float64
 	for _, l := range p.Lines {
 		if len(l.X) > 1 {
 			c.Series = append(c.Series, chart.ContinuousSeries{
@@ -64,12 +66,36 @@ func (p Picture) Draw(path string) error {
 				XValues: l.X, YValues: l.Y,
 			})
 			c.Elements = []chart.Renderable{chart.LegendLeft(&c)}
+			xs, ys = append(xs, l.X...), append(ys, l.Y...)
 		}
 	}
 	if len(c.Series) == 0 {
 		return nil
 	}
+	if len(p.Dots) == 0 {
+		c.XAxis.Ticks, c.YAxis.Ticks = ticks(xs), ticks(ys)
+	}
+	c.YAxisSecondary.Style.Hidden = true
 	return save(path, c)
+}
+
+// ticks returns round numbers that enclose the values, or nil if these span no finite range.
+func ticks(values []float64) (all []chart.Tick) {
+	least, most := slices.Min(values), slices.Max(values)
+	span := most - least
+	if !(span > 0) || math.IsInf(span, 0) {
+		return nil
+	}
+	exponent := int(math.Floor(math.Log10(span / 2)))
+	step := math.Pow10(exponent)
+	if span > 10*step {
+		step *= 2
+	}
+	for i := int(math.Floor(least / step)); i <= int(math.Ceil(most/step)); i++ {
+		at := float64(i) * step
+		all = append(all, chart.Tick{Value: at, Label: fmt.Sprintf("%.*f", max(0, -exponent), at)})
+	}
+	return all
 }
 
 func (p Picture) dots(c *chart.Chart) {
