@@ -52,9 +52,17 @@ func meanCell(values []float64, digits int) string {
 func tables(results []result) string {
 	var b strings.Builder
 	g := group(results)
-	g.simulatedTable(&b)
-	g.liveTable(&b)
+	if hasSection(results, simulated) {
+		g.simulatedTable(&b)
+	}
+	if hasSection(results, live) || hasSection(results, predicted) {
+		g.liveTable(&b)
+	}
 	return b.String()
+}
+
+func hasSection(results []result, section string) bool {
+	return slices.ContainsFunc(results, func(r result) bool { return r.Section == section })
 }
 
 func (g grouped) simulatedTable(b *strings.Builder) {
@@ -114,10 +122,10 @@ var titles = map[string]string{
 // digest returns a table of costs for each section that has results.
 func digest(results []result) string {
 	var b strings.Builder
-	if slices.ContainsFunc(results, func(r result) bool { return r.Section == live }) {
+	if hasSection(results, live) {
 		group(results).liveDigest(&b)
 	}
-	if slices.ContainsFunc(results, func(r result) bool { return r.Section == simulated }) {
+	if hasSection(results, simulated) {
 		group(results).simulatedDigest(&b)
 	}
 	return b.String()
