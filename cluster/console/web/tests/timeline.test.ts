@@ -123,3 +123,25 @@ test('the timeline of a cluster outlasts the leader of the job', async ({ page, 
 	);
 	await showsLoss(page);
 });
+
+test('a verdict keeps the focus while others come and go', async ({ page, programs }) => {
+	const server = await programs.run('shop', '-rate', '1300');
+	const start = await lasts(server, 'keeps up');
+	const at = (second: number) => new Date(start + 1000 * second).toISOString();
+	const span = (verdict: string, from: number, to: number) => ({ verdict, from: at(from), to: at(to) });
+	const history = await ask(server, 'HistoryService/ReadHistory', { name: 'shop' });
+	let verdicts = [span('behind', 1, 2)];
+	await page.route('**/*HistoryService/ReadHistory*', (route) => route.fulfill({ json: { ...history, verdicts } }));
+	await page.goto(`${server.url}#timeline`);
+	const spans = page.getByTestId('span');
+	await spans.focus();
+
+	for (verdicts of [
+		[span('keeps up', -1, 0), span('behind', 0, 2)], // a node returns with its past
+		[span('keeps up', -1, 0), span('behind', 0, 3), span('keeps up', 3, 4)],
+		[span('behind', 2, 3), span('keeps up', 3, 5)], // the period moves on
+	]) {
+		await expect(spans).toHaveCount(verdicts.length);
+		expect(await page.evaluate(() => document.activeElement?.ariaLabel)).toMatch(/^behind/);
+	}
+});

@@ -2,6 +2,7 @@
 <script lang="ts">
 	import type { Job } from '../job/job';
 	import { percent, subtaskName } from '../lib/format';
+	import { identities } from '../lib/identities';
 	import { watch } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
 	import Meter from '../parts/Meter.svelte';
@@ -54,7 +55,8 @@
 				<h3>Hot keys <span class="dim">by their share of the records</span></h3>
 				<table>
 					<tbody>
-						{#each details.data.hotKeys as { key, what, share, subtask }, i (i)}
+						{const ids = $derived(identities(details.data.hotKeys.map(({ key }) => key)))}
+						{#each details.data.hotKeys as { key, what, share, subtask }, i (ids[i])}
 							<tr>
 								<td class="wrap">
 									{#if key && job.access.records}

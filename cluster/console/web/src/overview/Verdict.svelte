@@ -1,6 +1,7 @@
 <!-- @component The sentence, one cause and one remedy. Other findings are folded. -->
 <script lang="ts">
 	import { capital, count } from '../lib/format';
+	import { identities } from '../lib/identities';
 	import { causeOf, toneOf, troubleOf, type Tone } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import Command from '../parts/Command.svelte';
@@ -56,7 +57,8 @@
 					{cause ? 'Also' : 'Note'}: {others[0]?.title}{others.length > 1 ? `, and ${others.length - 1} more` : ''}
 				</summary>
 				<ul>
-					{#each others as finding, i (i)}
+					{const ids = $derived(identities(others.map(({ cause, step }) => `${cause} ${step}`)))}
+					{#each others as finding, i (ids[i])}
 						<li class={toneOf(finding)}>
 							<h3><span class="dot"></span> {capital(finding.title)}</h3>
 							{@render explanation(finding)}

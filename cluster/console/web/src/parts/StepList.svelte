@@ -1,5 +1,7 @@
 <!-- @component A list of steps from which the reader chooses one, beside what is shown of it. -->
 <script lang="ts">
+	import { identities } from '../lib/identities';
+
 	import type { Snippet } from 'svelte';
 
 	interface Props {
@@ -11,7 +13,8 @@
 
 <div class="beside">
 	<nav class="card" aria-label="Steps">
-		{#each steps as { name, note, href, isChosen }, i (i)}
+		{const ids = $derived(identities(steps.map(({ name }) => name)))}
+		{#each steps as { name, note, href, isChosen }, i (ids[i])}
 			<a {href} aria-current={isChosen}>
 				<span class="cut" title={name}>{name}</span>
 				{#if note}<code class="dim cut" title={note}>{note}</code>{/if}

@@ -2,6 +2,7 @@
 <script lang="ts">
 	import type { Job } from '../job/job';
 	import { call } from '../lib/api';
+	import { identities } from '../lib/identities';
 	import { poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
 	import Problem from '../parts/Problem.svelte';
@@ -30,7 +31,8 @@
 {#if page.data}
 	<div class="row padded" role="group" aria-label="Some keys">
 		{#if page.data.keys.length > 0}<span class="dim">Some keys</span>{/if}
-		{#each page.data.keys as key, i (i)}
+		{const ids = $derived(identities(page.data.keys ?? []))}
+		{#each page.data.keys as key, i (ids[i])}
 			<a class="cut" href={view.with({ key })} aria-current={key === view.get('key')} title={key}>{key || '""'}</a>
 		{:else}
 			<span class="dim">{cursor ? 'There are no further keys.' : 'No key has state now.'}</span>

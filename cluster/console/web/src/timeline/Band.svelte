@@ -6,6 +6,7 @@
 	import type { JobEventJson, VerdictSpanJson } from '../schema/node/v1/history_pb';
 	import { inset, type Axis } from './chart';
 	import { kindOf } from './events';
+	import { spanTracker } from './spans';
 
 	interface Props {
 		axis: Axis;
@@ -27,11 +28,13 @@
 	let width = $state(0);
 	const x = (time: number) => width * Math.min(1, Math.max(0, (time - axis.from) / (axis.to - axis.from)));
 
+	const track = spanTracker();
 	const spans = $derived(
-		verdicts.map((span) => {
+		track(verdicts).map(({ id, span }) => {
 			const [from, to] = [Math.max(axis.from, unix(span.from)), Math.min(axis.to, unix(span.to))];
 			const cause = [span.step, span.cause && `(${span.cause})`].filter(Boolean).join(' ');
 			return {
+				id,
 				span,
 				left: x(from),
 				width: Math.max(2, x(to) - x(from)),
@@ -70,7 +73,7 @@
 			{/each}
 		</div>
 		<div class="spans" role="group" aria-label="Verdicts over time">
-			{#each spans as { span, left, width, label, title, middle }, i (i)}
+			{#each spans as { id, span, left, width, label, title, middle } (id)}
 				<a
 					class={tones[span.verdict ?? ''] ?? 'quiet'}
 					style:left="{left}px"
