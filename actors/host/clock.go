@@ -54,6 +54,7 @@ func (d *deployment) runClock(ctx context.Context) {
 		if flush {
 			flushed = now
 		}
+		d.steerSpill(&steering, control)
 		d.tickTasks(now, control, flush)
 
 		if control {
@@ -62,7 +63,6 @@ func (d *deployment) runClock(ctx context.Context) {
 			available := now.Sub(controlled).Seconds() * float64(runtime.GOMAXPROCS(0))
 			d.env.Conditions.CPUShare.Store(math.Float64bits((used - before).Seconds() / available))
 			d.env.Conditions.Memory.Store(meter.MemoryInUse())
-			d.steerSpill(&steering)
 			controlled = now
 			if sampler.isDue() {
 				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used))

@@ -56,15 +56,19 @@ func (d *deployment) countHeap(latest *snapshot.Manifest) {
 	}
 }
 
-// steerSpill adapts the memory of the tables to the garbage collector, once in a control period.
-func (d *deployment) steerSpill(s *spill.Steering) {
+// steerSpill adapts the memory of the tables to the garbage collector: once in a control period, and at each beat
+// while the heap is full. State can grow by the whole goal within a period.
+func (d *deployment) steerSpill(s *spill.Steering, control bool) {
 	e := d.env
 	if e.Spill == nil {
 		return
 	}
 	c := e.Conditions
-	r := spill.Reading{Entries: c.State.Load() - c.Pinned.Load(), Index: c.Index.Load()}
+	r := spill.Reading{Index: c.Index.Load()}
 	r.Live, r.Unused, r.Limit = meter.Heap()
+	if !control && !r.IsFull() {
+		return
+	}
 	worked, collected := meter.CollectorTime()
 	r.Worked, r.Collected = estimate.FromSeconds(worked), estimate.FromSeconds(collected)
 	for _, t := range d.topology.Load().tasks {

@@ -62,6 +62,9 @@ func (s *Steering) Step(now Reading, budget int64) (most int64) {
 	return most
 }
 
+// IsFull reports whether the live heap leaves garbage too little room.
+func (r Reading) IsFull() bool { return r.spareBytes() < 0 }
+
 // spareBytes returns by how much the live heap may grow before garbage has too little room. An index needs none.
 func (r Reading) spareBytes() int64 {
 	limit := r.Limit - r.Index

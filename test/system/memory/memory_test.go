@@ -31,6 +31,7 @@ import (
 type child struct {
 	Flow, Args string
 	Dir        string
+	Unwatched  *large.Work // in place of a command line; see runUnwatched
 }
 
 // report is what a process prints at its end.
@@ -43,6 +44,12 @@ type report struct {
 func TestMain(m *testing.M) { os.Exit(process.Main(m, runChild)) }
 
 func runChild(c child) (report, bool) {
+	if c.Unwatched != nil {
+		if err := runUnwatched(*c.Unwatched, c.Dir); err != nil {
+			return report{Code: cluster.ExitFailure, Stderr: err.Error()}, true
+		}
+		return report{Peak: large.Peak(os.Getpid())}, true
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	spills := large.Flow(func() bool { // it stops at its mark
