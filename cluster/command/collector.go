@@ -99,10 +99,7 @@ func (s *gcShare) adjust(uses ...node.Use) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.uses = uses
-	var all []node.Use
-	for _, other := range c.shares {
-		all = append(all, other.uses...)
-	}
+	all := c.uses()
 	f := memoryStats{
 		Use: sumOfUses(all), live: liveBytes(), room: s.machine.roomFor(runtimeBytes(), availableMemory()),
 	}
@@ -127,6 +124,24 @@ func (s *gcShare) adjust(uses ...node.Use) error {
 		return nil
 	}
 	return goalExceeded(least, goal, all)
+}
+
+// isOverGoal reports whether the latest collection found more memory live than the goals of all jobs allow. It costs
+// much less than the stats that adjust needs.
+func (s *gcShare) isOverGoal() bool {
+	c := s.collector
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	goal := sumOfUses(c.uses()).Bound.Goal
+	return goal > 0 && minMemory(liveBytes()) > goal
+}
+
+// uses returns the memory of the jobs of all runs and nodes. The caller holds c.mu.
+func (c *collector) uses() (all []node.Use) {
+	for _, s := range c.shares {
+		all = append(all, s.uses...)
+	}
+	return all
 }
 
 // goalExceeded returns the error of a process that needs more memory than the goal of its jobs.

@@ -129,11 +129,17 @@ func TestTablesGetTimeToEvict(t *testing.T) {
 			for got <= want && s.adjust(use) == nil {
 				got++
 			}
+			if !s.isOverGoal() {
+				t.Errorf("disk of %d bytes: the process is not over a goal of one byte", disk)
+			}
 			if got != want {
 				t.Errorf("disk of %d bytes: the goal was exceeded %d times without an error, want %d", disk, got, want)
 			}
 			if err := s.adjust(node.Use{Bound: actors.Bound{Total: 1 << 40, Goal: 1 << 40}}); err != nil {
 				t.Fatal(err)
+			}
+			if s.isOverGoal() {
+				t.Errorf("disk of %d bytes: the process is over a goal of 1 TiB", disk)
 			}
 		}
 	}

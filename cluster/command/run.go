@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -282,27 +281,15 @@ func (r *runner) watch() (stop func()) {
 	}
 
 	look()
-	stopLooking := every(watchPeriod, look)
+	var isUrgent func() bool
+	if b := r.job.Bound(); b.Goal > 0 && b.Disk == 0 { // memory that no table counts may grow fast
+		isUrgent = func() bool { return r.running.Err() == nil && collector.isOverGoal() }
+	}
+	stopLooking := everyOrSooner(watchPeriod, isUrgent, look)
 	return func() {
 		stopLooking()
 		collector.leave()
 		r.out.show("")
-	}
-}
-
-// every calls f once per period until stop is called, and a last time then.
-func every(period time.Duration, f func()) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var calls sync.WaitGroup
-	calls.Go(func() {
-		for env.Wait(ctx, period); ctx.Err() == nil; env.Wait(ctx, period) {
-			f()
-		}
-	})
-	return func() {
-		cancel()
-		calls.Wait()
-		f()
 	}
 }
 

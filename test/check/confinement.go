@@ -273,6 +273,7 @@ var allowances = []allowance{
 	{"actors/wire/wiretest/*.go", []power{spawn, lock}, "hosts hear each other at any time"},
 	{"cluster/command/collector.go", []power{lock}, "all runs of a process share its garbage collector"},
 	{"cluster/command/custom.go", []power{spawn}, "an interrupt ends a command that waits"},
+	{"cluster/command/every.go", []power{spawn}, "a job is looked at while a command waits for it"},
 	{"cluster/command/options.go", []power{clock}, "a command line lives in real time"},
 	{"cluster/command/node.go", []power{spawn}, "an interrupt does not wait for jobs to end"},
 	{"cluster/command/submit.go", []power{clock}, "a job is followed until it ends or an interrupt comes"},
