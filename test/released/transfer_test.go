@@ -212,7 +212,7 @@ func resumeSender(t *testing.T, r route, proxy *brokerProxy, sent int) int {
 	if got := measured(address, "flyball_step_events_total", `event="bytes"`); got != rest {
 		t.Errorf("the sender has read %.0f bytes, want the last %.0f", got, rest)
 	}
-	// The metrics count what was read ahead, which a stop leaves to the next run.
+	// The metrics count chunks that are read but not yet sent, so wait for the topic before the stop.
 	total := (len(r.content) + chunkSize - 1) / chunkSize
 	p.await(t, "the last chunk", func() bool {
 		return slices.ContainsFunc(r.chunks(t), func(c chunk) bool { return c.Index == total-1 })

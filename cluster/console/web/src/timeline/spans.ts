@@ -2,8 +2,8 @@ import { unix } from '../lib/format';
 import type { VerdictSpanJson } from '../schema/node/v1/history_pb';
 
 /**
- * Returns a function that gives IDs to the spans of each update. A span has the ID of one with its verdict that it
- * overlaps in the update before. Neither its index nor its times would do, since the period changes at both ends.
+ * Returns a function that gives spans IDs that last across updates. A span inherits the ID of a previous span that
+ * overlaps it and has the same verdict. Indexes and times are no IDs, because both change as the timeline advances.
  */
 export function spanTracker(): (spans: VerdictSpanJson[]) => { id: number; span: VerdictSpanJson }[] {
 	let known: { id: number; span: VerdictSpanJson; label: string; from: number; to: number }[] = [];
