@@ -71,14 +71,20 @@ func (d *deployment) steerSpill(s *spill.Steering, control bool) {
 	}
 	worked, collected := meter.CollectorTime()
 	r.Worked, r.Collected = estimate.FromSeconds(worked), estimate.FromSeconds(collected)
-	for _, t := range d.topology.Load().tasks {
+	tasks := d.topology.Load().tasks
+	for _, t := range tasks {
 		if states := t.Meter.States.Load(); states != nil {
 			for _, st := range states.All {
 				r.Evictions, r.Misses, r.Waited = r.Evictions+st.Evictions, r.Misses+st.Misses, r.Waited+st.Waited
 			}
 		}
 	}
-	e.Spill.Budget.Steer(s, r, c.Pinned.Load()+c.StoreHeap.Load())
+	hasFallen := e.Spill.Budget.Steer(s, r, c.Pinned.Load()+c.StoreHeap.Load())
+	if hasFallen && r.IsFull() { // a table asks for its limit only after it has grown by a part of the old one
+		for _, t := range tasks {
+			t.Meter.Trim.Store(true)
+		}
+	}
 }
 
 // closeSpill deletes the spill file.

@@ -50,6 +50,7 @@ type Meter struct {
 	// The clock sets these, and the task clears them.
 	Ticked atomic.Bool // a tick is in the mailbox, which never has two
 	Due    atomic.Bool // the control period ends after the current message
+	Trim   atomic.Bool // the limit of the state has fallen, so tables evict after the current message
 }
 
 // A Count is a number that one goroutine writes and others read.

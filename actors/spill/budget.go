@@ -35,13 +35,14 @@ func (b *Budget) SetIndex(bytes int64) (extra int64) {
 	return bytes / 4
 }
 
-// Steer lets s decide how much of the budget the backends use. Pinned are the bytes that they cannot evict, with the
-// reserved ones. It takes r.Entries from the accounts, which are more recent than the stats of tasks. One goroutine at
-// a time may call it.
-func (b *Budget) Steer(s *Steering, r Reading, pinned int64) {
+// Steer lets s decide how much of the budget the backends use, and reports whether that has fallen. Pinned are the
+// bytes that they cannot evict, with the reserved ones. It takes r.Entries from the accounts, which are more recent
+// than the stats of tasks. One goroutine at a time may call it.
+func (b *Budget) Steer(s *Steering, r Reading, pinned int64) (hasFallen bool) {
 	r.Entries = max(0, b.total.Load()-pinned)
 	budget := max(1, b.target+b.extra.Load()-pinned)
-	b.unused.Store(budget - s.Step(r, budget))
+	unused := budget - s.Step(r, budget)
+	return unused > b.unused.Swap(unused)
 }
 
 // shift returns the bytes by which target and ceiling are higher at the moment.

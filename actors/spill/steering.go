@@ -49,7 +49,7 @@ func (s *Steering) Step(now Reading, budget int64) (most int64) {
 	has, spare := min(s.most, now.Entries), now.spareBytes()-gaps
 	switch {
 	case spare < 0:
-		s.most = max(has+max(spare, -has/2), min(s.most, budget/16))
+		s.most = max(has+max(spare, -has/2), min(s.most, now.leastEntries(budget)))
 	case evictions > 0 && collected > worked/10 && collected > 4*missed:
 		s.most = max(has-has/4, min(s.most, budget/8))
 	case collected < worked/20 || collected < 2*missed:
@@ -64,6 +64,16 @@ func (s *Steering) Step(now Reading, budget int64) (most int64) {
 
 // IsFull reports whether the live heap leaves garbage too little room.
 func (r Reading) IsFull() bool { return r.spareBytes() < 0 }
+
+// leastEntries returns the bytes that the entries keep in a full heap. Below a sixteenth of the budget, evictions
+// usually cost much and free little. But a short substring may keep a hundred times its size alive, so they go on if
+// the live heap is about to reach the limit.
+func (r Reading) leastEntries(budget int64) int64 {
+	if r.Limit-r.Live < (r.Limit-r.Index)/5 {
+		return max(1, budget/1024)
+	}
+	return budget / 16
+}
 
 // spareBytes returns by how much the live heap may grow before garbage has too little room. An index needs none.
 func (r Reading) spareBytes() int64 {

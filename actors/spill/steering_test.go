@@ -20,6 +20,7 @@ func TestSteering(t *testing.T) {
 		{"no pointers", 1, 0.01, 0, limit, budget, budget},
 		{"no memory limit", 4, 0.01, 0, math.MaxInt64, budget, budget},
 		{"parts of large strings", 4, 0.01, 0, limit, 25 * mib, 35 * mib},
+		{"short parts of large strings", 100, 0.01, 0, limit, 1 * mib, limit * 4 / 5 / 100},
 		{"fragments", 1, 0.01, 0, limit, 50 * mib, 80 * mib},
 		{"pointers that no record needs", 1, 0.5, 0, limit, 12 * mib, 35 * mib},
 		{"pointers that records need", 1, 0.5, 70 * mib, limit, 50 * mib, 80 * mib},

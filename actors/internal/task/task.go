@@ -102,6 +102,12 @@ func (t *Task) Receive(msg any) {
 			t.fail(err)
 		}
 	}
+	if t.Meter.Trim.Load() && t.isOpen && !t.hasFailed {
+		t.Meter.Trim.Store(false)
+		if err := t.trimState(); err != nil {
+			t.fail(err)
+		}
+	}
 	if timeSlice := t.regulator.decision.TimeSlice; timeSlice > 0 && ended-t.yielded > int64(timeSlice) {
 		t.yielded = ended
 		runtime.Gosched()

@@ -4,6 +4,7 @@ package memory
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"regexp"
 	"runtime/debug"
@@ -73,24 +74,30 @@ func checkDiskGoal(t *testing.T, r report) {
 	}
 }
 
-// TestHeapFillsWithinPeriod runs a flow whose entries keep four times their size alive, and whose first control period
+// TestHeapFillsWithinPeriod runs flows whose entries keep many times their size alive, and whose first control period
 // never ends. So the heap fills within a period, however slow the machine is.
 func TestHeapFillsWithinPeriod(t *testing.T) {
 	if large.Peak(os.Getpid()) == 0 {
 		t.Skip("the system does not provide the highest resident memory")
 	}
-	w := large.Work{
-		Kinds: []string{"sessions"}, Keys: 8000, Size: 4000, Behind: 12_000, Span: 4, Records: 32_000, Out: t.TempDir(),
+	tests := []large.Work{
+		{Kinds: []string{"sessions"}, Keys: 8000, Size: 4000, Behind: 12_000, Span: 4, Records: 32_000},
+		{Kinds: []string{"sessions"}, Keys: 4000, Size: 40, Behind: 4000, Span: 20, Records: 80_000},
 	}
-	var r report
-	process.Start(t, child{Unwatched: &w, Dir: t.TempDir()}, 5*time.Minute).Wait(t, &r)
-	if r.Code != cluster.ExitOK {
-		t.Fatal(r.Stderr)
-	}
-	t.Logf("highest resident memory %d MiB", r.Peak>>20)
-	checkDiskGoal(t, r)
-	if err := w.Check(); err != nil {
-		t.Error(err)
+	for _, w := range tests {
+		t.Run(fmt.Sprint(w.Size, " of ", w.Size+w.Behind), func(t *testing.T) {
+			w.Out = t.TempDir()
+			var r report
+			process.Start(t, child{Unwatched: &w, Dir: t.TempDir()}, 5*time.Minute).Wait(t, &r)
+			if r.Code != cluster.ExitOK {
+				t.Fatal(r.Stderr)
+			}
+			t.Logf("highest resident memory %d MiB", r.Peak>>20)
+			checkDiskGoal(t, r)
+			if err := w.Check(); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
