@@ -118,7 +118,7 @@ func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	wanted := least.Connectors
 	least.Connectors = 0
 	if goal < least.leastTotal() {
-		return narrow, least, least.goalError(goal)
+		return narrow, least, least.goalError(goal, cfg.Parallelism)
 	}
 	windowShare, stateIn := int64(2), withoutGarbage
 	if cfg.Goals.Disk > 0 { // evictions keep the state below its limit, and the collector has the difference too
@@ -170,13 +170,16 @@ func (b *Bound) leastTotal() int64 {
 func withoutGarbage(bytes int64) int64 { return bytes - bytes/(meter.CollectorRoom+1) }
 
 // goalError returns the error of a memory goal that is too low.
-func (b *Bound) goalError(goal int64) error {
-	garbage := b.liveBytes() / meter.CollectorRoom
+func (b *Bound) goalError(goal int64, parallelism int) error {
+	garbage, other := b.liveBytes()/meter.CollectorRoom, ""
+	if parallelism > 1 {
+		other = ", or a lower parallelism (-parallelism)"
+	}
 	return fmt.Errorf("a memory goal of %s cannot be met: before it has any keyed state the flow needs %s: "+
 		"the process %s, the store %s, in flight %s over %s, buffers %s, snapshots %s, and %s for the garbage "+
-		"collector; set a goal (-memory) above that, or a lower parallelism (-parallelism)",
+		"collector; set a goal (-memory) above that, with room for the state%s",
 		size(goal), size(b.leastTotal()), size(processBytes), size(b.Store), size(b.InFlight), b.channels(),
-		size(b.Buffers), size(b.Snapshot), size(garbage))
+		size(b.Buffers), size(b.Snapshot), size(garbage), other)
 }
 
 // String returns the bound and its parts.
