@@ -40,6 +40,7 @@ type gcShare struct {
 	budget    gcBudget
 	uses      []node.Use // memory of its jobs
 	over      int        // number of consecutive calls of adjust that found the goal exceeded
+	needed    int64      // bytes that the process needed at the latest of them
 }
 
 // evictionRounds is the number of calls of adjust for which a job with a disk may exceed its goal. Its tables learn
@@ -119,8 +120,11 @@ func (s *gcShare) adjust(uses ...node.Use) error {
 		s.over = 0
 		return nil
 	}
-	s.over++
-	if s.over <= evictionRounds && slices.ContainsFunc(all, func(u node.Use) bool { return u.Bound.Disk > 0 }) {
+	// If memory keeps growing far above the goal, evictions do not help.
+	runsAway := s.over > 0 && least > max(s.needed, goal+goal/2)+max(goal/16, minSpare)
+	s.over, s.needed = s.over+1, least
+	if s.over <= evictionRounds && !runsAway &&
+		slices.ContainsFunc(all, func(u node.Use) bool { return u.Bound.Disk > 0 }) {
 		return nil
 	}
 	return goalExceeded(least, goal, all)
@@ -153,8 +157,9 @@ func goalExceeded(least, goal int64, uses []node.Use) error {
 			disk = "; state that does not fit can use a disk (-disk)"
 		}
 	}
-	return fmt.Errorf("stopped because the process needs %s, of which %s are keyed state, and the memory goal is %s; "+
-		"memory of the flow's own functions counts, too: set a higher goal (-memory) and run again%s",
+	return fmt.Errorf("stopped because the process needs %s so far, of which %s are keyed state, and the memory goal "+
+		"is %s; the rest includes caches of the flow's functions, and strings of which state keeps a substring: "+
+		"limit caches, store strings.Clone of substrings, or set a higher goal (-memory), and run again%s",
 		report.Bytes(least), report.Bytes(state), report.Bytes(goal), disk)
 }
 

@@ -144,3 +144,19 @@ func TestTablesGetTimeToEvict(t *testing.T) {
 		}
 	}
 }
+
+// TestRunawayGetsNoTimeToEvict has a job with a disk whose other memory grows far above the goal.
+func TestRunawayGetsNoTimeToEvict(t *testing.T) {
+	c, _, _ := fakeCollector()
+	m := machine{groupLimit: 1 << 50}
+	s := c.join(newGCBudget(c.userSettings(noEnv), m), m)
+	use := node.Use{Bound: actors.Bound{Total: 1 << 20, Goal: 1 << 20, Disk: 1 << 30}}
+	if err := s.adjust(use); err != nil {
+		t.Fatalf("before the tables could evict: %v", err)
+	}
+	cache := make([]byte, 64<<20)
+	if s.adjust(use) == nil {
+		t.Error("no error after 64 MiB more")
+	}
+	runtime.KeepAlive(cache)
+}
