@@ -118,7 +118,7 @@ func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	wanted := least.Connectors
 	least.Connectors = 0
 	if goal < least.leastTotal() {
-		return narrow, least, least.goalError(goal, cfg.Parallelism)
+		return narrow, least, least.goalError(goal, p)
 	}
 	windowShare, stateIn := int64(2), withoutGarbage
 	if cfg.Goals.Disk > 0 { // evictions keep the state below its limit, and the collector has the difference too
@@ -170,9 +170,9 @@ func (b *Bound) leastTotal() int64 {
 func withoutGarbage(bytes int64) int64 { return bytes - bytes/(meter.CollectorRoom+1) }
 
 // goalError returns the error of a memory goal that is too low.
-func (b *Bound) goalError(goal int64, parallelism int) error {
+func (b *Bound) goalError(goal int64, p *plan.Plan) error {
 	garbage, other := b.liveBytes()/meter.CollectorRoom, ""
-	if parallelism > 1 {
+	if slices.ContainsFunc(p.Vertices, func(v *plan.Vertex) bool { return v.Parallelism > 1 }) {
 		other = ", or a lower parallelism (-parallelism)"
 	}
 	return fmt.Errorf("a memory goal of %s cannot be met: before it has any keyed state the flow needs %s: "+

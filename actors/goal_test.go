@@ -42,7 +42,7 @@ func TestWindowsFitTheGoal(t *testing.T) {
 			got, b, err := fitWindows(p, cfg.withDefaults())
 			if err != nil {
 				refused++
-				checkRefusal(t, err, cfg.Goals.Memory)
+				checkRefusal(t, err, cfg.Goals.Memory, parallelism)
 				continue
 			}
 			live := b.InFlight + b.Buffers + b.Snapshot
@@ -66,10 +66,13 @@ func TestWindowsFitTheGoal(t *testing.T) {
 	}
 }
 
-func checkRefusal(t *testing.T, err error, goal int64) {
+func checkRefusal(t *testing.T, err error, goal int64, parallelism int) {
 	t.Helper()
+	if got := strings.Contains(err.Error(), "-parallelism"); got != (parallelism > 1) {
+		t.Errorf("%v: names -parallelism is %v at a parallelism of %d", err, got, parallelism)
+	}
 	for _, part := range []string{
-		size(goal), "the process", "the store", "in flight", "buffers", "snapshots", "-memory", "-parallelism",
+		size(goal), "the process", "the store", "in flight", "buffers", "snapshots", "-memory",
 	} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%v: there is nothing of %q", err, part)
