@@ -1,137 +1,179 @@
+// Package check tests the house rules: layers, importers of heavy libraries, purity by package, and documented exports.
+//
+//	go test ./test/check
+//
+// Rules read the source without types, so they do not find each way to break a rule.
 package check
 
 import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"io/fs"
 	"os"
-	"os/exec"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
+const module = "github.com/flyball-stream/flyball"
+
+// rules has each rule with its canaries: files that break it once.
+var rules = map[string]struct {
+	check    func(*tree)
+	canaries map[string]string
+}{
+	"layers": {checkLayers, map[string]string{
+		"dataflow/a.go": `package a; import _ "` + module + `/actors"`,
+		"tools/a.go":    `package a`,
+	}},
+	"libraries": {checkLibraries, map[string]string{
+		"actors/a.go":         `package a; import _ "github.com/dgraph-io/badger/v4"`,
+		"dataflow/kafka/a.go": `package a; import _ "` + module + `/dataflow/objects"`,
+	}},
+	"purity": {checkPurity, map[string]string{
+		"governor/a.go":       `package a; import _ "sync/atomic"`,
+		"governor/b.go":       `package a; import "time"; var a = time.Now()`,
+		"actors/stats/a.go":   `package a; func a() { go a() }`,
+		"dataflow/state/a.go": `package a; import _ "os"`,
+	}},
+	"docs": {checkDocs, map[string]string{
+		"actors/a.go":  "// Package a.\npackage a; func A() {}",
+		"cluster/a.go": "// Package a.\npackage a; type (\n// A is.\nA int; B int)",
+		"proto/a.go":   "package a",
+	}},
+	"examples": {checkExamples, map[string]string{
+		"dataflow/a.go":          `package a; func Map(Stream) {}`,
+		"dataflow/agg/a.go":      `package a; func Option() {}`,
+		"dataflow/gen/a_test.go": `package a; func Example() {}`,
+	}},
+}
+
 func TestRepositoryKeepsTheRules(t *testing.T) {
-	tree := repository(t)
-	for _, rule := range Rules {
-		t.Run(rule.Name, func(t *testing.T) {
-			for _, line := range sortedStrings(rule.Check(tree)) {
-				t.Error(line)
+	repository := load(t, os.DirFS("../.."))
+	for name, rule := range rules {
+		for _, finding := range repository.run(rule.check) {
+			t.Errorf("%s: %s", name, finding)
+		}
+	}
+}
+
+func TestRulesFindTheirCanaries(t *testing.T) {
+	for name, rule := range rules {
+		for file, source := range rule.canaries {
+			files := fstest.MapFS{
+				file: {Data: []byte(source)}, "dataflow/kafka/go.mod": {}, "dataflow/objects/go.mod": {},
 			}
-			if t.Failed() {
-				t.Log("why: " + rule.Why)
+			if found := load(t, files).run(rule.check); len(found) != 1 {
+				t.Errorf("%s on %q: got %q, want one finding", name, source, found)
 			}
-		})
+		}
 	}
 }
 
-// TestUnusedAllowances logs the allowances that no file needs.
-func TestUnusedAllowances(t *testing.T) {
-	for _, row := range Unused(repository(t)) {
-		t.Log("no longer needed: ", row)
-	}
+// A tree has the Go files of a repository, without generated ones and test data.
+type tree struct {
+	fset           *token.FileSet
+	product, tests []*file
+	modules        []string // directories with a go.mod
+	found          []string
 }
 
-// repository loads the files of the repository, except hidden and output directories and files that git ignores. The
-// walk also makes the test cache depend on all directories.
-func repository(t *testing.T) *Tree {
-	t.Helper()
-	const root = "../.."
-	paths, err := walk(os.DirFS(root))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if kept, err := unignored(root); err == nil {
-		paths = slices.DeleteFunc(paths, func(p string) bool { return !kept[p] })
-	}
-	tree, err := Load(os.DirFS(root), paths)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tree
+type file struct {
+	*ast.File
+	dir     string
+	imports map[string]string // import paths by the name that the file uses
 }
 
-func walk(root fs.FS) (paths []string, err error) {
-	err = fs.WalkDir(root, ".", func(p string, d fs.DirEntry, err error) error {
+func load(t *testing.T, root fs.FS) *tree {
+	tr := &tree{fset: token.NewFileSet()}
+	err := fs.WalkDir(root, ".", func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && p != "." && (p[0] == '.' && p != ".ci" || p == "bin" || p == "out"):
+		case d.IsDir() && (p != "." && d.Name()[0] == '.' || p == "bin" || p == "out" ||
+			d.Name() == "node_modules" || d.Name() == "testdata"):
 			return fs.SkipDir
-		case d.IsDir() && d.Name() == "node_modules":
-			return fs.SkipDir
-		case d.Type().IsRegular():
-			paths = append(paths, p)
+		case d.Name() == "go.mod":
+			tr.modules = append(tr.modules, path.Dir(p))
+		case path.Ext(p) == ".go":
+			return tr.add(root, p)
 		}
 		return nil
 	})
-	return paths, err
-}
-
-// unignored returns the files that git tracks or would add.
-func unignored(root string) (map[string]bool, error) {
-	git := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-	git.Dir = root
-	out, err := git.Output()
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	kept := map[string]bool{}
-	for name := range strings.SplitSeq(string(out), "\x00") {
-		kept[name] = true
-	}
-	return kept, nil
+	return tr
 }
 
-func sortedStrings(found []Finding) (lines []string) {
-	for _, f := range found {
-		lines = append(lines, f.String())
+func (t *tree) add(root fs.FS, p string) error {
+	source, err := fs.ReadFile(root, p)
+	if err != nil {
+		return err
 	}
-	slices.Sort(lines)
-	return lines
+	syntax, err := parser.ParseFile(t.fset, p, source, parser.ParseComments|parser.SkipObjectResolution)
+	if err != nil || ast.IsGenerated(syntax) {
+		return err
+	}
+
+	f := &file{syntax, path.Dir(p), map[string]string{}}
+	for _, spec := range f.Imports {
+		name := path.Base(importPath(spec))
+		if spec.Name != nil {
+			name = spec.Name.Name
+		}
+		f.imports[name] = importPath(spec)
+	}
+	if strings.HasSuffix(p, "_test.go") {
+		t.tests = append(t.tests, f)
+	} else {
+		t.product = append(t.product, f)
+	}
+	return nil
 }
 
-func TestMatch(t *testing.T) {
-	tests := []struct {
-		pattern, path string
-		want          bool
-	}{
-		{"actors", "actors", true},
-		{"actors", "actors/snapshot", false},
-		{"actors/**", "actors", true},
-		{"actors/**", "actors/snapshot/x.go", true},
-		{"actors/**", "actorsystem", false},
-		{"actors/*.go", "actors/clock.go", true},
-		{"actors/*.go", "actors/snapshot/x.go", false},
-	}
-	for _, tt := range tests {
-		if got := match(tt.pattern, tt.path); got != tt.want {
-			t.Errorf("match(%q, %q): got %v, want %v", tt.pattern, tt.path, got, tt.want)
-		}
-	}
+// run returns the findings of a rule.
+func (t *tree) run(check func(*tree)) []string {
+	t.found = nil
+	check(t)
+	return t.found
 }
 
-func TestTablesGiveReasons(t *testing.T) {
-	for _, a := range allowances {
-		if a.Why == "" || len(a.Powers) == 0 {
-			t.Errorf("allowance for %s: want powers and a reason", a.Files)
-		}
-	}
-	for _, l := range layers {
-		if l.Why == "" {
-			t.Errorf("layer %s: want a reason", l.Dir)
-		}
-	}
-	for _, d := range dependencies {
-		if d.Why == "" || len(d.By) == 0 {
-			t.Errorf("dependency %s: want importers and a reason", d.Paths)
-		}
-	}
+func (t *tree) report(at ast.Node, format string, args ...any) {
+	t.found = append(t.found, fmt.Sprintf("%s: %s", t.fset.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
-func TestNamedTests(t *testing.T) {
-	const page = "See `a.TestText`, `a.BenchmarkOther` and `test/check`.\n\n" +
-		"| invariant | tests |\n|---|---|\n| **Part** | |\n| `why` answers | `a/b.FuzzB`, `a/c`, `a.TestText` |\n\n" +
-		"| word | meaning |\n|---|---|\n| job | `actors` runs it |\n"
-	if got, want := NamedTests(page), []string{"a.TestText", "a/b.FuzzB", "a/c"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+// moduleOf returns the innermost module that contains a directory.
+func (t *tree) moduleOf(dir string) string {
+	for dir != "." && !slices.Contains(t.modules, dir) {
+		dir = path.Dir(dir)
 	}
+	return dir
+}
+
+// packageOf returns the import path of pkg in a selector pkg.Name, or "".
+func (f *file) packageOf(sel *ast.SelectorExpr) string {
+	if id, ok := sel.X.(*ast.Ident); ok {
+		return f.imports[id.Name]
+	}
+	return ""
+}
+
+func importPath(spec *ast.ImportSpec) string {
+	p, _ := strconv.Unquote(spec.Path.Value) // the parser admits no other form
+	return p
+}
+
+// match reports whether p is one of the patterns, which spaces separate. As for the go command, a pattern that ends in
+// /... includes all below it.
+func match(patterns, p string) bool {
+	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {
+		top, all := strings.CutSuffix(pattern, "/...")
+		return p == top || all && strings.HasPrefix(p, top+"/")
+	})
 }

@@ -6,8 +6,6 @@ import (
 	"os"
 	"path"
 	"slices"
-
-	"github.com/flyball-stream/flyball/test/check"
 )
 
 // architecture is the page that names the tests of invariants.
@@ -23,7 +21,7 @@ func summarize(out io.Writer, file string) (passed bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("read the invariants: %w; run level in the root of the repository", err)
 	}
-	named := check.NamedTests(string(page))
+	named := namedTests(string(page))
 	if len(named) == 0 {
 		return false, fmt.Errorf("read the invariants: %s names no test", architecture)
 	}

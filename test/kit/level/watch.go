@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/flyball-stream/flyball/test/check"
 )
 
 // An event is a line of go test -json; see go doc test2json.
@@ -67,7 +65,7 @@ func (w *watcher) end() *result {
 }
 
 func (w *watcher) handle(e event) {
-	e.Package = strings.TrimPrefix(e.Package, check.Module+"/")
+	e.Package = strings.TrimPrefix(e.Package, "github.com/flyball-stream/flyball/")
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(w.out, e.Output)

@@ -6,6 +6,5 @@
 //		for range long.Cases(5, 15, 50) { … }
 //	}
 //
-// `make stress NAME=long` runs the packages in the Makefile's list LONG with the flag. `go test ./test/check` compares
-// that list with the packages that import this one.
+// `make stress NAME=long` runs all packages whose tests import this one with the flag.
 package long
