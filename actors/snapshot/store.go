@@ -181,6 +181,9 @@ func (s *Store) scan() error {
 	if s.identityFile, err = os.Stat(filepath.Join(s.cfg.Dir, identityName)); err != nil {
 		return err
 	}
+	if err := volume.CheckBadger(s.cfg.Dir, s.cfg.Logger); err != nil {
+		return err
+	}
 
 	names, err := d.List(s.cfg.Dir)
 	if err != nil {

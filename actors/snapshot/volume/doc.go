@@ -29,6 +29,11 @@
 // Badger never opens a volume a second time. The package verifies the table of a sealed volume with the seal, and
 // then reads the keys with Badger's package for tables and the values with plain reads.
 //
+// # Versions of Badger
+//
+// The package knows the formats of Badger's logs and tables, which Badger does not promise. [CheckBadger] tries any
+// version but the tested one before a store uses it.
+//
 // # Choice of the write path
 //
 // Measured in one run on two shared cores and a disk that syncs in 0.12 ms: 112 MB in blocks of 64 KiB, durable, in

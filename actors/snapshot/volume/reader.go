@@ -23,14 +23,19 @@ type reader struct {
 	values *os.File
 }
 
-func (d Disk) openReader(dir string) (r *reader, err error) {
+func (d Disk) openReader(dir string) (*reader, error) {
 	b, err := d.readTable(dir)
 	if err != nil {
 		return nil, err
 	}
+	return d.newReader(dir, b)
+}
+
+// newReader returns a reader of the value log in dir with the table b, whose bytes the caller has verified.
+func (d Disk) newReader(dir string, b []byte) (r *reader, err error) {
 	r = &reader{disk: d}
 	err = d.callBadger("badger table", dir, func() (err error) {
-		r.keys, err = table.OpenInMemoryTable(b, 1, &table.Options{}) // readTable has verified the bytes
+		r.keys, err = table.OpenInMemoryTable(b, 1, &table.Options{})
 		return err
 	})
 	if err != nil {
