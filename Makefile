@@ -5,27 +5,29 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 .DEFAULT_GOAL := help
 
-# MODULES are the directories of all Go modules, CONNECTORS those whose tests use servers, the slowest first.
-MODULES := . test/measure test/system/kubernetes dataflow/kafka dataflow/registry dataflow/objects examples/orders cluster/cmd/flyball-transfer \
-	dataflow/parquet test/lake dataflow/postgres examples/regions test/draw/lake
-CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders dataflow/parquet test/lake examples/regions dataflow/registry
+# CONNECTORS are the modules whose tests use servers, the slowest first. A new connector is entered here alone.
+CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
+	dataflow/parquet test/lake examples/regions dataflow/registry
 
-# RACED are the packages that `race` tests. Package test/check looks for any that share memory and are missing.
-RACED := ./examples/fraud ./examples/shop ./actors/... ./cluster/... ./dataflow/dataflowtest ./dataflow/file/... ./dataflow/format \
-	./dataflow/internal/container ./dataflow/internal/memnet ./dataflow/internal/paths ./dataflow/internal/render ./dataflow/internal/text \
-	./dataflow/codec ./dataflow/internal/raw ./dataflow/operator ./dataflow/state/... ./dataflow/transfer/... \
-	./dataflow/http ./dataflow/remote ./dataflow/watch ./dataflow/window ./dataflow/internal/steps/... ./test/system/why \
-	./dataflow/blob/... ./test/language/calls
+# MODULES are the directories of all Go modules. The console's sources have a go.mod only to stay out of the root's.
+MODULES = $(patsubst %/go.mod,%,$(shell find . \( -name testdata -o -name web -o -name out \) -prune -o -name go.mod -print))
+
+# importers lists the packages of the root module in whose fields $(1) go list has an import that matches $(2).
+importers = $(shell go list -e -tags system -f '{{.ImportPath}} {{range $(1)}}{{.}} {{end}}' $(3) | awk '/$(2) / { print $$1 }')
+
+# RACED are the packages that `race` tests: the engine, whatever else shares memory, and flows that use both.
+RACED = ./actors/... ./cluster/... $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... \
+	./dataflow/internal/raw ./dataflow/internal/steps/... ./dataflow/state/... ./dataflow/transfer/... \
+	./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
 
 # LONG are the packages whose tests run more cases with the flag -long.
-LONG := ./actors ./actors/internal/lead ./actors/snapshot ./actors/snapshot/volume ./actors/internal/task ./cluster/internal/control \
-	./cluster/node ./cluster/replica ./dataflow ./dataflow/transfer ./dataflow/internal/steps/window \
-	./test/system/consistency ./test/system/e2e ./test/system/nexmark ./test/system/why \
-	./test/language/calls ./test/language/order ./test/language/sources ./test/language/tables
+LONG = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(field),test\/kit\/long,./...)))
 
 # Tools are run at these versions and stay out of go.mod.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 BUF := github.com/bufbuild/buf/cmd/buf@v1.75.0
+ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 
 # WEB has the sources of the console. Npm writes WEB_TOOLS when it has installed their tools.
@@ -47,13 +49,15 @@ IN :=
 OLD :=
 # SERVERS is the directory in which servers are installed.
 SERVERS ?= $(HOME)/.cache/flyball/servers
+# VERSION is the number of a release, such as v0.5.0.
+VERSION :=
 # RECORD is a file to which each level appends its result.
 RECORD :=
 
 # list prints the targets that match a pattern with their comments.
 list = awk -F ':.*\#\# ' '/^$(1)[a-z-]+:.*\#\# / { sub(/.*\//, "", $$1); printf "%-16s %s\n", $$1, $$2 }' Makefile
 
-.PHONY: help build test system connectors race lint generate console servers stress measure pin data
+.PHONY: help build test system connectors race lint vuln generate console servers stress measure pin release data
 
 help: ## List the targets
 	@$(call list,)
@@ -69,9 +73,9 @@ build: ## Compile every package, and the commands into bin/
 LEVEL = go run ./test/kit/level -record "$(RECORD)"
 # The cache of results does not know of programs that tests build, nor of servers.
 TEST := -count=1 -timeout 20m -parallel 4
-# A profile would have all packages compiled once more. When the address of a server changes, hashicorp/raft reads its
-# unchanged ID without the lock, so that package is left out. By default a process waits a second at its end.
-RACE := -race -pgo=off -gcflags=github.com/hashicorp/raft=-race=false
+# When the address of a server changes, hashicorp/raft reads its unchanged ID without the lock, so that package is left
+# out. By default a process waits a second at its end.
+RACE := -race -gcflags=github.com/hashicorp/raft=-race=false
 export GORACE ?= atexit_sleep_ms=0
 
 test: ## Run the quick tests
@@ -95,8 +99,12 @@ connectors: ## Test the connectors on real servers; needs Java, Maven, micromamb
 race: ## Run the short tests of packages that share memory under the race detector
 	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)'
 
-lint: $(WEB_TOOLS) ## Check format, vet, staticcheck, schemas, generated code, the console, other platforms and the house rules
-	STATICCHECK=$(STATICCHECK) BUF=$(BUF) test/kit/lint $(MODULES)
+lint: $(WEB_TOOLS) ## Check format, vet, staticcheck, schemas, generated code, the console, workflows, other platforms and the house rules
+	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) test/kit/lint $(MODULES)
+
+vuln: ## Look for known vulnerabilities in the code that users get; asks vuln.go.dev
+	GOBIN="$(CURDIR)/bin/tools" go install $(GOVULNCHECK)
+	for m in $(filter-out ./test/%,$(MODULES)); do bin/tools/govulncheck -C $$m $(FLAGS) ./...; done
 
 generate: ## Regenerate Go from the schemas in proto/
 	go run $(BUF) generate --template proto/buf.gen.yaml
@@ -124,8 +132,12 @@ stress measure:
 		echo "make $@: unknown NAME \"$(NAME)\"; make $@ lists the names" >&2; exit 2; fi
 	@$(if $(NAME),$(MAKE) $@/$(NAME))
 
-pin: ## Commit the versions at which the modules require each other; part of a release
+pin: ## Commit the versions at which the modules require each other, so that they install from this branch
 	test/kit/pin
+
+release: ## Make the release VERSION=v0.5.0: date the changelog, pin the modules to it, and tag them
+	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.5.0" >&2; exit 2; }
+	test/kit/pin "$(VERSION)"
 
 data: ## Recut the sample of flights from IN=flights-3m.csv.gz
 	@$(NEEDS_IN)
@@ -204,10 +216,6 @@ stress/fuzz: ## Fuzz every target for TIME (5s)
 		target=$${decl#func }; echo "== $$target in $${file%/*}"; \
 		go test -C "$${file%/*}" -run '^$$' -fuzz "^$$target\$$" -fuzztime $(or $(TIME),5s) $(FLAGS) </dev/null; \
 	done
-
-stress/cases: ## Run the trial programs in IN=directory, whose program "run" takes "all" and this checkout
-	@[[ -n "$(IN)" ]] || { echo "set IN to the directory of the trials" >&2; exit 2; }
-	"$(abspath $(IN))/run" all "$(CURDIR)"
 
 # Measurements. FLAGS=-help lists the flags of those that are programs.
 
@@ -298,9 +306,3 @@ measure/memory: ## Run the flights of IN=file through a sink slowed to 1/100, me
 
 measure/why: ## Plant bottlenecks and ask each ten times what holds the flow back, in real time (3 minutes)
 	$(SEARCH) -v ./test/system/why -run TestComputing -why.live -why.period 100ms $(FLAGS)
-
-# PROFILED are the directories of the programs that are built with the profile.
-PROFILED := cluster/cmd/flyball examples/billing examples/flights examples/nexmark examples/orders examples/wordcount
-
-measure/pgo: ## Profile flows for N (8) seconds of CPU time each, and write default.pgo beside our programs
-	test/measure/pgo $(or $(N),8) $(PROFILED)

@@ -3,6 +3,7 @@
 package released
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -22,11 +23,12 @@ import (
 var totalsLock *flock.Flock
 
 // totals returns the command line of testdata/servers/totals. It is built as docs/kafka.md of bd19e093 says: with two
-// replace lines and go mod tidy.
+// replace lines and go mod tidy. Today's starts from the go.mod and go.sum that it had with the last release.
 func (v version) totals(t *testing.T, args ...string) program {
 	t.Helper()
 	source, dir := v.source(t), filepath.Join(v.cache(t), "totals")
 	module, file := filepath.Join(dir, "module"), filepath.Join(dir, "totals")
+	first := cmp.Or(v, "f0b52644").source(t)
 	once(t, dir, func() error {
 		if v == today {
 			totalsLock = flock.New(dir + ".run")
@@ -34,14 +36,21 @@ func (v version) totals(t *testing.T, args ...string) program {
 				return err
 			}
 		}
-		if err := newModule(module, "servers/totals", source, "dataflow/kafka"); err != nil {
+		if err := newModule(module, "servers/totals", first, "dataflow/kafka"); err != nil {
 			return err
 		}
-		if _, err := output(module, "go", "mod", "tidy"); err != nil {
-			return err
+		for _, args := range [][]string{
+			{"mod", "tidy"},
+			{"mod", "edit", "-replace", rootModule + "=" + source,
+				"-replace", rootModule + "/dataflow/kafka=" + filepath.Join(source, "dataflow/kafka")},
+			{"mod", "tidy"},
+			{"build", "-buildvcs=false", "-ldflags=-w", "-o", file, "."},
+		} {
+			if _, err := output(module, "go", args...); err != nil {
+				return err
+			}
 		}
-		_, err := output(module, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
-		return err
+		return nil
 	})
 	return program{path: file, args: args}
 }

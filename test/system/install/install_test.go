@@ -56,7 +56,8 @@ func TestInstall(t *testing.T) {
 	}
 	t.Run("replace lines", func(t *testing.T) {
 		t.Parallel()
-		// The build fails if go.mod needs a change. With these flags it shares compiled packages with examples/orders.
+		run(t, neighbor, env, "go", "mod", "tidy")
+		// With these flags the build shares compiled packages with examples/orders.
 		run(t, neighbor, append(slices.Clip(env), "GOFLAGS=-modcacherw -trimpath -buildvcs=false"), "go", "build")
 	})
 	t.Run("in the clone", func(t *testing.T) {
@@ -82,6 +83,50 @@ func testClone(t *testing.T, repository string) {
 		t.Errorf("the clone has changed:\n%s", changes)
 	}
 }
+
+// TestRelease makes a release in a scratch repository, and gets each module by its number.
+func TestRelease(t *testing.T) {
+	t.Parallel()
+	repository := commitWorkingTree(t)
+	changelog := filepath.Join(repository, "CHANGELOG.md")
+	write(t, changelog, "# Changelog\n\n## Unreleased\n\nNews.\n\n## 0.4.0 - 2026-01-01\n")
+	git(t, repository, "commit", "-am", "write the changelog")
+	refused := func(release, want string) {
+		t.Helper()
+		before := git(t, repository, "show-ref")
+		out, err := runPin(t, repository, release)
+		if err == nil || !strings.Contains(out, want) || git(t, repository, "show-ref") != before {
+			t.Errorf("release %s: %v; want no change, and a failure with %q in\n%s", release, err, want, out)
+		}
+	}
+	refused("0.10.0", "write it as v0.5.0")
+	refused("v0.4.0", "not later than v0.4.0")
+	if out, err := runPin(t, repository, "v0.10.0"); err != nil {
+		t.Fatalf("release: %v\n%s", err, out)
+	}
+	refused("v0.11.0", "no section '## Unreleased'")
+	if text := git(t, repository, "show", "v0.10.0:CHANGELOG.md"); !dated.MatchString(text) {
+		t.Errorf("the release has this changelog:\n%s", text)
+	}
+
+	u := newUser(t, t.TempDir(), userEnv(t, repository))
+	for _, w := range way.FindAllStringSubmatch(read(t, root+"/docs/install.md"), -1) {
+		u.run("go", "get", w[1]+"@latest")
+	}
+	versions := u.run("go", "list", "-m", "-f", "{{.Version}}", module+"/...")
+	tags := strings.Fields(git(t, repository, "tag"))
+	u.expect(versions, strings.TrimSpace(strings.Repeat("v0.10.0\n", len(tags))))
+	testClone(t, repository)
+
+	// The branch still installs once it has moved on.
+	write(t, changelog, read(t, changelog)+"\n")
+	git(t, repository, "commit", "-am", "go on")
+	if out, err := runPin(t, repository); err != nil {
+		t.Errorf("pin after the release: %v\n%s", err, out)
+	}
+}
+
+var dated = regexp.MustCompile(`\n## 0\.10\.0 - \d{4}-\d\d-\d\d\n\nNews`)
 
 // TestPinFails checks that pin refuses a tree with changes, and changes nothing if it fails after its first commit.
 func TestPinFails(t *testing.T) {
@@ -127,8 +172,8 @@ func commitWorkingTree(t *testing.T) string {
 }
 
 // runPin runs test/kit/pin. Its commits are a day later than the first one, because versions are ordered by time.
-func runPin(t *testing.T, repository string) (string, error) {
+func runPin(t *testing.T, repository string, release ...string) (string, error) {
 	env := append(gitEnv("2026-01-02"), "GONOSUMDB=*", goFlags(t))
-	out, err := command(t, repository, env, filepath.Join(repository, "test/kit/pin")).CombinedOutput()
+	out, err := command(t, repository, env, filepath.Join(repository, "test/kit/pin"), release...).CombinedOutput()
 	return string(out), err
 }

@@ -1,0 +1,37 @@
+# The checks that need no root and no servers. .ci/run has all levels of tests.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 5 * * 1" # vulnerabilities become known without a commit
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [make lint, go test ./..., make vuln]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # a test looks for the pinned commits
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v5
+        if: matrix.command == 'make lint'
+        with:
+          node-version: 22
+      - run: ${{ matrix.command }}
