@@ -9,7 +9,7 @@ import (
 )
 
 // architecture is the page that names the tests of invariants.
-const architecture = "ARCHITECTURE.md"
+const architecture = "test/INVARIANTS.md"
 
 // summarize prints and judges the results in a file. Its last line has the numbers of all tests.
 func summarize(out io.Writer, file string) (passed bool, err error) {
