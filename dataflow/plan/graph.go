@@ -1,7 +1,9 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -192,4 +194,74 @@ func (g *Graph) Step(name string) *Step {
 		}
 	}
 	return nil
+}
+
+// A Grid says that the key groups of a step are tiles of an area: the tile in a column and a row is key group
+// row*Columns + column. Key groups from Columns*Rows on are empty. Estimates of the workload count by column and row,
+// and a balance moves rectangles of tiles.
+type Grid struct {
+	Columns, Rows int
+	// MinX, MinY, MaxX and MaxY bound the area, for coordinates that people read. Column 0 begins at MinX, and row 0 at
+	// MinY.
+	MinX, MinY, MaxX, MaxY float64
+}
+
+// HotKeys says whether the subtasks before a step aggregate the records of its hot keys, so that one key is not limited
+// to the speed of one subtask. The zero value is for a step that cannot split keys.
+type HotKeys struct {
+	// Split says that the step splits hot keys. Possible says that it does, or would with dataflow.SplitHotKeys.
+	Split, Possible bool
+	// Obstacle is the reason why an aggregate of windows cannot split keys. It is empty for other steps.
+	Obstacle string
+}
+
+// Reason returns why the step cannot split hot keys, or "" if it can.
+func (h HotKeys) Reason() string {
+	if h.Possible {
+		return ""
+	}
+	return cmp.Or(h.Obstacle, "the step is not an Aggregate of windows")
+}
+
+// ServedTables returns the names of the steps whose rows can be read from outside the flow.
+func (g *Graph) ServedTables() (names []string) {
+	for _, s := range g.Steps {
+		if s.Served != nil {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// An Outside is something that a step keeps outside the checkpoints; see [operator.Keeper].
+type Outside struct {
+	Step   string `json:"step"`
+	What   string `json:"what"`
+	IfLost string `json:"ifLost"`
+	Path   string `json:"-"`
+}
+
+// KeptOutside returns what the sources and sinks of a flow keep outside its checkpoints, in the order of the steps.
+func KeptOutside(g *Graph) (all []Outside) {
+	for _, s := range g.Steps {
+		var end any = s.Sink
+		if s.Source != nil {
+			end = s.Source.Source
+		}
+		if keeper, ok := operator.As[operator.Keeper](end); ok {
+			for _, k := range keeper.Keeps() {
+				all = append(all, Outside{s.Name, k.What, k.IfLost, k.Path})
+			}
+		}
+	}
+	return all
+}
+
+func (p *Plan) outsideText(w io.Writer) {
+	for i, o := range KeptOutside(p.Graph) {
+		if i == 0 {
+			fmt.Fprint(w, "\nkept outside checkpoints:\n")
+		}
+		fmt.Fprintf(w, "  step %q: %s\n    if lost: %s\n", o.Step, o.What, o.IfLost)
+	}
 }

@@ -1,3 +1,4 @@
+// Package names selects the files of a directory by their names.
 package names
 
 import (

@@ -1,2 +1,0 @@
-// Package names selects the files of a directory by their names.
-package names
