@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // op is the operation of a step. Common scalars have operations of their own, which avoids an
@@ -38,7 +40,8 @@ type appendStep struct {
 // parent's program. Values behind a pointer, slice or map have their own program, which may be the
 // same one if the type is recursive.
 type appendProgram struct {
-	base  string // path of the value; the paths of steps are relative to it
+	of    invariants.Value[reflect.Type] // invariant: each step is at a part of it
+	base  string                         // path of the value; the paths of steps are relative to it
 	steps []appendStep
 }
 
@@ -78,6 +81,7 @@ func (c *encodeCompiler) program(t reflect.Type, path string) *appendProgram {
 		return g
 	}
 	g := &appendProgram{base: path}
+	g.of.Set(t)
 	c.programs[t] = g
 	c.add(g, t, 0, path)
 	return g
@@ -85,6 +89,7 @@ func (c *encodeCompiler) program(t reflect.Type, path string) *appendProgram {
 
 // add appends the steps for a value of type t at offset off.
 func (c *encodeCompiler) add(g *appendProgram, t reflect.Type, off uintptr, path string) {
+	invariants.Field(g.of.Get(), off, t)
 	switch {
 	case isTime(t):
 		g.call(path, off, encodeTime)

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // EqualFor returns a function that reports whether two values of T are equal, or nil if == does.
@@ -35,7 +37,7 @@ func EqualFor[T any]() (func(a, b T) bool, error) {
 		}, nil
 	case class == equalFlat:
 		var g equalProgram
-		g.add(t, 0)
+		g.add(t, t, 0)
 		return func(a, b T) bool { return g.run(unsafe.Pointer(&a), unsafe.Pointer(&b)) }, nil
 	}
 
@@ -123,21 +125,22 @@ type equalStep struct {
 // from closures, for the same reason as hashProgram.
 type equalProgram []equalStep
 
-// add appends the steps for a value of type t at offset off. For a type that encodes itself, it
-// adds the steps of its fields, because CanonicalFor needs their floats.
-func (g *equalProgram) add(t reflect.Type, off uintptr) {
+// add appends the steps for a value of type t at offset off of a whole. For a type that encodes
+// itself, it adds the steps of its fields, because CanonicalFor needs their floats.
+func (g *equalProgram) add(whole, t reflect.Type, off uintptr) {
+	invariants.Field(whole, off, t)
 	step := equalStep{off: off, size: t.Size()}
 	switch k := t.Kind(); {
 	case isTime(t):
 		step.op = equalTime
 	case k == reflect.Struct:
 		for _, m := range members(t) {
-			g.add(m.Type, off+m.Offset)
+			g.add(whole, m.Type, off+m.Offset)
 		}
 		return
 	case k == reflect.Array:
 		step.op, step.count, step.size = equalRepeat, t.Len(), t.Elem().Size()
-		step.body.add(t.Elem(), 0)
+		step.body.add(t.Elem(), t.Elem(), 0)
 	case k == reflect.String:
 		step.op = equalString
 	case k == reflect.Float32:
@@ -145,10 +148,10 @@ func (g *equalProgram) add(t reflect.Type, off uintptr) {
 	case k == reflect.Float64:
 		step.op = equalFloat64
 	case k == reflect.Complex64:
-		g.add(reflect.TypeFor[[2]float32](), off)
+		g.add(whole, reflect.TypeFor[[2]float32](), off)
 		return
 	case k == reflect.Complex128:
-		g.add(reflect.TypeFor[[2]float64](), off)
+		g.add(whole, reflect.TypeFor[[2]float64](), off)
 		return
 	}
 	*g = append(*g, step)
@@ -188,7 +191,7 @@ func (s *equalStep) same(p, q unsafe.Pointer) bool {
 // floatsOf returns the program with which canonicalize changes a value of type t.
 func floatsOf(t reflect.Type) equalProgram {
 	var g equalProgram
-	g.add(t, 0)
+	g.add(t, t, 0)
 	return g.floats()
 }
 
@@ -246,7 +249,7 @@ func (c *equalCompiler) build(t reflect.Type) equalFunc {
 	switch {
 	case equalityOf(t) != equalDeep:
 		var g equalProgram
-		g.add(t, 0)
+		g.add(t, t, 0)
 		return func(p, q unsafe.Pointer, _ int) bool { return g.run(p, q) }
 	case isBinary(t):
 		return equalBinary(t)

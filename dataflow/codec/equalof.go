@@ -13,7 +13,7 @@ func EqualOf(t reflect.Type) (func(p, q unsafe.Pointer) bool, error) {
 	}
 	if equalityOf(t) != equalDeep {
 		var g equalProgram
-		g.add(t, 0)
+		g.add(t, t, 0)
 		return g.run, nil
 	}
 	f := (&equalCompiler{funcs: map[reflect.Type]*equalFunc{}}).compile(t)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // decodeFunc decodes a value from the beginning of src into the zero value at p, and returns the
@@ -24,8 +26,9 @@ type decodeStep struct {
 
 // decodeProgram decodes a value part by part, in the order of the stored schema.
 type decodeProgram struct {
-	base      string // path of the value; the paths of steps are relative to it
-	compiling bool   // the program is not complete yet
+	of        invariants.Value[reflect.Type] // invariant: each step is at a part of it
+	base      string                         // path of the value; the paths of steps are relative to it
+	compiling bool                           // the program is not complete yet
 	steps     []decodeStep
 }
 
@@ -108,6 +111,7 @@ func (c *decodeCompiler) program(s *shape, t reflect.Type, path string) (*decode
 		return g, nil
 	}
 	g := &decodeProgram{base: path, compiling: true}
+	g.of.Set(t)
 	c.programs[pair{s, t}] = g
 	err := c.add(g, s, t, 0, path)
 	g.compiling = false
@@ -118,6 +122,7 @@ func (c *decodeCompiler) program(s *shape, t reflect.Type, path string) (*decode
 func (c *decodeCompiler) add(
 	g *decodeProgram, s *shape, t reflect.Type, off uintptr, path string,
 ) error {
+	invariants.Field(g.of.Get(), off, t)
 	if s.kind == kindStruct && t.Kind() == reflect.Struct && !isTime(t) && !isBinary(t) {
 		return c.addFields(g, s, t, off, path)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // HashFor returns the hash function for keys of type K. Its results are the same in every process,
@@ -63,7 +64,7 @@ func HasherOf(t reflect.Type) (*Hasher, error) {
 	}
 
 	h := &Hasher{}
-	h.program.add(t, 0)
+	h.program.add(t, t, 0)
 	switch {
 	case h.program.hasCustom():
 		h.custom, h.floats = raw.TypeOf(t), floatsOf(t)
@@ -155,8 +156,9 @@ var hashOps = map[reflect.Kind]hashOp{
 	reflect.Float32: hashFloat32, reflect.Float64: hashFloat64, reflect.String: hashString,
 }
 
-// add appends the steps for a value of type t at offset off.
-func (g *hashProgram) add(t reflect.Type, off uintptr) {
+// add appends the steps for a value of type t at offset off of a whole.
+func (g *hashProgram) add(whole, t reflect.Type, off uintptr) {
+	invariants.Field(whole, off, t)
 	if isBinary(t) {
 		*g = append(*g, hashStep{off: off, op: hashCustom, t: t})
 		return
@@ -165,14 +167,14 @@ func (g *hashProgram) add(t reflect.Type, off uintptr) {
 	switch t.Kind() {
 	case reflect.Struct:
 		for _, m := range members(t) {
-			g.add(m.Type, off+m.Offset)
+			g.add(whole, m.Type, off+m.Offset)
 		}
 	case reflect.Array:
 		step := hashStep{off: off, op: hashRepeat, count: t.Len(), size: t.Elem().Size()}
 		if rawBytes(t.Elem()) {
 			step.op = hashBytes
 		} else {
-			step.body.add(t.Elem(), 0)
+			step.body.add(t.Elem(), t.Elem(), 0)
 		}
 		*g = append(*g, step)
 	case reflect.Complex64, reflect.Complex128:

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A KeyType compares keys of a type that is known only at run time. It is safe for concurrent use.
@@ -23,12 +24,12 @@ func KeyTypeOf(t reflect.Type) (*KeyType, error) {
 	}
 	k := &KeyType{Type: raw.TypeOf(t), floats: floatsOf(t)}
 	if equalityOf(t) == equalDeep {
-		k.steps.addFields(t, 0)
+		k.steps.addFields(t, t, 0)
 		k.deep = (&equalCompiler{funcs: map[reflect.Type]*equalFunc{}}).compile(t)
 		return k, nil
 	}
 
-	k.steps.add(t, 0)
+	k.steps.add(t, t, 0)
 	var covered uintptr
 	for _, s := range k.steps {
 		if s.op == equalMemory {
@@ -42,18 +43,18 @@ func KeyTypeOf(t reflect.Type) (*KeyType, error) {
 }
 
 // addFields is like add, but includes the fields that are left out: a type that encodes itself may encode them.
-func (g *equalProgram) addFields(t reflect.Type, off uintptr) {
+func (g *equalProgram) addFields(whole, t reflect.Type, off uintptr) {
 	switch {
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
-			g.addFields(f.Type, off+f.Offset)
+			g.addFields(whole, f.Type, off+f.Offset)
 		}
 	case t.Kind() == reflect.Array && !rawBytes(t.Elem()):
 		step := equalStep{off: off, op: equalRepeat, count: t.Len(), size: t.Elem().Size()}
-		step.body.addFields(t.Elem(), 0)
+		step.body.addFields(t.Elem(), t.Elem(), 0)
 		*g = append(*g, step)
 	default:
-		g.add(t, off)
+		g.add(whole, t, off)
 	}
 }
 
@@ -70,6 +71,10 @@ func (k *KeyType) Canonicalize(p unsafe.Pointer) {
 
 // Equal reports whether the keys at p and q are ==, or equal as [EqualFor] says. Neither pointer escapes to the heap.
 func (k *KeyType) Equal(p, q unsafe.Pointer) bool {
+	if invariants.Enabled {
+		k.Check(p)
+		k.Check(q)
+	}
 	for i := range k.steps {
 		s := &k.steps[i]
 		a, b := unsafe.Add(p, s.off), unsafe.Add(q, s.off)

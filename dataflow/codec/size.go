@@ -4,6 +4,8 @@ import (
 	"math"
 	"reflect"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A Sizer measures the memory that values of a type point to, in bytes, without the memory of the
@@ -72,7 +74,8 @@ type sizeFunc func(p unsafe.Pointer, nodes int) (bytes, left int)
 // sizeProgram adds up the memory that a value points to. Strings are separate from other parts
 // because they are frequent and fast.
 type sizeProgram struct {
-	strings   []uintptr // offsets
+	of        invariants.Value[reflect.Type] // invariant: each offset is that of a part of it
+	strings   []uintptr                      // offsets
 	parts     []sizePart
 	compiling bool // the program is not complete yet
 }
@@ -106,6 +109,7 @@ func (c *sizeCompiler) program(t reflect.Type) *sizeProgram {
 		return g
 	}
 	g := &sizeProgram{compiling: true}
+	g.of.Set(t)
 	c.programs[t] = g
 	c.add(g, t, 0)
 	g.compiling = false
@@ -113,6 +117,7 @@ func (c *sizeCompiler) program(t reflect.Type) *sizeProgram {
 }
 
 func (c *sizeCompiler) add(g *sizeProgram, t reflect.Type, off uintptr) {
+	invariants.Field(g.of.Get(), off, t)
 	if isTime(t) { // all times share their locations
 		return
 	}

@@ -5,12 +5,16 @@ import (
 	"slices"
 	"sync"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // An Untyped is the codec of a type that is known only at run time, such as that of a struct field.
 // It is safe for concurrent use.
 type Untyped struct {
 	t      reflect.Type
+	raw    invariants.Value[*raw.Type] // of t; invariant: the pointers of callers point at one
 	enc    *appendProgram
 	dec    *decodeProgram
 	schema Schema
@@ -42,7 +46,10 @@ func compileType(t reflect.Type) (*Untyped, error) {
 		return nil, err
 	}
 	enc := (&encodeCompiler{programs: map[reflect.Type]*appendProgram{}}).program(t, rootName(t))
-	u := &Untyped{t, enc, dec, Schema{root: s}, opCall}
+	u := &Untyped{t: t, enc: enc, dec: dec, schema: Schema{root: s}}
+	if invariants.Enabled {
+		u.raw.Set(raw.TypeOf(t))
+	}
 	encodesItself := s.kind == kindBinary
 	if scalarKinds[t.Kind()] != 0 && !encodesItself {
 		u.scalar = enc.steps[0].op
@@ -52,6 +59,9 @@ func compileType(t reflect.Type) (*Untyped, error) {
 
 // Append is like [Codec.Append] for the value at p, which must have the codec's type.
 func (u *Untyped) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
+	if invariants.Enabled {
+		u.raw.Get().Check(p)
+	}
 	switch u.scalar {
 	case opInt64:
 		return appendUvarint(dst, zigzag(*(*int64)(p))), nil
@@ -69,6 +79,9 @@ func (u *Untyped) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 // Decode is like [Decoder.Decode] for the value at p, which must have the codec's type.
 func (u *Untyped) Decode(src []byte, p unsafe.Pointer) (rest []byte, err error) {
+	if invariants.Enabled {
+		u.raw.Get().Check(p)
+	}
 	if u.scalar == opCall { // other scalars are overwritten completely
 		reflect.NewAt(u.t, p).Elem().SetZero()
 	}
@@ -102,7 +115,7 @@ func (u *Untyped) Reader(stored Schema) (*Untyped, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Untyped{u.t, u.enc, dec, u.schema, opCall}, nil
+	return &Untyped{t: u.t, raw: u.raw, enc: u.enc, dec: dec, schema: u.schema}, nil
 }
 
 // Sharing returns a codec whose Decode copies less: strings of the value may share memory with src,

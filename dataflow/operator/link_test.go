@@ -101,8 +101,11 @@ func TestLinkRefusesOtherFrames(t *testing.T) {
 	}
 	short := letters(keyed)
 	short.Times = short.Times[1:]
-	if frame, err = l.Append(nil, short); err != nil {
-		t.Fatal(err)
+	frame = nil // Append would find the violated invariant
+	for _, f := range l.(*link).fields(nil, (*UntypedRecords)(unsafe.Pointer(short))) {
+		if frame, err = f.codec.Append(frame, *f.slice); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if _, err := l.Decode(frame); !errors.Is(err, codec.ErrCorrupt) {
 		t.Errorf("a record without an event time: got %v, want ErrCorrupt", err)

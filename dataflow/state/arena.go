@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // An arena owns the contents of all strings and slices in the entries of a group. It keeps small contents in a few
@@ -263,6 +265,9 @@ func (a *arena) memory() int {
 
 // compact gives a group a new arena and moves the contents of its live entries there. Entries stay where they are.
 func (t *Table) compact(g *group) {
+	if invariants.Enabled {
+		g.checks.Ptr().captured = watched{} // its pointers change
+	}
 	old := g.arena
 	g.arena = arena{large: old.large, largeSize: old.largeSize}
 	if old.live > 0 {

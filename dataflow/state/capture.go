@@ -1,6 +1,10 @@
 package state
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
+)
 
 // How a capture works
 //
@@ -145,6 +149,9 @@ func (b *Backend) Capture(sink Sink, full bool) (err error) {
 	}
 	b.captures++
 	for _, t := range b.tables {
+		if invariants.Enabled {
+			t.watchCaptured()
+		}
 		t.capture(full)
 	}
 	b.epoch++
@@ -179,6 +186,9 @@ func (b *Backend) endCapture(end func(*Table)) {
 		return
 	}
 	for _, t := range b.tables {
+		if invariants.Enabled {
+			t.checkAll()
+		}
 		end(t)
 	}
 	b.sink, b.openBlocks = nil, openBlocks{}

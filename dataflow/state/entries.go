@@ -1,6 +1,10 @@
 package state
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
+)
 
 // Get returns the value of key, or nil. The caller may only read the value. To change it, call Update, even if it is a
 // map or holds a pointer.
@@ -19,6 +23,9 @@ func (t *Table) Get(key unsafe.Pointer, hash uint64) unsafe.Pointer {
 	}
 	if t.spills {
 		g.markUsed(pos)
+	}
+	if invariants.Enabled {
+		t.valueType.Check(g.value(pos))
 	}
 	t.prepareRead(g, pos)
 	return g.value(pos)
@@ -41,6 +48,9 @@ func (t *Table) update(g *group, key unsafe.Pointer, lowHash uint32) (value unsa
 		pos = t.prepareUpdate(g, pos, key, lowHash)
 	}
 	if pos >= 0 {
+		if invariants.Enabled {
+			t.valueType.Check(g.value(pos))
+		}
 		if g.meta(pos).changed != t.b.epoch {
 			t.markChanged(g, pos)
 		}
@@ -71,6 +81,9 @@ func (t *Table) prepareUpdate(g *group, pos int, key unsafe.Pointer, lowHash uin
 func (t *Table) Put(key unsafe.Pointer, hash uint64, value unsafe.Pointer) (created bool) {
 	g := t.group(hash)
 	to, created := t.update(g, key, uint32(hash))
+	if invariants.Enabled {
+		t.valueType.Check(value)
+	}
 	if t.valueShape == nil {
 		t.valueType.Copy(to, value)
 	} else {
@@ -102,6 +115,9 @@ func (t *Table) Len() int { return t.live }
 
 // find returns the position of key, or -1 if it is not there. LowHash is the low half of its hash.
 func (t *Table) find(g *group, key unsafe.Pointer, lowHash uint32) int {
+	if invariants.Enabled {
+		t.keyType.Check(key)
+	}
 	x := &g.index
 	if len(x.buckets) == 0 {
 		return -1
@@ -205,6 +221,9 @@ func (t *Table) rebuild(g *group, entries int) {
 			r.ranks[pos] = g.ranks[old]
 		}
 		moved[old] = uint32(pos) + 1
+	}
+	if invariants.Enabled {
+		t.retireRows(&g.rows)
 	}
 	g.rows, g.cursor = r, 0
 	g.dirty, g.captured = remap(g.dirty, moved), remap(g.captured, moved)

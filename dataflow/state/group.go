@@ -1,11 +1,15 @@
 package state
 
+import "github.com/flyball-stream/flyball/dataflow/invariants"
+
 // A group has the entries of one key group of a table.
 type group struct {
 	index index
 	rows
-	number int
-	live   int // entries in memory
+	// Invariant: a group is in at most one table.
+	isOwned invariants.Value[bool]
+	number  int
+	live    int // entries in memory
 
 	arena arena // contents of strings and slices in entries; only used if the table has shapes
 

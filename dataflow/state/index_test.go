@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // TestIndexSpreadsSortedHashes fills a small index from the beginning of a large block of release bd19e093, whose
@@ -46,7 +48,11 @@ func TestPositionsAreReused(t *testing.T) {
 		}
 		*v = k
 	}
-	if g := m.table.groups[0]; g.len() != kept || g.index.room() > 2*kept+usedSlots {
+	positions := kept
+	if invariants.Enabled {
+		positions++ // see holdDeleted
+	}
+	if g := m.table.groups[0]; g.len() != positions || g.index.room() > 2*kept+usedSlots {
 		t.Errorf("%d entries have %d positions and %d slots", kept, g.len(), g.index.room())
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // Detached has key groups with their entries that move from one backend to another.
@@ -71,6 +73,9 @@ func (b *Backend) Detach(groups []int) (_ *Detached, err error) {
 		from := detachedTable{Table: t, schema: t.schema}
 		for _, number := range groups {
 			g := t.groups[number]
+			if invariants.Enabled {
+				t.disown(g)
+			}
 			from.groups = append(from.groups, g)
 			t.groups[number] = nil
 			t.live -= g.count()
@@ -142,6 +147,9 @@ func (b *Backend) attach(d *Detached) error {
 
 // attach adds a group of another backend. IsLoaded says that its entries in memory have the epoch of restored ones.
 func (t *Table) attach(g *group, isLoaded bool) {
+	if invariants.Enabled && g.isOwned.Get() {
+		t.failf("key group %d is attached to two subtasks", g.number)
+	}
 	t.freeDeletions(g, math.MaxUint32)
 	g.forgetCaptures()
 	if !isLoaded {

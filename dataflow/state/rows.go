@@ -1,10 +1,12 @@
 package state
 
 import (
+	"reflect"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // rows is the memory of a group's entries. A new entry takes the position of a deleted one, or else the next position.
@@ -19,6 +21,9 @@ type rows struct {
 	hashes []uint32 // low halves of the hashes of keys that take long to hash, by position; or nil
 	ranks  []uint8  // by position, in a backend with a disk; see markUsed
 
+	// Invariant: no caller writes to a deleted entry, or to a captured one without a new call of Update.
+	checks invariants.Value[rowChecks]
+
 	entrySize   uintptr
 	valueOffset uintptr // of the value in an entry
 	metaOffset  uintptr // of the meta in an entry
@@ -27,7 +32,12 @@ type rows struct {
 const slabEntries = 256
 
 func (t *Table) newRows() rows {
-	return rows{entrySize: t.entryType.Size(), valueOffset: t.valueOffset, metaOffset: t.metaOffset}
+	r := rows{entrySize: t.entryType.Size(), valueOffset: t.valueOffset, metaOffset: t.metaOffset}
+	if invariants.Enabled {
+		invariants.Field(t.entryType.Reflect(), r.valueOffset, t.valueType.Reflect())
+		invariants.Field(t.entryType.Reflect(), r.metaOffset, reflect.TypeFor[meta]())
+	}
+	return r
 }
 
 // len returns the number of positions.
@@ -58,6 +68,9 @@ func (r *rows) memory() int {
 func (t *Table) takePosition(r *rows, lowHash uint32) int {
 	if r.free != 0 {
 		pos := int(r.free - 1)
+		if invariants.Enabled {
+			t.checkFree(r, pos)
+		}
 		r.free = r.meta(pos).changed
 		if r.free != 0 {
 			codec.Touch(r.entry(int(r.free-1)), r.entrySize)
@@ -93,6 +106,10 @@ func (t *Table) freePosition(r *rows, pos int) {
 	} else {
 		clear(raw.Bytes(r.entry(pos), r.entrySize))
 	}
+	if invariants.Enabled {
+		t.holdDeleted(r, pos)
+		return
+	}
 	r.meta(pos).changed, r.free = r.free, uint32(pos)+1
 }
 
@@ -107,6 +124,10 @@ func (t *Table) grow(r *rows, more int) {
 		return
 	}
 	last := &r.slabs[len(r.slabs)-1]
+	if invariants.Enabled {
+		t.releaseDeleted(r)
+		defer t.retire(*last, has)
+	}
 	t.copyEntries(slab, *last, has)
 	*last = slab
 	t.moves++

@@ -4,11 +4,14 @@ import (
 	"encoding"
 	"reflect"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A shape describes where the values of a type have pointers, so that an arena can copy the memory behind them. A type
 // has a shape only if all its pointers are in strings, times, or slices of elements without pointers.
 type shape struct {
+	of    invariants.Value[reflect.Type]
 	parts []part
 	gaps  []gap
 }
@@ -31,6 +34,7 @@ const maxParts = 64
 // shapeOf returns the shape of a type, or nil if it has none.
 func shapeOf(t reflect.Type) *shape {
 	s := &shape{}
+	s.of.Set(t)
 	if !s.add(t, 0) {
 		return nil
 	}
@@ -65,6 +69,7 @@ func (s *shape) add(t reflect.Type, offset uintptr) bool {
 	if encodesItself || len(s.parts) > maxParts {
 		return false
 	}
+	invariants.Field(s.of.Get(), offset, t)
 	p := part{kind: t.Kind(), offset: offset, size: t.Size()}
 
 	switch t.Kind() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A TableSpec describes a table for [OpenTable]. By default, package codec encodes and hashes the keys. It always
@@ -51,12 +52,14 @@ type KeyCodec interface {
 // In a backend with a [Disk], each call may move the table's entries, but never those of another table. A pointer from
 // Get then stays readable unless the table is PutOnly, but no longer shows changes. Each call may panic with a
 // *[ReadError].
+//
+// A build with invariants checks these rules; see package invariants.
 type Table struct {
 	b             *Backend
 	name          string
 	schema        Schema
 	meaning       []Property
-	groups        []*group // by number; nil for the groups of other subtasks
+	groups        []*group // by number; nil for the groups of other subtasks, whose keys no caller may pass
 	owned         []*group // the groups that are not nil, in the order of their numbers
 	totalGroups   uint64   // key groups of the flow
 	sharesMemory  bool     // values share memory with their copies, so that a caller of Get may change them
@@ -95,6 +98,7 @@ type Table struct {
 	decodedValue         unsafe.Pointer // value that a restore decodes before it copies it to an entry
 
 	fetched recentHashes
+	retired invariants.Value[retiredSlabs] // invariant: nothing writes to them
 
 	tableSpill
 	presenter Presenter
@@ -195,12 +199,18 @@ func (t *Table) setShapes(key, value reflect.Type) {
 
 // addGroup adds a group to the table.
 func (t *Table) addGroup(g *group) {
+	g.isOwned.Set(true)
 	t.groups[g.number] = g
 	t.owned = append(t.owned, g)
 }
 
 // group returns the group of a key, given the key's hash.
-func (t *Table) group(hash uint64) *group { return t.groups[GroupOf(hash, t.totalGroups)] }
+func (t *Table) group(hash uint64) *group {
+	if invariants.Enabled {
+		t.checkCall(hash)
+	}
+	return t.groups[GroupOf(hash, t.totalGroups)]
+}
 
 // markAdded records that the entry at pos is new.
 func (t *Table) markAdded(g *group, pos int) {

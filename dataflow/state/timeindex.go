@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A Due is a place in the order of a [TimeIndex]: by At, then by Order, then by Hash.
@@ -71,7 +73,7 @@ type TimeIndex[E any] struct {
 	items timeQueue[E]
 
 	isBounded bool // the index may have a horizon
-	horizon   Due  // never, if all items are in the queue
+	horizon   Due  // no item is after it; never, if all entries have items
 	checkAt   int  // number of items at which the index compares its memory with its share
 	nextOrder uint64
 }
@@ -152,6 +154,9 @@ func (x *TimeIndex[E]) Pop(now int64) (first Timed[E], ok bool) {
 	if x.firstBy(now) == nil {
 		return first, false
 	}
+	if invariants.Enabled {
+		x.checkItem(x.items.near[0].Due)
+	}
 	return x.items.pop(), true
 }
 
@@ -184,6 +189,9 @@ func (x *TimeIndex[E]) Clear() { x.items = newTimeQueue[E](x.spec.Width) }
 
 // refill replaces all items by those of the table's entries.
 func (x *TimeIndex[E]) refill() {
+	if invariants.Enabled && x.items.count == 0 {
+		defer x.checkRefilled(x.horizon)
+	}
 	x.items.clear()
 	x.horizon = never
 	x.add(x.b.cfg.Owned)
@@ -202,6 +210,9 @@ func (x *TimeIndex[E]) add(groups []int) {
 	t := x.spec.Table
 	if x.isBounded {
 		x.nextOrder = max(x.nextOrder, t.rangeDue(groups, &x.horizon, add))
+		if invariants.Enabled {
+			x.checkHorizon(groups)
+		}
 	} else {
 		t.RangeGroups(groups, add)
 	}

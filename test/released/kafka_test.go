@@ -16,6 +16,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // totalsLock keeps the tests of another checkout from replacing today's program until this process ends.
@@ -40,7 +41,8 @@ func (v version) totals(t *testing.T, args ...string) program {
 		if _, err := output(module, "go", "mod", "tidy"); err != nil {
 			return err
 		}
-		_, err := output(module, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
+		_, err := output(module, "go", "build", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
+			"-o", file, ".")
 		return err
 	})
 	return program{path: file, args: args}

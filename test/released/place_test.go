@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/gofrs/flock"
+
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // Stored states and their outputs contain absolute paths, so they are always unpacked in the same place.
@@ -38,8 +40,8 @@ func built(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		_, err = inModule("go", "build", "-ldflags=-w", "-o", dir+"/",
-			"./flows", "./second", "./third", "./fifth", "./suite", "./api/...")
+		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-w",
+			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./suite", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}

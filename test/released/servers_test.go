@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // eachLiveRelease runs a parallel subtest for each release that has connectors.
@@ -62,7 +64,8 @@ func client(t *testing.T, args ...string) string {
 		if err := newModule(module, "servers/client", source, "dataflow/kafka", "dataflow/objects"); err != nil {
 			return err
 		}
-		_, err := output(module, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
+		_, err := output(module, "go", "build", "-mod=mod", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
+			"-o", file, ".")
 		return err
 	})
 	out, err := output(dir, file, args...)

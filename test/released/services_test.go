@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // firstServices is the commit that has fixed the stored formats of the connectors for services.
@@ -30,7 +31,8 @@ func (v version) services(t *testing.T, args ...string) program {
 		err := newModule(module, "servers/services", source, "dataflow/objects", "dataflow/parquet",
 			"dataflow/postgres")
 		if err == nil {
-			_, err = output(module, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
+			_, err = output(module, "go", "build", "-mod=mod", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
+				"-o", file, ".")
 		}
 		return err
 	})

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // TestUpgrade replaces the nodes of a release's cluster one by one with today's, as docs/deploying.md says, while a job
@@ -69,7 +71,8 @@ func (v version) count(t *testing.T, dir string) string {
 	if err := newModule(module, "count", v.source(t)); err != nil {
 		t.Fatal(err)
 	}
-	_, err := output(module, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-w", "-o", "count")
+	_, err := output(module, "go", "build", "-mod=mod", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
+		"-o", "count")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/governor/credit"
@@ -126,6 +127,9 @@ func (c *counters) wakeSender() {
 // Out is the sending end of a channel.
 type Out struct {
 	*counters
+	// Invariant: a batch is sent only after credit has been reserved for it and its bytes.
+	sent invariants.Value[credit.Count]
+
 	Task    int     // number of the receiving task
 	Records int64   // sent in the current control period
 	to      *In     // receiving end, if it is on this host
@@ -135,6 +139,9 @@ type Out struct {
 // In is the receiving end of a channel.
 type In struct {
 	*counters
+	// The highest limit of batches so far. Invariant: 0 <= Processed <= Sent <= granted.
+	granted invariants.Value[int64]
+
 	Mailbox Mailbox // of the receiving task
 	Task    int     // number of the sending task
 	Number  int     // of the input in the receiving task
@@ -154,6 +161,9 @@ func New(port int, w governor.Window) (*Out, *In) {
 
 // SendBatch sends a batch for which the sender has reserved credit. The batch belongs to the channel then.
 func (o *Out) SendBatch(b operator.Batch, bytes int) error {
+	if invariants.Enabled {
+		o.checkReserved(bytes)
+	}
 	if o.remote != nil {
 		return o.remote.sendBatch(b, bytes, o.Starved.Swap(false))
 	}
@@ -161,6 +171,14 @@ func (o *Out) SendBatch(b operator.Batch, bytes int) error {
 	d.batch, d.Bytes = b, bytes
 	o.to.Mailbox.Send(d)
 	return nil
+}
+
+func (o *Out) checkReserved(bytes int) {
+	sent, reserved := o.sent.Get().Plus(1, int64(bytes)), o.Sent.Load()
+	if bytes < 0 || sent.Batches > reserved.Batches || sent.Bytes > reserved.Bytes {
+		invariants.Failf("channel to task %d: %+v are sent, but credit was reserved for %+v", o.Task, sent, reserved)
+	}
+	o.sent.Set(sent)
 }
 
 // SendMark sends a mark behind all items that were sent before.
@@ -261,8 +279,23 @@ func (i *In) Grant(g governor.Grant, maxRecords int) {
 	i.updateSender()
 }
 
+func (i *In) checkCredit() {
+	i.granted.Set(max(i.granted.Get(), i.Limit.Load().Batches))
+	sent, processed := i.Sent.Load(), i.Account.Processed()
+	if left := sent.Minus(processed); left.Batches < 0 || left.Bytes < 0 || processed.Bytes < 0 {
+		invariants.Failf("channel from task %d: credit for %+v is released, but %+v were sent", i.Task, processed, sent)
+	}
+	if sent.Batches > i.granted.Get() {
+		invariants.Failf("channel from task %d: %d batches were sent, but %d granted", i.Task, sent.Batches,
+			i.granted.Get())
+	}
+}
+
 // updateSender tells the sender its credit limit, and wakes it if it waits.
 func (i *In) updateSender() {
+	if invariants.Enabled {
+		i.checkCredit()
+	}
 	i.Limit.store(i.Account.Limit())
 	if i.remote != nil {
 		i.remote.scheduleUpdate(i)

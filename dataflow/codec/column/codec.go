@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // ErrLayout is wrapped by the error for a frame from a build in which T has another layout.
@@ -83,6 +84,7 @@ func Of(t reflect.Type) (*Codec, error) {
 	c := &Codec{elem: raw.TypeOf(t), name: t.String()}
 	covered := uintptr(0)
 	for _, l := range leaves {
+		invariants.Field(t, l.Offset, l.Type)
 		covered += l.Type.Size()
 		if err := c.add(l); err != nil {
 			return nil, err
@@ -97,6 +99,9 @@ func Of(t reflect.Type) (*Codec, error) {
 	}
 
 	for _, col := range c.columns {
+		if invariants.Enabled {
+			c.check(col)
+		}
 		c.minSize += col.minSize()
 	}
 	if c.minSize == 0 {
@@ -133,6 +138,23 @@ func (c *Codec) add(l codec.Leaf) error {
 		c.columns = append(c.columns, newNumbers(l.Offset, l.Type.Size()))
 	}
 	return nil
+}
+
+// check checks that a column lies at a part of its kind. Numbers are copied as bytes, so they must cover no pointer.
+func (c *Codec) check(col column) {
+	t := c.elem.Reflect()
+	switch col := col.(type) {
+	case numbers:
+		end := col.off + col.size
+		covers := func(p uintptr) bool { return col.off <= p && p < end }
+		if end > t.Size() || slices.ContainsFunc(c.elem.Pointers(), covers) {
+			invariants.Failf("%v has no %d bytes of numbers at offset %d", t, col.size, col.off)
+		}
+	case text:
+		if !slices.Contains(c.elem.Pointers(), col.off) {
+			invariants.Failf("%v has no string at offset %d", t, col.off)
+		}
+	}
 }
 
 // Digest identifies the layout of T in this process: the types, names, offsets and sizes of its
@@ -172,7 +194,12 @@ func (c *Codec) Append(dst []byte, values raw.Slice) ([]byte, error) {
 	return w.dst, nil
 }
 
-func (c *Codec) rowsOf(values raw.Slice) rows { return rows{values.Data, c.elem.Size(), values.Len} }
+func (c *Codec) rowsOf(values raw.Slice) rows {
+	if invariants.Enabled {
+		c.elem.CheckSlice(values)
+	}
+	return rows{values.Data, c.elem.Size(), values.Len}
+}
 
 // offset returns the rows for the part that starts off bytes later.
 func (r rows) offset(off uintptr) rows {

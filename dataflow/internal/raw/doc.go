@@ -8,8 +8,8 @@
 //   - A [Slice] is a slice of such values. [SliceOf] and [Typed] convert from and to a Go slice.
 //   - A [Box] holds one value, without an allocation if the value is small.
 //
-// Nothing here checks that a pointer has the right type. The shell guarantees it, because it makes the Type and the
-// pointers from the same type parameter.
+// Invariant: each pointer points at a value of the Type. The shell guarantees it, because it makes the Type and the
+// pointers from the same type parameter. Only a build with invariants looks; see [Type.Check].
 //
 // # The garbage collector
 //

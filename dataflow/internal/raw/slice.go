@@ -3,6 +3,8 @@ package raw
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A Slice has the memory layout of a Go slice. The methods of the elements' [Type] work on it.
@@ -25,6 +27,9 @@ func (t *Type) At(s Slice, i int) unsafe.Pointer {
 	if uint(i) >= uint(s.Len) {
 		panic("raw: index out of range")
 	}
+	if invariants.Enabled {
+		t.Check(unsafe.Add(s.Data, uintptr(i)*t.size))
+	}
 	return unsafe.Add(s.Data, uintptr(i)*t.size)
 }
 
@@ -32,6 +37,9 @@ func (t *Type) At(s Slice, i int) unsafe.Pointer {
 func (t *Type) Sub(s Slice, from, to int) Slice {
 	if from < 0 || from > to || to > s.Cap {
 		panic("raw: slice bounds out of range")
+	}
+	if invariants.Enabled {
+		t.CheckSlice(s)
 	}
 	if from == to { // a pointer behind the end of s would keep another object alive
 		return Slice{}
@@ -59,6 +67,9 @@ func (t *Type) Grow(s *Slice, n int) {
 
 // Extend makes a slice longer by one value, and returns a pointer to that. The value is whatever the memory had.
 func (t *Type) Extend(s *Slice) unsafe.Pointer {
+	if invariants.Enabled {
+		t.CheckSlice(*s)
+	}
 	if s.Len == s.Cap {
 		t.Grow(s, 1)
 	}
@@ -73,6 +84,9 @@ func (t *Type) Append(s *Slice, p unsafe.Pointer) { t.Copy(t.Extend(s), p) }
 func (t *Type) AppendAll(s *Slice, from Slice) {
 	if from.Len == 0 {
 		return
+	}
+	if invariants.Enabled {
+		t.CheckSlice(from)
 	}
 	t.Grow(s, from.Len)
 	to := t.Sub(*s, s.Len, s.Len+from.Len)

@@ -3,6 +3,8 @@ package raw
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A Type describes the memory of a Go type. It is safe for concurrent use.
@@ -12,6 +14,7 @@ type Type struct {
 	pointers []uintptr // offsets of the words that the garbage collector follows
 	boxed    bool      // a value does not fit into a Box
 	inBox    uintptr   // offset of a value that fits into a Box
+	checked  invariants.Value[[]checkedPart]
 	of       reflect.Type
 	slice    reflect.Type // []of
 }
@@ -31,6 +34,9 @@ const wordSize = unsafe.Sizeof(uintptr(0))
 // TypeOf returns the description of t.
 func TypeOf(t reflect.Type) *Type {
 	r := &Type{size: t.Size(), pointers: appendPointers(nil, t, 0), of: t, slice: reflect.SliceOf(t)}
+	if invariants.Enabled {
+		r.checked.Set(appendChecked(nil, t, 0))
+	}
 	plain, startsWithPointer := len(r.pointers) == 0, len(r.pointers) == 1 && r.pointers[0] == 0
 	switch {
 	case plain && r.size == 8:
@@ -96,6 +102,10 @@ func (t *Type) Value(p unsafe.Pointer) any {
 
 // Copy assigns the value at from to the value at to. Neither pointer escapes to the heap.
 func (t *Type) Copy(to, from unsafe.Pointer) {
+	if invariants.Enabled {
+		t.Check(to)
+		t.Check(from)
+	}
 	switch t.form {
 	case wordForm:
 		*(*uint64)(to) = *(*uint64)(from)
@@ -113,6 +123,9 @@ func (t *Type) Copy(to, from unsafe.Pointer) {
 
 // Zero sets the value at p to zero.
 func (t *Type) Zero(p unsafe.Pointer) {
+	if invariants.Enabled {
+		t.Check(p)
+	}
 	for _, at := range t.pointers {
 		*(*unsafe.Pointer)(unsafe.Add(p, at)) = nil
 	}

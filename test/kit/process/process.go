@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // Process is a child that runs or has run. Its exported fields are valid after [Process.Wait] or [Process.End].
@@ -97,7 +99,7 @@ func (p *Process) Wait(t testing.TB, report any) {
 }
 
 // Broken waits for the end of a child that may crash, and reports whether the child has made a report. Only a hang
-// fails the test.
+// or a violated invariant fails the test.
 func (p *Process) Broken(t *testing.T, report any) (ok bool) {
 	t.Helper()
 	defer p.cancel()
@@ -111,6 +113,9 @@ func (p *Process) Broken(t *testing.T, report any) (ok bool) {
 	case <-p.over:
 		t.Fatalf("child hangs:\n%s", p.Said())
 	default:
+	}
+	if strings.Contains(p.Said(), invariants.Prefix) {
+		t.Fatalf("child:\n%s", p.Said())
 	}
 	return json.Unmarshal(p.out.Bytes(), report) == nil
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/gofrs/flock"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // binEnv is the environment variable with the directory of the programs. It is read before any test can unset it.
@@ -55,9 +57,19 @@ func Build(t testing.TB, dir string) string {
 	return file
 }
 
+// Tags returns the flag with which the go command builds a program that checks invariants if this test does.
+func Tags() string { return "-tags=" + tag() }
+
+func tag() string {
+	if invariants.Enabled {
+		return "invariants"
+	}
+	return ""
+}
+
 // build holds a file lock, because the tests of several packages run at the same time.
 func build(root, dir string) (string, error) {
-	file := filepath.Join(cmp.Or(bin, filepath.Join(root, "bin", "test")), dir, path.Base(dir))
+	file := filepath.Join(cmp.Or(bin, filepath.Join(root, "bin", "test")), tag(), dir, path.Base(dir))
 	if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
 		return "", err
 	}
@@ -67,7 +79,7 @@ func build(root, dir string) (string, error) {
 	}
 	defer func() { _ = lock.Unlock() }()
 
-	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), "-ldflags=-w", "-o", file, ".")
+	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), Tags(), "-ldflags=-w", "-o", file, ".")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}

@@ -1,0 +1,19 @@
+//go:build invariants
+
+package invariants
+
+// Enabled reports whether the build has the tag "invariants".
+const Enabled = true
+
+// A Value holds a V if [Enabled] is true, and has no size otherwise. It should not be the last field of a struct, where
+// it would be padded.
+type Value[V any] struct{ v V }
+
+// Get returns the value, or the zero V without the tag.
+func (v *Value[V]) Get() V { return v.v }
+
+// Set sets the value. Without the tag it does nothing.
+func (v *Value[V]) Set(to V) { v.v = to }
+
+// Ptr returns the address of the value, or nil without the tag.
+func (v *Value[V]) Ptr() *V { return &v.v }
