@@ -31,6 +31,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -65,7 +66,7 @@ func simulateCase(t *testing.T, name string, test func(*testing.T)) {
 // testCluster has the nodes of a cluster in this process. They reach each other by their names over a network in
 // memory, and each start of a node has a new port.
 type testCluster struct {
-	network network
+	network *simnet.Host
 	http    *http.Client // on the network
 
 	t     *testing.T
@@ -88,6 +89,7 @@ func newCluster(t *testing.T, names ...string) *testCluster {
 		t: t, dir: t.TempDir(), names: names, addresses: map[string]string{}, nodes: map[string]*Node{},
 		logs: map[string]*strings.Builder{}, interval: time.Second,
 	}
+	tc.network = new(simnet.Network).Host("127.0.0.1")
 	tc.http = &http.Client{Transport: &http.Transport{DialContext: tc.network.Dial, DisableCompression: true}}
 	tc.http.Timeout = 5 * time.Minute // virtual time would pass for ever
 	t.Cleanup(func() {

@@ -16,17 +16,19 @@ import (
 	"github.com/hashicorp/raft"
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
 // testCluster has the nodes of a cluster in this process, and the connections between them.
 type testCluster struct {
-	t     *testing.T
-	tmp   string
-	log   *slog.Logger
-	mu    sync.Mutex
-	at    map[string]*pipes // by address
-	side  map[string]int    // nodes of different sides do not reach each other
-	nodes map[string]*Control
+	t       *testing.T
+	tmp     string
+	log     *slog.Logger
+	mu      sync.Mutex
+	network simnet.Network
+	at      map[string]net.Listener // by address
+	side    map[string]int          // nodes of different sides do not reach each other
+	nodes   map[string]*Control
 
 	configure func(*Config) // may be nil
 	profile   string        // of the network
@@ -35,8 +37,10 @@ type testCluster struct {
 
 func newTestCluster(t *testing.T) *testCluster {
 	w := &testCluster{
-		t: t, tmp: t.TempDir(), at: map[string]*pipes{}, side: map[string]int{}, nodes: map[string]*Control{},
+		t: t, tmp: t.TempDir(), at: map[string]net.Listener{}, side: map[string]int{},
+		nodes: map[string]*Control{},
 	}
+	w.network.Latency = func() time.Duration { return w.delay }
 	w.log = slog.New(slog.NewTextHandler(io.Discard, nil))
 	if os.Getenv("CONTROL_LOG") != "" {
 		w.log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -49,89 +53,14 @@ func newTestCluster(t *testing.T) *testCluster {
 	return w
 }
 
-// pipes is a listener for connections in memory.
-type pipes struct {
-	name  string
-	conns chan net.Conn
-	ctx   context.Context
-	close context.CancelFunc
-	open  []net.Conn // of both ends, to be cut
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.ctx.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error   { p.close(); return nil }
-func (p *pipes) Addr() net.Addr { return addr(p.name) }
-
-// open returns the function with which a node connects to others.
-func (w *testCluster) open(from string) func(context.Context, string) (net.Conn, error) {
+// open returns the function with which a node connects to others. A partition refuses it at once.
+func (w *testCluster) open(from *simnet.Host) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		w.mu.Lock()
-		p := w.at[address]
-		w.mu.Unlock()
-		if p == nil || w.partitioned(from, address) {
-			return nil, fmt.Errorf("%s does not reach %s", from, address)
+		if w.partitioned(from.Name, address) {
+			return nil, fmt.Errorf("%s does not reach %s", from.Name, address)
 		}
-		here, there := net.Pipe()
-		select {
-		case p.conns <- there:
-		case <-p.ctx.Done():
-			return nil, net.ErrClosed
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-		w.mu.Lock()
-		p.open = append(p.open, here)
-		w.at[from].open = append(w.at[from].open, here)
-		w.mu.Unlock()
-		return w.delayed(here), nil
+		return from.Dial(ctx, "tcp", address)
 	}
-}
-
-// delayed returns a connection whose bytes arrive after the cluster's delay. To open it takes two delays.
-func (w *testCluster) delayed(c net.Conn) net.Conn {
-	if w.delay == 0 {
-		return c
-	}
-	<-time.After(2 * w.delay)
-	here, there := net.Pipe()
-	go w.forward(there, c)
-	go w.forward(c, there)
-	return here
-}
-
-// forward passes bytes on after the cluster's delay, until one of the connections ends.
-func (w *testCluster) forward(from, to net.Conn) {
-	type piece struct {
-		due   time.Time
-		bytes []byte
-	}
-	sent := make(chan piece, 4096)
-	go func() {
-		defer close(sent)
-		for {
-			b := make([]byte, 32<<10)
-			n, err := from.Read(b)
-			sent <- (piece{time.Now().Add(w.delay), b[:n]})
-			if err != nil {
-				return
-			}
-		}
-	}()
-	for p := range sent {
-		<-time.After(time.Until(p.due))
-		if _, err := to.Write(p.bytes); err != nil {
-			_ = from.Close()
-		}
-	}
-	_ = to.Close()
 }
 
 func (w *testCluster) partitioned(a, b string) bool {
@@ -143,14 +72,14 @@ func (w *testCluster) partitioned(a, b string) bool {
 // start starts a node. If it ran before, it has the same directory.
 func (w *testCluster) start(name string, expect int, server bool) *Control {
 	w.t.Helper()
-	p := &pipes{name: name, conns: make(chan net.Conn)}
-	p.ctx, p.close = context.WithCancel(context.Background())
+	h := w.network.Host(name)
+	p, _ := h.Listen("tcp", name)
 	w.mu.Lock()
 	w.at[name] = p
 	w.mu.Unlock()
 	config := Config{
 		Name: name, Address: name, Dir: w.dir(name), Expect: expect, Server: server, Profile: w.profile,
-		Listener: p, Open: w.open(name), Log: w.log.With("at", name),
+		Listener: p, Open: w.open(h), Log: w.log.With("at", name),
 	}
 	if w.configure != nil {
 		w.configure(&config)
@@ -182,15 +111,14 @@ func (w *testCluster) exchangeNodes() {
 func (w *testCluster) partition(names ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for name, p := range w.at {
+	for name := range w.at {
 		w.side[name] = 0
 		if slices.Contains(names, name) {
 			w.side[name] = 1
 		}
-		for _, c := range p.open {
-			_ = c.Close()
+		for other := range w.at {
+			w.network.Reset(name, other)
 		}
-		p.open = nil
 	}
 }
 

@@ -359,7 +359,7 @@ func TestWrongConfigIsRefused(t *testing.T) {
 		"profile":   {Self: self, Profile: "fast"},
 		"too long":  {Self: self, Label: strings.Repeat("l", 300)},
 	} {
-		c.Listener = newPlace("a")
+		c.Listener = unreached("a")
 		if l, err := New(c); err == nil {
 			l.Close()
 			t.Errorf("got no error, want one with %q", want)
@@ -376,7 +376,7 @@ func TestWrongConfigIsRefused(t *testing.T) {
 // TestEarlierAddressIsRejected delivers a message about an earlier process of this node.
 func TestEarlierAddressIsRejected(t *testing.T) {
 	tr := newTransport(&Config{
-		Self: Node{Name: "b", Address: "new"}, Listener: newPlace("new"), Cluster: func() string { return "" },
+		Self: Node{Name: "b", Address: "new"}, Listener: unreached("new"), Cluster: func() string { return "" },
 	}, nil)
 	defer tr.Shutdown()
 	for address, isAccepted := range map[string]bool{"new": true, "old": false} {

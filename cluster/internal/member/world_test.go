@@ -5,38 +5,26 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
-// world is a network in memory, so that tests can run in virtual time. It can be partitioned.
+// world has nodes on a network in memory, so that tests can run in virtual time. It can be partitioned.
 type world struct {
-	t      *testing.T
-	mu     sync.Mutex
-	places map[string]*place      // by address
-	conns  map[net.Conn][2]string // addresses of both ends
-	cut    map[string]bool        // nodes on the smaller side of the partition
-	moved  chan struct{}          // closed when cut changes
+	t       *testing.T
+	network simnet.Network
+	mu      sync.Mutex
+	cut     map[string]bool // by address: the node is on the smaller side of the partition
 }
 
-// place is the listener of a node.
-type place struct {
-	address string
-	conns   chan net.Conn
-	ctx     context.Context
-	close   context.CancelFunc
-}
+func newWorld(t *testing.T) *world { return &world{t: t, cut: map[string]bool{}} }
 
-func newPlace(address string) *place {
-	p := &place{address: address, conns: make(chan net.Conn)}
-	p.ctx, p.close = context.WithCancel(context.Background())
-	return p
-}
-
-func newWorld(t *testing.T) *world {
-	return &world{t: t, places: map[string]*place{}, conns: map[net.Conn][2]string{}, cut: map[string]bool{},
-		moved: make(chan struct{})}
+// unreached returns a listener that nobody dials.
+func unreached(address string) net.Listener {
+	l, _ := new(simnet.Network).Host(address).Listen("tcp", address)
+	return l
 }
 
 // start starts a node, as a new process. Its address is its name unless change sets another one.
@@ -48,13 +36,11 @@ func (w *world) start(name string, change func(*Config)) *List {
 	if change != nil {
 		change(&c)
 	}
-	p := newPlace(c.Self.Address)
-	w.mu.Lock()
-	w.places[p.address] = p
-	w.mu.Unlock()
-	c.Listener = p
+	h := w.network.Host(c.Self.Address)
+	c.Listener, _ = h.Listen("tcp", h.Name)
+	w.isolate(false, h.Name)
 	if c.Open == nil {
-		c.Open = func(ctx context.Context, to string) (net.Conn, error) { return w.open(ctx, p.address, to) }
+		c.Open = func(ctx context.Context, to string) (net.Conn, error) { return w.open(ctx, h, to) }
 	}
 	l, err := New(c)
 	if err != nil {
@@ -64,45 +50,27 @@ func (w *world) start(name string, change func(*Config)) *List {
 	return l
 }
 
-// hears implements Config.Hears: it reports whether two nodes are on the same side of the partition.
+// hears implements Config.Hears: it reports whether another node runs on the same side of the partition.
 func (w *world) hears(name, other string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	p := w.places[other]
-	return p != nil && p.ctx.Err() == nil && w.cut[name] == w.cut[other]
+	return w.network.Listens(other) && !w.parted(name, other)
 }
 
-func (w *world) open(ctx context.Context, from, to string) (net.Conn, error) {
+func (w *world) parted(a, b string) bool {
 	w.mu.Lock()
-	p, cut, moved := w.places[to], w.cut[from] != w.cut[to], w.moved
-	w.mu.Unlock()
-	if cut { // as in TCP, the connection is established some time after the end of the partition
+	defer w.mu.Unlock()
+	return w.cut[a] != w.cut[b]
+}
+
+func (w *world) open(ctx context.Context, from *simnet.Host, to string) (net.Conn, error) {
+	parted := w.parted(from.Name, to)
+	c, err := from.Dial(ctx, "tcp", to)
+	if parted { // as in TCP, the connection is established some time after the end of the partition
 		select {
-		case <-moved:
-			select {
-			case <-time.After(time.Duration(to[0]-'a') * 100 * time.Millisecond):
-			case <-ctx.Done():
-			}
-			return w.open(ctx, from, to)
+		case <-time.After(time.Duration(to[0]-'a') * 100 * time.Millisecond):
 		case <-ctx.Done():
-			return nil, ctx.Err()
 		}
 	}
-	if p == nil || p.ctx.Err() != nil {
-		return nil, syscall.ECONNREFUSED
-	}
-	here, there := net.Pipe()
-	w.mu.Lock()
-	w.conns[here] = [2]string{from, to}
-	w.mu.Unlock()
-	select {
-	case p.conns <- there:
-		return here, nil
-	case <-p.ctx.Done():
-		return nil, syscall.ECONNREFUSED
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	return c, err
 }
 
 // isolate starts or ends a partition between the named nodes and all others.
@@ -112,31 +80,17 @@ func (w *world) isolate(cut bool, names ...string) {
 	for _, n := range names {
 		w.cut[n] = cut
 	}
-	close(w.moved)
-	w.moved = make(chan struct{})
-	for c, ends := range w.conns {
-		if w.cut[ends[0]] != w.cut[ends[1]] {
-			_ = c.Close()
-			delete(w.conns, c)
+	for a := range w.cut {
+		for b := range w.cut {
+			if w.cut[a] == w.cut[b] {
+				w.network.Delay(a, b, 0)
+			} else {
+				w.network.Cut(a, b)
+				w.network.Reset(a, b)
+			}
 		}
 	}
 }
-
-func (p *place) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.ctx.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *place) Close() error {
-	p.close()
-	return nil
-}
-
-func (p *place) Addr() net.Addr { return &net.UnixAddr{Name: p.address} }
 
 // await waits until a condition of a list holds.
 func await(t *testing.T, l *List, description string, holds func() bool) {

@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -36,9 +37,10 @@ const (
 	identity = "identity"
 )
 
-// A world has managers with real directories, which talk through pipes. The test plays Raft and gossip.
+// A world has managers with real directories, which talk through a network in memory. The test plays Raft and gossip.
 type world struct {
-	t *testing.T
+	t       *testing.T
+	network simnet.Network
 
 	mu    sync.Mutex // guards the fields below, and those of each peer that say so
 	state *controlv1.State
@@ -51,8 +53,7 @@ type peer struct {
 	*Manager
 	w         *world
 	name, dir string
-	conns     chan net.Conn
-	closed    chan struct{}
+	host      *simnet.Host
 	jobLock   chan struct{}
 	close     func()
 
@@ -75,15 +76,13 @@ func inWorld(t *testing.T, names string, f func(w *world)) {
 }
 
 func (w *world) start(name string) {
-	p := &peer{
-		w: w, name: name, dir: w.t.TempDir(), conns: make(chan net.Conn), closed: make(chan struct{}),
-		jobLock: make(chan struct{}, 1),
-	}
+	p := &peer{w: w, name: name, dir: w.t.TempDir(), host: w.network.Host(name), jobLock: make(chan struct{}, 1)}
+	l, _ := p.host.Listen("tcp", name)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	var err error
 	p.Manager, err = New(ctx, Config{
-		Name: name, Dir: filepath.Join(p.dir, "copies"), Listener: listener{p}, Replicas: 1,
+		Name: name, Dir: filepath.Join(p.dir, "copies"), Listener: l, Replicas: 1,
 		Jobs: p, Peers: p, Local: local{p}, Go: running.Go, Log: slog.New(slog.DiscardHandler),
 	})
 	w.must(err)
@@ -257,19 +256,10 @@ func (p *peer) Met() (names []string) {
 var errSilent = errors.New("no answer")
 
 func (p *peer) Dial(ctx context.Context, node string) (net.Conn, error) {
-	to := p.w.peer(node)
-	if to == nil {
+	if p.w.peer(node) == nil {
 		return nil, errSilent
 	}
-	near, far := net.Pipe()
-	select {
-	case to.conns <- far:
-		return near, nil
-	case <-to.closed:
-		return nil, errSilent
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	return p.host.Dial(ctx, "tcp", node)
 }
 
 func (p *peer) Transport(node string) http.RoundTripper { return transport{p.w, node} }
@@ -312,21 +302,3 @@ func (l local) CheckResume(_ context.Context, j *controlv1.Job, checkpoint uint6
 	}
 	return nil
 }
-
-type listener struct{ p *peer }
-
-func (l listener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.p.conns:
-		return c, nil
-	case <-l.p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l listener) Close() error {
-	close(l.p.closed)
-	return nil
-}
-
-func (l listener) Addr() net.Addr { return &net.UnixAddr{Name: l.p.name} }

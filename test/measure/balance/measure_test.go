@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -18,9 +19,10 @@ var (
 // tryVirtually runs a trial in virtual time, in which nodes compute and write to disks at no cost.
 func tryVirtually(t *testing.T, one trial) (r result) {
 	virtual.Test(t, func(t *testing.T) {
-		p := &pipes{}
+		n := &simnet.Network{Latency: func() time.Duration { return 100 * time.Microsecond }}
+		h := n.Host("127.0.0.1")
 		var err error
-		if r, err = one.tryOn(t.Context(), network{p.listen, p.dial}); err != nil {
+		if r, err = one.tryOn(t.Context(), network{h.Listen, h.Dial}); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute) // connections of closed nodes end

@@ -34,7 +34,7 @@ func playElastic(t *testing.T, seed uint64) {
 
 	for range 3 {
 		const latency = 5 * time.Millisecond // so that each step of a change takes time
-		w.network.slow(latency)
+		w.slowCopies(latency)
 		var changing sync.WaitGroup
 		changing.Go(w.randomChange(w.job()))
 		w.pause(60 * int(latency/time.Millisecond))

@@ -27,7 +27,7 @@ var faults = []struct {
 	{"power cut", func(w *world) { w.restart(w.any(), true) }},
 	{"lost disk", func(w *world) { // with a checkpoint that is just complete, and perhaps with the power of all nodes
 		w.calm()
-		w.network.slow(100 * time.Millisecond)
+		w.slowCopies(100 * time.Millisecond)
 		name, leave := w.catch(env.AfterPublish)
 		name = w.either(name)
 		w.kill(name, w.random.IntN(2) == 0, true)
@@ -143,8 +143,12 @@ func (w *world) pause(most int) {
 func (w *world) moment() { <-time.After(time.Duration(w.random.IntN(3000)) * time.Microsecond) }
 
 func (w *world) delay(from, to string, d time.Duration) {
-	if from != to {
-		w.network.delay(way{w.address(from), w.address(to)}, d)
+	switch {
+	case from == to:
+	case d == held:
+		w.network.Cut(w.ip(from), w.ip(to))
+	default:
+		w.network.Delay(w.ip(from), w.ip(to), d)
 	}
 }
 

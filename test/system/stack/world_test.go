@@ -14,12 +14,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/cluster/node"
+	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
 // world has the nodes of a cluster on virtual time, and a user.
@@ -27,7 +29,7 @@ type world struct {
 	t       *testing.T
 	dir     string
 	random  *rand.Rand // for the story alone
-	network *network
+	network *simnet.Network
 	user    *machine
 	client  *http.Client
 	names   []string
@@ -35,6 +37,8 @@ type world struct {
 	udp     bool    // the nodes tell of each other in datagrams
 	closing sync.WaitGroup
 	began   time.Time
+
+	copyTime atomic.Int64 // see slowCopies
 
 	mu    sync.Mutex
 	nodes map[string]*process // that run
@@ -64,15 +68,15 @@ const servers = 3
 // newWorld starts the servers of a cluster. The other nodes join later.
 func newWorld(t *testing.T, seed uint64, nodes int) *world {
 	w := &world{
-		t: t, dir: t.TempDir(), random: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(seed), began: time.Now(),
+		t: t, dir: t.TempDir(), random: rand.New(rand.NewPCG(seed, 0)), began: time.Now(),
 		rate: rate, nodes: map[string]*process{}, lives: map[string]int{}, slow: map[string]time.Duration{},
 	}
-	w.user = w.network.start("127.0.0.99:1")
+	w.network = w.newNetwork(seed)
+	w.user = w.network.Host("127.0.0.99")
 	w.client = &http.Client{Transport: &http.Transport{DialContext: w.user.Dial}, Timeout: 20 * time.Second}
 	for i := range nodes {
 		w.names = append(w.names, fmt.Sprint("n", i+1))
 	}
-	w.network.asks = func(m *machine) { w.at(m, asking) }
 	w.udp = w.random.IntN(2) == 0
 	for _, name := range w.names[:servers] {
 		w.start(name)
@@ -80,9 +84,9 @@ func newWorld(t *testing.T, seed uint64, nodes int) *world {
 	return w
 }
 
-func (w *world) address(name string) string {
-	return fmt.Sprintf("127.0.0.%s:7200", strings.TrimPrefix(name, "n"))
-}
+func (w *world) ip(name string) string { return "127.0.0." + strings.TrimPrefix(name, "n") }
+
+func (w *world) address(name string) string { return w.ip(name) + ":7200" }
 
 // home is the directory of a life of a node.
 func (w *world) home(name string, life int) string {
@@ -95,7 +99,7 @@ func (w *world) start(name string) {
 		return
 	}
 	w.say("start %s", name)
-	m := w.network.start(w.address(name))
+	m := w.network.Host(w.ip(name))
 	var join []string
 	for _, n := range w.names {
 		join = append(join, w.address(n))
@@ -131,7 +135,7 @@ func (w *world) kill(name string, silent, wipe bool) {
 		return
 	}
 	w.say("kill %s, silent %v, wiped %v", name, silent, wipe)
-	p.machine.stop(silent)
+	p.machine.Stop(silent)
 	synctest.Wait() // nobody writes
 	w.lives[name]++
 	if !wipe {
@@ -174,10 +178,10 @@ const asking = "asking"
 
 // at is called at each point of a run, on the machine of a node.
 func (w *world) at(m *machine, point string) {
-	if m.ended() {
+	if m.Stopped() {
 		return
 	}
-	name := w.names[slices.IndexFunc(w.names, func(name string) bool { return w.address(name) == m.address })]
+	name := w.names[slices.IndexFunc(w.names, func(name string) bool { return w.ip(name) == m.Name })]
 	w.mu.Lock()
 	d, t := w.slow[name], w.trap
 	if t != nil && t.point == point {
@@ -214,7 +218,7 @@ func (w *world) catch(point string) (name string, leave func()) {
 
 // revive heals the network and starts all nodes.
 func (w *world) revive() {
-	w.network.heal()
+	w.network.Heal()
 	for _, name := range w.names {
 		w.start(name)
 	}
@@ -225,7 +229,7 @@ func (w *world) calm() {
 	w.mu.Lock()
 	clear(w.slow)
 	w.mu.Unlock()
-	w.network.slow(0)
+	w.slowCopies(0)
 	w.revive()
 	w.await("all nodes are ready", func() (err error) {
 		for _, name := range w.names {
@@ -240,21 +244,21 @@ func (w *world) calm() {
 
 // end ends all nodes.
 func (w *world) end() {
-	w.network.heal()
+	w.network.Heal()
 	for _, name := range w.names {
 		if p := w.process(name); p != nil {
 			w.closing.Go(func() {
 				if err := p.Close(); err != nil {
 					w.t.Errorf("close %s: %v", name, err)
 				}
-				p.machine.stop(false)
+				p.machine.Stop(false)
 			})
 		}
 	}
-	w.network.close()
+	w.network.Close()
 	w.closing.Wait()
 	w.client.CloseIdleConnections()
-	w.user.stop(false)
+	w.user.Stop(false)
 }
 
 // voice keeps what a node logs.
