@@ -8,8 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/signal"
@@ -31,6 +29,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/objects"
 	"github.com/flyball-stream/flyball/test/kit/process"
+	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
 // The tests of checkpoints in buckets are in this module, because it has the clients of both Kafka and object stores.
@@ -171,16 +170,13 @@ func onStores(t *testing.T, test func(*trial)) {
 
 func newTrial(t *testing.T, s store) *trial {
 	x := &trial{T: t, store: s}
-	pass := httputil.NewSingleHostReverseProxy(s.EndpointURL())
-	pass.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	gateway := proxy.HTTP(t, s.EndpointURL(), func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
 		if f := x.intercept.Load(); f != nil {
 			(*f)(w, r, pass)
 			return
 		}
 		pass.ServeHTTP(w, r)
-	}))
-	t.Cleanup(gateway.Close) // after the processes have ended
+	}) // it stops after the processes
 	x.endpoint, x.port = gateway.URL, gateway.Listener.Addr().(*net.TCPAddr).Port
 
 	x.topics.Kafka.Brokers = strings.Split(os.Getenv("KAFKA_BROKERS"), ",")

@@ -110,7 +110,7 @@ func TestOpenTransaction(t *testing.T) {
 		s := &shop{topic: newTopic(t, uniqueName(), 1), sums: map[string]int{}, want: map[string][]string{}}
 		out, state, proxy := newTopic(t, uniqueName(), 2), t.TempDir(), newBrokerProxy(t)
 		flags := func(parallelism string) []string {
-			return []string{"-kafka-brokers", proxy.address, "-in", s.topic, "-out", out, "-state", state,
+			return []string{"-kafka-brokers", proxy.Address, "-in", s.topic, "-out", out, "-state", state,
 				"-interval", "300ms", "-parallelism", parallelism}
 		}
 		before, after := release.totals(t, flags("2")...), today.totals(t, flags("3")...)

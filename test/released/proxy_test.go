@@ -3,20 +3,14 @@
 package released
 
 import (
-	"bytes"
 	"encoding/binary"
-	"io"
-	"log"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/netip"
 	"net/url"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
 // A gate holds back some requests of a proxy, so that a program stays in the state in which it sends them.
@@ -86,100 +80,24 @@ const (
 
 func (r brokerRequest) key() uint16 { return binary.BigEndian.Uint16(r[4:]) }
 
-// A brokerProxy stands in front of the broker. It replaces the broker's address in responses with its own, so that
-// clients make all their connections through it.
+// A brokerProxy stands in front of the broker.
 type brokerProxy struct {
 	gate[brokerRequest]
-	address         string
-	broker          string
-	advertised, own []byte // host and port as responses have them
-
-	mu          sync.Mutex
-	connections []net.Conn
+	*proxy.Proxy
 }
 
 func newBrokerProxy(t *testing.T) *brokerProxy {
 	t.Helper()
-	host, port, err := net.SplitHostPort(broker(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	number, err := strconv.Atoi(port)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		t.Fatalf("a proxy needs the broker on this machine: %v", err)
-	}
-	p := &brokerProxy{address: l.Addr().String(), broker: broker(t)}
-	p.advertised = binary.BigEndian.AppendUint32([]byte(host), uint32(number))
-	p.own = binary.BigEndian.AppendUint32([]byte(host), uint32(netip.MustParseAddrPort(p.address).Port()))
-
-	t.Cleanup(func() {
-		_ = l.Close()
-		p.disconnect()
-	})
-	go func() {
-		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			go p.serve(c)
-		}
-	}()
+	p := &brokerProxy{}
+	p.Proxy = proxy.GatedKafka(t, broker(t), func(request []byte) bool { return p.passes(request) })
+	t.Cleanup(p.disconnect)
 	return p
 }
 
 // disconnect closes all connections and then drops the held requests, so that no request of a killed program passes.
 func (p *brokerProxy) disconnect() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, c := range p.connections {
-		_ = c.Close()
-	}
-	p.connections = nil
+	p.Block(false)
 	p.drop()
-}
-
-func (p *brokerProxy) serve(client net.Conn) {
-	defer client.Close()
-	server, err := net.Dial("tcp", p.broker)
-	if err != nil {
-		return // the client reports it
-	}
-	defer server.Close()
-	p.mu.Lock()
-	p.connections = append(p.connections, client, server)
-	p.mu.Unlock()
-
-	go func() {
-		defer client.Close()
-		relay(client, server, func(response []byte) []byte { return bytes.ReplaceAll(response, p.advertised, p.own) })
-	}()
-	relay(server, client, func(request []byte) []byte {
-		if !p.passes(request) {
-			return nil
-		}
-		return request
-	})
-}
-
-// relay copies messages of Kafka's protocol until a connection ends or edit returns nil.
-func relay(to io.Writer, from io.Reader, edit func([]byte) []byte) {
-	for {
-		message := make([]byte, 4)
-		if _, err := io.ReadFull(from, message); err != nil {
-			return
-		}
-		message = append(message, make([]byte, binary.BigEndian.Uint32(message))...)
-		if _, err := io.ReadFull(from, message[4:]); err != nil {
-			return
-		}
-		if message = edit(message); message == nil {
-			return
-		}
-		if _, err := to.Write(message); err != nil {
-			return
-		}
-	}
 }
 
 // A storeRequest describes a request of S3's protocol.
@@ -224,11 +142,8 @@ func newStoreProxy(t *testing.T) *storeProxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forward := httputil.NewSingleHostReverseProxy(target) // it keeps the header Host, which is signed
-	forward.ErrorLog = log.New(io.Discard, "", 0)         // killed programs leave requests unfinished
-
 	p := &storeProxy{}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	p.url = proxy.HTTP(t, target, func(w http.ResponseWriter, q *http.Request, pass http.Handler) {
 		r := describe(q)
 		if !p.passes(r) {
 			panic(http.ErrAbortHandler)
@@ -236,13 +151,9 @@ func newStoreProxy(t *testing.T) *storeProxy {
 		p.mu.Lock()
 		p.delivered = append(p.delivered, r)
 		p.mu.Unlock()
-		forward.ServeHTTP(w, q)
-	}))
-	p.url = server.URL
-	t.Cleanup(func() {
-		p.drop()
-		server.Close()
-	})
+		pass.ServeHTTP(w, q)
+	}).URL
+	t.Cleanup(p.drop)
 	return p
 }
 

@@ -178,7 +178,7 @@ func stopSender(t *testing.T, r route, release version, proxy *brokerProxy) int 
 	t.Helper()
 	address := freeAddress(t)
 	proxy.hold(func(q brokerRequest) bool { return q.key() == produceKey && len(q) > chunkSize })
-	p := r.up(t, release, "-kafka-brokers", proxy.address, "-interval", "5m", "-http", address).start(t)
+	p := r.up(t, release, "-kafka-brokers", proxy.Address, "-interval", "5m", "-http", address).start(t)
 	p.await(t, "the first chunk", proxy.isHolding)
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -205,7 +205,7 @@ func stopSender(t *testing.T, r route, release version, proxy *brokerProxy) int 
 func resumeSender(t *testing.T, r route, proxy *brokerProxy, sent int) int {
 	t.Helper()
 	address, rest := freeAddress(t), float64(len(r.content)-sent*chunkSize)
-	p := r.up(t, today, "-kafka-brokers", proxy.address, "-http", address).start(t)
+	p := r.up(t, today, "-kafka-brokers", proxy.Address, "-http", address).start(t)
 	p.await(t, "the end of the file", func() bool {
 		return measured(address, "flyball_step_events_total", `event="files"`) > 0
 	})

@@ -61,8 +61,8 @@ type lopsided struct{ proxies }
 func (l lopsided) faults() map[string]func(int) func() {
 	all := l.proxies.faults()
 	all["unreachable"] = func(i int) func() {
-		l.proxies[i].block(true)
-		return func() { l.proxies[i].block(false) }
+		l.proxies[i].Block(true)
+		return func() { l.proxies[i].Block(false) }
 	}
 	return all
 }

@@ -3,10 +3,9 @@
 package e2e
 
 import (
-	"io"
-	"net"
-	"sync"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
 // A network connects the nodes of a cluster, which are numbered, and can fail.
@@ -24,110 +23,29 @@ type network interface {
 }
 
 // proxies is a network in which all connections to a node go through a proxy in the test.
-type proxies []*proxy
+type proxies []*proxy.Proxy
 
 func newProxies(t *testing.T, n int) (all proxies) {
 	for range n {
-		all = append(all, newProxy(t))
+		all = append(all, proxy.New(t, ""))
 	}
 	return all
 }
 
 func (p proxies) listenOn(int) (string, []string)    { return "127.0.0.1:0", nil }
-func (p proxies) setListening(i int, address string) { p[i].setTarget(address) }
-func (p proxies) peerAddress(i int) string           { return p[i].address }
-func (p proxies) testAddress(i int) string           { return p[i].target() }
+func (p proxies) setListening(i int, address string) { p[i].SetServer(address) }
+func (p proxies) peerAddress(i int) string           { return p[i].Address }
+func (p proxies) testAddress(i int) string           { return p[i].Server() }
 
 // faults has one fault, which separates all nodes from each other.
 func (p proxies) faults() map[string]func(int) func() {
 	block := func(blocked bool) {
 		for _, one := range p {
-			one.block(blocked)
+			one.Block(blocked)
 		}
 	}
 	return map[string]func(int) func(){"cut off": func(int) func() {
 		block(true)
 		return func() { block(false) }
 	}}
-}
-
-// A proxy forwards connections to a node.
-type proxy struct {
-	address string
-
-	mu      sync.Mutex
-	to      string // address of the node
-	blocked bool
-	conns   map[net.Conn]bool
-}
-
-func newProxy(t *testing.T) *proxy {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() })
-	p := &proxy{address: l.Addr().String(), conns: map[net.Conn]bool{}}
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go p.forward(c)
-		}
-	}()
-	return p
-}
-
-func (p *proxy) setTarget(to string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.to = to
-}
-
-func (p *proxy) target() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.to
-}
-
-// block closes all connections. It refuses new ones if blocked is set.
-func (p *proxy) block(blocked bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.blocked = blocked
-	for c := range p.conns {
-		_ = c.Close()
-		delete(p.conns, c)
-	}
-}
-
-// add registers a connection, so that block closes it. It returns false if the proxy is blocked.
-func (p *proxy) add(c net.Conn) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.blocked {
-		return false
-	}
-	p.conns[c] = true
-	return true
-}
-
-// forward copies bytes between a connection and the node until one of them closes.
-func (p *proxy) forward(c net.Conn) {
-	defer c.Close()
-	to, err := net.Dial("tcp", p.target())
-	if err != nil {
-		return
-	}
-	defer to.Close()
-	if !p.add(c) || !p.add(to) {
-		return
-	}
-	go func() {
-		_, _ = io.Copy(to, c)
-		_ = to.Close()
-	}()
-	_, _ = io.Copy(c, to)
 }

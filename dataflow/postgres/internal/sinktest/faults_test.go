@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -24,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
 var (
@@ -39,18 +39,8 @@ type relay struct {
 
 // newRelay calls interfere in place of sending the first COMMIT to the server.
 func newRelay(t *testing.T, db pgtest.DB, interfere func(client, server net.Conn, commit []byte)) *relay {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { l.Close() })
-	r := &relay{Database: via(db, l.Addr().String())}
-	serve := func(client net.Conn) {
-		defer client.Close()
-		server, err := net.Dial("tcp", hostOf(db))
-		if err != nil {
-			return
-		}
-		defer server.Close()
-		go io.Copy(client, server)
+	r := &relay{}
+	p := proxy.Intercept(t, hostOf(db), func(client, server net.Conn) {
 		for buffer := make([]byte, 1<<16); ; {
 			n, err := client.Read(buffer)
 			if bytes.HasSuffix(buffer[:n], []byte("COMMIT\x00")) && !r.used.Swap(true) {
@@ -61,12 +51,8 @@ func newRelay(t *testing.T, db pgtest.DB, interfere func(client, server net.Conn
 				return
 			}
 		}
-	}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			go serve(client)
-		}
-	}()
+	})
+	r.Database = via(db, p.Address)
 	return r
 }
 
