@@ -1,14 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
+	"go/build"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -23,34 +20,21 @@ func (c command) String() string { return strings.Join(c, " ") }
 
 func (c command) isTest() bool { return len(c) >= 2 && c[0] == "go" && c[1] == "test" }
 
-// value returns the value of a flag, in either of its forms, or "".
-func (c command) value(flag string) string {
+// value returns the value of a flag, in either of its forms, or "". As for the go command, the last one counts.
+func (c command) value(flag string) (value string) {
 	for i, arg := range c {
 		if v, ok := strings.CutPrefix(arg, flag+"="); ok {
-			return v
-		}
-		if arg == flag && i+1 < len(c) {
-			return c[i+1]
-		}
-	}
-	return ""
-}
-
-// split separates the patterns of packages, which are relative paths, from the rest of a go test.
-func (c command) split() (patterns []string, rest command) {
-	for i, arg := range c {
-		if (arg == "." || strings.HasPrefix(arg, "./")) && c[i-1] != "-C" {
-			patterns = append(patterns, arg)
-		} else {
-			rest = append(rest, arg)
+			value = v
+		} else if i > 0 && c[i-1] == flag {
+			value = arg
 		}
 	}
-	return patterns, rest
+	return value
 }
 
-// withArguments returns a go test with more arguments. They precede all others except -C, which must be the first.
-// Packages have to precede the flags of the test binary.
-func (c command) withArguments(args ...string) command {
+// with returns a go test with more arguments. They precede all others except -C, which must be the first. Packages
+// have to precede the flags of the test binary.
+func (c command) with(args ...string) command {
 	at := 2
 	if len(c) > 3 && c[at] == "-C" {
 		at += 2
@@ -58,36 +42,58 @@ func (c command) withArguments(args ...string) command {
 	return slices.Concat(c[:at], args, c[at:])
 }
 
-// expand returns the commands that run for c. One -run for all packages would also select tests that have the name of a
-// tagged test in another package.
-func (c command) expand(ctx context.Context) (all []command, err error) {
-	tags := c.value("-tags")
-	if !c.isTest() || tags == "" || c.value("-run") != "" {
-		return []command{c}, nil
-	}
-	patterns, rest := c.split()
-	tagged, err := list(ctx, c.value("-C"), tags, patterns)
-	if err != nil {
-		return nil, err
-	}
-	plain, err := list(ctx, c.value("-C"), "", patterns)
-	if err != nil {
-		return nil, err
-	}
-	untagged := map[string]bool{}
-	for _, p := range plain {
-		for _, file := range p.testFiles() {
-			untagged[file] = true
+// checking is the tag that turns checks on, and selects no tests.
+const checking = "invariants"
+
+// plan returns the commands that run for the arguments.
+func plan(ctx context.Context, lines []string) (all []command, err error) {
+	for _, line := range lines {
+		c := command(strings.Fields(line))
+		switch tags := c.value("-tags"); {
+		case len(c) == 0:
+			return nil, fmt.Errorf("command %q is empty", line)
+		case !c.isTest() || tags == "" || tags == checking || c.value("-run") != "":
+			all = append(all, c)
+		default:
+			some, err := c.byPackage(ctx, tags)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", c, err)
+			}
+			all = append(all, some...)
 		}
 	}
+	return all, nil
+}
 
-	for _, p := range tagged {
-		names, err := testsIn(slices.DeleteFunc(p.testFiles(), func(file string) bool { return untagged[file] }))
+// byPackage returns a command for each package with tests that the tags add. One -run for all packages would also
+// select tests that have the name of a tagged test in another package.
+func (c command) byPackage(ctx context.Context, tags string) (all []command, err error) {
+	const format = "{{.ImportPath}}\t{{.Dir}}\t{{join .TestGoFiles ` `}} {{join .XTestGoFiles ` `}}"
+	list, rest := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-f", format, "-tags", tags), command{}
+	list.Dir, list.Stderr = c.value("-C"), os.Stderr
+	for i, arg := range c {
+		if (arg == "." || strings.HasPrefix(arg, "./")) && c[i-1] != "-C" {
+			list.Args = append(list.Args, arg)
+		} else {
+			rest = append(rest, arg)
+		}
+	}
+	packages, err := list.Output()
+	if err != nil {
+		return nil, fmt.Errorf("list packages: %w", err)
+	}
+
+	for line := range strings.Lines(string(packages)) {
+		p := strings.Split(line, "\t")
+		if p[1] == "" {
+			return nil, fmt.Errorf("list packages: %s is not a package", p[0])
+		}
+		names, err := taggedTests(p[1], strings.Fields(p[2]))
 		if err != nil {
 			return nil, err
 		}
 		if len(names) > 0 {
-			all = append(all, rest.withArguments("-run", "^("+strings.Join(names, "|")+")$", p.ImportPath))
+			all = append(all, rest.with("-run", "^("+strings.Join(names, "|")+")$", p[0]))
 		}
 	}
 	if len(all) == 0 {
@@ -96,59 +102,21 @@ func (c command) expand(ctx context.Context) (all []command, err error) {
 	return all, nil
 }
 
-// listed is a package as go list describes it.
-type listed struct {
-	ImportPath, Dir           string
-	TestGoFiles, XTestGoFiles []string
-}
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)(?:[A-Z0-9_]\w*)?)\(`)
 
-func (p listed) testFiles() (paths []string) {
-	for _, name := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
-		paths = append(paths, filepath.Join(p.Dir, name))
-	}
-	return paths
-}
-
-// list returns the packages that match the patterns. It leaves their errors to go test, because without the tags a
-// package may have no files.
-func list(ctx context.Context, dir, tags string, patterns []string) (all []listed, err error) {
-	args := []string{"list", "-e", "-find", "-json=ImportPath,Dir,TestGoFiles,XTestGoFiles", "-tags=" + tags}
-	cmd := exec.CommandContext(ctx, "go", append(args, patterns...)...)
-	cmd.Dir = dir
-	out, err := cmd.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return nil, fmt.Errorf("list packages: %w: %s", err, exit.Stderr)
-	} else if err != nil {
-		return nil, fmt.Errorf("list packages: %w", err)
-	}
-	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var p listed
-		if err := d.Decode(&p); err != nil {
-			return nil, fmt.Errorf("list packages: %w", err)
-		}
-		if p.Dir == "" {
-			return nil, fmt.Errorf("list packages: %s is not a package", p.ImportPath)
-		}
-		all = append(all, p)
-	}
-	return all, nil
-}
-
-var testFunction = regexp.MustCompile(`^(Test|Fuzz|Example)(\P{Ll}|$)`)
-
-// testsIn returns the names of the tests, fuzz targets and examples that the files declare.
-func testsIn(files []string) (names []string, err error) {
+// taggedTests returns the tests, fuzz targets and examples in those files of a directory that need a tag.
+func taggedTests(dir string, files []string) (names []string, err error) {
+	plain := build.Default
+	plain.BuildTags = []string{checking}
 	for _, file := range files {
-		syntax, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return nil, err
-		}
-		for _, decl := range syntax.Decls {
-			f, ok := decl.(*ast.FuncDecl)
-			if ok && f.Recv == nil && f.Name.Name != "TestMain" && testFunction.MatchString(f.Name.Name) {
-				names = append(names, f.Name.Name)
+		needsNone, failed := plain.MatchFile(dir, file)
+		text, unread := os.ReadFile(filepath.Join(dir, file))
+		err = errors.Join(err, failed, unread)
+		for _, m := range testFunction.FindAllStringSubmatch(string(text), -1) {
+			if !needsNone && m[1] != "TestMain" {
+				names = append(names, m[1])
 			}
 		}
 	}
-	return names, nil
+	return names, err
 }

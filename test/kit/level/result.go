@@ -1,13 +1,18 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
+	"log"
+	"maps"
 	"os"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,13 +26,20 @@ type result struct {
 	Problems []string
 }
 
+func (r *result) problem(format string, args ...any) {
+	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
+}
+
 // A test is a run of a test or a subtest.
 type test struct {
 	Package string // its directory in the repository
 	Name    string
-	Outcome string // pass, fail or skip
+	Outcome string
 	Seconds float64
 }
+
+// Outcomes are the actions of go test -json that end a test or a package.
+const pass, fail, skip = "pass", "fail", "skip"
 
 func (t test) String() string { return t.Package + "." + t.Name }
 
@@ -37,87 +49,229 @@ func (t test) top() string {
 	return name
 }
 
-func (r *result) problem(format string, args ...any) {
-	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
-}
-
-// counts are numbers of tests and subtests.
-type counts struct{ passed, failed, skipped int }
-
-func count(tests []test) counts {
+func count(tests []test) string {
 	n := map[string]int{}
 	for _, t := range tests {
 		n[t.Outcome]++
 	}
-	return counts{n[pass], n[fail], n[skip]}
+	return fmt.Sprintf("%d passed, %d failed, %d skipped", n[pass], n[fail], n[skip])
 }
 
-func (n counts) String() string {
-	return fmt.Sprintf("%d passed, %d failed, %d skipped", n.passed, n.failed, n.skipped)
+// A watcher collects the result of one command, and prints what needs attention.
+type watcher struct {
+	result
+	out *log.Logger
+	// logs has the output of unfinished tests, by package and test. The package's own output has the name "".
+	logs map[string]map[string][]byte
 }
 
-// duration returns seconds as a whole number of them.
-func duration(seconds float64) time.Duration {
-	return time.Duration(seconds * float64(time.Second)).Round(time.Second)
+// framing matches the lines that say which test prints the next ones.
+var framing = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
+
+// watch reads events of go test -json up to an error, which it returns. It passes on all other lines.
+func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err error) {
+	w := watcher{result{Level: level}, out, map[string]map[string][]byte{}}
+	for err == nil {
+		var line []byte
+		var e struct {
+			Action, Package, Test, Output string
+			Elapsed                       float64
+		}
+		if line, err = lines.ReadBytes('\n'); json.Unmarshal(line, &e) != nil || e.Action == "" {
+			e.Action, e.Output = "build-output", string(line)
+		}
+		pkg := strings.TrimPrefix(e.Package, "github.com/flyball-stream/flyball/")
+		if pkg != "" && w.logs[pkg] == nil {
+			w.logs[pkg] = map[string][]byte{}
+		}
+		switch logs := w.logs[pkg]; {
+		case e.Action == "build-output" && e.Output != "":
+			out.Print(e.Output)
+		case e.Action == "run":
+			logs[e.Test] = nil
+		case e.Action == "output" && !framing.MatchString(e.Output):
+			if _, runs := logs[e.Test]; !runs { // output of a test's goroutines may follow its end
+				e.Test = ""
+			}
+			logs[e.Test] = append(logs[e.Test], e.Output...)
+		case e.Action != pass && e.Action != fail && e.Action != skip:
+		case e.Test != "":
+			w.endTest(test{pkg, e.Test, e.Action, e.Elapsed})
+		default:
+			w.endPackage(pkg, e.Action, e.Elapsed)
+		}
+	}
+	for _, pkg := range slices.Sorted(maps.Keys(w.logs)) {
+		w.endPackage(pkg, fail, 0)
+	}
+	return w.result, err
+}
+
+func (w *watcher) endTest(t test) {
+	logs := w.logs[t.Package]
+	text := logs[t.Name]
+	delete(logs, t.Name)
+	w.Tests = append(w.Tests, t)
+
+	switch at := bytes.Index(text, []byte("panic: test timed out")); {
+	case t.Outcome == fail:
+		w.problem("%s failed", t)
+		w.out.Printf("=== %s\n%s", t, text)
+	case t.Outcome == skip && !maySkip(w.Level, t, string(text)):
+		w.problem("%s was skipped; let it run, or give the reason in test/kit/level/skips.go", t)
+		w.out.Printf("=== %s\n%s", t, text)
+	case at >= 0: // the stacks count as output of the test that has ended last, and its end is reported after them
+		logs[""] = append(logs[""], text[at:]...)
+	}
+}
+
+// endPackage prints the line of a package. Tests without an end were cut off by a panic, a timeout or an exit.
+func (w *watcher) endPackage(pkg, outcome string, seconds float64) {
+	own := w.logs[pkg][""]
+	delete(w.logs[pkg], "")
+	for _, name := range slices.Sorted(maps.Keys(w.logs[pkg])) {
+		w.endTest(test{pkg, name, fail, 0})
+	}
+	delete(w.logs, pkg)
+
+	tests := slices.DeleteFunc(slices.Clone(w.Tests), func(t test) bool { return t.Package != pkg })
+	failed := slices.ContainsFunc(tests, func(t test) bool { return t.Outcome == fail })
+	if outcome == fail && !failed {
+		w.problem("%s failed outside its tests", pkg)
+	}
+	if outcome == fail || failed {
+		w.out.Printf("%sFAIL  %-40s %6.1fs  %s", own, pkg, seconds, count(tests))
+	} else if outcome == pass {
+		w.out.Printf("ok    %-40s %6.1fs  %s", pkg, seconds, count(tests))
+	}
 }
 
 // slowest returns the n test functions that took longest. The time of a function does not include its parallel
 // subtests, so it counts as at least that of each subtest.
 func (r *result) slowest(n int) (all []test) {
-	tests := slices.Clone(r.Tests)
-	slices.SortStableFunc(tests, func(a, b test) int { return cmp.Compare(b.Seconds, a.Seconds) })
 	seen := map[string]bool{}
-	for _, t := range tests {
-		t.Name = t.top()
-		if len(all) < n && !seen[t.String()] {
+	slower := func(a, b test) int { return cmp.Compare(b.Seconds, a.Seconds) }
+	for _, t := range slices.SortedStableFunc(slices.Values(r.Tests), slower) {
+		if t.Name = t.top(); len(all) < n && !seen[t.String()] {
 			all, seen[t.String()] = append(all, t), true
 		}
 	}
 	return all
 }
 
-// print prints the time, the slowest tests, the problems and the numbers of tests.
-func (r *result) print(out io.Writer) {
-	fmt.Fprintf(out, "\n%s took %v\n", r.Level, duration(r.Seconds))
-	for _, t := range r.slowest(10) {
-		fmt.Fprintf(out, "%8.1fs  %s\n", t.Seconds, t)
-	}
-	r.printProblems(out)
-	if len(r.Tests) > 0 {
-		fmt.Fprintf(out, "%s: %s\n", r.Level, count(r.Tests))
-	}
-}
+func (r *result) duration() time.Duration { return time.Duration(r.Seconds+0.5) * time.Second }
 
-func (r *result) printProblems(out io.Writer) {
+// print prints the time, the slowest tests, the problems and the numbers of tests.
+func (r *result) print(out *log.Logger) {
+	out.Printf("\n%s took %v", r.Level, r.duration())
+	for _, t := range r.slowest(10) {
+		out.Printf("%8.1fs  %s", t.Seconds, t)
+	}
 	for _, p := range r.Problems {
-		fmt.Fprintf(out, "FAIL  %s: %s\n", r.Level, p)
+		out.Printf("FAIL  %s: %s", r.Level, p)
+	}
+	if len(r.Tests) > 0 {
+		out.Printf("%s: %s", r.Level, count(r.Tests))
 	}
 }
 
 // appendTo adds the result to a file, as a line of JSON.
-func (r *result) appendTo(path string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
-	if err == nil {
-		err = errors.Join(json.NewEncoder(f).Encode(r), f.Close())
-	}
+func (r *result) appendTo(file string) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	if err != nil {
-		return fmt.Errorf("record the result: %w", err)
+		return err
 	}
-	return nil
+	return errors.Join(json.NewEncoder(f).Encode(r), f.Close())
 }
 
-// readResults returns the results in a file.
-func readResults(path string) (all []result, err error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read results: %w", err)
-	}
+func readResults(file string) (all []result, err error) {
+	text, err := os.ReadFile(file)
 	for line := range bytes.Lines(text) {
-		var r result
-		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, fmt.Errorf("read results: %s: %w", path, err)
+		all = append(all, result{})
+		if err := json.Unmarshal(line, &all[len(all)-1]); err != nil {
+			return nil, fmt.Errorf("read %s: %w", file, err)
 		}
-		all = append(all, r)
 	}
-	return all, nil
+	return all, err
+}
+
+// pages are those that name the tests of invariants. One of them may be missing.
+var pages = []string{"test/INVARIANTS.md", "ARCHITECTURE.md"}
+
+// summarize prints and judges the results in a file. Its last line has the numbers of all tests.
+func summarize(out *log.Logger, file string) (passed bool, err error) {
+	levels, err := readResults(file)
+	if err != nil {
+		return false, err
+	}
+	all, proven, named := result{}, map[string]bool{}, 0
+	for _, r := range levels {
+		out.Printf("%-12s %8v  %s", r.Level, r.duration(), count(r.Tests))
+		all.Seconds, all.Tests = all.Seconds+r.Seconds, append(all.Tests, r.Tests...)
+		for _, p := range r.Problems {
+			all.problem("%s: %s", r.Level, p)
+		}
+		r.addProven(proven)
+	}
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
+		for _, name := range namedTests(string(text)) {
+			if named++; !proven[name] {
+				all.problem("all: %s names %s, which has passed in no level", page, name)
+			}
+		}
+	}
+	if named == 0 {
+		return false, fmt.Errorf("none of %s names a test; run level in the root of the repository", pages)
+	}
+
+	out.Printf("%-12s %8v", "all", all.duration())
+	for _, p := range all.Problems {
+		out.Print("FAIL  ", p)
+	}
+	out.Print(count(all.Tests))
+	return len(all.Problems) == 0, nil
+}
+
+// addProven adds the test functions that have passed, and their packages. A test whose subtests were all skipped has
+// shown nothing.
+func (r *result) addProven(to map[string]bool) {
+	parents := map[string]bool{}
+	for _, t := range r.Tests {
+		for name := path.Dir(t.Name); name != "." && name != "/"; name = path.Dir(name) {
+			parents[t.Package+"."+name] = true
+		}
+	}
+	for _, t := range r.Tests {
+		if t.Outcome == pass && !parents[t.String()] {
+			to[t.Package], to[t.Package+"."+t.top()] = true, true
+		}
+	}
+}
+
+var (
+	codeSpan  = regexp.MustCompile("`[^`]+`")
+	testName  = regexp.MustCompile(`[\w/]+\.(Test|Fuzz)[A-Z_]\w*`)
+	directory = regexp.MustCompile("`([a-z0-9/-]+)`")
+)
+
+// namedTests returns the tests that a page of Markdown names, sorted. A name is the directory of a package, a dot and
+// a test or fuzz target. In a table whose last column is "tests", a directory alone stands for its package.
+func namedTests(page string) (names []string) {
+	inTable := false
+	for line := range strings.Lines(page) {
+		names = append(names, testName.FindAllString(strings.Join(codeSpan.FindAllString(line, -1), ""), -1)...)
+		row, isRow := strings.CutSuffix(strings.TrimSpace(line), "|")
+		last := strings.TrimSpace(row[strings.LastIndex(row, "|")+1:])
+		if inTable = isRow && (inTable || last == "tests"); inTable {
+			for _, m := range directory.FindAllStringSubmatch(last, -1) {
+				names = append(names, m[1])
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

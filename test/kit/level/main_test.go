@@ -31,6 +31,8 @@ func TestVerdicts(t *testing.T) {
 		{"no test", "test", suite + "-run TestNone ./good", false, []string{"no test has run"}},
 		{"unknown flag", "test", suite + "./good -none", false, []string{"flag provided but not defined"}},
 		{"tag", "system", suite + "-tags dear ./...", true, []string{"suite/tagged.FuzzDear", "system: 2 passed"}},
+		{"invariants", "race", suite + "-tags invariants ./good", true, []string{"race: 5 passed"}},
+		{"tag and invariants", "system", suite + "-tags dear,invariants ./...", true, []string{"system: 2 passed"}},
 		{"program", "lint", "echo fine", true, []string{"fine\n"}},
 		{"failed program", "lint", "false", false, []string{"false: exit status 1"}},
 		{"missing program", "lint", "./none", false, []string{"no such file"}},

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,10 +31,11 @@ func TestSummary(t *testing.T) {
 		{"failed level", []result{{Level: "lint", Problems: []string{"no"}}, {Tests: []test{a, c}}}, "FAIL  lint: no",
 			"2 passed, 0 failed, 0 skipped"},
 	}
-	for _, tt := range tests {
+	for i, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
-			if err := os.WriteFile(architecture, []byte(page), 0o666); err != nil {
+			err := errors.Join(os.Mkdir("test", 0o777), os.WriteFile(pages[i%len(pages)], []byte(page), 0o666))
+			if err != nil {
 				t.Fatal(err)
 			}
 			for _, r := range tt.levels {
@@ -48,6 +51,15 @@ func TestSummary(t *testing.T) {
 					passed, err, &out, tt.want, tt.last)
 			}
 		})
+	}
+}
+
+func TestNamedTests(t *testing.T) {
+	const page = "See `a.TestText`, `a.BenchmarkOther` and `test/check`.\n\n" +
+		"| invariant | tests |\n|---|---|\n| **Part** | |\n| `why` answers | `a/b.FuzzB`, `a/c`, `a.TestText` |\n\n" +
+		"| word | meaning |\n|---|---|\n| job | `actors` runs it |\n"
+	if got, want := namedTests(page), []string{"a.TestText", "a/b.FuzzB", "a/c"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
