@@ -10,10 +10,9 @@
 //   - [Run] runs a complete flow on the engine. [FromSlice] and [Collect] add a
 //     source and a sink in memory. [FailAt] injects a failure. [RunExample] runs a
 //     flow in an Example, which has no testing.T.
-//   - [TestSource], [TestGrowing], [TestOrder], [TestSink], [TestRewind] and
-//     [TestState] are conformance tests for your implementations of these
-//     interfaces. The file docs/connectors.md explains how to write sources and
-//     sinks.
+//   - [TestSource], [TestGrowing], [TestOrder], [TestSink] and [TestRewind] are
+//     conformance tests for your sources and sinks. The file docs/connectors.md
+//     explains how to write these.
 //
 // A stage is a function that takes streams and passes its output to [Expect]:
 //

@@ -5,7 +5,6 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
-	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
 func TestSliceSource(t *testing.T) {
@@ -26,5 +25,3 @@ func TestCollected(t *testing.T) {
 	}
 	dataflowtest.TestSink(t, place, func(i int) int { return i })
 }
-
-func TestMemoryBackend(t *testing.T) { dataflowtest.TestState(t, state.NewBackend) }

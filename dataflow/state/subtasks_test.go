@@ -1,4 +1,4 @@
-package dataflowtest
+package state
 
 import (
 	"fmt"
@@ -10,18 +10,15 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
-	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// TestState tests the tables of a [state.Backend]. Open returns a backend, in which the test opens tables with
-// [state.Open]. It compares the tables with Go maps through random changes, through captures that complete, that are
-// aborted, or whose entries change while they are written, and through crashes. Restores use other numbers of subtasks,
-// and key groups move between the subtasks. Each subtest uses one seed.
-func TestState(t *testing.T, open func(state.Config) *state.Backend) {
-	t.Helper()
+// TestMemoryBackend compares two tables in several backends with Go maps through random changes, through captures that
+// complete, that are aborted, or whose entries change while they are written, and through crashes. Restores use other
+// numbers of subtasks, and key groups move between the subtasks.
+func TestMemoryBackend(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			x := newStateTest(t, open, seed)
+			x := newStateTest(t, seed)
 			for range 400 {
 				x.act()
 			}
@@ -53,37 +50,41 @@ func (c contents) clone() contents {
 	return d
 }
 
+// durables has the checkpoints of several tables, by name.
+type durables map[string]*durable
+
+func (d durables) Schema(state string) (Schema, bool) { return d[state].Schema(state) }
+
+func (d durables) Each(state string, f func(Stored) error) error { return d[state].Each(state, f) }
+
 // subtask is one backend with its tables.
 type subtask struct {
-	b      *state.Backend
-	counts *state.Keyed[string, int64]
-	words  *state.Keyed[int32, []string]
-	blocks *capture // of the capture in progress
+	b      *Backend
+	counts *Keyed[string, int64]
+	words  *Keyed[int32, []string]
+	blocks *tray // of the capture in progress
 }
 
 // stateTest makes the same changes to the tables of some subtasks and to maps.
 type stateTest struct {
 	t      *testing.T
 	r      *rand.Rand
-	new    func(state.Config) *state.Backend
 	groups int
 	tasks  []*subtask
 	owners []int // from key group to index in tasks
 
 	want, frozen, saved contents // now, in the capture in progress, and in the store
-	store               *stateStore
+	store               durables
 	capturing           bool
 
 	hashText func(string) uint64
 	hashInt  func(int32) uint64
 }
 
-func newStateTest(
-	t *testing.T, open func(state.Config) *state.Backend, seed uint64,
-) *stateTest {
+func newStateTest(t *testing.T, seed uint64) *stateTest {
 	x := &stateTest{
-		t: t, r: rand.New(rand.NewPCG(seed, 1)), new: open, want: newContents(),
-		saved: newContents(), store: newStateStore(),
+		t: t, r: rand.New(rand.NewPCG(seed, 1)), want: newContents(),
+		saved: newContents(), store: durables{countsTable: {}, wordsTable: {}},
 	}
 	x.groups = 1 << x.r.IntN(5)
 	var err error
@@ -98,7 +99,7 @@ func newStateTest(
 }
 
 // restore starts a random number of subtasks, which own random key groups.
-func (x *stateTest) restore(from state.Restore) {
+func (x *stateTest) restore(from Restore) {
 	x.t.Helper()
 	x.tasks = nil
 	x.owners = make([]int, x.groups)
@@ -108,22 +109,22 @@ func (x *stateTest) restore(from state.Restore) {
 		x.owners[g], owned[i] = i, append(owned[i], g)
 	}
 	for _, groups := range owned {
-		x.tasks = append(x.tasks, x.open(state.Config{
+		x.tasks = append(x.tasks, x.open(Config{
 			Step: "step", Groups: x.groups, Owned: groups, Restore: from,
 		}))
 	}
 	x.check()
 }
 
-func (x *stateTest) open(cfg state.Config) *subtask {
+func (x *stateTest) open(cfg Config) *subtask {
 	x.t.Helper()
-	s := &subtask{b: x.new(cfg)}
+	s := &subtask{b: NewBackend(cfg)}
 	var err error
-	s.counts, err = state.Open(s.b, state.Spec[string, int64]{Name: countsTable})
+	s.counts, err = Open(s.b, Spec[string, int64]{Name: countsTable})
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	s.words, err = state.Open(s.b, state.Spec[int32, []string]{Name: wordsTable})
+	s.words, err = Open(s.b, Spec[int32, []string]{Name: wordsTable})
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -132,7 +133,7 @@ func (x *stateTest) open(cfg state.Config) *subtask {
 
 // owner returns the subtask that owns the key group of a hash.
 func (x *stateTest) owner(hash uint64) *subtask {
-	return x.tasks[x.owners[state.GroupOf(hash, uint64(x.groups))]]
+	return x.tasks[x.owners[GroupOf(hash, uint64(x.groups))]]
 }
 
 // move hands a random key group to a random subtask, half of the time as bytes. The capture in progress, if there is
@@ -142,12 +143,12 @@ func (x *stateTest) move() {
 	group := x.r.IntN(x.groups)
 	from, to := x.owners[group], x.r.IntN(len(x.tasks))
 	err := x.tasks[from].b.EncodeGroups([]int{group})
-	var d *state.Detached
+	var d *Detached
 	if err == nil {
 		d, err = x.tasks[from].b.Detach([]int{group})
 	}
 	if err == nil && x.r.IntN(2) == 0 {
-		var e *state.Encoded
+		var e *Encoded
 		if e, err = d.Encode(); err == nil {
 			d, err = x.tasks[to].b.Decode(e, nil)
 		}
@@ -253,7 +254,7 @@ func (x *stateTest) capture() {
 	x.capturing, x.frozen = true, x.want.clone()
 	full := x.r.IntN(10) == 0
 	for _, s := range x.tasks {
-		s.blocks = &capture{}
+		s.blocks = &tray{}
 		if err := s.b.Capture(s.blocks, full); err != nil {
 			x.t.Fatal(err)
 		}
@@ -287,7 +288,11 @@ func (x *stateTest) checkpoint() {
 	}
 	x.change()
 	for _, s := range x.tasks {
-		x.store = x.store.withBlocks(s.blocks.blocks, s.b.Schemas())
+		for _, schema := range s.b.Schemas() {
+			d, isOther := x.store[schema.State], func(b Block) bool { return b.State != schema.State }
+			d.schema = schema
+			d.publish(slices.DeleteFunc(slices.Clone(s.blocks.blocks), isOther))
+		}
 		s.b.Complete()
 	}
 	x.capturing, x.saved = false, x.frozen
