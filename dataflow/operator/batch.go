@@ -1,8 +1,13 @@
 package operator
 
 import (
+	"fmt"
 	"math"
+	"reflect"
+	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 )
 
 // A Timestamp is an event time or a processing time, in nanoseconds since the Unix
@@ -170,3 +175,66 @@ func (h *header) Borrow() { h.borrowed = true }
 
 // A keyedHeader is the header of a batch with keys.
 type keyedHeader struct{ header }
+
+// maxKeyText limits the bytes of a key in stats.
+const maxKeyText = 60
+
+// KeyHashes returns the hash of the key of each record.
+func (h *keyedHeader) KeyHashes() []uint64 { return keyedOf(recordsOf(&h.header)).Hashes }
+
+// KeyText returns the key of a record as text for people. It shortens long keys.
+func (k *Keyed[K, T]) KeyText(record int) string { return keyText(k.Keys[record]) }
+
+//go:noinline
+func keyText(key any) string {
+	text, isMasked := render.Masked(key)
+	if !isMasked {
+		text = fmt.Sprint(key)
+	}
+	if len(text) > maxKeyText {
+		text = text[:maxKeyText] + "…"
+	}
+	return strings.ToValidUTF8(text, "?")
+}
+
+// A Sharer is an operator that does not change the batches of its input, and releases each before Process returns nil.
+// So it needs no copy of a batch that other steps get after it.
+type Sharer interface{ LeavesInput() }
+
+// Share returns b for a [Sharer]. The next call of Release has no effect.
+func Share(b Batch) Batch {
+	(*header)(reflect.ValueOf(b).UnsafePointer()).shared = true
+	return b
+}
+
+// TakeBehind removes the records from a batch without keys whose event times are more than limit
+// behind the latest earlier record. Latest is the latest time before the batch. It returns them in a
+// batch of the same pool, each with that latest time, or nil if there are none.
+func TakeBehind(b Batch, latest Timestamp, limit time.Duration) Batch {
+	r := (*UntypedRecords)(reflect.ValueOf(b).UnsafePointer())
+	t, kept := r.pool.Value, 0
+	var behind *UntypedRecords
+	for i, at := range r.Times {
+		if at >= latest.Add(-limit) {
+			latest = max(latest, at)
+			if kept < i {
+				t.Copy(t.At(r.Values, kept), t.At(r.Values, i))
+				r.Times[kept] = at
+			}
+			kept++
+			continue
+		}
+		if behind == nil {
+			behind = r.pool.get()
+			behind.borrowed = r.borrowed
+		}
+		t.Append(&behind.Values, t.At(r.Values, i))
+		behind.Times = append(behind.Times, latest)
+	}
+	if behind == nil {
+		return nil
+	}
+	t.Truncate(&r.Values, kept)
+	r.Times, r.measured, r.bytes = r.Times[:kept], 0, 0
+	return behind.self
+}

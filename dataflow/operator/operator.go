@@ -1,8 +1,10 @@
 package operator
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -146,3 +148,99 @@ type Func func(port int, b Batch, out Outbox) error
 
 // Process calls f.
 func (f Func) Process(port int, b Batch, out Outbox) error { return f(port, b, out) }
+
+// Background lets an operator work in other goroutines; see [Runtime.Background].
+type Background interface {
+	// Go calls f in a new goroutine. The context ends with the task, and the end of the attempt
+	// waits for f. F must not use the operator's state or its [Outbox].
+	Go(f func(ctx context.Context))
+	// Notify makes the task ask its operators for their [Alarm] soon. Any goroutine may call it.
+	// It does not block.
+	Notify()
+	// Await waits until it can receive from ready. Meanwhile the task takes no input, but sends
+	// the records that were emitted, and its time counts as waiting and not as work. Only the
+	// task may call Await, where it could call [Outbox.Emit]. The operator must return its error
+	// unchanged.
+	Await(ready <-chan struct{}) error
+	// Shared returns a value that the subtasks of the step on this host share during the
+	// attempt. The first of them gets it from create, which must not block.
+	Shared(create func() any) any
+}
+
+// A Caller is an operator that calls a service in the background, and waits for it by
+// [Background.Await]. The time of its Process does not show how long records will wait, so the
+// task limits its input by Load.
+//
+// The task also calls Barrier at the end of each micro-batch.
+type Caller interface {
+	Barrierer
+	// Load must take constant time, and may be called before the operator is open.
+	Load() CallLoad
+}
+
+// A CallLoad describes the calls of a [Caller].
+type CallLoad struct {
+	Concurrency int           // most calls at a time
+	Size        int           // most records in a call
+	Open        int           // calls that have not returned
+	Latency     time.Duration // mean of the latest calls, with all their attempts; 0 before the first
+	Silent      time.Duration // for which calls have been open and none has returned
+}
+
+// A Census is an operator that keeps points and queries by tile. Its task asks it for their numbers between two
+// batches, about once a second, to estimate the workload of its key groups.
+type Census interface {
+	// CountTiles calls f for each key group that has points or queries.
+	CountTiles(f func(group, points, queries int))
+}
+
+// A Replayer is an operator that stores a table, and emits its updates to subtasks that keep copies of it. Replay emits
+// the rows of all its key groups. It is called before the first record, and again when a subtask with a copy has
+// joined. The other subtasks get these rows, too, and must not be changed by them.
+type Replayer interface {
+	Replay(out Outbox) error
+}
+
+// A Server is an operator whose rows can be read from outside the flow. It answers from the latest
+// committed checkpoint, which is the restored one until Committed is called.
+type Server interface {
+	Barrierer
+	// Committed is called when the checkpoint of the latest barrier is durable.
+	Committed()
+	// Row returns the committed row of a key, and whether there is one. Both are encoded by package
+	// codec. The key's group must have belonged to the operator since that checkpoint.
+	Row(key []byte, hash uint64) (row []byte, found bool, err error)
+}
+
+// RowText converts the keys and rows of a [Server] from and to the text of requests and answers. It is
+// safe for concurrent use.
+type RowText interface {
+	// ParseKey returns the encoding and the hash of a key.
+	ParseKey(text string) (key []byte, hash uint64, err error)
+	// JSON returns an encoded row as JSON.
+	JSON(row []byte) ([]byte, error)
+}
+
+// A Stamper is an operator that gives the records of a source their event times, in the task
+// of that source. The source calls TakeLatest after each of its batches, and credits the
+// result to the batch's split. It is the latest event time since the previous call, or
+// [MinTimestamp].
+type Stamper interface {
+	TakeLatest() Timestamp
+}
+
+// A Witness is an [Outbox] that keeps some late records, for people to look at.
+type Witness interface {
+	// Late is called for record i of a batch of the step's input. Port is the output port on which the step emits the
+	// record, or -1. The batch stays the operator's.
+	Late(b Batch, i, port int)
+}
+
+// ReportLate passes a record that an operator counts as late to its outbox, if that is a [Witness].
+//
+//go:noinline
+func ReportLate(out Outbox, b Batch, i, port int) {
+	if w, ok := out.(Witness); ok && b != nil {
+		w.Late(b, i, port)
+	}
+}

@@ -1,3 +1,13 @@
+// Package long keeps the levels of tests short. A test that takes minutes runs only with the flag -long, and other
+// tests run more cases with it.
+//
+//	func TestSoak(t *testing.T) {
+//		long.Only(t)
+//		for range long.Cases(5, 15, 50) { … }
+//	}
+//
+// `make stress NAME=long` runs the packages in the Makefile's list LONG with the flag. `go test ./test/check` compares
+// that list with the packages that import this one.
 package long
 
 import (

@@ -5,8 +5,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
+	"sync"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // childEnv is the environment variable with the spec of a child as JSON.
@@ -50,3 +54,42 @@ func endWithParent() {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	os.Exit(orphaned)
 }
+
+var spread = flag.Int("spread", 1, "run flows over up to this many hosts")
+
+// Hosts returns the number of hosts for a flow: a random number up to the flag -spread, which is 1 by default.
+func Hosts(r *rand.Rand) int { return 1 + r.IntN(*spread) }
+
+// Death kills a child when it passes a fault point for the nth time, or some time after that. The zero Death does
+// nothing.
+type Death struct {
+	Point string
+	Nth   int
+	After time.Duration
+}
+
+// Hook returns a function for the field Faults of an actors.Config. Any goroutine may call it.
+func (d Death) Hook() func(point string) {
+	var mu sync.Mutex
+	left := d.Nth
+	return func(point string) {
+		if point != d.Point {
+			return
+		}
+		mu.Lock()
+		left--
+		now := left == 0
+		mu.Unlock()
+		if !now {
+			return
+		}
+		if d.After > 0 {
+			time.AfterFunc(d.After, die)
+			return
+		}
+		die()
+		select {} // nothing may happen until the signal arrives
+	}
+}
+
+func die() { _ = syscall.Kill(os.Getpid(), syscall.SIGKILL) }

@@ -1,6 +1,19 @@
+// Package virtual runs tests on virtual time, in bubbles of testing/synctest.
+//
+//	virtual.Test(t, func(t *testing.T) { time.Sleep(time.Hour) })
+//
+// The race detector sometimes crashes in a bubble with "ThreadSanitizer: CHECK failed", although there is no race
+// (https://go.dev/issue/78156, open as of Go 1.26). So [Test] skips its test under the race detector, and
+// [TestOrLive] runs it in real time. Use TestOrLive for tests that are quick and do not depend on durations.
+//
+// Bubbles are independent of each other, so tests may call t.Parallel before they enter one. [Main] lets more of them
+// run at a time.
 package virtual
 
 import (
+	"flag"
+	"runtime/debug"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,4 +52,15 @@ func TestOrLive(t *testing.T, f func(t *testing.T)) {
 		return
 	}
 	bubble(t, f)
+}
+
+// Main is the TestMain of a package whose tests often wait, for the disk or for real time. It runs n parallel tests at
+// a time, unless the flag -parallel is set: its default, the number of CPUs, would leave those idle. It also collects
+// garbage less often, because jobs in tests allocate much and keep little.
+func Main(m *testing.M, n int) {
+	_ = flag.Set("test.parallel", strconv.Itoa(n)) // m.Run parses the command line later
+	if !Race {                                     // the detector multiplies the heap
+		debug.SetGCPercent(300)
+	}
+	m.Run()
 }

@@ -1,7 +1,26 @@
+// Package mix generates streams of Nexmark events with many special cases: equal ids and prices, times at the limits
+// of windows and auctions, bids before or after their auction or for an auction that does not exist, sellers that do
+// not exist, pauses of up to days with empty windows, and text that JSON has to escape.
+//
+// [Events] returns a stream, and [WriteFile] writes it to a file for event.Read:
+//
+//	events := mix.Events(7, 1000)
+//	err := mix.WriteFile("events.jsonl", events)
+//
+// # Guarantees
+//
+// An event is at most [Disorder] older than any event before it. So no event is late if watermarks have that delay,
+// also if the stream is read in parts. Ids of people and of auctions are unique.
+//
+// # Not here
+//
+// Package generate generates the streams of the benchmark.
 package mix
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/flyball-stream/flyball/examples/nexmark/event"
@@ -183,3 +202,38 @@ func (m *mixer) wanted() *lot {
 }
 
 func (m *mixer) pick(from []string) string { return from[m.IntN(len(from))] }
+
+// WriteFile writes events to a file as lines of JSON. It replaces an existing file.
+func WriteFile(path string, events []event.Event) error {
+	var text []byte
+	for i := range events {
+		var err error
+		if text, err = events[i].AppendJSON(text); err != nil {
+			return fmt.Errorf("write events to %s: %w", path, err)
+		}
+		text = append(text, '\n')
+	}
+	return os.WriteFile(path, text, 0o666)
+}
+
+// What is drawn is often on a bound that some query has.
+var (
+	lengths  = []event.Time{0, 1, 500, 2 * second, 10 * second, 60 * second, 600 * second}
+	states   = []string{"OR", "ID", "CA", "WA", ""}
+	channels = []string{
+		"Apple", "apple", "GOOGLE", "Facebook", "Baidu", "channel-7", "channel-8", "",
+	}
+	prices = []int64{
+		0, 1, 100, 100, 200, 9_999, 10_000, 500_000, 999_999, 1_000_000, 1_101_321, 1_101_322,
+		55_066_079, 55_066_080, 90_000_000,
+	}
+	urls = []string{
+		"https://www.nexmark.com/ab/cd/ef/item.htm?query=1",
+		"https://www.nexmark.com/ab/cd/ef/item.htm?query=1&channel_id=77",
+		"https://www.nexmark.com/ab/cd?channel_id=77&x=1&channel_id=&channel_id=5",
+		"https://www.nexmark.com//cd/", "channel_id=7&y", "xchannel_id=7", "a/b/c/<d>", "////", "",
+	}
+	texts = []string{
+		"", "x", "cc", "Ann Lee", `"a\\b"`, "tab\tand\nline", "<c>&amp;", "é·漢字", "\u2028c",
+	}
+)

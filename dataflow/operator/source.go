@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"time"
 )
 
 // A Split is a part of a source that is read as one unit: a file, a range of a
@@ -214,147 +214,93 @@ type Reader interface {
 	Close() error
 }
 
-// A Place identifies a subtask that writes to a sink, and its attempt.
-type Place struct {
-	// Flow is the name of the flow. State is the ID of its state directory, a ULID
-	// that is created with the directory. Runs that could write at the same time
-	// never have the same State. A run that continues an earlier one has its State.
-	Flow, State string
-	Step        string
-	// Subtask is unique among the writers of a step in a Generation. It is below
-	// Parallelism until tasks move: a task that replaces another one gets a new
-	// number, and its writer is opened before the old one is closed.
-	Subtask, Parallelism int
-	// Generation identifies the attempt among all attempts on the same state
-	// directory. Writers that exist at the same time never have the same
-	// Generation.
-	Generation uint64
-	// Restored is the checkpoint that the attempt resumes from, or 0 if it starts
-	// from the beginning. The flow would write the output of later checkpoints
-	// again. A sink that finds such output already visible must refuse to open.
-	Restored uint64
+// An Acknowledger is a reader that tells its service which input will not be read again,
+// on the connection that it reads from. Unlike a [Committer], it is called on the host
+// that reads.
+type Acknowledger interface {
+	// Acknowledge is called when a checkpoint is durable, with the offset that the
+	// checkpoint has of the split. The offset is one that this reader has returned, and may
+	// be the same as in the last call. An error is logged and has no other effect.
+	//
+	// If a bucket is written behind, the call comes when the bucket has the checkpoint, and
+	// is skipped if the bucket has a later one by then.
+	//
+	// Calls do not overlap each other or Close, but they do overlap Read. The next
+	// checkpoint begins when the call has returned, and its context ends after ten seconds.
+	//
+	// A reader whose split has ended, moved or been drained is closed only after the call
+	// for its last offset, although the context of Open and Read has ended. The call may be
+	// missing if the attempt fails, and it is not repeated for the reader of the next one.
+	Acknowledge(ctx context.Context, offset []byte) error
 }
 
-// A Recovery identifies an attempt that is about to start.
-type Recovery struct {
-	// Flow, State and Step are as in [Place].
-	Flow, State, Step string
-	// Restored is the checkpoint that the attempt resumes from, or 0 if it starts
-	// from the beginning.
-	Restored uint64
-	// Kept holds the checkpoints that can still be restored, in ascending order,
-	// including Restored.
-	Kept []uint64
-	// Generation is the generation of the attempt if another node may already be
-	// running a later attempt, otherwise 0. The sink must not remove output of a
-	// higher generation.
-	Generation uint64
+// An Urger is an [Acknowledger] whose senders wait for their acknowledgement.
+type Urger interface {
+	// Urgent is called after each Read. If it returns true, the flow takes a checkpoint
+	// behind the batch as soon as possible, unless it works in micro-batches. Reading goes
+	// on meanwhile. That checkpoint goes to a bucket at once, even if others are written behind.
+	Urgent() bool
 }
 
-// Delivery is the guarantee that a sink can give.
-type Delivery int
-
-// The kinds of delivery, weakest first.
-const (
-	// AtLeastOnce sinks publish records as they are written, so some records may be
-	// written again after a failure.
-	AtLeastOnce Delivery = iota
-	// Idempotent sinks may receive a record twice but publish it once.
-	Idempotent
-	// Transactional sinks publish records only when their checkpoint is committed.
-	Transactional
-)
-
-// A Sink writes records outside the flow.
-type Sink interface {
-	// Delivery returns the guarantee of the sink.
-	Delivery() Delivery
-	// Recover removes uncommitted output of earlier attempts on the same state
-	// directory. It is called after all tokens of the restored checkpoint have been
-	// committed again, and before any writer opens.
-	Recover(ctx context.Context, r Recovery) error
-	// Open returns a writer for one subtask. Records written through it become
-	// visible only when their checkpoint is committed.
-	Open(ctx context.Context, p Place) (Writer, error)
-	// Commit makes the records of a token visible. It is called when the checkpoint
-	// that holds the token is durable. It may be called more than once for a token,
-	// also in a later process, and must then succeed without an effect. Calls with
-	// the tokens of one subtask do not overlap each other.
-	Commit(ctx context.Context, token []byte) error
+// A Pacer is a source whose readers are [Urger]s. The command plan names the cost of
+// their checkpoints.
+type Pacer interface {
+	// Pace returns the least time between two checkpoints that the readers ask for, and the
+	// name of the option that sets it. It must not do I/O.
+	Pace() (least time.Duration, option string)
 }
 
-// A Claimer is a sink that can detect that its target belongs to another flow.
-// Claim is called on all sinks before any other call of an attempt except
-// [Starter.Start]. It must return an error if the target holds the output of
-// another flow or state directory, and must not change anything there.
-type Claimer interface {
-	Claim(ctx context.Context, r Recovery) error
+// A Continuer is a reader whose records form units, such as the transactions of a
+// database. Checkpoints are taken between units, so a transactional sink shows all of a
+// unit or nothing.
+type Continuer interface {
+	// Continues is called after each Read. It returns 0 if the batch ends with a unit.
+	// Otherwise it returns how long a checkpoint or a drain may wait for the rest. After
+	// that time the unit is divided, which the step's counter "divided" counts. So Offset
+	// must be exact within a unit, too.
+	//
+	// A Read that continues a unit must return at the end of it. Otherwise no batch might
+	// ever end with a unit.
+	Continues() time.Duration
 }
 
-// A ResourceWriter is a sink that can name the resource that it writes to, or the
-// value that such a sink is made from. A flow is refused if two of its sinks write
-// to the same resource, or if a source reads a resource that a sink writes.
-type ResourceWriter interface {
-	// Resource returns the name in a form that the connector's sources understand,
-	// or an empty string if several sinks may write to the resource.
-	Resource() string
+// An Advancer is a reader that knows how far event time has come while its split has no
+// records, for example from the clock of a server. Windows then close on a quiet input.
+type Advancer interface {
+	// Reached is called after each Read. The watermark of the split advances as if the
+	// batch had ended with a record of the returned event time. [MinTimestamp] means that
+	// the reader knows of none. Read may return without records if this time has risen.
+	//
+	// It has no effect on a source without event time.
+	Reached() Timestamp
 }
 
-// A ResourceReader is a source that can tell whether it reads the resource of a
-// [ResourceWriter], or the value that such a source is made from.
-type ResourceReader interface{ Reads(resource string) bool }
-
-// A TokenChecker is a sink that can tell whether it is able to commit a token. It
-// may not be, for example if its path or format has changed since.
-type TokenChecker interface {
-	// CheckToken returns an error if the sink cannot commit the token. It is called
-	// before anything runs and must not change anything.
-	CheckToken(token []byte) error
+// A Reserver is a source whose service keeps a resource for a split until the source
+// releases it; see [Forgetter]. If a flow discards the position in the split, for example
+// because it no longer has the step, the engine names the resource.
+type Reserver interface {
+	// Reserved names the resource and says how to release it by hand. Checkpoints store
+	// the text. It must not do I/O.
+	Reserved(s Split) string
 }
 
-// A Writer writes the records of one subtask to a sink. Only its task calls it, one
-// call at a time. The contexts passed to a writer, and to its transactions, end
-// with the attempt.
-type Writer interface {
-	// Write writes the batch, which has the sink's record type, and releases it.
-	Write(ctx context.Context, b Batch) error
-	// Prepare closes the current transaction and starts the next one. It returns
-	// nil if nothing was written. It must be fast: slow work belongs in
-	// [Prepared.Persist].
-	Prepare(checkpoint uint64) (Prepared, error)
-	// Close releases the writer and discards the records that were not prepared.
-	Close() error
+// A Poller is a growing source whose readers know when they are at the end of their splits. Only such a growing
+// source can have the option dataflow.Advance.
+//
+// While [Intake.Polling] is true, a reader that waits for input looks for the end of its split about once in
+// [PollInterval]. If it is there, it calls [Intake.ReachEnd] and returns. Silence is not enough: a service that does
+// not answer may have records. A reader whose split ends needs to do nothing.
+type Poller interface {
+	// Polls reports whether the readers do so.
+	Polls() bool
 }
 
-// An Emitter is a writer that emits records to the flow. Its step has an output, and
-// the engine calls WriteEmit instead of Write.
-type Emitter interface {
-	Writer
-	WriteEmit(ctx context.Context, b Batch, out Outbox) error
-}
+// PollInterval is how often the reader of a [Poller] looks for the end of its split.
+const PollInterval = time.Second
 
-// Prepared is a closed transaction. Persist makes its records durable but not yet
-// visible, and returns the token for [Sink.Commit]. It does not run in the task's
-// goroutine. After an error, the next checkpoint calls it again. It must then make
-// all records durable or return an error again.
-type Prepared interface {
-	Persist(ctx context.Context) (token []byte, err error)
-}
-
-// OpenSplit opens a split at an offset. It returns a panic of the source as an
-// error.
-func OpenSplit(ctx context.Context, from Source, s Split, offset []byte) (in Reader, err error) {
-	defer Recover(&err)
-	return from.Open(ctx, s, offset)
-}
-
-// ReadBatch reads a batch and returns the offset after it. At the end of the split
-// it returns io.EOF, with or without records. It returns a panic of the reader as
-// an error.
-func ReadBatch(ctx context.Context, in Reader, f *Fetch) (offset []byte, err error) {
-	defer Recover(&err)
-	if err = in.Read(ctx, f); err != nil && err != io.EOF {
-		return nil, err
-	}
-	return in.Offset(), err
+// A CachedLister is a [Poller] whose method Splits may return an earlier listing. The clock advances event time only
+// up to that listing, because a split that has appeared since may have earlier records.
+type CachedLister interface {
+	// ListedAt returns the time at which the latest listing began.
+	ListedAt() time.Time
 }
