@@ -20,7 +20,10 @@ func TestWrongCredit(t *testing.T) {
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(11) }},
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(-1) }},
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(5); i.ReleaseCredit(5) }},
-		{"but 2 granted", func(o *Out, i *In) { o.Sent.store(credit.Count{Batches: 3, Bytes: 30}); i.ReleaseCredit(10) }},
+		{"but 2 granted", func(o *Out, i *In) {
+			o.Sent.store(credit.Count{Batches: 3, Bytes: 30})
+			i.ReleaseCredit(10)
+		}},
 	} {
 		out, in := granted(governor.Window{Batches: 2, Bytes: 100})
 		out.ReserveCredit(10)
