@@ -125,7 +125,7 @@ type Keeper interface {
 
 // Kept describes files that a [Keeper] has outside the checkpoints.
 type Kept struct {
-	// What names the files and their place, such as "a list of sent files, in the
+	// What names the files and their location, such as "a list of sent files, in the
 	// state directory".
 	What string
 	// IfLost says what happens without them, such as "all files are sent again".

@@ -279,7 +279,7 @@ func (t *Table) compact(g *group) {
 			g.arena.move(t.valueShape, g.value(pos))
 		}
 	}
-	// Until here, entries have pointed into the old chunks, which the collector does not see.
+	// Until here, entries have pointed into the old chunks, which the GC does not see.
 	runtime.KeepAlive(old.chunks)
 	runtime.KeepAlive(old.locations)
 }

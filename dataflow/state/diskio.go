@@ -129,7 +129,7 @@ type move struct {
 	count int
 	// entry returns entry i, which is valid until the next call.
 	entry func(i int) (*coldEntry, Due)
-	// remove removes entry i from its old place.
+	// remove removes entry i from its old location.
 	remove func(i int)
 }
 

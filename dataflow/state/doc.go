@@ -29,7 +29,7 @@
 //
 // A key group has its entries side by side, and a hash table of their positions. In most states the entries have
 // strings, and the garbage collector would follow each of their pointers in each collection. So a group copies strings
-// into an arena if the types allow it, see [TableSpec]. The collector then scans neither strings nor entries.
+// into an arena if the types allow it, see [TableSpec]. The GC then scans neither strings nor entries.
 //
 // # State larger than memory
 //

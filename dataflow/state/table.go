@@ -186,7 +186,7 @@ func (t *Table) newGroup(number int) *group {
 // would not keep its target alive.
 func (t *Table) setShapes(key, value reflect.Type) {
 	if !hasPointers(key) && !hasPointers(value) {
-		return // the collector does not scan such entries anyway
+		return // the GC does not scan such entries anyway
 	}
 	keyShape, valueShape := shapeOf(key), shapeOf(value)
 	if keyShape == nil || valueShape == nil {

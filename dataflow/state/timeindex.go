@@ -10,7 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
-// A Due is a place in the order of a [TimeIndex]: by At, then by Order, then by Hash.
+// A Due is a position in the order of a [TimeIndex]: by At, then by Order, then by Hash.
 type Due struct {
 	At    int64
 	Order uint64
@@ -28,10 +28,10 @@ func (a Due) compare(b Due) int {
 	return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Order, b.Order), cmp.Compare(a.Hash, b.Hash))
 }
 
-// never is after all other places.
+// never is after all other positions.
 var never = Due{math.MaxInt64, math.MaxUint64, math.MaxUint64}
 
-// Timed is an item of a [TimeIndex] with its place.
+// Timed is an item of a [TimeIndex] with its position.
 type Timed[E any] struct {
 	Due
 	Item E
@@ -45,7 +45,7 @@ type IndexSpec[E any] struct {
 	Table *Table
 	// Item returns the item for an entry of Table. It must copy what it keeps of the entry.
 	Item func(key, value unsafe.Pointer) E
-	// Due returns the place of an entry of Table. The default is the table's [TableSpec.Due]. Only with the default,
+	// Due returns the position of an entry of Table. The default is the table's [TableSpec.Due]. Only with the default,
 	// and only in a backend with a [Disk], the index has a horizon.
 	Due func(key, value unsafe.Pointer) Due
 	// Width, if positive, makes items wait without an order, in buckets of this length of time, until their bucket is

@@ -107,10 +107,10 @@ func (q *timeQueue[E]) firstBy(now int64) *Timed[E] {
 
 // upcoming calls yield for the first n items of near that are due at the time now.
 func (q *timeQueue[E]) upcoming(now int64, n int, yield func(Due) bool) {
-	var next heap.Heap[place] // the items whose parents have been passed
+	var next heap.Heap[nearItem] // the items whose parents have been passed
 	add := func(i int) {
 		if i < len(q.near) && q.near[i].At <= now {
-			next.Push(place{q.near[i].Due, i})
+			next.Push(nearItem{q.near[i].Due, i})
 		}
 	}
 	for add(0); n > 0 && len(next) > 0; n-- {
@@ -123,13 +123,13 @@ func (q *timeQueue[E]) upcoming(now int64, n int, yield func(Due) bool) {
 	}
 }
 
-// A place is that of an item of near.
-type place struct {
+// A nearItem is the position of an item, with its index in near.
+type nearItem struct {
 	Due
 	index int
 }
 
-func (a place) Before(b place) bool { return a.before(b.Due) }
+func (a nearItem) Before(b nearItem) bool { return a.before(b.Due) }
 
 // pop removes and returns the first item of near.
 func (q *timeQueue[E]) pop() Timed[E] {
@@ -188,7 +188,7 @@ func (q *timeQueue[E]) clear() {
 	q.near, q.starts, q.count, q.reserved = q.near[:0], q.starts[:0], 0, 0
 }
 
-// deleteFunc removes the items for whose places del returns true.
+// deleteFunc removes the items for whose positions del returns true.
 func (q *timeQueue[E]) deleteFunc(del func(Due) bool) {
 	isDeleted := func(x Timed[E]) bool { return del(x.Due) }
 	q.near = slices.DeleteFunc(q.near, isDeleted)
@@ -208,7 +208,7 @@ func (q *timeQueue[E]) deleteFunc(del func(Due) bool) {
 	}
 }
 
-// median returns the place of an item near the middle of the order. The queue must not be empty.
+// median returns the position of an item near the middle of the order. The queue must not be empty.
 func (q *timeQueue[E]) median() Due {
 	const samples = 128
 	var some []Due

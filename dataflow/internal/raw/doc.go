@@ -13,7 +13,7 @@
 //
 // # The garbage collector
 //
-// A pointer must be written with a write barrier, or the collector may free its target. So [Type.Copy] and [Type.Zero]
+// A pointer must be written with a write barrier, or the GC may free its target. So [Type.Copy] and [Type.Zero]
 // first assign each pointer of a value as a pointer, and only then copy or clear all its bytes, which changes no
-// pointer any more. Memory for values always comes from package reflect, so that the collector knows its layout.
+// pointer any more. Memory for values always comes from package reflect, so that the GC knows its layout.
 package raw
