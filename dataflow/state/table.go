@@ -3,10 +3,13 @@ package state
 import (
 	"reflect"
 	"runtime"
+	"slices"
+	"strings"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // A TableSpec describes a table for [OpenTable]. By default, package codec encodes and hashes the keys. It always
@@ -51,12 +54,14 @@ type KeyCodec interface {
 // In a backend with a [Disk], each call may move the table's entries, but never those of another table. A pointer from
 // Get then stays readable unless the table is PutOnly, but no longer shows changes. Each call may panic with a
 // *[ReadError].
+//
+// A build with invariants checks these rules; see package invariants.
 type Table struct {
 	b             *Backend
 	name          string
 	schema        Schema
 	meaning       []Property
-	groups        []*group // by number; nil for the groups of other subtasks
+	groups        []*group // by number; nil for the groups of other subtasks, whose keys no caller may pass
 	owned         []*group // the groups that are not nil, in the order of their numbers
 	totalGroups   uint64   // key groups of the flow
 	sharesMemory  bool     // values share memory with their copies, so that a caller of Get may change them
@@ -95,6 +100,7 @@ type Table struct {
 	decodedValue         unsafe.Pointer // value that a restore decodes before it copies it to an entry
 
 	fetched recentHashes
+	retired invariants.Value[retiredSlabs] // invariant: nothing writes to them
 
 	tableSpill
 	presenter Presenter
@@ -180,7 +186,7 @@ func (t *Table) newGroup(number int) *group {
 // would not keep its target alive.
 func (t *Table) setShapes(key, value reflect.Type) {
 	if !hasPointers(key) && !hasPointers(value) {
-		return // the collector does not scan such entries anyway
+		return // the GC does not scan such entries anyway
 	}
 	keyShape, valueShape := shapeOf(key), shapeOf(value)
 	if keyShape == nil || valueShape == nil {
@@ -195,12 +201,18 @@ func (t *Table) setShapes(key, value reflect.Type) {
 
 // addGroup adds a group to the table.
 func (t *Table) addGroup(g *group) {
+	g.isOwned.Set(true)
 	t.groups[g.number] = g
 	t.owned = append(t.owned, g)
 }
 
 // group returns the group of a key, given the key's hash.
-func (t *Table) group(hash uint64) *group { return t.groups[GroupOf(hash, t.totalGroups)] }
+func (t *Table) group(hash uint64) *group {
+	if invariants.Enabled {
+		t.checkCall(hash)
+	}
+	return t.groups[GroupOf(hash, t.totalGroups)]
+}
 
 // markAdded records that the entry at pos is new.
 func (t *Table) markAdded(g *group, pos int) {
@@ -255,4 +267,49 @@ func (t *Table) store(g *group, to, from unsafe.Pointer) {
 func (t *Table) release(g *group, pos int) {
 	g.arena.release(t.keyShape, g.entry(pos))
 	g.arena.release(t.valueShape, g.value(pos))
+}
+
+// Owner returns a function that replaces a key of type t by a copy of it and of everything that it points at. It
+// returns nil if keys point at nothing. The function is the default of [TableSpec.Own], and is for one goroutine.
+func Owner(t reflect.Type) (func(key unsafe.Pointer), error) {
+	c, err := codec.OfType(t)
+	if err != nil {
+		return nil, err
+	}
+	k, err := codec.KeyTypeOf(t)
+	if err != nil {
+		return nil, err
+	}
+	return owner(k, c), nil
+}
+
+// owner implements [Owner]. It copies a key with other pointers than strings by encoding and decoding it. The copy
+// matters because a key is often a part of a line, and lines share memory: without a copy, a word of five bytes would
+// keep kilobytes in memory.
+func owner(t *codec.KeyType, c KeyCodec) func(key unsafe.Pointer) {
+	isNoString := func(p part) bool { return p.kind != reflect.String }
+	switch s := shapeOf(t.Reflect()); {
+	case codec.SizerOf(t.Reflect()) == nil:
+		return nil
+	case t.Reflect().Kind() == reflect.String || s != nil && !slices.ContainsFunc(s.parts, isNoString):
+		return func(key unsafe.Pointer) {
+			for _, offset := range t.Pointers() {
+				text := (*string)(unsafe.Add(key, offset))
+				*text = strings.Clone(*text)
+			}
+		}
+	}
+
+	var buf []byte
+	own := t.New()
+	return func(key unsafe.Pointer) {
+		var err error
+		if buf, err = c.Append(buf[:0], key); err == nil {
+			_, err = c.Decode(buf, own)
+		}
+		if err == nil && t.Equal(own, key) { // otherwise the key cannot be encoded, which the next capture reports
+			t.Copy(key, own)
+		}
+		t.Zero(own)
+	}
 }

@@ -6,9 +6,11 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
-// A Due is a place in the order of a [TimeIndex]: by At, then by Order, then by Hash.
+// A Due is a position in the order of a [TimeIndex]: by At, then by Order, then by Hash.
 type Due struct {
 	At    int64
 	Order uint64
@@ -26,10 +28,10 @@ func (a Due) compare(b Due) int {
 	return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Order, b.Order), cmp.Compare(a.Hash, b.Hash))
 }
 
-// never is after all other places.
+// never is after all other positions.
 var never = Due{math.MaxInt64, math.MaxUint64, math.MaxUint64}
 
-// Timed is an item of a [TimeIndex] with its place.
+// Timed is an item of a [TimeIndex] with its position.
 type Timed[E any] struct {
 	Due
 	Item E
@@ -43,7 +45,7 @@ type IndexSpec[E any] struct {
 	Table *Table
 	// Item returns the item for an entry of Table. It must copy what it keeps of the entry.
 	Item func(key, value unsafe.Pointer) E
-	// Due returns the place of an entry of Table. The default is the table's [TableSpec.Due]. Only with the default,
+	// Due returns the position of an entry of Table. The default is the table's [TableSpec.Due]. Only with the default,
 	// and only in a backend with a [Disk], the index has a horizon.
 	Due func(key, value unsafe.Pointer) Due
 	// Width, if positive, makes items wait without an order, in buckets of this length of time, until their bucket is
@@ -71,7 +73,7 @@ type TimeIndex[E any] struct {
 	items timeQueue[E]
 
 	isBounded bool // the index may have a horizon
-	horizon   Due  // never, if all items are in the queue
+	horizon   Due  // no item is after it; never, if all entries have items
 	checkAt   int  // number of items at which the index compares its memory with its share
 	nextOrder uint64
 }
@@ -152,6 +154,9 @@ func (x *TimeIndex[E]) Pop(now int64) (first Timed[E], ok bool) {
 	if x.firstBy(now) == nil {
 		return first, false
 	}
+	if invariants.Enabled {
+		x.checkItem(x.items.near[0].Due)
+	}
 	return x.items.pop(), true
 }
 
@@ -184,6 +189,9 @@ func (x *TimeIndex[E]) Clear() { x.items = newTimeQueue[E](x.spec.Width) }
 
 // refill replaces all items by those of the table's entries.
 func (x *TimeIndex[E]) refill() {
+	if invariants.Enabled && x.items.count == 0 {
+		defer x.checkRefilled(x.horizon)
+	}
 	x.items.clear()
 	x.horizon = never
 	x.add(x.b.cfg.Owned)
@@ -202,6 +210,9 @@ func (x *TimeIndex[E]) add(groups []int) {
 	t := x.spec.Table
 	if x.isBounded {
 		x.nextOrder = max(x.nextOrder, t.rangeDue(groups, &x.horizon, add))
+		if invariants.Enabled {
+			x.checkHorizon(groups)
+		}
 	} else {
 		t.RangeGroups(groups, add)
 	}

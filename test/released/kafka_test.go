@@ -17,6 +17,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // totalsLock keeps the tests of another checkout from replacing today's program until this process ends.
@@ -44,7 +45,7 @@ func (v version) totals(t *testing.T, args ...string) program {
 			{"mod", "edit", "-replace", rootModule + "=" + source,
 				"-replace", rootModule + "/dataflow/kafka=" + filepath.Join(source, "dataflow/kafka")},
 			{"mod", "tidy"},
-			{"build", "-buildvcs=false", "-ldflags=-w", "-o", file, "."},
+			{"build", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w", "-o", file, "."},
 		} {
 			if _, err := output(module, "go", args...); err != nil {
 				return err
@@ -117,7 +118,7 @@ func TestOpenTransaction(t *testing.T) {
 		s := &shop{topic: newTopic(t, uniqueName(), 1), sums: map[string]int{}, want: map[string][]string{}}
 		out, state, proxy := newTopic(t, uniqueName(), 2), t.TempDir(), newBrokerProxy(t)
 		flags := func(parallelism string) []string {
-			return []string{"-kafka-brokers", proxy.address, "-in", s.topic, "-out", out, "-state", state,
+			return []string{"-kafka-brokers", proxy.Address, "-in", s.topic, "-out", out, "-state", state,
 				"-interval", "300ms", "-parallelism", parallelism}
 		}
 		before, after := release.totals(t, flags("2")...), today.totals(t, flags("3")...)

@@ -8,12 +8,12 @@
 //   - A [Slice] is a slice of such values. [SliceOf] and [Typed] convert from and to a Go slice.
 //   - A [Box] holds one value, without an allocation if the value is small.
 //
-// Nothing here checks that a pointer has the right type. The shell guarantees it, because it makes the Type and the
-// pointers from the same type parameter.
+// Invariant: each pointer points at a value of the Type. The shell guarantees it, because it makes the Type and the
+// pointers from the same type parameter. Only a build with invariants looks; see [Type.Check].
 //
 // # The garbage collector
 //
-// A pointer must be written with a write barrier, or the collector may free its target. So [Type.Copy] and [Type.Zero]
+// A pointer must be written with a write barrier, or the GC may free its target. So [Type.Copy] and [Type.Zero]
 // first assign each pointer of a value as a pointer, and only then copy or clear all its bytes, which changes no
-// pointer any more. Memory for values always comes from package reflect, so that the collector knows its layout.
+// pointer any more. Memory for values always comes from package reflect, so that the GC knows its layout.
 package raw

@@ -1,3 +1,9 @@
+// Package program builds the repository's programs for tests that run them as processes.
+//
+//	flights := program.Build(t, "examples/flights")
+//
+// Linking the engine takes seconds, so a program is built once. It is kept in the directory $FLYBALL_TEST_BIN or, by
+// default, in bin/test of the checkout. The go command does not link a program again that is up to date there.
 package program
 
 import (
@@ -12,6 +18,8 @@ import (
 	"testing"
 
 	"github.com/gofrs/flock"
+
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // binEnv is the environment variable with the directory of the programs. It is read before any test can unset it.
@@ -55,9 +63,19 @@ func Build(t testing.TB, dir string) string {
 	return file
 }
 
+// Tags returns the flag with which the go command builds a program that checks invariants if this test does.
+func Tags() string { return "-tags=" + tag() }
+
+func tag() string {
+	if invariants.Enabled {
+		return "invariants"
+	}
+	return ""
+}
+
 // build holds a file lock, because the tests of several packages run at the same time.
 func build(root, dir string) (string, error) {
-	file := filepath.Join(cmp.Or(bin, filepath.Join(root, "bin", "test")), dir, path.Base(dir))
+	file := filepath.Join(cmp.Or(bin, filepath.Join(root, "bin", "test")), tag(), dir, path.Base(dir))
 	if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
 		return "", err
 	}
@@ -67,7 +85,7 @@ func build(root, dir string) (string, error) {
 	}
 	defer func() { _ = lock.Unlock() }()
 
-	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), "-ldflags=-w", "-o", file, ".")
+	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), Tags(), "-ldflags=-w", "-o", file, ".")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
