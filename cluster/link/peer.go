@@ -203,7 +203,7 @@ const (
 // dial connects with the peer, and again whenever the link is lost, until ctx ends.
 func (p *peer) dial(ctx context.Context) {
 	random := rand.New(rand.NewPCG(uint64(p.network.started), 0))
-	wait := minRetryWait
+	backoff := remote.Backoff{First: minRetryWait, Max: maxRetryWait}
 	for pair := uint64(1); ctx.Err() == nil; pair++ {
 		began := time.Now()
 		if s, err := p.connect(ctx, pair); err != nil {
@@ -211,11 +211,11 @@ func (p *peer) dial(ctx context.Context) {
 		} else {
 			p.run(s)
 			if time.Since(began) > maxRetryWait {
-				wait = minRetryWait
+				backoff.Reset()
 			}
 		}
+		wait := backoff.Next()
 		env.Wait(ctx, wait-time.Duration(random.Int64N(int64(wait/2))))
-		wait = min(2*wait, maxRetryWait)
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/actors"
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -27,7 +27,7 @@ const changePause = 2 * time.Second
 // followNodes changes the nodes of the epoch as nodes come and drain, until ctx ends. It enters the job's queue only
 // when something is due, so that the tuner and the balancer do not take its looks for changes.
 func (e *epoch) followNodes(ctx context.Context) {
-	n, pause := e.job.node, askPause
+	n, pauses := e.job.node, remote.Backoff{First: askPause, Max: changePause}
 	for ctx.Err() == nil {
 		_, news := n.placement()
 		var err error
@@ -39,12 +39,11 @@ func (e *epoch) followNodes(ctx context.Context) {
 		}
 		e.setChangeError(err)
 		if err != nil {
-			env.Wait(ctx, pause)
-			pause = min(2*pause, changePause)
+			_ = pauses.Pause(ctx)
 			continue
 		}
 
-		pause = askPause
+		pauses.Reset()
 		select {
 		case <-news:
 		case <-ctx.Done():

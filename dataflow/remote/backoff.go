@@ -14,10 +14,15 @@ type Backoff struct {
 	last time.Duration
 }
 
+// Next returns the length of the next pause, for callers that shorten it or wait for something else as well.
+func (b *Backoff) Next() time.Duration {
+	b.last = min(cmp.Or(2*b.last, b.First, 100*time.Millisecond), cmp.Or(b.Max, 2*time.Second))
+	return b.last
+}
+
 // Pause waits before the next repetition. It returns the error of ctx if that ends first.
 func (b *Backoff) Pause(ctx context.Context) error {
-	b.last = min(cmp.Or(2*b.last, b.First, 100*time.Millisecond), cmp.Or(b.Max, 2*time.Second))
-	timer := time.NewTimer(b.last)
+	timer := time.NewTimer(b.Next())
 	defer timer.Stop()
 	select {
 	case <-timer.C:

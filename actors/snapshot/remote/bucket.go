@@ -13,10 +13,10 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 const (
@@ -98,14 +98,14 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 	heard()
 	defer b.update(func() { b.heard, b.status.Err = time.Time{}, nil })
 
-	began := time.Now()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	began, pauses := time.Now(), remote.Backoff{First: firstPause, Max: longestPause}
+	for isFirst := true; ; isFirst = false {
 		err := b.try(ctx, r, heard)
 		if final, ok := errors.AsType[finalError](err); ok {
 			return final.error
 		}
 		if err == nil {
-			if pause > firstPause {
+			if !isFirst {
 				b.log.Info("the bucket answers again", "url", b.url)
 			}
 			return nil
@@ -122,10 +122,10 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 		case !isTrusted && time.Since(began) >= firstPatience:
 			return fmt.Errorf("%s in %s: %w; check the address (-copies-url), or run again when the store is back",
 				what, b.url, err)
-		case pause == firstPause:
+		case isFirst:
 			b.log.Warn("a request to the bucket has failed, and is repeated", "url", b.url, "request", what, "err", err)
 		}
-		env.Wait(ctx, pause)
+		_ = pauses.Pause(ctx) // the next try returns the cause
 	}
 }
 

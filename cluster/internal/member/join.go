@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // Limits of the time between two attempts to join missing nodes.
@@ -22,19 +24,18 @@ const (
 // of the list. It also reads the keys again and saves the known nodes.
 func (l *List) keepConnected() {
 	defer l.saveNodes()
-	interval := minJoinInterval
+	pauses := remote.Backoff{First: minJoinInterval, Max: maxJoinInterval}
 	for l.ctx.Err() == nil {
 		changed := l.Changed()
 		l.reloadKeys()
 		l.join(l.view.missing(l.config.Join))
 		l.saveNodes()
 
-		ctx, cancel := context.WithTimeout(l.ctx, interval)
+		ctx, cancel := context.WithTimeout(l.ctx, pauses.Next())
 		select {
 		case <-changed:
-			interval = minJoinInterval
+			pauses.Reset()
 		case <-ctx.Done():
-			interval = min(2*interval, maxJoinInterval)
 		}
 		cancel()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // A call has the records of one call of the user's function, and their outcome. From its start until it has returned,
@@ -165,7 +166,8 @@ const firstPause, maxPause = 100 * time.Millisecond, 5 * time.Second
 
 // retry makes attempts until one succeeds or none is left.
 func (w *workers) retry(ctx context.Context, c *call) error {
-	for n, pause := 1, firstPause; ; n, pause = n+1, min(2*pause, maxPause) {
+	pauses := remote.Backoff{First: firstPause, Max: maxPause}
+	for n := 1; ; n++ {
 		err := w.attempt(ctx, c)
 		if err == nil || ctx.Err() != nil {
 			return err
@@ -181,6 +183,7 @@ func (w *workers) retry(ctx context.Context, c *call) error {
 		if w.background == nil { // tests of stages take no time
 			continue
 		}
+		pause := pauses.Next()
 		select {
 		case <-time.After(pause - rand.N(pause/2)):
 		case <-ctx.Done():
