@@ -38,9 +38,9 @@ func (n *Network) CheckCertificate() error {
 	now := env.Clock{}.Wall()
 	switch date := end.UTC().Format("2 January 2006, 15:04 UTC"); {
 	case err != nil:
-		return fmt.Errorf("%w: %w", ErrTLS, err)
+		return refuse(ErrTLS, "%w", err)
 	case now.After(end):
-		return fmt.Errorf("%w: the certificate of %s ended on %s, so other nodes refuse it: %s", ErrTLS, n.config.Name,
+		return refuse(ErrTLS, "the certificate of %s ended on %s, so other nodes refuse it: %s", n.config.Name,
 			date, remedy)
 	case end.Sub(now) < notice:
 		return fmt.Errorf("the certificate of %s ends on %s, and other nodes will refuse it then: %s", n.config.Name,

@@ -46,9 +46,9 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 	case h.Identity == "" || h.Identity == own:
 		return nil
 	case own != "":
-		return &foreignError{self: n.config.Name, from: h.From, identity: h.Identity}
+		return refuse(ErrForeign, "%w", &foreignError{self: n.config.Name, from: h.From, identity: h.Identity})
 	case !isMet && !n.config.AwaitsCall:
-		return fmt.Errorf("%w: %w", ErrName, &unknownNodeError{n.config.Name, h.From})
+		return refuse(ErrName, "%w", &unknownNodeError{n.config.Name, h.From})
 	}
 	n.identity.id = h.Identity
 	return nil
@@ -58,10 +58,8 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 type foreignError struct{ self, from, identity string }
 
 func (e *foreignError) Error() string {
-	return fmt.Sprintf("%v: nodes %s and %s cannot work together", ErrForeign, e.from, e.self)
+	return fmt.Sprintf("nodes %s and %s cannot work together", e.from, e.self)
 }
-
-func (e *foreignError) Unwrap() error { return ErrForeign }
 
 // isKnown reports whether a node of that other cluster has been refused before. Such nodes call again and again.
 func (i *identity) isKnown(e *foreignError) bool {

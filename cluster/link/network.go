@@ -163,7 +163,7 @@ func (n *Network) peer(name string) *peer {
 
 // ErrSelf reports that the node at an address is this one, or has its name. It wraps [ErrName]. Other errors that wrap
 // ErrName may pass, for example when the other node has joined the cluster.
-var ErrSelf = fmt.Errorf("%w: it has the name of this one", ErrName)
+var ErrSelf = refuse(ErrName, "it has the name of this one")
 
 // Ask returns the name of the node at an address. The error wraps [ErrTaken] if that node is connected with another
 // process that has the name of this one.
