@@ -1,18 +1,23 @@
 package kafka
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -70,7 +75,51 @@ func newTokenEndpoint(c Cluster) (*tokenEndpoint, error) {
 	transport.DisableKeepAlives = true
 	// A redirect could take the secret to another host.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &tokenEndpoint{c, u.Redacted(), &http.Client{Transport: transport, CheckRedirect: stay}}, nil
+	client := &http.Client{Transport: lenientTransport{transport}, CheckRedirect: stay}
+	return &tokenEndpoint{c, u.Redacted(), client}, nil
+}
+
+// A lenientTransport asks for JSON, and mends two answers of endpoints that package oauth2 would refuse: JSON that is
+// declared as plain text, and a lifetime with a fraction.
+type lenientTransport struct{ http.RoundTripper }
+
+var fraction = regexp.MustCompile(`("expires_in"\s*:\s*"?\d+)\.\d+`)
+
+func (t lenientTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Accept", "application/json")
+	answer, err := t.RoundTripper.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(answer.Body, 1<<20))
+	if err != nil {
+		return nil, err
+	}
+	answer.Header.Set("Content-Type", "application/json")
+	answer.Body = io.NopCloser(bytes.NewReader(fraction.ReplaceAll(body, []byte("$1"))))
+	return answer, nil
+}
+
+// request asks for a token. The credentials go into the header, as RFC 6749 prefers. Some endpoints take them only in
+// the form, so a refusal is followed by a second request. The library's own second try would follow outages, too.
+func (e *tokenEndpoint) request(ctx context.Context, secret string) (*oauth2.Token, error) {
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, e.client)
+	config := clientcredentials.Config{
+		ClientID: e.cluster.User, ClientSecret: secret, TokenURL: e.cluster.TokenURL, Scopes: e.cluster.Scopes,
+		AuthStyle: oauth2.AuthStyleInHeader,
+	}
+	t, err := config.Token(ctx)
+	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok && !isPassingStatus(refusal.Response.StatusCode) {
+		config.AuthStyle = oauth2.AuthStyleInParams
+		return config.Token(ctx)
+	}
+	return t, err
+}
+
+func isPassingStatus(status int) bool {
+	return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
 
 // grants has a *grant for each grantKey. All clients of the process share it, because a sink has
@@ -112,8 +161,8 @@ func (e *tokenEndpoint) token(ctx context.Context) (string, error) {
 	}
 	switch t, err := e.request(ctx, secret); {
 	case err == nil:
-		g.token, g.expires = t.AccessToken, asked.Add(cmp.Or(t.lifetime(), unknownLifetime))
-		g.renew = asked.Add(g.expires.Sub(asked) / 2)
+		lifetime := cmp.Or(max(time.Until(t.Expiry), 0), unknownLifetime)
+		g.token, g.renew, g.expires = t.AccessToken, asked.Add(lifetime/2), asked.Add(lifetime)
 	case !time.Now().Before(g.expires):
 		return "", e.explain(err)
 	}
@@ -135,9 +184,10 @@ func (e *tokenEndpoint) explain(err error) error {
 	fail := func(isPassing bool, format string, args ...any) error {
 		return &tokenError{"the token endpoint " + e.name + fmt.Sprintf(format, args...), isPassing}
 	}
-	if refusal, ok := errors.AsType[*tokenRefusal](err); ok {
-		code, answer := refusal.status, refusal.Error()
-		if code >= 500 || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout {
+	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		status := refusal.Response.StatusCode
+		answer := strings.TrimSpace(fmt.Sprintf("%d %s %.64s", status, http.StatusText(status), refusal.ErrorCode))
+		if isPassingStatus(status) {
 			return fail(true, " answers %s; try again when it is ready", answer)
 		}
 		return fail(false, " answers %s; check the token URL, the scopes, and the client's ID (user) and secret "+

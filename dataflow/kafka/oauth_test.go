@@ -103,6 +103,47 @@ func TestTokenEndpoint(t *testing.T) {
 	}
 }
 
+// TestTokenAnswers has endpoints that depart from RFC 6749.
+func TestTokenAnswers(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		body, want string // want is the token, or a part of the error
+		lifetime   time.Duration
+		requests   int32
+	}{
+		{200, `{"access_token": "abc", "expires_in": "600"}`, "abc", 10 * time.Minute, 1},
+		{200, `{"access_token": "abc", "expires_in": 600.25}`, "abc", 10 * time.Minute, 1},
+		{200, `{"access_token": "abc"}`, "abc", unknownLifetime, 1},
+		{401, `{"access_token": "abc"}`, "abc", unknownLifetime, 2}, // takes the secret only in the form
+		{200, `{"error": "invalid_scope", "error_description": "hush"}`, "200 OK invalid_scope", 0, 2},
+		{200, "<html>hush</html>", "check the token URL", 0, 1},
+		{503, "hush", "try again", 0, 1},
+	} {
+		var requests atomic.Int32
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			requests.Add(1)
+			if r.PostFormValue("client_secret") != "hush" {
+				w.WriteHeader(c.status)
+			}
+			_, _ = io.WriteString(w, c.body) // JSON is declared as plain text
+		}))
+		defer server.Close()
+		t.Setenv("CLIENT_SECRET", "hush")
+		endpoint, err := newTokenEndpoint(Cluster{TokenURL: server.URL, User: "shop", Password: "env:CLIENT_SECRET"})
+		must(t, err)
+		got, err := endpoint.token(t.Context())
+		if err != nil {
+			got = err.Error()
+		}
+		g, _ := grants.LoadAndDelete(grantKey{server.URL, "shop", "hush", ""})
+		lifetime := (2 * g.(*grant).expires.Sub(g.(*grant).renew)).Round(time.Minute)
+		if !strings.Contains(got, c.want) || strings.Contains(got, "hush") || lifetime != c.lifetime ||
+			requests.Load() != c.requests {
+			t.Errorf("%+v: got %q for %v after %d requests", c, got, lifetime, requests.Load())
+		}
+	}
+}
+
 // TestIdentity checks the client ID and the rack that clients send.
 func TestIdentity(t *testing.T) {
 	for want, c := range map[[2]string]Cluster{

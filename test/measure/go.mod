@@ -31,6 +31,7 @@ require (
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect
+	golang.org/x/oauth2 v0.38.0 // indirect
 )
 
 require (
