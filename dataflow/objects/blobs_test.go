@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -46,18 +45,8 @@ func blobsIn(t *testing.T, b Bucket, prefix string, env variables) *blobs {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(s.client.CloseIdleConnections)
+	t.Cleanup(s.client.http.CloseIdleConnections)
 	return s
-}
-
-// behind returns a bucket behind a gateway. The function handles each request, or passes it on to the store.
-func behind(t *testing.T, b Bucket, f func(w http.ResponseWriter, r *http.Request, store http.Handler)) Bucket {
-	target, _ := url.Parse(b.Store.Endpoint)
-	store := httputil.NewSingleHostReverseProxy(target)
-	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { f(w, r, store) }))
-	t.Cleanup(gateway.Close)
-	b.Store.Endpoint = gateway.URL
-	return b
 }
 
 func namesIn(ctx context.Context, s blob.Store) (names []string, err error) {
@@ -102,7 +91,7 @@ func TestBlobsConform(t *testing.T) {
 func TestBlobsPages(t *testing.T) {
 	onStores(t, func(t *testing.T, b Bucket) {
 		s, want := blobsIn(t, b, "p", rightKey), make([]string, maxDeletes+5)
-		_, err := client(t, b.Store).Client.PutObject(t.Context(), b.Name, "p/", nil, 0, minio.PutObjectOptions{})
+		_, err := library(t, b.Store).Client.PutObject(t.Context(), b.Name, "p/", nil, 0, minio.PutObjectOptions{})
 		err = cmp.Or(err, forEach(t.Context(), len(want), func(ctx context.Context, i int) error {
 			want[i] = fmt.Sprintf("%d/a+b %04d", i%3, i)
 			return s.Put(ctx, want[i], strings.NewReader(""), 0)
@@ -121,7 +110,7 @@ func TestBlobsPages(t *testing.T) {
 func TestBlobsPutIsOneRequest(t *testing.T) {
 	onStores(t, func(t *testing.T, b Bucket) {
 		var requests atomic.Int64
-		s := blobsIn(t, behind(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		s := blobsIn(t, behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
 			requests.Add(1)
 			store.ServeHTTP(w, r)
 		}), "p", rightKey)
@@ -181,7 +170,7 @@ func TestBlobsStrangeAnswers(t *testing.T) {
 	}{
 		{200, "", "not that of an S3", false},
 		{200, "<html><body>Sign in</body></html>", "not that of an S3", false},
-		{200, refusal("InternalError"), "not that of an S3", false},
+		{200, refusal("InternalError"), "(InternalError)", false},
 		{200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>", "not that of an S3", false},
 		{200, "<ListBucketResult><Contents><Key>p/a</Key></Contents>", "not that of an S3", false},
 		{404, "default backend - 404", "check the endpoint", false},
@@ -217,7 +206,7 @@ func TestBlobsStrangeAnswers(t *testing.T) {
 func TestBlobsOfSimpleStores(t *testing.T) {
 	onStores(t, func(t *testing.T, b Bucket) {
 		direct := blobsIn(t, b, "", rightKey)
-		simple := behind(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		simple := behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
 			if r.Method == http.MethodPost {
 				http.Error(w, "<Error><Code>NotImplemented</Code></Error>", http.StatusNotImplemented)
 				return
@@ -304,7 +293,7 @@ func TestBlobsURLs(t *testing.T) {
 		b, err := openBlobs(u, c.env.get)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = b.region + " " + b.url("n", nil)
+			got = b.client.region + " " + b.client.url(request{bucket: b.bucket, key: b.prefix + "n"}, b.client.region)
 		}
 		if !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
 			t.Errorf("%s with %v: %s, want %s", c.url, c.env, got, c.want)
@@ -390,7 +379,7 @@ func TestBlobsWebIdentity(t *testing.T) {
 func TestBlobsArchived(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, b Bucket) {
-		s := blobsIn(t, behind(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		s := blobsIn(t, behindGateway(t, b, func(w http.ResponseWriter, r *http.Request, store http.Handler) {
 			if !r.URL.Query().Has("list-type") {
 				answer(http.StatusForbidden, "InvalidObjectState")(w, r, store)
 				return

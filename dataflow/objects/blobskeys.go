@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A keySource gives the key for each request of a blob store.
+// A keySource gives the key for each request.
 type keySource struct {
 	// origin names the source for errors. It is empty if requests are anonymous.
 	origin string
@@ -28,43 +28,83 @@ type keySource struct {
 	get func(ctx context.Context, refused string) (credentials.Value, error)
 }
 
-// findKeys chooses the first source that the environment has, in the order of AWS's tools. It makes no request.
-func findKeys(env func(string) string, region string, client *http.Client) (keySource, error) {
-	fixed := credentials.Value{
-		AccessKeyID: env("AWS_ACCESS_KEY_ID"), SecretAccessKey: env("AWS_SECRET_ACCESS_KEY"),
-		SessionToken: env("AWS_SESSION_TOKEN"),
+// current returns no key that has expired, because the store would refuse it for good.
+func (s keySource) current(ctx context.Context) (credentials.Value, error) {
+	key, err := s.get(ctx, "")
+	if err == nil && hasExpired(key) {
+		key, err = s.get(ctx, key.AccessKeyID)
 	}
-	source := keySource{get: func(context.Context, string) (credentials.Value, error) { return fixed, nil }}
-	switch {
-	case (fixed.AccessKeyID == "") != (fixed.SecretAccessKey == ""):
-		return source, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set; set both")
-	case strings.ContainsAny(fixed.AccessKeyID+fixed.SecretAccessKey+fixed.SessionToken, "\r\n"):
-		return source, errors.New("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN contains a line " +
-			"break; remove it")
-	case fixed.AccessKeyID != "":
-		source.origin = "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN"
-		return source, nil
-	case env("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		return newWebIdentity(env, region, client)
+	if err == nil && hasExpired(key) {
+		err = operator.Unavailable(fmt.Errorf("the key of %s has expired; check the clock of this machine", s.origin))
 	}
+	return key, err
+}
 
-	file, name := env("AWS_SHARED_CREDENTIALS_FILE"), env("AWS_PROFILE")
-	home := cmp.Or(env("HOME"), env("USERPROFILE"))
-	p := profile{cmp.Or(file, filepath.Join(home, ".aws", "credentials")), cmp.Or(name, "default")}
-	if file == "" && name == "" {
-		if _, err := os.Stat(p.file); home == "" || errors.Is(err, fs.ErrNotExist) {
-			return source, nil
-		}
+const profilePrefix = "profile:"
+
+// findKeys chooses the source that the store names, or else the first that the environment has, in the order of AWS's
+// tools. Unless it searches, it looks only at the variables of a key. It makes no request.
+func (s Store) findKeys(env func(string) string, searches bool, client *http.Client) (keySource, error) {
+	name, isProfile := strings.CutPrefix(s.AccessKey, profilePrefix)
+	isRole, region := strings.HasPrefix(s.AccessKey, rolePrefix), cmp.Or(s.Region, firstRegion)
+	id, secret, token := env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN")
+	file, home := env("AWS_SHARED_CREDENTIALS_FILE"), cmp.Or(env("HOME"), env("USERPROFILE"))
+	p := profile{cmp.Or(file, filepath.Join(home, ".aws", "credentials")), cmp.Or(env("AWS_PROFILE"), "default")}
+	switch {
+	case (isRole || isProfile) && (s.SecretKey != "" || s.SessionToken != ""):
+		return keySource{}, fmt.Errorf("%s has its own secrets; leave out SecretKey and SessionToken", s.AccessKey)
+	case isRole:
+		return roleKeys(s.AccessKey, env, region, client)
+	case isProfile:
+		return profile{p.file, cmp.Or(name, p.name)}.keys()
+	case s.AccessKey != "" || s.SecretKey != "": // the parts of a key belong together, so none is from the environment
+		return s.fixedKeys(s.AccessKey, credentials.Value{AccessKeyID: s.AccessKey})
+	case id != "" && secret == "" || id == "" && secret != "" && searches:
+		return keySource{}, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set; set both")
+	case id != "" && strings.ContainsAny(id+secret+token, "\r\n"):
+		return keySource{}, errors.New("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN contains a " +
+			"line break; remove it")
+	case id != "":
+		return s.fixedKeys("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
+			credentials.Value{AccessKeyID: id, SecretAccessKey: secret, SessionToken: token})
+	case searches && env("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		return newWebIdentity(env, region, client)
+	case searches && (file != "" || env("AWS_PROFILE") != "" || home != "" && p.mayExist()):
+		return p.keys()
 	}
-	_, err := p.read()
-	read := func(context.Context, string) (credentials.Value, error) { return p.read() }
-	return keySource{p.String(), true, read}, err
+	return s.fixedKeys("", credentials.Value{})
+}
+
+// fixedKeys returns a key with the secrets of the store, if it has any. It reads them for each request, so that they
+// can be replaced while a flow runs.
+func (s Store) fixedKeys(origin string, base credentials.Value) (keySource, error) {
+	get := func(context.Context, string) (credentials.Value, error) {
+		secret, secretErr := s.SecretKey.Value()
+		token, tokenErr := s.SessionToken.Value()
+		key := base
+		key.SecretAccessKey = cmp.Or(secret, key.SecretAccessKey)
+		key.SessionToken = cmp.Or(token, key.SessionToken)
+		return key, operator.Unavailable(errors.Join(secretErr, tokenErr))
+	}
+	_, err := get(context.Background(), "")
+	return keySource{origin: origin, get: get}, err
 }
 
 // A profile is a section of a credentials file.
 type profile struct{ file, name string }
 
 func (p profile) String() string { return fmt.Sprintf("the profile %q of %s", p.name, p.file) }
+
+func (p profile) mayExist() bool {
+	_, err := os.Stat(p.file)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func (p profile) keys() (keySource, error) {
+	_, err := p.read()
+	get := func(context.Context, string) (credentials.Value, error) { return p.read() }
+	return keySource{p.String(), true, get}, err
+}
 
 // read reads the file anew, so that keys can be replaced while a flow runs. Its errors are not permanent, because the
 // file may be half written.
@@ -87,7 +127,7 @@ func (p profile) read() (key credentials.Value, err error) {
 	key.SessionToken = fields["aws_session_token"]
 	if key.AccessKeyID == "" || key.SecretAccessKey == "" {
 		return key, operator.Unavailable(fmt.Errorf(
-			"%s lacks aws_access_key_id or aws_secret_access_key; add them, or correct AWS_PROFILE", p))
+			"%s lacks aws_access_key_id or aws_secret_access_key; add them, or correct the name (AWS_PROFILE)", p))
 	}
 	return key, nil
 }
@@ -119,7 +159,7 @@ func hasExpired(key credentials.Value) bool {
 // newWebIdentity takes the token service from the environment alone, so a URL cannot choose who gets the token.
 func newWebIdentity(env func(string) string, region string, client *http.Client) (keySource, error) {
 	endpoint, err := parseEndpoint(
-		cmp.Or(env("AWS_ENDPOINT_URL_STS"), env("AWS_ENDPOINT_URL"), awsEndpoint("sts", region)))
+		cmp.Or(env("AWS_ENDPOINT_URL_STS"), env("AWS_ENDPOINT_URL"), "https://"+awsHost("sts", region)))
 	w := &webIdentity{
 		file: env("AWS_WEB_IDENTITY_TOKEN_FILE"), role: env("AWS_ROLE_ARN"), endpoint: endpoint.String(),
 		client: client,

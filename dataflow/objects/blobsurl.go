@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -13,71 +13,44 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// A location is where an s3:// URL keeps its objects.
-type location struct {
-	endpoint url.URL
-	region   string
-	bucket   string
-	prefix   string // empty, or with a slash at its end
-	role     string // empty, or a value such as MachineRole
-	inHost   bool   // requests name the bucket in the host, and not in the path
-}
-
-// String describes the location for errors.
-func (l location) String() string { return fmt.Sprintf("bucket %q at %s", l.bucket, &l.endpoint) }
-
 // errKeyInURL does not repeat the URL, which logs would show.
 var errKeyInURL = errors.New("an s3:// URL takes no key, because logs and lists of processes show it; " +
 	"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 
-// locate completes a URL from the environment.
-func locate(u *url.URL, env func(string) string) (l location, err error) {
+// openBlobs completes a URL from the environment.
+func openBlobs(u *url.URL, env func(string) string) (*blobs, error) {
 	query, err := parseQuery(u)
 	if err != nil {
-		return l, err
+		return nil, err
 	}
-	if l.bucket = u.Host; s3utils.CheckValidBucketName(l.bucket) != nil || u.Port() != "" {
-		return l, fmt.Errorf("%q is not the name of a bucket; want a URL like s3://bucket/prefix, or "+
-			"s3://bucket/prefix?endpoint=https://store.example.com:9000", l.bucket)
+	b := &blobs{bucket: u.Host}
+	if s3utils.CheckValidBucketName(b.bucket) != nil || u.Port() != "" {
+		return nil, fmt.Errorf("%q is not the name of a bucket; want a URL like s3://bucket/prefix, or "+
+			"s3://bucket/prefix?endpoint=https://store.example.com:9000", b.bucket)
 	}
-	if l.prefix, err = parsePrefix(u); err != nil {
-		return l, err
+	if b.prefix, err = parsePrefix(u); err != nil {
+		return nil, err
 	}
 
-	l.region = cmp.Or(query.Get("region"), defaultRegion(env), firstRegion)
-	if !regionPattern.MatchString(l.region) {
-		return l, fmt.Errorf("%q is not a region; want one like eu-central-1", l.region)
+	region := cmp.Or(query.Get("region"), defaultRegion(env), firstRegion)
+	if !regionPattern.MatchString(region) {
+		return nil, fmt.Errorf("%q is not a region; want one like eu-central-1", region)
 	}
-	l.endpoint, err = parseEndpoint(cmp.Or(
-		query.Get("endpoint"), env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), awsEndpoint("s3", l.region)))
-	if err != nil {
-		return l, err
+	given := cmp.Or(query.Get("endpoint"), env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))
+	s := Store{
+		Endpoint: cmp.Or(given, "https://"+awsHost("s3", region)), CA: env("AWS_CA_BUNDLE"),
+		Addressing: query.Get("addressing"), Encryption: query.Get("encryption"),
 	}
-	l.region = cmp.Or(query.Get("region"), s3utils.GetRegionFromURL(l.endpoint), l.region)
-
+	endpoint, _ := parseEndpoint(s.Endpoint) // connect returns the error
+	s.Region = cmp.Or(query.Get("region"), s3utils.GetRegionFromURL(endpoint), region)
 	if query.Has("role") {
-		l.role = rolePrefix + query.Get("role")
+		s.AccessKey = rolePrefix + query.Get("role")
 	}
-	switch addressing := query.Get("addressing"); addressing {
-	case "":
-		l.inHost = s3utils.IsVirtualHostSupported(l.endpoint, l.bucket)
-	case "virtual", "path":
-		l.inHost = addressing == "virtual"
-	default:
-		return l, fmt.Errorf("addressing=%s; want path or virtual", addressing)
+	if b.client, err = s.connect(env, stallTime, true); err == nil && given == "" {
+		b.client.defaultNote = ". AWS is the default for checkpoints, even if steps use another store; endpoint= in " +
+			"the URL names another"
 	}
-	return l, nil
-}
-
-var regionPattern = regexp.MustCompile(`^[\w-]+$`)
-
-// awsEndpoint returns the URL of a service of AWS.
-func awsEndpoint(service, region string) string {
-	endpoint := "https://" + service + "." + region + ".amazonaws.com"
-	if strings.HasPrefix(region, "cn-") {
-		endpoint += ".cn"
-	}
-	return endpoint
+	return b, err
 }
 
 func parseQuery(u *url.URL) (url.Values, error) {
@@ -89,9 +62,9 @@ func parseQuery(u *url.URL) (url.Values, error) {
 		return nil, fmt.Errorf("the query of the s3:// URL: %w; write it like ?region=R&endpoint=URL", err)
 	}
 	for name := range query {
-		if name != "endpoint" && name != "region" && name != "addressing" && name != "role" {
-			return nil, fmt.Errorf("an s3:// URL has no parameter %q; it takes endpoint, region, addressing and role, "+
-				"and keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
+		if !slices.Contains([]string{"endpoint", "region", "addressing", "encryption", "role"}, name) {
+			return nil, fmt.Errorf("an s3:// URL has no parameter %q; it takes endpoint, region, addressing, "+
+				"encryption and role, and keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
 		}
 	}
 	return query, nil
@@ -114,34 +87,4 @@ func parsePrefix(u *url.URL) (string, error) {
 		}
 	}
 	return prefix + "/", nil
-}
-
-func parseEndpoint(text string) (url.URL, error) {
-	if strings.Contains(text, "@") {
-		return url.URL{}, errKeyInURL
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" ||
-		u.Scheme != "http" && u.Scheme != "https" {
-		return url.URL{}, fmt.Errorf("endpoint %q of the store; want a URL like https://store.example.com:9000", text)
-	}
-	// Proxies drop a default port from the host, which is signed.
-	usualPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
-	return url.URL{Scheme: u.Scheme, Host: strings.TrimSuffix(u.Host, usualPort)}, nil
-}
-
-// url returns the address of an object, or of the bucket if the name is empty.
-func (l location) url(name string, query url.Values) string {
-	u := l.endpoint
-	u.Path = "/"
-	if l.inHost {
-		u.Host = l.bucket + "." + u.Host
-	} else {
-		u.Path += l.bucket + "/"
-	}
-	if name != "" {
-		u.Path += l.prefix + name
-	}
-	u.RawPath, u.RawQuery = s3utils.EncodePath(u.Path), s3utils.QueryEncode(query)
-	return u.String()
 }

@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
@@ -96,7 +93,7 @@ func (c *commit) makeVisible(ctx context.Context, i int) error {
 	case isRefusal(err):
 		err = o.refusal(err)
 	case !errors.Is(err, errTaken):
-		return storeError(fmt.Sprintf("write file %q to", o.Path), c.bucket, err)
+		return c.explain(fmt.Sprintf("write file %q to", o.Path), err)
 	}
 
 	if err := c.refuse(o.record(), err); err != nil {
@@ -126,7 +123,7 @@ func (c *commit) write(ctx context.Context, o *object) error {
 		mustLook = true
 		return c.send(ctx, o, at)
 	})
-	if codeOf(err) != "NoSuchUpload" {
+	if codeOf(err) != noSuchUpload {
 		return err
 	}
 
@@ -163,27 +160,20 @@ func (c *commit) send(ctx context.Context, o *object, at occupant) error {
 }
 
 // request puts a small file, or completes the upload of a large one. With ifFree it replaces no object.
-func (c *commit) request(ctx context.Context, o *object, ifFree bool) (err error) {
-	var options minio.PutObjectOptions
+func (c *commit) request(ctx context.Context, o *object, ifFree bool) error {
+	header := http.Header{}
 	if o.Upload == "" {
-		options = o.putOptions(c.token.origin)
+		header = o.header(c.token.origin)
 	}
 	if ifFree {
-		options.SetMatchETagExcept("*")
+		header.Set("If-None-Match", "*")
 	}
-	if o.Upload == "" {
-		sum := md5.Sum(o.content)
-		_, err = c.client.PutObject(ctx, c.token.Bucket, o.Key, bytes.NewReader(o.content), o.Size,
-			base64.StdEncoding.EncodeToString(sum[:]), "", options)
-		return err
+	if o.Upload != "" {
+		return c.client.completeUpload(ctx, startedUpload{c.token.Bucket, o.Key, o.Upload}, o.Parts, header)
 	}
-
-	parts := make([]minio.CompletePart, len(o.Parts))
-	for i, etag := range o.Parts {
-		parts[i] = minio.CompletePart{PartNumber: i + 1, ETag: etag}
-	}
-	_, err = c.client.CompleteMultipartUpload(ctx, c.token.Bucket, o.Key, o.Upload, parts, options)
-	return err
+	sum := md5.Sum(o.content)
+	body := payload{content: bytes.NewReader(o.content), size: o.Size, md5: sum[:]}
+	return c.client.put(ctx, c.token.Bucket, o.Key, body, header)
 }
 
 // maxNamed is the largest number of lost files that an error names.

@@ -75,7 +75,7 @@ func TestDeletedObjects(t *testing.T) {
 		s := x.start()
 		token := x.persist(x.open(s), versions(t, dir, 1)...)
 		x.commit(s, token)
-		c := client(t, b.Store)
+		c := library(t, b.Store)
 		for _, key := range []string{"large", "small"} {
 			if err := c.RemoveObject(t.Context(), b.Name, key, minio.RemoveObjectOptions{}); err != nil {
 				t.Fatal(err)
@@ -116,7 +116,7 @@ func TestExpiredUpload(t *testing.T) {
 // uploads returns the IDs of the open uploads of a key.
 func uploads(t *testing.T, b Bucket, key string) (ids []string) {
 	t.Helper()
-	found, err := client(t, b.Store).ListMultipartUploads(t.Context(), b.Name, key, "", "", "", 1000)
+	found, err := library(t, b.Store).ListMultipartUploads(t.Context(), b.Name, key, "", "", "", 1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func uploads(t *testing.T, b Bucket, key string) (ids []string) {
 func abortUploads(t *testing.T, b Bucket, key string) {
 	t.Helper()
 	for _, id := range uploads(t, b, key) {
-		if err := client(t, b.Store).AbortMultipartUpload(t.Context(), b.Name, key, id); err != nil {
+		if err := library(t, b.Store).AbortMultipartUpload(t.Context(), b.Name, key, id); err != nil {
 			t.Fatal(err)
 		}
 	}

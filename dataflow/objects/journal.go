@@ -89,11 +89,7 @@ func (s *session) abortAll(journal string) error {
 
 // abort aborts an upload that no checkpoint needs.
 func (s *session) abort(ctx context.Context, u startedUpload) error {
-	err := s.do(ctx, func() error { return s.client.AbortMultipartUpload(ctx, u.Bucket, u.Key, u.Upload) })
-	if codeOf(err) == "NoSuchUpload" {
-		return nil
-	}
-	return err
+	return s.do(ctx, func() error { return s.client.abortUpload(ctx, u) })
 }
 
 // adviseRule logs that unfinished uploads may use space in the store.

@@ -1,17 +1,16 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -60,7 +59,7 @@ func (l *listing) Reads(resource string) bool {
 
 func (l *listing) List(ctx context.Context) (container.Listing, error) {
 	found, oldest := container.Listing{IsChosen: l.pattern != ""}, time.Now().Add(-l.maxAge)
-	err := l.session.Load().list(ctx, l.prefix, func(o minio.ObjectInfo) bool {
+	err := l.session.Load().list(ctx, l.prefix, func(o entry) bool {
 		f := container.File{Name: objectName(l.bucket, o.Key), Version: o.ETag, Size: o.Size}
 		matches, _ := path.Match(l.pattern, path.Base(o.Key))
 		isRecent := l.maxAge == 0 || o.LastModified.After(oldest)
@@ -71,7 +70,17 @@ func (l *listing) List(ctx context.Context) (container.Listing, error) {
 		}
 		return true
 	})
+	found.Files = inOrder(found.Files)
+	for dir, files := range found.Logs {
+		found.Logs[dir] = inOrder(files)
+	}
 	return found, err
+}
+
+// inOrder sorts files by name, which directory buckets do not, and drops those that a listing has repeated.
+func inOrder(files []container.File) []container.File {
+	slices.SortFunc(files, func(a, b container.File) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(files, func(a, b container.File) bool { return a.Name == b.Name })
 }
 
 func (l *listing) Open(f container.File) (container.Input, error) {
@@ -127,35 +136,32 @@ var errReplaced = container.Unreadable{Err: errors.New("the object was replaced 
 
 // get reads a range. If a body ends early, it asks for the rest.
 func (in *objectInput) get(ctx context.Context, b []byte, at int64) error {
-	s := in.session
+	s, version := in.session, entry{Key: in.key, ETag: in.Version, Size: in.Size}
+	if in.Version == "" {
+		return operator.Permanent(fmt.Errorf("read %q: the store lists it without an ETag; use another", in.Name))
+	}
 	err := s.do(ctx, func() error {
-		var options minio.GetObjectOptions
-		if err := errors.Join(options.SetMatchETag(in.Version), options.SetRange(at, at+int64(len(b))-1)); err != nil {
-			return operator.Permanent(fmt.Errorf("read %q: %w", in.Name, err))
+		body, err := s.client.get(ctx, s.bucket.Name, version, at, int64(len(b)))
+		if err == errOtherVersion {
+			if isListed, listErr := s.client.isListed(ctx, s.bucket.Name, in.key, in.Version); !isListed {
+				return cmp.Or[error](listErr, errReplaced)
+			}
 		}
-		body, info, header, err := s.client.GetObject(ctx, s.bucket.Name, in.key, options)
 		if err != nil {
 			return err
 		}
 		defer body.Close()
-		if info.ETag != in.Version {
-			return errReplaced // the store knows no conditions
-		}
-		if at > 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)) {
-			return operator.Permanent(fmt.Errorf("read %q: the store or a proxy ignores ranges; use another", in.Name))
-		}
 		n, err := io.ReadFull(body, b)
 		b, at = b[n:], at+int64(n)
 		return err
 	})
 	switch code := codeOf(err); {
-	case errors.Is(err, errReplaced), statusOf(err) == http.StatusPreconditionFailed, code == "InvalidRange",
-		code == "NoSuchKey":
+	case errors.Is(err, errReplaced), code == noSuchKey:
 		return errReplaced
-	case code == "InvalidObjectState":
+	case code == archived:
 		return container.Unreadable{Err: errors.New("the object is archived; restore it")}
 	}
-	return storeError(fmt.Sprintf("read %q in", in.key), s.bucket, err)
+	return s.explain(fmt.Sprintf("read %q in", in.key), err)
 }
 
 func (in *objectInput) Close() error { return nil }

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 	"github.com/flyball-stream/flyball/test/kit/process"
@@ -93,10 +95,13 @@ func storeAt(endpoint string) Store {
 	return Store{Endpoint: endpoint, Region: "us-east-1", AccessKey: "flyball", SecretKey: "env:OBJECT_STORE_SECRET"}
 }
 
-// client returns a client that is closed after the test.
-func client(t testing.TB, s Store) *minio.Core {
+// library returns a client of minio-go that is closed after the test. It shares no requests with the package.
+func library(t testing.TB, s Store) *minio.Core {
 	t.Helper()
-	c, connections, err := s.connect(stallTime)
+	connections := &http.Transport{DisableCompression: true}
+	c, err := minio.NewCore(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{
+		Creds: credentials.NewStaticV4("flyball", "flyball-secret", ""), Transport: connections, Region: "us-east-1",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +113,7 @@ func client(t testing.TB, s Store) *minio.Core {
 func newBucket(t testing.TB, s Store) Bucket {
 	t.Helper()
 	b := s.Bucket(fmt.Sprintf("test-%d", time.Now().UnixNano()))
-	c := client(t, s)
+	c := library(t, s)
 	if err := c.MakeBucket(t.Context(), b.Name, minio.MakeBucketOptions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +160,7 @@ func makeFile(t testing.TB, dir, path string, version uint64, content []byte) tr
 // returns them as the records of the files in dir.
 func visible(t testing.TB, b Bucket, dir string) (files []transfer.File, err error) {
 	t.Helper()
-	c := client(t, b.Store)
+	c := library(t, b.Store)
 	for o := range c.Client.ListObjects(t.Context(), b.Name, minio.ListObjectsOptions{Recursive: true}) {
 		if o.Err != nil {
 			return nil, o.Err

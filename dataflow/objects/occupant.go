@@ -11,8 +11,6 @@ import (
 	"net/http"
 	"path"
 	"slices"
-
-	"github.com/minio/minio-go/v7"
 )
 
 // An occupant says what a bucket has at the key of an object that is to be written.
@@ -28,9 +26,9 @@ const (
 
 // look returns the occupant of an object's key. It repeats no request.
 func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
-	found, err := c.client.StatObject(ctx, c.token.Bucket, o.Key, minio.StatObjectOptions{})
+	found, header, err := c.client.stat(ctx, c.token.Bucket, o.Key)
 	switch {
-	case codeOf(err) == "NoSuchKey":
+	case codeOf(err) == noSuchKey:
 		return nothing, nil
 	case codeOf(err) == accessDenied:
 		return unknown, nil
@@ -39,7 +37,7 @@ func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
 	}
 
 	want := o.metadata(c.token.origin)
-	got := func(name string) string { return found.UserMetadata[http.CanonicalHeaderKey(name)] }
+	got := func(name string) string { return header.Get(metaPrefix + name) }
 	from, ok := parseOrigin(got(metaOrigin))
 	isOwn := ok && from.State == c.token.State
 	isSame := found.Size == o.Size && got(metaHash) == want[metaHash]
@@ -51,15 +49,15 @@ func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
 	case isOwn || isSame:
 		return replaceable, nil
 	case c.keepsOthers && found.Size == o.Size && got(metaHash) == "":
-		return c.compare(ctx, o)
+		return c.compare(ctx, o, found)
 	}
 	return foreign, nil
 }
 
 // compare reads an object without a hash in its metadata, to find out whether it has the content of o.
-func (c *commit) compare(ctx context.Context, o *object) (occupant, error) {
-	body, _, _, err := c.client.GetObject(ctx, c.token.Bucket, o.Key, minio.GetObjectOptions{})
-	if statusOf(err) == http.StatusForbidden {
+func (c *commit) compare(ctx context.Context, o *object, found entry) (occupant, error) {
+	body, err := c.client.get(ctx, c.token.Bucket, found, 0, found.Size)
+	if statusOf(err) == http.StatusForbidden && codeOf(err) != "" {
 		return foreign, nil // it may be archived, or encrypted with another key
 	} else if err != nil {
 		return unknown, err
@@ -83,7 +81,7 @@ func (c *commit) warnCovered(ctx context.Context) {
 	}
 	keys := slices.Collect(maps.Keys(dirs))
 	_ = forEach(ctx, len(keys), func(ctx context.Context, i int) error { // no call fails
-		found, err := c.client.StatObject(ctx, c.token.Bucket, keys[i], minio.StatObjectOptions{})
+		found, _, err := c.client.stat(ctx, c.token.Bucket, keys[i])
 		if err == nil && found.Size > 0 { // some stores answer for a directory as for an empty object
 			c.site.Log.Warn("an object has the name of a directory, so listings of the store may hide one of "+
 				"them; move the object away", "key", keys[i])

@@ -17,7 +17,7 @@ import (
 func putOthers(t *testing.T, b Bucket, files []transfer.File) {
 	t.Helper()
 	for _, f := range files {
-		_, err := client(t, b.Store).FPutObject(t.Context(), b.Name, f.Path, f.Location, minio.PutObjectOptions{})
+		_, err := library(t, b.Store).FPutObject(t.Context(), b.Name, f.Path, f.Location, minio.PutObjectOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +28,7 @@ func putOthers(t *testing.T, b Bucket, files []transfer.File) {
 func wantContents(t *testing.T, b Bucket, files []transfer.File) {
 	t.Helper()
 	for _, f := range files {
-		body, _, _, err := client(t, b.Store).GetObject(t.Context(), b.Name, f.Path, minio.GetObjectOptions{})
+		body, _, _, err := library(t, b.Store).GetObject(t.Context(), b.Name, f.Path, minio.GetObjectOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ var textLines = format.Lines(format.Text(), ".txt")
 // putObjects stores objects by key.
 func putObjects(t testing.TB, b Bucket, contents map[string]string) {
 	t.Helper()
-	c := client(t, b.Store)
+	c := library(t, b.Store)
 	var keys []string
 	for key := range contents {
 		keys = append(keys, key)
@@ -215,7 +215,7 @@ func TestSparkLog(t *testing.T) {
 func TestSlowUpload(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, b Bucket) {
-		c, ctx := client(t, b.Store), t.Context()
+		c, ctx := library(t, b.Store), t.Context()
 		upload, err := c.NewMultipartUpload(ctx, b.Name, "slow", minio.PutObjectOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -250,7 +250,7 @@ func TestForgetting(t *testing.T) {
 			{Split: splits[0], Done: true}, {Split: splits[1]}, {Split: splits[2], Done: true},
 		})
 		for _, key := range []string{"a", "b"} {
-			err = errors.Join(err, client(t, b.Store).RemoveObject(ctx, b.Name, key, minio.RemoveObjectOptions{}))
+			err = errors.Join(err, library(t, b.Store).RemoveObject(ctx, b.Name, key, minio.RemoveObjectOptions{}))
 		}
 		var forgotten []string
 		for range 5 {
@@ -270,7 +270,7 @@ func TestObjectChangesWhileRead(t *testing.T) {
 		for cause, change := range map[string]func(){
 			"replaced": func() { putObjects(t, b, map[string]string{"a": strings.ReplaceAll(text, "0", "o")}) },
 			"deleted": func() {
-				_ = client(t, b.Store).RemoveObject(t.Context(), b.Name, "a", minio.RemoveObjectOptions{})
+				_ = library(t, b.Store).RemoveObject(t.Context(), b.Name, "a", minio.RemoveObjectOptions{})
 			},
 		} {
 			putObjects(t, b, map[string]string{"a": text})

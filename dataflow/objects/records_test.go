@@ -36,7 +36,7 @@ func regionOf(e event) string { return e.Region }
 // contentsOf returns the objects below a prefix, by their keys without it.
 func contentsOf(t testing.TB, b Bucket, prefix string) map[string][]byte {
 	t.Helper()
-	c, all := client(t, b.Store), map[string][]byte{}
+	c, all := library(t, b.Store), map[string][]byte{}
 	for o := range c.ListObjectsIter(t.Context(), b.Name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
 		if strings.HasSuffix(o.Key, "/") {
 			continue // SeaweedFS keeps empty directories
@@ -299,7 +299,7 @@ func TestResumeFromRemainders(t *testing.T) {
 		x.complete(operator.Barrier{Savepoint: true}, running)
 		x.want(3, "hour=00/ 1", "hour=01/ 61 62") // a piece and two notes
 		for key := range contentsOf(t, b, "date=") {
-			x.must(client(t, b.Store).RemoveObject(t.Context(), b.Name, "date="+key, minio.RemoveObjectOptions{}))
+			x.must(library(t, b.Store).RemoveObject(t.Context(), b.Name, "date="+key, minio.RemoveObjectOptions{}))
 		}
 
 		// The first hour gets no mark, although the only token is of a subtask that has passed it.
@@ -367,7 +367,7 @@ func TestLostPieces(t *testing.T) {
 			x.complete(running)
 		}
 		piece := slices.Max(slices.Collect(maps.Keys(contentsOf(t, b, ""))))
-		x.must(client(t, b.Store).RemoveObject(t.Context(), b.Name, piece, minio.RemoveObjectOptions{}))
+		x.must(library(t, b.Store).RemoveObject(t.Context(), b.Name, piece, minio.RemoveObjectOptions{}))
 		if err := x.restart(); !operator.IsPermanent(err) || !strings.Contains(err.Error(), "objects.SkipLost") {
 			t.Fatalf("got %v, want a permanent error with a remedy", err)
 		}
@@ -488,7 +488,7 @@ func TestGoingBack(t *testing.T) {
 		x.want(0, "1", "2 3")
 
 		later := slices.Max(slices.Collect(maps.Keys(contentsOf(t, b, ""))))
-		x.must(client(t, b.Store).RemoveObject(t.Context(), b.Name, later, minio.RemoveObjectOptions{}))
+		x.must(library(t, b.Store).RemoveObject(t.Context(), b.Name, later, minio.RemoveObjectOptions{}))
 		x.must(from(1))
 		x.add(0, 2, 3, 4)
 		x.complete(running)

@@ -8,8 +8,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
-
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -100,7 +98,7 @@ func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
 		return nil
 	}
 	other, seen := "", 0
-	err := s.files.current().list(ctx, s.files.prefix, func(o minio.ObjectInfo) bool {
+	err := s.files.current().list(ctx, s.files.prefix, func(o entry) bool {
 		if state, _ := parseKey(o.Key, s.step); state != "" && state != r.State {
 			other = o.Key
 		}
@@ -126,7 +124,7 @@ func (s *recordSink) goesBack(restored uint64, kept []uint64) bool {
 // checkNoneAfter returns an error if the sink has objects that begin after the restored checkpoint.
 func (s *recordSink) checkNoneAfter(ctx context.Context, r operator.Recovery) error {
 	later, its := "", uint64(0)
-	err := s.files.current().list(ctx, s.files.prefix, func(o minio.ObjectInfo) bool {
+	err := s.files.current().list(ctx, s.files.prefix, func(o entry) bool {
 		if state, checkpoint := parseKey(o.Key, s.step); state == r.State && checkpoint > r.Restored {
 			later, its = o.Key, checkpoint
 		}
@@ -275,11 +273,11 @@ func (s *recordSink) finishObject(ctx context.Context, session *session, k *reco
 	}
 	// It looks only now, because another attempt may finish the object and delete its pieces meanwhile.
 	err := session.do(ctx, func() error {
-		_, err := session.client.StatObject(ctx, k.Bucket, o.Key, minio.StatObjectOptions{})
+		_, _, err := session.client.stat(ctx, k.Bucket, o.Key)
 		return err
 	})
-	if codeOf(err) != "NoSuchKey" {
-		return storeError(fmt.Sprintf("look for %q in", o.Key), session.bucket, err)
+	if codeOf(err) != noSuchKey {
+		return session.explain(fmt.Sprintf("look for %q in", o.Key), err)
 	} else if lost != nil {
 		return lost
 	}
@@ -297,7 +295,7 @@ func (s *recordSink) finishObject(ctx context.Context, session *session, k *reco
 func (s *recordSink) Recover(ctx context.Context, r operator.Recovery) error {
 	session, prefix := s.files.current(), s.temporary(r.State, "pieces")
 	var old []string
-	err := session.list(ctx, prefix, func(o minio.ObjectInfo) bool {
+	err := session.list(ctx, prefix, func(o entry) bool {
 		var generation uint64
 		_, err := fmt.Sscanf(strings.TrimPrefix(o.Key, prefix), "%d-", &generation)
 		if err == nil && generation < session.site.Generation && !strings.HasSuffix(o.Key, "/") {

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -13,26 +12,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/minio/minio-go/v7"
-
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 )
 
 // This file has the requests of sources and sinks of records. Each is repeated while the store is away.
 
-// list calls a function with the objects below a prefix, in the order of their keys, until it returns false.
-func (s *session) list(ctx context.Context, prefix string, each func(minio.ObjectInfo) bool) error {
-	options := minio.ListObjectsOptions{Prefix: prefix, Recursive: true}
-	err := s.do(ctx, func() error {
-		for o := range s.client.ListObjectsIter(ctx, s.bucket.Name, options) {
-			if o.Err != nil || !each(o) {
-				return o.Err
-			}
-			options.StartAfter = o.Key
-		}
-		return ctx.Err() // the client ends a listing without an error when its context ends
-	})
-	return storeError(fmt.Sprintf("list %q in", prefix), s.bucket, err)
+// list calls a function with the objects below a prefix, in any order, until it returns false.
+func (s *session) list(ctx context.Context, prefix string, each func(entry) bool) error {
+	return s.explain(fmt.Sprintf("list %q in", prefix), s.client.list(ctx, s.bucket.Name, prefix, s.do, each))
 }
 
 // put stores an object with one request, which makes it visible.
@@ -41,13 +28,9 @@ func (s *session) put(ctx context.Context, bucket, key string, content *io.Secti
 	if err := container.Copy(sum, content); err != nil {
 		return err
 	}
-	o := minio.PutObjectOptions{DisableContentSha256: true}
-	err := s.do(ctx, func() error {
-		_, err := s.client.PutObject(ctx, bucket, key, io.NewSectionReader(content, 0, content.Size()), content.Size(),
-			base64.StdEncoding.EncodeToString(sum.Sum(nil)), "", o)
-		return err
-	})
-	return storeError(fmt.Sprintf("write %q to", key), s.bucket, err)
+	body := payload{content: content, size: content.Size(), md5: sum.Sum(nil)}
+	err := s.do(ctx, func() error { return s.client.put(ctx, bucket, key, body, nil) })
+	return s.explain(fmt.Sprintf("write %q to", key), err)
 }
 
 // putAll stores objects by key.
@@ -60,33 +43,17 @@ func (s *session) putAll(ctx context.Context, contents map[string]*io.SectionRea
 
 // remove deletes objects, which need not exist.
 func (s *session) remove(ctx context.Context, bucket string, keys []string) error {
-	if len(keys) > 1 {
-		keys = s.removeInBatches(ctx, bucket, keys)
+	var left []string
+	for some := range slices.Chunk(keys, maxDeletes) {
+		// Stores that lack this request answer in many ways, so no error counts.
+		if len(some) == 1 || s.client.deleteAll(ctx, bucket, some) != nil {
+			left = append(left, some...)
+		}
 	}
-	return forEach(ctx, len(keys), func(ctx context.Context, i int) error {
-		err := s.do(ctx, func() error {
-			return s.client.RemoveObject(ctx, bucket, keys[i], minio.RemoveObjectOptions{})
-		})
-		return storeError(fmt.Sprintf("delete %q in", keys[i]), s.bucket, err)
+	return forEach(ctx, len(left), func(ctx context.Context, i int) error {
+		err := s.do(ctx, func() error { return s.client.deleteOne(ctx, bucket, left[i]) })
+		return s.explain(fmt.Sprintf("delete %q in", left[i]), err)
 	})
-}
-
-// removeInBatches deletes up to 1,000 objects with a request. It returns the keys whose deletion the store has not
-// confirmed. Stores that lack this request answer in many ways, so no error counts.
-func (s *session) removeInBatches(ctx context.Context, bucket string, keys []string) (left []string) {
-	objects := make([]minio.ObjectInfo, len(keys))
-	for i, key := range keys {
-		objects[i].Key = key
-	}
-	results, err := s.client.RemoveObjectsWithIter(ctx, bucket, slices.Values(objects), minio.RemoveObjectsOptions{})
-	if err != nil {
-		return keys
-	}
-	isRemoved := map[string]bool{}
-	for r := range results {
-		isRemoved[r.ObjectName] = r.Err == nil
-	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return isRemoved[key] })
 }
 
 // download copies objects to a spool. It returns errLost if one is missing.
@@ -96,17 +63,20 @@ func (s *session) download(
 	contents := make([]*io.SectionReader, len(keys))
 	var mu sync.Mutex // guards the spool
 	get := func(ctx context.Context, i int) error {
-		body, info, _, err := s.client.GetObject(ctx, bucket, keys[i], minio.GetObjectOptions{})
+		body, err := s.client.get(ctx, bucket, entry{Key: keys[i]}, 0, maxPut) // the answer to a range has the size
 		if err != nil {
 			return err
 		}
 		defer body.Close()
+		if body.size < 0 {
+			return errLength
+		}
 		mu.Lock()
-		content, space, err := to.Reserve(info.Size)
+		content, space, err := to.Reserve(body.size)
 		mu.Unlock()
 		contents[i] = content
 		if err == nil {
-			_, err = io.CopyN(io.NewOffsetWriter(space, 0), body, info.Size)
+			_, err = io.CopyN(io.NewOffsetWriter(space, 0), body, body.size)
 		}
 		if local, ok := errors.AsType[*os.PathError](err); ok {
 			return errors.New(local.Error()) // its cause would pass for an error of the network
@@ -115,19 +85,16 @@ func (s *session) download(
 	}
 	return contents, forEach(ctx, len(keys), func(ctx context.Context, i int) error {
 		err := s.do(ctx, func() error { return get(ctx, i) })
-		if codeOf(err) == "NoSuchKey" {
+		if codeOf(err) == noSuchKey {
 			return errLost
 		}
-		return storeError(fmt.Sprintf("read %q in", keys[i]), s.bucket, err)
+		return s.explain(fmt.Sprintf("read %q in", keys[i]), err)
 	})
 }
 
 // awaitStore returns when the store answers, whatever it says.
 func (s *session) awaitStore(ctx context.Context) error {
-	_ = s.do(ctx, func() error {
-		_, err := s.client.BucketExists(ctx, s.bucket.Name)
-		return err
-	})
+	_ = s.do(ctx, func() error { return s.client.ping(ctx, s.bucket.Name) })
 	return ctx.Err()
 }
 

@@ -56,7 +56,7 @@ func roleKeys(role string, env func(string) string, region string, client *http.
 
 	r := &roleService{url: env(variable), variable: variable, env: env, client: &http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true}, // without a proxy, because the service is local
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: noRedirect,
 		Timeout:       renewTime,
 	}}
 	ask := r.askContainer
@@ -148,29 +148,3 @@ func (r *roleService) parse(answer string, err error, isFirst bool) (credentials
 	}
 	return credentials.Value{}, operator.Unavailable(explained)
 }
-
-// A roleProvider gives the keys of a role to the client of a [Store].
-type roleProvider struct{ keys keySource }
-
-// IsExpired returns true, so that the client asks for the keys again.
-func (roleProvider) IsExpired() bool { return true }
-
-// RetrieveWithCredContext returns no key that has expired, because the store would refuse it for good.
-func (p roleProvider) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
-	ctx := context.Background()
-	if c != nil && c.Context != nil {
-		ctx = c.Context
-	}
-	key, err := p.keys.get(ctx, "")
-	if err == nil && hasExpired(key) {
-		key, err = p.keys.get(ctx, key.AccessKeyID)
-	}
-	if err == nil && hasExpired(key) {
-		err = operator.Unavailable(fmt.Errorf("the key of %s has expired; check the clock of this machine",
-			p.keys.origin))
-	}
-	return key, err
-}
-
-// Retrieve is an older form of RetrieveWithCredContext. The interface still requires it.
-func (p roleProvider) Retrieve() (credentials.Value, error) { return p.RetrieveWithCredContext(nil) }

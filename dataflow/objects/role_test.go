@@ -94,7 +94,7 @@ func TestRoles(t *testing.T) {
 		u, _ := url.Parse(fmt.Sprintf("s3://%s/state?role=machine&endpoint=%s", b.Name, b.Store.Endpoint))
 		store, err := openBlobs(u, variables{"AWS_EC2_METADATA_SERVICE_ENDPOINT": stub.url}.get)
 		if err == nil {
-			defer store.client.CloseIdleConnections()
+			defer store.client.http.CloseIdleConnections()
 			err = putText(t.Context(), store, "a")
 		}
 		if keys := stub.set(0, time.Hour); err != nil || keys != 1 {

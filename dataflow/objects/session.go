@@ -3,13 +3,13 @@ package objects
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -20,7 +20,7 @@ type session struct {
 	ctx             context.Context // of the attempt
 	site            operator.Site
 	bucket          Bucket
-	client          *minio.Core
+	client          *client
 	outage          *remote.Outage
 	smallLimit      int64 // of smallBytes
 	ledger          *ledger
@@ -41,11 +41,14 @@ type session struct {
 // startSession connects to the store and checks that the bucket exists.
 func startSession(ctx context.Context, site operator.Site, o options) (*session, error) {
 	b := o.bucket.Store.withDefaults(os.Getenv).Bucket(o.bucket.Name)
-	client, connections, err := b.Store.connect(cmp.Or(o.stall, stallTime))
-	if err != nil {
-		return nil, operator.Permanent(err)
+	client, err := b.Store.connect(os.Getenv, cmp.Or(o.stall, stallTime), false)
+	if err == nil && s3utils.CheckValidBucketName(b.Name) != nil {
+		err = fmt.Errorf("%q is not the name of a bucket; correct it", b.Name)
 	}
-	context.AfterFunc(ctx, connections.CloseIdleConnections)
+	if err != nil {
+		return nil, operator.Permanent(errors.New(err.Error())) // at the start nothing is merely unavailable
+	}
+	context.AfterFunc(ctx, client.http.CloseIdleConnections)
 	s := &session{
 		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutage(site.Wait), smallLimit: maxSmall,
 		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
@@ -68,24 +71,16 @@ const checkTime = 10 * time.Second
 func (s *session) checkBucket(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	exists, err := s.client.BucketExists(ctx, s.bucket.Name)
-	switch {
-	case err == nil && exists:
+	err := s.client.ping(ctx, s.bucket.Name)
+	if codeOf(err) == accessDenied && s.client.keys.origin != "" {
 		return nil
-	case err == nil:
-		err = minio.ErrorResponse{Code: "NoSuchBucket", Message: "the bucket does not exist"}
-	case codeOf(err) != "":
-		// The answer to this request has no body. The answer to the next one has an error code.
-		options := minio.ListObjectsOptions{Prefix: "flyball/check", MaxKeys: 1}
-		err = nil
-		for o := range s.client.Client.ListObjects(ctx, s.bucket.Name, options) {
-			err = o.Err
-		}
-		if err == nil || codeOf(err) == accessDenied && s.bucket.Store.AccessKey != "" {
-			return nil
-		}
 	}
-	return storeError("open", s.bucket, err)
+	return s.explain("open", err)
+}
+
+// explain adds the action, the bucket and a remedy to an error.
+func (s *session) explain(action string, err error) error {
+	return s.client.explain(action, s.bucket.Name, err)
 }
 
 // maxFaults is the number of internal errors of the store after which a request fails. With the pauses
@@ -98,10 +93,10 @@ func (s *session) do(ctx context.Context, request func() error) error {
 	faults := 0
 	return s.outage.Retry(ctx, request, func(err error) string {
 		if operator.IsUnavailable(err) { // only the source of keys returns such errors
-			return fmt.Sprintf("the keys of %s, whose service does not give them", s.bucket.Store.AccessKey)
+			return fmt.Sprintf("the keys of %s, which are unavailable", s.client.keys.origin)
 		}
-		if role := s.bucket.Store.AccessKey; codeOf(err) == "ExpiredToken" && strings.HasPrefix(role, rolePrefix) {
-			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", role)
+		if keys := s.client.keys; codeOf(err) == "ExpiredToken" && keys.changes {
+			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", keys.origin)
 		}
 		if !isUnavailable(err) {
 			faults++
@@ -109,10 +104,16 @@ func (s *session) do(ctx context.Context, request func() error) error {
 				return ""
 			}
 		}
-		if code := codeOf(err); code != "" {
-			return fmt.Sprintf("the store %s, which answers: %s", s.bucket.Store.Endpoint, code)
+		switch endpoint := s.bucket.Store.Endpoint; {
+		case codeOf(err) != "":
+			return fmt.Sprintf("the store %s, which answers: %s", endpoint, codeOf(err))
+		case err == errOtherVersion:
+			return fmt.Sprintf("the store %s, which lists another version of an object than it sends", endpoint)
+		case statusOf(err) != 0:
+			return fmt.Sprintf("the store %s, in whose place something else answers: %d", endpoint, statusOf(err))
+		default:
+			return fmt.Sprintf("the store %s, which does not answer", endpoint)
 		}
-		return fmt.Sprintf("the store %s, which does not answer", s.bucket.Store.Endpoint)
 	})
 }
 

@@ -1,20 +1,18 @@
 package objects
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"time"
+	"unicode"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -25,8 +23,8 @@ import (
 // parameters it defines the flags -store-endpoint, -store-access-key and so on.
 //
 // Empty fields, and flags that are not set, are taken from the variables of AWS's tools, on each machine
-// that runs the flow. Files of profiles are not read, and the metadata service of a cloud machine is asked
-// only for [MachineRole].
+// that runs the flow. Files of profiles are read only if AccessKey names one, and the metadata service of a
+// cloud machine is asked only for [MachineRole].
 type Store struct {
 	// Endpoint is a URL without a path, such as https://s3.eu-central-1.amazonaws.com. The default is
 	// $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or http://localhost:9000.
@@ -36,13 +34,20 @@ type Store struct {
 	Region string `help:"region of the bucket" default:"us-east-1"`
 	// If AccessKey and SecretKey are empty, the credentials are $AWS_ACCESS_KEY_ID,
 	// $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN. Without those, requests are anonymous.
-	// AccessKey may also be [MachineRole], [ContainerRole] or [WebIdentityRole].
+	// AccessKey may also be [MachineRole], [ContainerRole] or [WebIdentityRole], or profile:NAME for a
+	// profile in $AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials. Without a NAME, that is $AWS_PROFILE or default.
 	AccessKey string     `help:"ID of the access key"`
 	SecretKey secret.Ref `help:"secret of the access key, as env:NAME or @FILE"`
 	// CA is by default $AWS_CA_BUNDLE.
 	CA string `help:"file with the authorities that sign the store's certificate; the system's by default"`
 	// SessionToken belongs to temporary credentials.
 	SessionToken secret.Ref `help:"token of temporary credentials, as env:NAME or @FILE"`
+	// Addressing is path or virtual: whether the path or the host of a request names the bucket. The default is
+	// virtual for the stores of AWS, Google and Alibaba, and path for others.
+	Addressing string `help:"path or virtual: whether the path or the host of a request names the bucket"`
+	// Encryption asks the store to encrypt new objects: sse-s3, sse-kms, or sse-kms:KEY with the ID, alias or ARN of a
+	// key. By default the bucket decides.
+	Encryption string `help:"how the store encrypts new objects: sse-s3, sse-kms or sse-kms:KEY"`
 }
 
 // A Bucket is a bucket of a store.
@@ -65,17 +70,17 @@ func (s *Store) DefaultsFromEnv(getenv func(string) string) {
 	s.Endpoint, s.Region = defaultEndpoint(getenv), cmp.Or(defaultRegion(getenv), firstRegion)
 }
 
-const firstRegion = "us-east-1"
+const firstRegion, localEndpoint = "us-east-1", "http://localhost:9000"
 
 func defaultEndpoint(env func(string) string) string {
-	return cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), "http://localhost:9000")
+	return cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), localEndpoint)
 }
 
 func defaultRegion(env func(string) string) string {
 	return cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"))
 }
 
-// withDefaults fills empty fields from the environment.
+// withDefaults fills empty fields from the environment, except for the keys.
 func (s Store) withDefaults(env func(string) string) Store {
 	s.Endpoint = cmp.Or(s.Endpoint, defaultEndpoint(env))
 	s.Region = cmp.Or(s.Region, defaultRegion(env))
@@ -86,14 +91,6 @@ func (s Store) withDefaults(env func(string) string) Store {
 		s.Region = cmp.Or(s3utils.GetRegionFromURL(*endpoint), s.Region)
 	}
 	s.CA = cmp.Or(s.CA, env("AWS_CA_BUNDLE"))
-
-	// The parts of credentials belong together, so they never come from both places.
-	if s.AccessKey == "" && s.SecretKey == "" && env("AWS_ACCESS_KEY_ID") != "" {
-		s.AccessKey, s.SecretKey = env("AWS_ACCESS_KEY_ID"), "env:AWS_SECRET_ACCESS_KEY"
-		if s.SessionToken == "" && env("AWS_SESSION_TOKEN") != "" {
-			s.SessionToken = "env:AWS_SESSION_TOKEN"
-		}
-	}
 	return s
 }
 
@@ -105,89 +102,125 @@ const (
 	stallTime = time.Minute
 )
 
-// connect returns a client for the store, and its connections.
-func (s Store) connect(stall time.Duration) (*minio.Core, *http.Transport, error) {
+// settings say where and how a client sends requests.
+type settings struct {
+	endpoint   url.URL
+	region     string // empty if the store is to be asked
+	addressing string
+	encryption http.Header // nil for none
+
+	// forCheckpoints says that the settings come from the URL of [Blobs], and not from a [Store]. The two have other
+	// defaults, and other names in remedies.
+	forCheckpoints bool
+	// defaultNote ends remedies if the endpoint is a default, because users who have set the other expect it here.
+	defaultNote string
+}
+
+// connect returns a client for a store whose defaults are filled in. It makes no request.
+func (s Store) connect(env func(string) string, stall time.Duration, forCheckpoints bool) (*client, error) {
+	c := &client{settings: settings{region: s.Region, addressing: s.Addressing, forCheckpoints: forCheckpoints}}
 	if strings.Contains(s.Endpoint, "@") { // plans and logs would show the password
-		return nil, nil, errors.New("the endpoint of the store contains a user; use AccessKey and SecretKey")
+		return nil, errors.New(c.either("the endpoint of the store contains a user; use AccessKey and SecretKey",
+			errKeyInURL.Error()))
 	}
-	endpoint, err := url.Parse(s.Endpoint)
-	if err != nil || endpoint.Host == "" || strings.Trim(endpoint.Path, "/") != "" ||
-		endpoint.Scheme != "http" && endpoint.Scheme != "https" {
-		return nil, nil, fmt.Errorf("endpoint %q of the store; want a URL like https://store.example.com:9000",
-			s.Endpoint)
+	if s.Addressing != "" && s.Addressing != "path" && s.Addressing != "virtual" {
+		return nil, fmt.Errorf("addressing %q; want path or virtual", s.Addressing)
+	}
+	var err error
+	if c.endpoint, err = parseEndpoint(s.Endpoint); err != nil {
+		return nil, err
+	}
+	if c.encryption, err = parseEncryption(s.Encryption); err != nil {
+		return nil, err
+	}
+	if s.Endpoint == localEndpoint && !forCheckpoints {
+		c.defaultNote = ". This endpoint is the default of objects.Store, even if checkpoints go to another store; " +
+			"AWS_ENDPOINT_URL_S3 sets both"
 	}
 	config, err := remote.TLS{CA: s.CA}.Config()
 	if err != nil {
-		return nil, nil, err
+		return nil, fmt.Errorf("%s%w", c.either("", "AWS_CA_BUNDLE: "), err)
 	}
 
 	connections := remote.Transport(config, stall)
-	connections.MaxConnsPerHost, connections.MaxIdleConnsPerHost = maxRequests, maxRequests
+	connections.MaxIdleConnsPerHost = maxRequests
+	if !forCheckpoints {
+		connections.MaxConnsPerHost = maxRequests
+	}
 	connections.DisableCompression = true // objects arrive as they are stored
-	keys, err := s.keys(&http.Client{Transport: connections})
-	if err != nil {
-		return nil, nil, err
-	}
-	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds:      credentials.New(keys),
-		Secure:     endpoint.Scheme == "https",
-		Transport:  listGuard{connections},
-		Region:     s.Region,
-		MaxRetries: 1, // session.do repeats requests
-	})
-	return client, connections, err
+	cookies, _ := cookiejar.New(nil)      // never fails; by cookies, load balancers keep a client at one server
+	c.http = &http.Client{Transport: connections, CheckRedirect: noRedirect, Jar: cookies}
+	c.keys, err = s.findKeys(env, forCheckpoints, c.http)
+	return c, err
 }
 
-// A listGuard treats a web page in place of a listing as an outage. Proxies send such pages with the status 200, and
-// the client would take them for an empty bucket.
-type listGuard struct{ http.RoundTripper }
+func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-func (g listGuard) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := g.RoundTripper.RoundTrip(r)
-	if err != nil || answer.StatusCode != http.StatusOK || !r.URL.Query().Has("list-type") {
-		return answer, err
+func parseEndpoint(text string) (url.URL, error) {
+	if strings.Contains(text, "@") {
+		return url.URL{}, errKeyInURL
 	}
-	body := bufio.NewReader(answer.Body)
-	if head, _ := body.Peek(512); bytes.Contains(bytes.ToLower(head), []byte("<html")) {
-		_ = answer.Body.Close()
-		return nil, errors.New("the answer is a web page, and not a listing")
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" ||
+		u.Scheme != "http" && u.Scheme != "https" {
+		return url.URL{}, fmt.Errorf("endpoint %q of the store; want a URL like https://store.example.com:9000", text)
 	}
-	answer.Body = struct {
-		io.Reader
-		io.Closer
-	}{body, answer.Body}
-	return answer, nil
+	// Proxies drop a default port from the host, which is signed.
+	usualPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	return url.URL{Scheme: u.Scheme, Host: strings.TrimSuffix(u.Host, usualPort)}, nil
 }
 
-// keys returns the source of the keys for requests. It makes no request.
-func (s Store) keys(client *http.Client) (credentials.Provider, error) {
-	if !strings.HasPrefix(s.AccessKey, rolePrefix) {
-		_, err := accessKey{s}.Retrieve()
-		return accessKey{s}, err
+// parseEncryption returns the headers that ask for an encryption.
+func parseEncryption(text string) (http.Header, error) {
+	const name = "X-Amz-Server-Side-Encryption"
+	switch key, hasKey := strings.CutPrefix(text, "sse-kms:"); {
+	case text == "":
+		return nil, nil
+	case text == "sse-s3":
+		return http.Header{name: {"AES256"}}, nil
+	case text == "sse-kms":
+		return http.Header{name: {"aws:kms"}}, nil
+	case hasKey && key != "" && !strings.ContainsFunc(key, unicode.IsControl):
+		return http.Header{name: {"aws:kms"}, name + "-Aws-Kms-Key-Id": {key}}, nil
 	}
-	if s.SecretKey != "" || s.SessionToken != "" {
-		return nil, fmt.Errorf("%s has its own secrets; leave out SecretKey and SessionToken", s.AccessKey)
-	}
-	keys, err := roleKeys(s.AccessKey, os.Getenv, cmp.Or(s.Region, firstRegion), client)
-	return roleProvider{keys}, err
+	return nil, fmt.Errorf("encryption %q; want sse-s3, sse-kms or sse-kms:KEY", text)
 }
 
-// An accessKey reads the secrets for each request, so that they can be replaced while a flow runs.
-type accessKey struct{ store Store }
+var regionPattern = regexp.MustCompile(`^[\w-]+$`)
 
-// IsExpired returns true, so that the client asks for the secrets again.
-func (accessKey) IsExpired() bool { return true }
-
-// RetrieveWithCredContext returns the access key. Without one, requests are anonymous.
-func (k accessKey) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	secretKey, keyErr := k.store.SecretKey.Value()
-	token, tokenErr := k.store.SessionToken.Value()
-	v := credentials.Value{AccessKeyID: k.store.AccessKey, SecretAccessKey: secretKey, SessionToken: token}
-	if v.AccessKeyID == "" {
-		v.SignerType = credentials.SignatureAnonymous
+// awsHost returns the host of a service of AWS.
+func awsHost(service, region string) string {
+	if strings.HasPrefix(region, "cn-") {
+		return service + "." + region + ".amazonaws.com.cn"
 	}
-	return v, errors.Join(keyErr, tokenErr)
+	return service + "." + region + ".amazonaws.com"
 }
 
-// Retrieve is an older form of RetrieveWithCredContext. The interface still requires it.
-func (k accessKey) Retrieve() (credentials.Value, error) { return k.RetrieveWithCredContext(nil) }
+// isDirectoryBucket reports whether a name has the form NAME--ZONE--x-s3 of S3 Express One Zone.
+func isDirectoryBucket(name string) bool { return strings.HasSuffix(name, "--x-s3") }
+
+// isExpress reports whether a bucket is a directory bucket of AWS, which has its own host and signature.
+func (s *settings) isExpress(bucket string) bool {
+	return isDirectoryBucket(bucket) && s3utils.IsAmazonEndpoint(s.endpoint)
+}
+
+// url returns the address of a request.
+func (s *settings) url(r request, region string) string {
+	u := s.endpoint
+	switch {
+	case !s3utils.IsAmazonEndpoint(u) || s3utils.IsAmazonFIPSEndpoint(u) || s3utils.IsAmazonPrivateLinkEndpoint(u) ||
+		s3utils.IsAmazonExpressZonalEndpoint(u):
+	case isDirectoryBucket(r.bucket):
+		parts := strings.Split(r.bucket, "--")
+		u.Host = awsHost("s3express-"+parts[len(parts)-2], region)
+	case !s.forCheckpoints:
+		u.Host = awsHost("s3.dualstack", region)
+	}
+	if s.addressing == "virtual" || s.addressing == "" && s3utils.IsVirtualHostSupported(s.endpoint, r.bucket) {
+		u.Host, u.Path = r.bucket+"."+u.Host, "/"+r.key
+	} else {
+		u.Path = "/" + r.bucket + "/" + r.key
+	}
+	u.RawPath, u.RawQuery = s3utils.EncodePath(u.Path), s3utils.QueryEncode(r.query)
+	return u.String()
+}

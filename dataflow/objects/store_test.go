@@ -18,7 +18,7 @@ func TestDefaults(t *testing.T) {
 	all := map[string]string{
 		"AWS_ENDPOINT_URL": "http://any", "AWS_ENDPOINT_URL_S3": "http://s3",
 		"AWS_REGION": "r", "AWS_DEFAULT_REGION": "d",
-		"AWS_ACCESS_KEY_ID": "id", "AWS_SESSION_TOKEN": "token", "AWS_CA_BUNDLE": "ca.pem",
+		"AWS_CA_BUNDLE": "ca.pem",
 	}
 	own := Store{Endpoint: local, Region: "us-east-1", AccessKey: "mine", SecretKey: "@key", CA: "mine.pem"}
 	for _, c := range []struct {
@@ -27,7 +27,7 @@ func TestDefaults(t *testing.T) {
 	}{
 		{nil, Store{}, Store{Endpoint: local}},
 		{all, own, own},
-		{all, Store{}, Store{"http://s3", "r", "id", "env:AWS_SECRET_ACCESS_KEY", "ca.pem", "env:AWS_SESSION_TOKEN"}},
+		{all, Store{}, Store{Endpoint: "http://s3", Region: "r", CA: "ca.pem"}},
 		{
 			map[string]string{"AWS_REGION": "r"},
 			Store{Endpoint: frankfurt}, Store{Endpoint: frankfurt, Region: "eu-central-1"},

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
-
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -87,7 +85,7 @@ func (s *recordSink) listNotes(ctx context.Context, session *session, prefix str
 		return nil
 	}
 	m.noted = map[period]bool{}
-	return session.list(ctx, prefix, func(o minio.ObjectInfo) bool {
+	return session.list(ctx, prefix, func(o entry) bool {
 		if p, ok := parseNote(strings.TrimPrefix(o.Key, prefix)); ok {
 			m.noted[p] = true
 		}

@@ -120,6 +120,7 @@ func parseToken(b []byte) (k token, err error) {
 
 // Names of the metadata of an object. mtime has the form that rclone uses: seconds since 1970.
 const (
+	metaPrefix   = "X-Amz-Meta-" // of their headers
 	metaHash     = "sha256"
 	metaVersion  = "version"
 	metaModified = "mtime"

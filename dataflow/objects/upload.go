@@ -4,17 +4,14 @@ import (
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
-	"encoding/base64"
-	"errors"
 	"fmt"
 	"hash"
 	"io"
 	"mime"
+	"net/http"
 	"os"
 	"path"
 	"sync"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
@@ -46,11 +43,16 @@ func partSize(size int64) int64 {
 	return max(minPart, (needed+mib-1)/mib*mib)
 }
 
-// putOptions returns the options for the object's metadata.
-func (o *object) putOptions(from origin) minio.PutObjectOptions {
-	return minio.PutObjectOptions{
-		UserMetadata: o.metadata(from), ContentType: mime.TypeByExtension(path.Ext(o.Key)), DisableContentSha256: true,
+// header returns the headers with the object's metadata.
+func (o *object) header(from origin) http.Header {
+	h := http.Header{}
+	for name, value := range o.metadata(from) {
+		h.Set(metaPrefix+name, value)
 	}
+	if kind := mime.TypeByExtension(path.Ext(o.Key)); kind != "" {
+		h.Set("Content-Type", kind)
+	}
+	return h
 }
 
 // upload sends the parts of a file to the store. The object is not visible until the commit
@@ -71,7 +73,7 @@ func (t *transaction) upload(u *upload) error {
 	}
 
 	err = s.do(ctx, func() (err error) {
-		u.Upload, err = s.client.NewMultipartUpload(ctx, s.bucket.Name, u.Key, u.putOptions(t.origin))
+		u.Upload, err = s.client.beginUpload(ctx, s.bucket.Name, u.Key, u.header(t.origin))
 		return err
 	})
 	if err == nil {
@@ -85,7 +87,7 @@ func (t *transaction) upload(u *upload) error {
 		u.refused = true
 		return s.refuse(u.record(), u.refusal(err))
 	}
-	return storeError(fmt.Sprintf("write file %q to", u.Path), s.bucket, err)
+	return s.explain(fmt.Sprintf("write file %q to", u.Path), err)
 }
 
 // refusal describes the store's refusal of an object.
@@ -117,8 +119,11 @@ func (s *session) uploadParts(ctx context.Context, u *upload, file *os.File) err
 		}
 		sending.Go(func() {
 			defer func() { <-s.partSlots }()
-			var err error
-			if u.Parts[i], err = s.sendPart(ctx, u, i, part, sum); err != nil {
+			body := payload{content: part, size: part.Size(), md5: sum}
+			if err := s.do(ctx, func() (err error) {
+				u.Parts[i], err = s.client.putPart(ctx, startedUpload{s.bucket.Name, u.Key, u.Upload}, i, body)
+				return err
+			}); err != nil {
 				stop(err)
 			}
 		})
@@ -133,25 +138,8 @@ func (s *session) uploadParts(ctx context.Context, u *upload, file *os.File) err
 
 // sumPart returns the MD5 hash of a part, which stores compare, and adds the part to the hash of
 // the whole file.
-func sumPart(part io.Reader, whole hash.Hash) (sum string, n int64, err error) {
+func sumPart(part io.Reader, whole hash.Hash) (sum []byte, n int64, err error) {
 	h := md5.New()
 	n, err = io.Copy(io.MultiWriter(h, whole), part)
-	return base64.StdEncoding.EncodeToString(h.Sum(nil)), n, err
-}
-
-// sendPart sends the part with index i, and returns its ETag.
-func (s *session) sendPart(ctx context.Context, u *upload, i int, part *io.SectionReader, sum string) (string, error) {
-	var sent minio.ObjectPart
-	err := s.do(ctx, func() (err error) {
-		if _, err := part.Seek(0, io.SeekStart); err != nil {
-			return err
-		}
-		sent, err = s.client.PutObjectPart(ctx, s.bucket.Name, u.Key, u.Upload, i+1, part, part.Size(),
-			minio.PutObjectPartOptions{Md5Base64: sum, DisableContentSha256: true})
-		return err
-	})
-	if err == nil && sent.ETag == "" {
-		return "", errors.New("the store has not returned the ETag of a part")
-	}
-	return sent.ETag, err
+	return h.Sum(nil), n, err
 }
