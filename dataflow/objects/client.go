@@ -419,9 +419,9 @@ func (c *client) getRange(ctx context.Context, r request, o entry, offset, n int
 
 // cut checks the range, the length and the encoding of an answer, and limits the download to the range at an offset.
 func (d *download) cut(answer *http.Response, o entry, offset int64) (err error) {
-	isVersion, isPartial, first := o.ETag != "", answer.StatusCode == http.StatusPartialContent, int64(0)
+	isVersion, hasRange, first := o.ETag != "", answer.Header.Get("Content-Range") != "", int64(0)
 	switch {
-	case isPartial:
+	case hasRange || answer.StatusCode == http.StatusPartialContent && !isVersion: // a version has a known length
 		if first, d.size = parseRange(answer, o); first < 0 || first > offset {
 			return errRange
 		}

@@ -146,6 +146,18 @@ var storeAnswers = []struct {
 	{name: "range ignored, chunks", want: ".rr....", answer: onGet(func(x exchange) {
 		x.send(200, x.stored, "ETag", `"`+x.etag+`"`)
 	})},
+	{name: "no Content-Range", want: ".rr.r..", answer: func(x exchange) {
+		x.edit(func(h http.Header, body []byte) []byte { h.Del("Content-Range"); return body })
+	}},
+	{name: "range with the status 200", want: ".......", answer: func(x exchange) {
+		got := httptest.NewRecorder()
+		x.store.ServeHTTP(got, x.r)
+		maps.Copy(x.Header(), got.Header())
+		x.send(200, got.Body.Bytes())
+	}},
+	{name: "length without a body", want: "wwwww.w", answer: func(x exchange) {
+		x.edit(func(http.Header, []byte) []byte { return nil })
+	}},
 	{name: "later range", want: "rrrrr.r", answer: onGet(func(x exchange) {
 		n := len(x.stored)
 		x.send(206, x.stored[n-2:], "ETag", x.etag, "Content-Range", fmt.Sprintf("bytes %d-%d/%d", n-2, n-1, n))
