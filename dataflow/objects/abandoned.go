@@ -9,31 +9,30 @@ import (
 )
 
 // Stores do not say which flow has started an upload. So each host lists the uploads that it has
-// started in journals, in the directory of the step, and can abort them later. There is one journal
-// for each transaction, with a line for each upload. It is removed after the transaction was
-// committed.
+// started in the directory of the step, and can abort them later. There is one list for each
+// transaction, with a line for each upload. It is removed after the transaction was committed.
 
-// A startedUpload is a line of a journal.
+// A startedUpload is a line of a list.
 type startedUpload struct {
 	Bucket string `json:"bucket"`
 	Key    string `json:"key"`
 	Upload string `json:"upload"`
 }
 
-// journalPath returns the path of the journal of a writer's nth transaction.
-func (s *session) journalPath(subtask, n int) (string, error) {
+// uploadListPath returns the path of the list of a writer's nth transaction.
+func (s *session) uploadListPath(subtask, n int) (string, error) {
 	dir, err := s.site.Dir()
 	return filepath.Join(dir, fmt.Sprintf("uploads-%d-%d-%d", s.site.Generation, subtask, n)), err
 }
 
-// recordUpload adds an upload to a journal. After a power cut the line may be missing. Then the
+// recordUpload adds an upload to a list. After a power cut the line may be missing. Then the
 // upload stays in the store until a lifecycle rule removes it.
-func recordUpload(journal string, u startedUpload) error {
+func recordUpload(uploadList string, u startedUpload) error {
 	line, err := json.Marshal(u)
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(journal, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+	file, err := os.OpenFile(uploadList, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 	if err != nil {
 		return err
 	}
@@ -44,7 +43,7 @@ func recordUpload(journal string, u startedUpload) error {
 	return file.Close()
 }
 
-// abortAbandoned aborts the uploads in the journals of earlier attempts. It must be called after
+// abortAbandoned aborts the uploads in the lists of earlier attempts. It must be called after
 // the uploads of the restored checkpoint are complete, because it would abort them. The uploads of
 // later checkpoints are not needed, because the flow cannot resume from those any more; see Claim.
 // An error only means that the uploads still use space in the store.
@@ -54,24 +53,24 @@ func (s *session) abortAbandoned() {
 		s.adviseRule(err)
 		return
 	}
-	journals, _ := filepath.Glob(filepath.Join(dir, "uploads-*")) // the pattern is valid
-	for _, journal := range journals {
+	uploadLists, _ := filepath.Glob(filepath.Join(dir, "uploads-*")) // the pattern is valid
+	for _, uploadList := range uploadLists {
 		var generation uint64
-		_, err := fmt.Sscanf(filepath.Base(journal), "uploads-%d-", &generation)
+		_, err := fmt.Sscanf(filepath.Base(uploadList), "uploads-%d-", &generation)
 		if err != nil || generation >= s.site.Generation {
-			continue // the journal belongs to this attempt, or to one that has replaced it
+			continue // the list belongs to this attempt, or to one that has replaced it
 		}
-		if err := s.abortAll(journal); err != nil {
+		if err := s.abortAll(uploadList); err != nil {
 			s.adviseRule(err)
 			return
 		}
-		_ = os.Remove(journal)
+		_ = os.Remove(uploadList)
 	}
 }
 
-// abortAll aborts the uploads of a journal. An upload that is complete does not change.
-func (s *session) abortAll(journal string) error {
-	file, err := os.Open(journal)
+// abortAll aborts the uploads of a list. An upload that is complete does not change.
+func (s *session) abortAll(uploadList string) error {
+	file, err := os.Open(uploadList)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ import (
 
 // A client makes all requests to a store. It does not wait for the store; its callers repeat requests.
 //
-// Invariant: a result or an error code comes from the store itself, and is for what was asked. While a store is away, a
+// Invariant: a result or an error code comes from the store itself, and is for what was asked. During an outage, a
 // gateway before it answers 404, or 200 with a web page. Taken for a missing object or an empty listing, that would
 // lose records or start a flow anew. So any other answer is an [answerError] without a code. Client libraries make no
 // such difference, which is why one only signs the requests.

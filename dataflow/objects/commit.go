@@ -113,7 +113,7 @@ var errLost = errors.New("the upload is gone")
 func (c *commit) write(ctx context.Context, o *object) error {
 	mustLook := c.keepsOthers || c.repeated && o.Upload == ""
 	at := unknown
-	// A request may have been carried out although its answer was lost, so a repetition looks first.
+	// A request may have been carried out although its answer was lost, so a retry looks first.
 	err := c.do(ctx, func() (err error) {
 		if mustLook {
 			if at, err = c.look(ctx, o); err != nil || at == written {
@@ -143,7 +143,7 @@ func (c *commit) write(ctx context.Context, o *object) error {
 }
 
 // send sends the request that makes an object visible, given what is at its key.
-func (c *commit) send(ctx context.Context, o *object, at occupant) error {
+func (c *commit) send(ctx context.Context, o *object, at existing) error {
 	if !c.keepsOthers || at == replaceable {
 		return c.request(ctx, o, false)
 	}

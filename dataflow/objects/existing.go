@@ -13,19 +13,19 @@ import (
 	"slices"
 )
 
-// An occupant says what a bucket has at the key of an object that is to be written.
-type occupant int
+// An existing value says what a bucket has at the key of an object that is to be written.
+type existing int
 
 const (
-	unknown     occupant = iota // the sink has not looked, or the access key may only write
+	unknown     existing = iota // the sink has not looked, or the access key may only write
 	nothing                     // the key is free
 	written                     // the object itself, or a later one of the flow
 	replaceable                 // an earlier object of the flow, or one with the same content
 	foreign                     // any other object
 )
 
-// look returns the occupant of an object's key. It repeats no request.
-func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
+// look returns what exists at an object's key. It repeats no request.
+func (c *commit) look(ctx context.Context, o *object) (existing, error) {
 	found, header, err := c.client.stat(ctx, c.token.Bucket, o.Key)
 	switch {
 	case codeOf(err) == noSuchKey:
@@ -55,7 +55,7 @@ func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
 }
 
 // compare reads an object without a hash in its metadata, to find out whether it has the content of o.
-func (c *commit) compare(ctx context.Context, o *object, found entry) (occupant, error) {
+func (c *commit) compare(ctx context.Context, o *object, found entry) (existing, error) {
 	body, err := c.client.get(ctx, c.token.Bucket, found, 0, found.Size)
 	if statusOf(err) == http.StatusForbidden && codeOf(err) != "" {
 		return foreign, nil // it may be archived, or encrypted with another key
@@ -94,7 +94,7 @@ func (c *commit) warnCovered(ctx context.Context) {
 var errTaken = errors.New("another object has its key")
 
 // takenError returns errTaken with the file and a remedy.
-func (o *object) takenError(at occupant) error {
+func (o *object) takenError(at existing) error {
 	remedy := "move the object away"
 	if at == unknown {
 		remedy = "the access key may not read whose it is; allow s3:GetObject and s3:ListBucket"

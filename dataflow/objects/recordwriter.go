@@ -58,8 +58,8 @@ func (w *recordWriter) collect() *collection {
 }
 
 // probeBytes is how much a spool grows before the writer waits for the store to answer. Otherwise it would fill the
-// disk while the store is away. It cannot wait for a checkpoint instead, because a barrier does not pass a writer that
-// waits.
+// disk while the store is unavailable. It cannot wait for a checkpoint instead, because a barrier does not pass a
+// writer that waits.
 const probeBytes = 64 << 20
 
 // write adds records, which are size bytes apart. Record returns one of them for the flow's policy.

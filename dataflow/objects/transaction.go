@@ -28,7 +28,7 @@ type transaction struct {
 	origin     origin
 	ctx        context.Context // ends with the attempt, or when the transaction is discarded
 	discard    context.CancelFunc
-	journal    string
+	uploadList string
 	files      []*upload
 	byKey      map[string]int // index in files of the latest file with a key
 	smallBytes int64          // bytes of small files, which are reserved in the session

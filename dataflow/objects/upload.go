@@ -77,7 +77,7 @@ func (t *transaction) upload(u *upload) error {
 		return err
 	})
 	if err == nil {
-		if err := recordUpload(t.journal, startedUpload{s.bucket.Name, u.Key, u.Upload}); err != nil {
+		if err := recordUpload(t.uploadList, startedUpload{s.bucket.Name, u.Key, u.Upload}); err != nil {
 			return err
 		}
 		err = s.uploadParts(ctx, u, file)

@@ -60,12 +60,12 @@ func (w *writer) WriteEmit(
 
 func (w *writer) begin() error {
 	w.number++
-	journal, err := w.session.journalPath(w.place.Subtask, w.number)
+	uploadList, err := w.session.uploadListPath(w.place.Subtask, w.number)
 	if err != nil {
 		return err
 	}
 	t := &transaction{
-		writer: w, journal: journal, byKey: map[string]int{},
+		writer: w, uploadList: uploadList, byKey: map[string]int{},
 		origin: origin{w.place.State, w.place.Generation, w.number},
 	}
 	t.ctx, t.discard = context.WithCancel(w.session.ctx)
@@ -80,8 +80,8 @@ func (w *writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
 	if t == nil {
 		return nil, nil
 	}
-	// The transaction before the previous one was committed, so its journal is not needed.
-	if old, err := w.session.journalPath(w.place.Subtask, w.number-2); err == nil {
+	// The transaction before the previous one was committed, so its list is not needed.
+	if old, err := w.session.uploadListPath(w.place.Subtask, w.number-2); err == nil {
 		_ = os.Remove(old)
 	}
 	return prepared{t, checkpoint}, nil
