@@ -3,14 +3,20 @@ package objects
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
+	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"os"
-	"strings"
+	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -20,7 +26,7 @@ type session struct {
 	ctx             context.Context // of the attempt
 	site            operator.Site
 	bucket          Bucket
-	client          *minio.Core
+	client          *client
 	outage          *remote.Outage
 	smallLimit      int64 // of smallBytes
 	ledger          *ledger
@@ -41,11 +47,14 @@ type session struct {
 // startSession connects to the store and checks that the bucket exists.
 func startSession(ctx context.Context, site operator.Site, o options) (*session, error) {
 	b := o.bucket.Store.withDefaults(os.Getenv).Bucket(o.bucket.Name)
-	client, connections, err := b.Store.connect(cmp.Or(o.stall, stallTime))
-	if err != nil {
-		return nil, operator.Permanent(err)
+	client, err := b.Store.connect(os.Getenv, cmp.Or(o.stall, stallTime), false)
+	if err == nil && s3utils.CheckValidBucketName(b.Name) != nil {
+		err = fmt.Errorf("%q is not the name of a bucket; correct it", b.Name)
 	}
-	context.AfterFunc(ctx, connections.CloseIdleConnections)
+	if err != nil {
+		return nil, operator.Permanent(errors.New(err.Error())) // at the start nothing is merely unavailable
+	}
+	context.AfterFunc(ctx, client.http.CloseIdleConnections)
 	s := &session{
 		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutage(site.Wait), smallLimit: maxSmall,
 		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
@@ -68,24 +77,16 @@ const checkTime = 10 * time.Second
 func (s *session) checkBucket(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	exists, err := s.client.BucketExists(ctx, s.bucket.Name)
-	switch {
-	case err == nil && exists:
+	err := s.client.ping(ctx, s.bucket.Name)
+	if codeOf(err) == accessDenied && s.client.keys.origin != "" {
 		return nil
-	case err == nil:
-		err = minio.ErrorResponse{Code: "NoSuchBucket", Message: "the bucket does not exist"}
-	case codeOf(err) != "":
-		// The answer to this request has no body. The answer to the next one has an error code.
-		options := minio.ListObjectsOptions{Prefix: "flyball/check", MaxKeys: 1}
-		err = nil
-		for o := range s.client.Client.ListObjects(ctx, s.bucket.Name, options) {
-			err = o.Err
-		}
-		if err == nil || codeOf(err) == accessDenied && s.bucket.Store.AccessKey != "" {
-			return nil
-		}
 	}
-	return storeError("open", s.bucket, err)
+	return s.explain("open", err)
+}
+
+// explain adds the action, the bucket and a remedy to an error.
+func (s *session) explain(action string, err error) error {
+	return s.client.explain(action, s.bucket.Name, err)
 }
 
 // maxFaults is the number of internal errors of the store after which a request fails. With the pauses
@@ -98,10 +99,10 @@ func (s *session) do(ctx context.Context, request func() error) error {
 	faults := 0
 	return s.outage.Retry(ctx, request, func(err error) string {
 		if operator.IsUnavailable(err) { // only the source of keys returns such errors
-			return fmt.Sprintf("the keys of %s, whose service does not give them", s.bucket.Store.AccessKey)
+			return fmt.Sprintf("the keys of %s, which are unavailable", s.client.keys.origin)
 		}
-		if role := s.bucket.Store.AccessKey; codeOf(err) == "ExpiredToken" && strings.HasPrefix(role, rolePrefix) {
-			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", role)
+		if keys := s.client.keys; codeOf(err) == "ExpiredToken" && keys.changes {
+			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", keys.origin)
 		}
 		if !isUnavailable(err) {
 			faults++
@@ -109,10 +110,16 @@ func (s *session) do(ctx context.Context, request func() error) error {
 				return ""
 			}
 		}
-		if code := codeOf(err); code != "" {
-			return fmt.Sprintf("the store %s, which answers: %s", s.bucket.Store.Endpoint, code)
+		switch endpoint := s.bucket.Store.Endpoint; {
+		case codeOf(err) != "":
+			return fmt.Sprintf("the store %s, which answers: %s", endpoint, codeOf(err))
+		case err == errOtherVersion:
+			return fmt.Sprintf("the store %s, which lists another version of an object than it sends", endpoint)
+		case statusOf(err) != 0:
+			return fmt.Sprintf("the store %s, in whose place something else answers: %d", endpoint, statusOf(err))
+		default:
+			return fmt.Sprintf("the store %s, which does not answer", endpoint)
 		}
-		return fmt.Sprintf("the store %s, which does not answer", s.bucket.Store.Endpoint)
 	})
 }
 
@@ -205,4 +212,115 @@ func acquire(ctx context.Context, slots chan struct{}) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// list calls a function with the objects below a prefix, in any order, until it returns false.
+func (s *session) list(ctx context.Context, prefix string, each func(entry) bool) error {
+	return s.explain(fmt.Sprintf("list %q in", prefix), s.client.list(ctx, s.bucket.Name, prefix, s.do, each))
+}
+
+// put stores an object with one request, which makes it visible.
+func (s *session) put(ctx context.Context, bucket, key string, content *io.SectionReader) error {
+	sum := md5.New()
+	if err := container.Copy(sum, content); err != nil {
+		return err
+	}
+	body := payload{content: content, size: content.Size(), md5: sum.Sum(nil)}
+	err := s.do(ctx, func() error { return s.client.put(ctx, bucket, key, body, nil) })
+	return s.explain(fmt.Sprintf("write %q to", key), err)
+}
+
+// putAll stores objects by key.
+func (s *session) putAll(ctx context.Context, contents map[string]*io.SectionReader) error {
+	keys := slices.Collect(maps.Keys(contents))
+	return forEach(ctx, len(keys), func(ctx context.Context, i int) error {
+		return s.put(ctx, s.bucket.Name, keys[i], contents[keys[i]])
+	})
+}
+
+// remove deletes objects, which need not exist.
+func (s *session) remove(ctx context.Context, bucket string, keys []string) error {
+	var left []string
+	for some := range slices.Chunk(keys, maxDeletes) {
+		// Stores that lack this request answer in many ways, so no error counts.
+		if len(some) == 1 || s.client.deleteAll(ctx, bucket, some) != nil {
+			left = append(left, some...)
+		}
+	}
+	return forEach(ctx, len(left), func(ctx context.Context, i int) error {
+		err := s.do(ctx, func() error { return s.client.deleteOne(ctx, bucket, left[i]) })
+		return s.explain(fmt.Sprintf("delete %q in", left[i]), err)
+	})
+}
+
+// download copies objects to a spool. It returns errLost if one is missing.
+func (s *session) download(
+	ctx context.Context, bucket string, keys []string, to *container.Spool,
+) ([]*io.SectionReader, error) {
+	contents := make([]*io.SectionReader, len(keys))
+	var mu sync.Mutex // guards the spool
+	get := func(ctx context.Context, i int) error {
+		body, err := s.client.get(ctx, bucket, entry{Key: keys[i]}, 0, maxPut) // the answer to a range has the size
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		if body.size < 0 {
+			return errLength
+		}
+		mu.Lock()
+		content, space, err := to.Reserve(body.size)
+		mu.Unlock()
+		contents[i] = content
+		if err == nil {
+			_, err = io.CopyN(io.NewOffsetWriter(space, 0), body, body.size)
+		}
+		if local, ok := errors.AsType[*os.PathError](err); ok {
+			return errors.New(local.Error()) // its cause would pass for an error of the network
+		}
+		return err
+	}
+	return contents, forEach(ctx, len(keys), func(ctx context.Context, i int) error {
+		err := s.do(ctx, func() error { return get(ctx, i) })
+		if codeOf(err) == noSuchKey {
+			return errLost
+		}
+		return s.explain(fmt.Sprintf("read %q in", keys[i]), err)
+	})
+}
+
+// awaitStore returns when the store answers, whatever it says.
+func (s *session) awaitStore(ctx context.Context) error {
+	_ = s.do(ctx, func() error { return s.client.ping(ctx, s.bucket.Name) })
+	return ctx.Err()
+}
+
+// createScratch creates a file in the directory of the step.
+func (s *session) createScratch() (*os.File, error) {
+	dir, err := s.site.Dir()
+	if err != nil {
+		return nil, err
+	}
+	return os.CreateTemp(dir, fmt.Sprintf("scratch-%d-", s.site.Generation))
+}
+
+// removeOldScratch removes the scratch files of earlier attempts.
+func (s *session) removeOldScratch() error {
+	dir, err := s.site.Dir()
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		var generation uint64
+		if _, err := fmt.Sscanf(e.Name(), "scratch-%d-", &generation); err == nil && generation < s.site.Generation {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
+	return err
+}
+
+// newSpool returns a spool in the directory of the step.
+func (s *session) newSpool(f *container.Format, limit int) *container.Spool {
+	return container.NewSpool(f, limit, s.createScratch)
 }

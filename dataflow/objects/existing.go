@@ -11,26 +11,24 @@ import (
 	"net/http"
 	"path"
 	"slices"
-
-	"github.com/minio/minio-go/v7"
 )
 
-// An occupant says what a bucket has at the key of an object that is to be written.
-type occupant int
+// An existing value says what a bucket has at the key of an object that is to be written.
+type existing int
 
 const (
-	unknown     occupant = iota // the sink has not looked, or the access key may only write
+	unknown     existing = iota // the sink has not looked, or the access key may only write
 	nothing                     // the key is free
 	written                     // the object itself, or a later one of the flow
 	replaceable                 // an earlier object of the flow, or one with the same content
 	foreign                     // any other object
 )
 
-// look returns the occupant of an object's key. It repeats no request.
-func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
-	found, err := c.client.StatObject(ctx, c.token.Bucket, o.Key, minio.StatObjectOptions{})
+// look returns what exists at an object's key. It repeats no request.
+func (c *commit) look(ctx context.Context, o *object) (existing, error) {
+	found, header, err := c.client.stat(ctx, c.token.Bucket, o.Key)
 	switch {
-	case codeOf(err) == "NoSuchKey":
+	case codeOf(err) == noSuchKey:
 		return nothing, nil
 	case codeOf(err) == accessDenied:
 		return unknown, nil
@@ -39,7 +37,7 @@ func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
 	}
 
 	want := o.metadata(c.token.origin)
-	got := func(name string) string { return found.UserMetadata[http.CanonicalHeaderKey(name)] }
+	got := func(name string) string { return header.Get(metaPrefix + name) }
 	from, ok := parseOrigin(got(metaOrigin))
 	isOwn := ok && from.State == c.token.State
 	isSame := found.Size == o.Size && got(metaHash) == want[metaHash]
@@ -51,15 +49,15 @@ func (c *commit) look(ctx context.Context, o *object) (occupant, error) {
 	case isOwn || isSame:
 		return replaceable, nil
 	case c.keepsOthers && found.Size == o.Size && got(metaHash) == "":
-		return c.compare(ctx, o)
+		return c.compare(ctx, o, found)
 	}
 	return foreign, nil
 }
 
 // compare reads an object without a hash in its metadata, to find out whether it has the content of o.
-func (c *commit) compare(ctx context.Context, o *object) (occupant, error) {
-	body, _, _, err := c.client.GetObject(ctx, c.token.Bucket, o.Key, minio.GetObjectOptions{})
-	if statusOf(err) == http.StatusForbidden {
+func (c *commit) compare(ctx context.Context, o *object, found entry) (existing, error) {
+	body, err := c.client.get(ctx, c.token.Bucket, found, 0, found.Size)
+	if statusOf(err) == http.StatusForbidden && codeOf(err) != "" {
 		return foreign, nil // it may be archived, or encrypted with another key
 	} else if err != nil {
 		return unknown, err
@@ -83,7 +81,7 @@ func (c *commit) warnCovered(ctx context.Context) {
 	}
 	keys := slices.Collect(maps.Keys(dirs))
 	_ = forEach(ctx, len(keys), func(ctx context.Context, i int) error { // no call fails
-		found, err := c.client.StatObject(ctx, c.token.Bucket, keys[i], minio.StatObjectOptions{})
+		found, _, err := c.client.stat(ctx, c.token.Bucket, keys[i])
 		if err == nil && found.Size > 0 { // some stores answer for a directory as for an empty object
 			c.site.Log.Warn("an object has the name of a directory, so listings of the store may hide one of "+
 				"them; move the object away", "key", keys[i])
@@ -96,7 +94,7 @@ func (c *commit) warnCovered(ctx context.Context) {
 var errTaken = errors.New("another object has its key")
 
 // takenError returns errTaken with the file and a remedy.
-func (o *object) takenError(at occupant) error {
+func (o *object) takenError(at existing) error {
 	remedy := "move the object away"
 	if at == unknown {
 		remedy = "the access key may not read whose it is; allow s3:GetObject and s3:ListBucket"
