@@ -8,13 +8,7 @@ import (
 )
 
 func newCSV(record reflect.Type, columns []plaintext.Column) func(*config) decoder {
-	return func(cfg *config) decoder {
-		c := &cfg.csv
-		return plaintext.NewCSVDecoder(record, columns, plaintext.CSV{
-			Comma: c.comma, Decimal: c.decimal, NoHeader: c.noHeader, MultiLine: c.multiLine, Quotes: c.quotes,
-			Repeats: c.repeats, Comment: c.comment, Nulls: c.nulls, Zones: c.zones,
-		})
-	}
+	return func(cfg *config) decoder { return plaintext.NewCSVDecoder(record, columns, cfg.csv) }
 }
 
 // csvOf returns the decoder of CSV that d is or wraps, or nil.
@@ -36,8 +30,8 @@ func endsFor(d decoder) text.Ends {
 
 // quoteFinder returns the function with which a scanner finds line ends within quotes. It is nil if counting the
 // quotes is enough.
-func (c *csvConfig) quoteFinder(d decoder) func(line []byte, wasOpen bool) bool {
-	if csv := csvOf(d); csv != nil && (c.quotes != plaintext.StrictQuotes || c.comment != "") {
+func (c *config) quoteFinder(d decoder) func(line []byte, wasOpen bool) bool {
+	if csv := csvOf(d); csv != nil && (c.csv.Quotes != plaintext.StrictQuotes || c.csv.Comment != "") {
 		return csv.EndsInQuotes
 	}
 	return nil

@@ -1,9 +1,8 @@
 package file
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,29 +10,20 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
-// csvConfig has the options of a source of CSV.
-type csvConfig struct {
-	comma     rune // 0 if the header shows it
-	decimal   byte // decimal mark; 0 if none is set
-	noHeader  bool
-	multiLine bool
-	quotes    plaintext.Quotes
-	repeats   plaintext.Repeats
-	comment   string
-	nulls     []string
-	zones     []*time.Location
-	option    string // name of an option that is an error for other formats; empty if none is set
+// csvOption returns an option that is an error for other formats than CSV.
+func csvOption[T any](name string, set plaintext.Option) dataflow.ReadOption[T] {
+	return option[T](name, setCSV(name, set))
 }
 
-// csvOption returns an option that is an error for other formats than CSV.
-func csvOption[T any](name string, set func(*csvConfig) error) dataflow.ReadOption[T] {
-	return option[T](name, onlyCSV(name, set))
+// laxOption is csvOption for the options of the first release, which other formats accept.
+func laxOption[T any](name string, set plaintext.Option) dataflow.ReadOption[T] {
+	return option[T](name, setCSV("", set))
 }
 
 //go:noinline
-func onlyCSV(name string, set func(*csvConfig) error) func(*config) error {
+func setCSV(name string, set plaintext.Option) func(*config) error {
 	return func(cfg *config) error {
-		cfg.csv.option = name
+		cfg.csvOption = cmp.Or(name, cfg.csvOption)
 		return set(&cfg.csv)
 	}
 }
@@ -42,13 +32,7 @@ func onlyCSV(name string, set func(*csvConfig) error) func(*config) error {
 // above the header sets it, or else the header does: the comma, semicolon, tab or vertical bar that
 // separates its names. With [NoHeader] the default is a comma.
 func Delimiter[T any](comma rune) dataflow.ReadOption[T] {
-	return option[T]("Delimiter", func(cfg *config) error {
-		if err := plaintext.CheckComma(comma); err != nil {
-			return err
-		}
-		cfg.csv.comma = comma
-		return nil
-	})
+	return laxOption[T]("Delimiter", plaintext.WithComma(comma))
 }
 
 // Decimal sets the character before the decimals of numbers in CSV files, a point or a comma. The
@@ -65,26 +49,20 @@ func Delimiter[T any](comma rune) dataflow.ReadOption[T] {
 // see [dataflow.OnError]. Of standard input the first 64 KiB count, and of a followed file the
 // first such number above the line within 64 KiB.
 func Decimal[T any](mark rune) dataflow.ReadOption[T] {
-	return option[T]("Decimal", func(cfg *config) error {
-		if mark != '.' && mark != ',' {
-			return fmt.Errorf("%q is neither a point nor a comma", mark)
-		}
-		cfg.csv.decimal = byte(mark)
-		return nil
-	})
+	return laxOption[T]("Decimal", plaintext.WithDecimal(mark))
 }
 
 // NoHeader makes the first line of CSV files a record. The columns are assigned to the fields of
 // the struct in order.
 func NoHeader[T any]() dataflow.ReadOption[T] {
-	return option[T]("NoHeader", func(cfg *config) error { cfg.csv.noHeader = true; return nil })
+	return laxOption[T]("NoHeader", func(c *plaintext.CSV) error { c.NoHeader = true; return nil })
 }
 
 // MultiLine allows line ends within quoted CSV columns. Files are then not cut into splits, because
 // the start of a record can only be found from the start of the file. Without this option, a row
 // with such a column is not a record, and neither is any of its lines.
 func MultiLine[T any]() dataflow.ReadOption[T] {
-	return option[T]("MultiLine", func(cfg *config) error { cfg.csv.multiLine = true; return nil })
+	return laxOption[T]("MultiLine", func(c *plaintext.CSV) error { c.MultiLine = true; return nil })
 }
 
 // Null sets the strings that stand for a missing value in CSV files, such as `\N` or "n/a". A pointer is nil then, a
@@ -94,7 +72,7 @@ func MultiLine[T any]() dataflow.ReadOption[T] {
 // An empty column is a missing value as well, except in a field of strings: with this option it is the empty string
 // there, unless "" is among the texts. A string in quotes is never missing.
 func Null[T any](texts ...string) dataflow.ReadOption[T] {
-	return csvOption[T]("Null", func(c *csvConfig) error { c.nulls = slices.Clone(texts); return nil })
+	return csvOption[T]("Null", plaintext.WithNulls(texts))
 }
 
 // TimeZone sets the zone of times in CSV files that have no offset; the default is UTC, whatever the zone of the
@@ -103,31 +81,28 @@ func Null[T any](texts ...string) dataflow.ReadOption[T] {
 // An abbreviation such as CEST is read with the first of zone and others that uses it at that time. If none does, the
 // line is not a record, because abbreviations are not unique. UTC, GMT and offsets such as -03 need no option.
 func TimeZone[T any](zone *time.Location, others ...*time.Location) dataflow.ReadOption[T] {
-	return csvOption[T]("TimeZone", func(c *csvConfig) error {
-		c.zones = append([]*time.Location{zone}, others...)
-		return plaintext.CheckZones(c.zones)
-	})
+	return csvOption[T]("TimeZone", plaintext.WithZones(zone, others))
 }
 
 // LazyQuotes reads a quote that neither begins nor ends a CSV column as a part of it, as in 27" monitor and
 // "a 27" monitor". A column that begins with a quote must still end with one.
 func LazyQuotes[T any]() dataflow.ReadOption[T] {
-	return csvOption[T]("LazyQuotes", func(c *csvConfig) error { c.quotes = plaintext.LazyQuotes; return nil })
+	return csvOption[T]("LazyQuotes", plaintext.WithQuotes(plaintext.LazyQuotes))
 }
 
 // NoQuotes makes quotes in CSV files ordinary characters, as they often are in files with tabs. A column cannot contain
 // the delimiter or a line end then.
 func NoQuotes[T any]() dataflow.ReadOption[T] {
-	return csvOption[T]("NoQuotes", func(c *csvConfig) error { c.quotes = plaintext.NoQuotes; return nil })
+	return csvOption[T]("NoQuotes", plaintext.WithQuotes(plaintext.NoQuotes))
 }
 
 // Comment skips the lines of CSV files that begin with a prefix, such as "#", above and below the header.
 func Comment[T any](prefix string) dataflow.ReadOption[T] {
-	return csvOption[T]("Comment", func(c *csvConfig) error {
+	return csvOption[T]("Comment", func(c *plaintext.CSV) error {
 		if prefix == "" || prefix[0] == '"' || strings.ContainsAny(prefix, "\r\n") {
 			return errors.New("the prefix cannot be empty, begin with a quote or contain a line end")
 		}
-		c.comment = prefix
+		c.Comment = prefix
 		return nil
 	})
 }
@@ -136,17 +111,11 @@ func Comment[T any](prefix string) dataflow.ReadOption[T] {
 // concatenated. By default repeated headers are not records, see [dataflow.OnError]. A second header with the columns
 // in another order always fails the flow.
 func SkipRepeatedHeaders[T any]() dataflow.ReadOption[T] {
-	return csvOption[T]("SkipRepeatedHeaders", func(c *csvConfig) error {
-		c.repeats = plaintext.SkipRepeats
-		return nil
-	})
+	return csvOption[T]("SkipRepeatedHeaders", plaintext.WithRepeats(plaintext.SkipRepeats))
 }
 
 // KeepRepeatedHeaders reads every line below the header of a CSV file as a record, even if it has the names of the
 // columns, such as "word" in a list of words.
 func KeepRepeatedHeaders[T any]() dataflow.ReadOption[T] {
-	return csvOption[T]("KeepRepeatedHeaders", func(c *csvConfig) error {
-		c.repeats = plaintext.KeepRepeats
-		return nil
-	})
+	return csvOption[T]("KeepRepeatedHeaders", plaintext.WithRepeats(plaintext.KeepRepeats))
 }

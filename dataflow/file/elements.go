@@ -61,9 +61,9 @@ func (s *elementSource[T]) Open(ctx context.Context, piece operator.Split, offse
 	if err != nil {
 		return nil, err
 	}
-	at := text.Mark{Pos: r.scanner.Pos, Line: r.scanner.Line}
+	at := text.Mark{Pos: r.Scanner.Pos, Line: r.Scanner.Line}
 	scanner := &elementScanner{member: s.member, in: jsonText{
-		input: r.input.text, limit: int64(r.scanner.MaxLine), start: at.Pos, read: at.Pos, counted: at,
+		input: r.input.text, limit: int64(r.Scanner.MaxLine), start: at.Pos, read: at.Pos, counted: at,
 	}}
 	return &elementReader[T]{typedReader[T]{r}, scanner, !s.Replayable()}, nil
 }
@@ -113,9 +113,9 @@ func (s *elementScanner) readInto(ctx context.Context, r *reader, in intake, may
 			return r.errorHere(err)
 		}
 
-		r.raw, r.scanner.Last, r.scanner.Pos, r.scanner.Line = e.text, e.begin, e.end.Pos, e.end.Line
-		if _, err := r.add(in, r.decoder, e.text); err != nil {
-			in.Refuse(r.lineError(e.text, err))
+		r.Raw, r.Scanner.Last, r.Scanner.Pos, r.Scanner.Line = e.text, e.begin, e.end.Pos, e.end.Line
+		if _, err := r.Add(in, r.Decoder, e.text); err != nil {
+			in.Refuse(r.LineError(e.text, err))
 		}
 		if mayWait {
 			break

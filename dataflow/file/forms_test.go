@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
 type departure struct {
@@ -70,7 +71,7 @@ func readGrowing[T any](t *testing.T, s *sourceOf[T], content string, resumes bo
 }
 
 // readEachWay reads CSV from a file, from its pieces, compressed, as it grows, and as an object.
-func readEachWay[T any](t *testing.T, content string, csv csvConfig, want []T) {
+func readEachWay[T any](t *testing.T, content string, csv plaintext.CSV, want []T) {
 	t.Helper()
 	source := func(content string) *sourceOf[T] {
 		s := csvSource[T](t, put(t, filepath.Join(t.TempDir(), "f.csv"), content))
@@ -78,7 +79,7 @@ func readEachWay[T any](t *testing.T, content string, csv csvConfig, want []T) {
 		return s
 	}
 	object := format.CSVFile[T]()
-	if csv.noHeader {
+	if csv.NoHeader {
 		object = format.Lines(format.CSV[T](), ".csv")
 	}
 	for way, read := range map[string]func() ([]T, error){
@@ -114,23 +115,23 @@ func TestOrdinaryForms(t *testing.T) {
 		{"31T", "31 "},
 	} {
 		form := strings.NewReplacer(changes...)
-		readEachWay(t, form.Replace(header+rows), csvConfig{}, want)
-		readEachWay(t, form.Replace(rows), csvConfig{noHeader: true}, want)
+		readEachWay(t, form.Replace(header+rows), plaintext.CSV{}, want)
+		readEachWay(t, form.Replace(rows), plaintext.CSV{NoHeader: true}, want)
 	}
 }
 
 func TestCarriageReturns(t *testing.T) {
 	type row struct{ A, B string }
 	// The first line decides, outside its quotes.
-	readEachWay(t, "a,b,\"c\rd\"\nx,\"1\r2\",\n", csvConfig{}, []row{{"x", "1\r2"}})
-	readEachWay(t, "a,b\nx,1\r2\n", csvConfig{}, []row{{"x", "1\r2"}})
-	readEachWay(t, "\ufeff\"a\",b\rx,\"1\n2\"\ry,\"3\r4\"\r", csvConfig{multiLine: true},
+	readEachWay(t, "a,b,\"c\rd\"\nx,\"1\r2\",\n", plaintext.CSV{}, []row{{"x", "1\r2"}})
+	readEachWay(t, "a,b\nx,1\r2\n", plaintext.CSV{}, []row{{"x", "1\r2"}})
+	readEachWay(t, "\ufeff\"a\",b\rx,\"1\n2\"\ry,\"3\r4\"\r", plaintext.CSV{MultiLine: true},
 		[]row{{"x", "1\n2"}, {"y", "3\r4"}})
-	readEachWay(t, "a,b\rx,\"1\r2\"\r", csvConfig{multiLine: true, comment: "#"}, []row{{"x", "1\r2"}})
+	readEachWay(t, "a,b\rx,\"1\r2\"\r", plaintext.CSV{MultiLine: true, Comment: "#"}, []row{{"x", "1\r2"}})
 
 	// An empty line would be a record here.
 	type single struct{ N *int }
-	readEachWay(t, "n\r1\r\n2\r\r3\r\n", csvConfig{}, []single{{new(1)}, {new(2)}, {nil}, {new(3)}})
+	readEachWay(t, "n\r1\r\n2\r\r3\r\n", plaintext.CSV{}, []single{{new(1)}, {new(2)}, {nil}, {new(3)}})
 
 	// Dead letters have their own lines.
 	long := strings.Repeat("z", 50)

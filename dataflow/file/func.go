@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 )
 
 // ReadFunc reads files with one record per line in a format of the caller. For every split that it
@@ -26,7 +27,7 @@ func ReadFunc[T any](
 
 // A funcDecoder decodes one record per line with a function of the caller.
 type funcDecoder struct {
-	headless
+	lines.Headless
 	decode func(line []byte, record unsafe.Pointer) error
 }
 

@@ -65,7 +65,7 @@ func TestHeadersThatDoNotFit(t *testing.T) {
 		"a record has a name": {"Lund,1\nshop,2\n", nil, []string{"line 1", "no column shop, amount"}},
 		"twice": {"shop,note,amount,amount\nLund,,1,2\n", nil,
 			[]string{`column "amount" twice`, `"shop", "note", "amount", "amount"`}},
-		"other separator": {"shop;amount\nLund;1\n", func(c *config) { c.csv.comma = ',' },
+		"other separator": {"shop;amount\nLund;1\n", func(c *config) { c.csv.Comma = ',' },
 			[]string{`"shop;amount"`, "file.Delimiter"}},
 		"two separators": {"shop,x;amount\n", nil, []string{"may be separated by any of", "file.Delimiter"}},
 		"not UTF-8":      {"gesch\xe4ft,betr\xe4ge\nLund,1\n", nil, []string{`"gesch\xe4ft"`, "file.Encoding"}},
@@ -93,7 +93,7 @@ func TestDelimiterWins(t *testing.T) {
 		Name string `csv:"shop;amount"`
 	}
 	s := csvSource[odd](t, put(t, filepath.Join(t.TempDir(), "f"), "sep=;\nshop;amount,x\nLund;1,2\n"))
-	s.cfg.csv.comma = ','
+	s.cfg.csv.Comma = ','
 	if got, err := readAll(t, s, 1); err != nil || !slices.Equal(got, []odd{{"Lund;1"}}) {
 		t.Errorf("got %q, %v", got, err)
 	}
@@ -124,14 +124,14 @@ func TestWithoutHeader(t *testing.T) {
 		"Lund,x,12.5\n":       "3 columns, want 2",
 	} {
 		s := csvSource[sale](t, put(t, filepath.Join(dir, "f.csv"), text))
-		s.cfg.csv.noHeader = true
+		s.cfg.csv.NoHeader = true
 		good, bad := readAndRefuse(t, s)
 		if len(good) > 0 || len(bad) == 0 || !strings.Contains(bad[0].Error, want) {
 			t.Errorf("%q: got %v and %+v, want an error with %q", text, good, bad, want)
 		}
 	}
 	s := csvSource[sale](t, put(t, filepath.Join(dir, "f.csv"), "a;b,1\nc,2\n"))
-	s.cfg.csv.noHeader = true
+	s.cfg.csv.NoHeader = true
 	if got, err := readAll(t, s, 1); err != nil || !slices.Equal(got, []sale{{"a;b", 1}, {"c", 2}}) {
 		t.Errorf("got %v, %v, want the columns that commas separate", got, err)
 	}

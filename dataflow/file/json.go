@@ -4,12 +4,13 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
 // A jsonDecoder decodes one JSON value per line.
 type jsonDecoder struct {
-	headless
+	lines.Headless
 	*plaintext.JSON
 }
 

@@ -57,7 +57,7 @@ func (l *tableLoader) loadSplit(src *source, split operator.Split) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 
-	for before := int64(0); ; before = r.scanner.Pos {
+	for before := int64(0); ; before = r.Scanner.Pos {
 		fetch := l.begin()
 		l.offsets = l.offsets[:0]
 		end := r.read(context.Background(), l.in)
@@ -69,7 +69,7 @@ func (l *tableLoader) loadSplit(src *source, split operator.Split) (err error) {
 		if fetch.Refused != nil {
 			return errors.New(fetch.Refused.Values[0].Error)
 		}
-		if l.size += r.scanner.Pos - before; l.size > src.cfg.maxTable {
+		if l.size += r.Scanner.Pos - before; l.size > src.cfg.maxTable {
 			return fmt.Errorf("read %q: the table is larger than %d bytes; raise the limit with "+
 				"file.MaxTable, or read it as a stream and join the two", r.input.path, src.cfg.maxTable)
 		}
@@ -88,7 +88,7 @@ func (l *tableLoader) loadSplit(src *source, split operator.Split) (err error) {
 // duplicateError returns the error for a duplicate in the current batch.
 func (l *tableLoader) duplicateError(d *duplicate, r *reader) error {
 	offset := l.offsets[d.index]
-	lines, err := r.countLines(offset)
+	lines, err := r.CountLines(offset)
 	if err != nil {
 		return fmt.Errorf("read %q: count lines: %w", r.input.path, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -42,7 +43,8 @@ type config struct {
 	patience    time.Duration // how long a row of CSV waits for its closing quote in an input that still grows
 	encoding    *charset      // of the lines; nil is UTF-8
 	setPosition positionFunc  // nil without the option Position
-	csv         csvConfig
+	csv         plaintext.CSV
+	csvOption   string // name of an option that is an error for other formats; empty if none is set
 }
 
 // Defaults of options.

@@ -72,7 +72,7 @@ func TestWrittenIsRead(t *testing.T) {
 			want[i] = randomTrade(r)
 		}
 		csv := csvSource[trade](t, put(t, filepath.Join(dir, "f.csv"), encoded(t, newCSVEncoder(columns), want)))
-		csv.cfg.csv.multiLine = true
+		csv.cfg.csv.MultiLine = true
 		js := jsonSource[trade](put(t, filepath.Join(dir, "f.json"),
 			encoded(t, newJSONEncoder(reflect.TypeFor[trade]()), want)))
 		for _, s := range []*sourceOf[trade]{csv, js} {
@@ -105,7 +105,7 @@ func TestSeparators(t *testing.T) {
 					fmt.Sprint(v.Count), fmt.Sprint(v.Amount))
 			}
 			s := csvSource[trade](t, put(t, filepath.Join(dir, "f.csv"), text.String()))
-			s.cfg.csv.multiLine = true
+			s.cfg.csv.MultiLine = true
 			if got, err := readAll(t, s, 7); err != nil || !slices.Equal(got, want) {
 				t.Fatalf("seed %d, separator %q: got %d records, %v, want %d", seed, comma, len(got), err, len(want))
 			}

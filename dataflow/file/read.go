@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
@@ -120,8 +121,8 @@ func (s *source) validate() error {
 			"because new files may appear between them")
 	case s.cfg.follow && s.cfg.compression > Plain:
 		return errors.New("compressed files cannot be followed")
-	case s.cfg.csv.option != "" && csvOf(s.newDecoder(&s.cfg)) == nil:
-		return fmt.Errorf("option file.%s applies only to CSV", s.cfg.csv.option)
+	case s.cfg.csvOption != "" && csvOf(s.newDecoder(&s.cfg)) == nil:
+		return fmt.Errorf("option file.%s applies only to CSV", s.cfg.csvOption)
 	}
 	return nil
 }
@@ -143,7 +144,7 @@ const chunkBytes = 8 << 10
 
 // A lineDecoder copies lines into shared chunks.
 type lineDecoder struct {
-	headless
+	lines.Headless
 	chunk strings.Builder
 }
 

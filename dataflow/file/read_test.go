@@ -233,12 +233,12 @@ func TestReadCSV(t *testing.T) {
 		"quotes": {"date,delay,distance,origin,destination\n2001-01-01T00:01,33,2176,\"L,\"\"S\",\n", nil,
 			[]flight{{at, 33, 2176, `L,"S`, ""}}},
 		"tabs": {"2001-01-01T00:01\t33\t2176\tLAS\tPHL\n", func(c *config) {
-			c.csv.comma, c.csv.noHeader = '\t', true
+			c.csv.Comma, c.csv.NoHeader = '\t', true
 		}, []flight{las}},
 		"missing optional": {"\n\ndate,delay,distance,origin\n\n2001-01-01T00:01,33,2176,LAS\n", nil,
 			[]flight{{at, 33, 2176, "LAS", ""}}},
 		"multi-line": {"date,delay,distance,origin\r\n2001-01-01T00:01,33,2176,\"L\r\nAS\"\r\n",
-			func(c *config) { c.csv.multiLine = true }, []flight{{at, 33, 2176, "L\r\nAS", ""}}},
+			func(c *config) { c.csv.MultiLine = true }, []flight{{at, 33, 2176, "L\r\nAS", ""}}},
 		"only header": {"date,delay,distance,origin\n", nil, nil},
 	} {
 		s := csvSource[flight](t, put(t, filepath.Join(dir, "f.csv"), c.text))

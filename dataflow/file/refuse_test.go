@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -80,7 +81,7 @@ func TestRefusedLines(t *testing.T) {
 			t.Fatalf("seed %d: got %d letters, want %d", seed, len(bad), len(raw))
 		}
 		for i, l := range bad {
-			begin := raw[i][:min(len(raw[i]), maxRaw)]
+			begin := raw[i][:min(len(raw[i]), lines.MaxRaw)]
 			if l.Offset != at[i] || !strings.HasPrefix(string(l.Raw), begin[:min(len(begin), len(l.Raw))]) ||
 				len(l.Raw) < min(len(begin), 1000) || l.Line < 1 || !strings.HasSuffix(l.Place, "f") {
 				t.Errorf("seed %d: letter %d is at line %d, byte %d with %d bytes, want byte %d with %d",
@@ -153,7 +154,7 @@ func TestRefusedRows(t *testing.T) {
 		"return":               {"a,b\nx,1\ry,2\r\ny,3\r\n", false, []pair{{"y", 3}}, []string{"x,1\ry,2"}},
 	} {
 		s := csvSource[pair](t, put(t, filepath.Join(dir, "f.csv"), c.text))
-		s.cfg.csv.multiLine, s.cfg.maxLine = c.multi, 30
+		s.cfg.csv.MultiLine, s.cfg.maxLine = c.multi, 30
 		good, bad := readAndRefuse(t, s)
 		var raw []string
 		for _, l := range bad {
@@ -198,7 +199,7 @@ func FuzzRows(f *testing.F) {
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, text string, multi bool) {
 		s := csvSource[pair](t, put(t, filepath.Join(dir, "f"), "a,b\n"+text))
-		s.cfg.csv.multiLine, s.cfg.maxLine = multi, 50
+		s.cfg.csv.MultiLine, s.cfg.maxLine = multi, 50
 		if _, err := s.Splits(t.Context()); err != nil {
 			return // looks like something else
 		}

@@ -283,7 +283,7 @@ func TestFollowHalfRecord(t *testing.T) {
 	type row struct{ A, B string }
 	path := filepath.Join(t.TempDir(), "log")
 	s := csvSource[row](t, path)
-	s.cfg.follow, s.cfg.csv.multiLine = true, true
+	s.cfg.follow, s.cfg.csv.MultiLine = true, true
 	s.watch = &scripted{&script{}, time.Now}
 	for _, part := range []string{"A,B\n", "1,\"two\n", "lines\n", "and"} {
 		appendTo(t, path, part)
@@ -311,9 +311,9 @@ func TestFollowFreesMemory(t *testing.T) {
 	var b *operator.Records[string]
 	plan := &script{steps: []func(){func() {
 		waits++
-		if cap(r.reader.scanner.Unread()) > split.MaxChecked || cap(b.Values) > 0 {
+		if cap(r.reader.Scanner.Unread()) > split.MaxChecked || cap(b.Values) > 0 {
 			t.Errorf("a silent reader has a buffer of %d bytes and a batch of %d",
-				cap(r.reader.scanner.Unread()), cap(b.Values))
+				cap(r.reader.Scanner.Unread()), cap(b.Values))
 		}
 		appendTo(t, path, "b\n")
 	}}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -22,7 +23,7 @@ type source struct {
 	path       string
 	cfg        config
 	newDecoder func(*config) decoder
-	add        addFunc
+	add        lines.AddFunc
 	stdin      *pump
 	watch      follow.Watch
 	awaited    awaited
@@ -32,7 +33,7 @@ type source struct {
 // standard is the path of standard input and output.
 const standard = "-"
 
-func newSource(path string, newDecoder func(*config) decoder, add addFunc) *source {
+func newSource(path string, newDecoder func(*config) decoder, add lines.AddFunc) *source {
 	s := &source{
 		path: path, cfg: defaults(), newDecoder: withEncoding(newDecoder), add: add,
 		stdin: newPump(os.Stdin), watch: follow.NewWatch(),
@@ -41,8 +42,8 @@ func newSource(path string, newDecoder func(*config) decoder, add addFunc) *sour
 		d := s.newDecoder(&s.cfg)
 		return follow.New(follow.Config{
 			Path: s.path, Settle: s.cfg.quietPeriod, Format: text.Format(s.cfg.compression), Watch: s.watch,
-			Header: d.WantsHeader(), MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.multiLine,
-			EndsInQuotes: s.cfg.csv.quoteFinder(d), Ends: endsFor(d),
+			Header: d.WantsHeader(), MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.MultiLine,
+			EndsInQuotes: s.cfg.quoteFinder(d), Ends: endsFor(d),
 		})
 	})
 	return s
@@ -87,7 +88,7 @@ func (s *source) Replayable() bool { return s.path != standard }
 
 // Unordered reports whether files are cut, so that their records lose their order.
 func (s *source) Unordered() bool {
-	return s.cfg.splitBytes < wholeFile && !s.cfg.csv.multiLine && !s.cfg.follow && s.path != standard
+	return s.cfg.splitBytes < wholeFile && !s.cfg.csv.MultiLine && !s.cfg.follow && s.path != standard
 }
 
 // Splits lists the pieces of the files. If a file cannot be inspected, a bounded source fails. A
@@ -184,7 +185,7 @@ func (s *source) pieces(path string, mayHash bool) ([]split.Piece, error) {
 			return nil, fmt.Errorf("read %q: %w", path, err)
 		}
 	}
-	if format != text.PlainFormat || s.cfg.csv.multiLine {
+	if format != text.PlainFormat || s.cfg.csv.MultiLine {
 		return []split.Piece{whole}, nil
 	}
 	return s.cut(whole, head)
@@ -243,16 +244,8 @@ func (s *source) open(ctx context.Context, piece operator.Split, offset []byte) 
 		return nil, err
 	}
 
-	d := s.newDecoder(&s.cfg)
-	r := &reader{input: in, decoder: d, add: s.add, csv: newCSVReader(d, &s.cfg)}
-	if s.cfg.setPosition != nil {
-		r.decoder = &positioner{r.decoder, r, s.cfg.setPosition}
-	}
-	r.scanner = text.Scanner{
-		Input: in.text, MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.multiLine, Pos: in.at.Pos, Line: in.at.Line,
-		AllowNUL: s.cfg.compression == Plain, EndsInQuotes: s.cfg.csv.quoteFinder(d), Ends: endsFor(d),
-	}
-	if err := r.start(ctx, offset != nil); err != nil {
+	r, err := s.newReader(ctx, in, offset != nil)
+	if err != nil {
 		return nil, errors.Join(err, in.text.Close())
 	}
 	return r, nil

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -18,11 +19,8 @@ type pump struct {
 	chunks chan []byte
 	err    error  // set before chunks is closed
 	unread []byte // of the latest chunk
-	head   []byte // the first maxHead bytes of the text, for headers and line numbers
+	head   []byte // the first lines.HeadBytes bytes of the text, for headers and line numbers
 }
-
-// maxHead is the number of bytes at the start of standard input that stay in memory.
-const maxHead = 64 << 10
 
 func newPump(r io.Reader) *pump { return &pump{r: r} }
 
@@ -95,7 +93,7 @@ func (s *stdinText) ReadContext(ctx context.Context, b []byte) (int, error) {
 		}
 	}
 	n, err := s.decompressed.ReadContext(ctx, b)
-	if room := maxHead - len(s.pump.head); room > 0 {
+	if room := lines.HeadBytes - len(s.pump.head); room > 0 {
 		s.pump.head = append(s.pump.head, b[:min(n, room)]...)
 	}
 	return n, err

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -20,8 +21,7 @@ import (
 // An intake is an [operator.Intake] of any type of records.
 type intake interface {
 	Len() int
-	Full() bool
-	Refuse(error)
+	lines.Intake
 	follower
 }
 
@@ -39,13 +39,9 @@ type poller interface {
 	ReachEnd(time.Time)
 }
 
-// An addFunc adds the record in a line to an intake, and reports whether the intake is full then. Its
-// error is that of the decoder.
-type addFunc func(in intake, d decoder, line []byte) (isFull bool, err error)
-
-// adderOf returns the addFunc for intakes and decoders of T.
-func adderOf[T any]() addFunc {
-	return func(to intake, d decoder, line []byte) (bool, error) {
+// adderOf returns the function that adds records, for intakes and decoders of T.
+func adderOf[T any]() lines.AddFunc {
+	return func(to lines.Intake, d decoder, line []byte) (bool, error) {
 		in := to.(*operator.Intake[T])
 		record := &in.Slots(1)[0]
 		var zero T

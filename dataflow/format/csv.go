@@ -58,13 +58,16 @@ type csvFormat struct {
 
 var errEmptyRow = errors.New("the row is empty")
 
-// isCSV reports whether [CSV] has returned a format.
-func isCSV(format any) bool {
-	f, ok := format.(interface{ untyped() untypedFormat })
-	if ok {
-		_, ok = f.untyped().(*csvFormat)
+// csvOf returns the format that [CSV] has returned, or nil for others.
+func csvOf(format any) (rows *csvFormat) {
+	if f, ok := format.(interface{ untyped() untypedFormat }); ok {
+		rows, _ = f.untyped().(*csvFormat)
 	}
-	return ok
+	return rows
+}
+
+func (f *csvFormat) newDecoder() *plaintext.CSVDecoder {
+	return plaintext.NewCSVDecoder(f.record, f.columns, f.rows)
 }
 
 func (f *csvFormat) CheckAppend() error { return f.encodeErr }
@@ -84,7 +87,7 @@ func (f *csvFormat) decode(data []byte, record unsafe.Pointer) error {
 	data = bytes.TrimSuffix(bytes.TrimSuffix(data, []byte{'\n'}), []byte{'\r'})
 	d, _ := f.decoders.Get().(*plaintext.CSVDecoder)
 	if d == nil {
-		d = plaintext.NewCSVDecoder(f.record, f.columns, f.rows)
+		d = f.newDecoder()
 	}
 	defer f.decoders.Put(d)
 	if d.HasLineEnd(data) {

@@ -24,13 +24,14 @@ func JSONLines[T any]() File[T] {
 }
 
 func jsonLines(record reflect.Type) container.Handle {
-	f := newJSON(record)
+	f, decoder := newJSON(record), plaintext.NewJSON(record)
+	decoder.Caller = plaintext.Format
 	return lines.Format(lines.Codec{
 		Extension: ".jsonl", CannotWrite: f.CheckAppend(), Columns: plaintext.MemberNames(record),
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			return f.append(dst, reflect.NewAt(record, p).Interface())
 		},
-		Decode: plaintext.NewJSON(record).DecodeLine,
+		Decode: decoder.DecodeLine,
 	})
 }
 
@@ -64,14 +65,15 @@ func csvFile(record reflect.Type, options []CSVOption) container.Handle {
 // Lines returns the format of files with one record in each line, such as Lines(Text(), ".txt"). Their names end in
 // the extension. A record whose encoding would not stay one line is refused. With [CSV], empty rows are skipped.
 func Lines[T any](f Format[T], extension string) File[T] {
-	return File[T](linesOf(codecOf(f, extension), isCSV(f)))
+	return File[T](linesOf(codecOf(f, extension), csvOf(f)))
 }
 
 // linesOf returns the format of files with one record of a codec in each line. Rows of CSV without content are
 // skipped, as in file.ReadCSV.
-func linesOf(c lines.Codec, isCSV bool) container.Handle {
-	c.ChecksLines, c.IsCSV = true, isCSV
-	if isCSV {
+func linesOf(c lines.Codec, rows *csvFormat) container.Handle {
+	c.ChecksLines = true
+	if rows != nil {
+		c.NewCSV = rows.newDecoder
 		decode := c.Decode
 		c.Decode = func(data []byte, p unsafe.Pointer) (bool, error) {
 			ok, err := decode(data, p)

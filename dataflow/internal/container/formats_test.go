@@ -107,14 +107,14 @@ func TestBadInput(t *testing.T) {
 		want    string
 	}{
 		{rows, "title\ntext,n\na,1\nb,x\nc,3", 2, "line 4, byte 17"},
-		{rows, "a,b\n1,2\n", 0, "file: the header has no column N, Text"},
+		{rows, "a,b\n1,2\n", 0, `file: line 1, byte 0: "a,b": the header has no column N, Text`},
 		{rows, "N,Text\n1,a\n2,\"open\n3,c\n4,d\n", 3, "line 3, byte 11"},
 		{rows, "N;Text\n1.234;a\n1.234.567;b\nx;c\n", 2, "line 4"},
 		{rows, "N,Text\n1,a\nN,Text\n2,b\n", 2, "format.SkipRepeatedHeaders"},
 		{format.CSVFile[note](format.SkipRepeatedHeaders()), "N,Text\n1,a\nN,Text\nx,b\n", 1, "line 4"},
 		{format.CSVFile[note](format.KeepRepeatedHeaders()), "N,Text\nText,N\n1,a\n", 1, "line 2"},
 		{rows, "Text,N\n" + strings.Repeat("a", 600) + ",1\n\x00\x00b,2\n", 1, "NUL byte"},
-		{lines, "[\n{\"N\":1},\n{\"N\":2}\n]\n", 0, "file: line 1, byte 0: a JSON value goes on"},
+		{lines, "[\n{\"N\":1},\n{\"N\":2}\n]\n", 0, `file: line 1, byte 0: "[": a JSON value goes on`},
 		{lines, strings.Repeat("x", 17<<20) + "\n{}\n", 1, "more than 16777216 bytes"},
 		{lines, "{\"N\":1}\n\n{\n{\"N\":2}\n", 2, "line 3, byte 9"},
 		{lines, "PAR1\x15\x00\x15", 0, "file: the file looks like Parquet"},

@@ -25,10 +25,10 @@ type Codec struct {
 	Header      []byte // the first line of written files, without its end; nil for none
 	Append      func(dst []byte, record unsafe.Pointer) ([]byte, error)
 	ChecksLines bool // Append may return several lines
-	// Decode returns false if the bytes have no record, as a blank line does. Either it or NewCSV is set.
+	// Decode returns false if the bytes have no record, as a blank line does.
 	Decode func(data []byte, record unsafe.Pointer) (bool, error)
+	// NewCSV is set for CSV. Without Decode, its result decodes the rows, which may then have several lines.
 	NewCSV func() *plaintext.CSVDecoder
-	IsCSV  bool // Decode reads a row of CSV, so lines may end in carriage returns
 }
 
 // maxRecord is the size of the largest record, in bytes. Writers refuse what readers would.
@@ -135,9 +135,9 @@ func reopening(format text.Format, at int64) int64 {
 }
 
 // blame returns the error of a codec as that of one record, unless a service has failed.
-func blame(where string, data []byte, err error) error {
+func blame(err error) error {
 	if operator.IsPermanent(err) || operator.IsUnavailable(err) {
 		return err
 	}
-	return container.BadRecord{Err: fmt.Errorf("%s: %.120q: %w", where, data, err)}
+	return container.BadRecord{Err: err}
 }

@@ -27,7 +27,7 @@ func (notHeaderError) Is(err error) bool { return err == ErrNotHeader }
 func (e notHeaderError) Unwrap() error   { return e.error }
 
 // Header reads the header of a file and assigns its columns to fields. It returns false for lines
-// above the header. Errors name options of package file, because only files have headers.
+// above the header.
 func (d *CSVDecoder) Header(line []byte) (bool, error) {
 	d.started = true
 	if hasLoneReturn(line) {
@@ -115,7 +115,7 @@ func (d *CSVDecoder) bindHeader(line []byte) (best binding, err error) {
 
 	if tie {
 		return best, fmt.Errorf("the columns of the header may be separated by any of %q; say which with "+
-			"file.Delimiter", separators)
+			"%s.Delimiter", separators, d.options.Caller)
 	}
 	return best, best.err
 }
@@ -214,7 +214,8 @@ func (d *CSVDecoder) checkBinding(b binding) error {
 
 	if len(missing) > 0 {
 		return fmt.Errorf("the header has no column %s; its columns are %s; rename the fields with csv tags, "+
-			"mark them optional, or read with file.NoHeader", strings.Join(missing, ", "), quoteNames(b.names))
+			"mark them optional, or %s", strings.Join(missing, ", "), quoteNames(b.names),
+			d.options.Caller.Advice().NoHeader)
 	}
 	return nil
 }
@@ -246,10 +247,11 @@ func (d *CSVDecoder) unboundError(b binding) error {
 	for i := range d.columns {
 		wanted = append(wanted, d.columns[i].name)
 	}
-	remedy := "name the columns in csv tags of the fields, name the separator with file.Delimiter, or read " +
-		"with file.NoHeader if the first line is a record"
+	caller := d.options.Caller
+	remedy := fmt.Sprintf("name the columns in csv tags of the fields, name the separator with %s.Delimiter, or %s "+
+		"if the first line is a record", caller, caller.Advice().NoHeader)
 	if !utf8.Valid(bytes.Join(b.names, nil)) {
-		remedy = "it is not in UTF-8: name its encoding with file.Encoding"
+		remedy = "it is not in UTF-8: " + caller.Advice().Encoding
 	}
 
 	return fmt.Errorf("the header has no column %s; its columns are %s; %s",

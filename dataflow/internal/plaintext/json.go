@@ -15,6 +15,8 @@ import (
 // JSON decodes values like encoding/json, but returns an error for text that is not UTF-8.
 // encoding/json would replace bytes in it.
 type JSON struct {
+	Caller Package // whose options the errors of DecodeLine recommend
+
 	record      reflect.Type
 	allowsNull  bool          // a record can represent null
 	allowsArray bool          // a record can represent an array
@@ -121,7 +123,7 @@ func (d *JSON) DecodeLine(line []byte, record unsafe.Pointer) (bool, error) {
 // explainLine adds the cause to an error if the file has another form or encoding.
 func (d *JSON) explainLine(text []byte, err error) error {
 	if notUTF8 := (*NotUTF8)(nil); errors.As(err, &notUTF8) {
-		return fmt.Errorf("%w; name the encoding of the file with file.Encoding", err)
+		return fmt.Errorf("%w; %s", err, d.Caller.Advice().Encoding)
 	}
 	array := text[0] == '[' && !d.AllowsArray()
 	var value json.RawMessage

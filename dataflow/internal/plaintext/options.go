@@ -38,6 +38,67 @@ const (
 // String returns the name of the package.
 func (p Package) String() string { return [...]string{"file", "format"}[p] }
 
+// Advice has the remedies that differ in more than the name of the package.
+type Advice struct {
+	NoHeader string // for a first line that is a record
+	Encoding string // for text that is not UTF-8
+	TooLong  string // for a line above the limit
+	NUL      string // for a line with a NUL byte
+}
+
+var advice = [...]Advice{
+	File: {
+		NoHeader: "read with file.NoHeader",
+		Encoding: "name the encoding of the file with file.Encoding",
+		TooLong:  "raise the limit with file.MaxLine or check that the file is text",
+		NUL:      "file.Decompress(file.Plain) accepts any bytes",
+	},
+	Format: {
+		NoHeader: `read with format.Lines(format.CSV[T](), ".csv")`,
+		Encoding: "convert the file to UTF-8",
+		TooLong:  "check that the file is text",
+		NUL:      "convert or repair the file",
+	},
+}
+
+// Advice returns the remedies for the users of the package.
+func (p Package) Advice() Advice { return advice[p] }
+
+// An Option changes a [CSV]. Packages file and format give options their names and documents.
+type Option = func(*CSV) error
+
+// WithComma sets the separator of columns.
+func WithComma(comma rune) Option {
+	return func(c *CSV) error { c.Comma = comma; return CheckComma(comma) }
+}
+
+// WithDecimal sets the mark before decimals.
+func WithDecimal(mark rune) Option {
+	return func(c *CSV) error {
+		if mark != '.' && mark != ',' {
+			return fmt.Errorf("%q is neither a point nor a comma", mark)
+		}
+		c.Decimal = byte(mark)
+		return nil
+	}
+}
+
+// WithNulls sets the strings that stand for a missing value.
+func WithNulls(nulls []string) Option {
+	return func(c *CSV) error { c.Nulls = slices.Clone(nulls); return nil }
+}
+
+// WithZones sets the time zones.
+func WithZones(zone *time.Location, others []*time.Location) Option {
+	return func(c *CSV) error { c.Zones = append([]*time.Location{zone}, others...); return CheckZones(c.Zones) }
+}
+
+// WithQuotes sets the meaning of quotes.
+func WithQuotes(q Quotes) Option { return func(c *CSV) error { c.Quotes = q; return nil } }
+
+// WithRepeats sets the policy for repeated headers.
+func WithRepeats(r Repeats) Option { return func(c *CSV) error { c.Repeats = r; return nil } }
+
 // CheckZones returns an error if a zone is nil.
 func CheckZones(zones []*time.Location) error {
 	if slices.Contains(zones, nil) {

@@ -3,6 +3,7 @@ package plaintext
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"unicode"
@@ -20,13 +21,11 @@ const (
 	KeepRepeats // they are records
 )
 
-var errRepeatedHeader = errors.New("the line repeats the header, as in concatenated files; skip such lines with " +
-	"file.SkipRepeatedHeaders or, if it is a record, read it with file.KeepRepeatedHeaders")
+var errRepeatedHeader = errors.New("the line repeats the header, as in concatenated files")
 
 // ErrOtherHeader is the error for a second header that assigns columns to other fields than the first. The lines
 // below it would be misread, so the flow fails, whatever its policy is.
-var ErrOtherHeader = errors.New("the line is a second header with the columns in another order; cut the file in two " +
-	"before it or, if it is a record, read it with file.KeepRepeatedHeaders")
+var ErrOtherHeader = errors.New("the line is a second header with the columns in another order")
 
 // acceptsHeader reports whether the header would be decoded as a record. If not, only lines with an error need to be
 // compared with it.
@@ -99,11 +98,17 @@ func (d *CSVDecoder) checkRepeated(line []byte) (isHeader bool, err error) {
 	if d.names == nil || d.options.Repeats == KeepRepeats {
 		return false, nil
 	}
-	err = d.compareHeader(line)
-	if err == errRepeatedHeader && d.options.Repeats == SkipRepeats {
+	remedy := "cut the file in two before it"
+	switch err = d.compareHeader(line); {
+	case err == nil:
+		return false, nil
+	case err == errRepeatedHeader && d.options.Repeats == SkipRepeats:
 		return true, nil
+	case err == errRepeatedHeader:
+		remedy = fmt.Sprintf("skip such lines with %s.SkipRepeatedHeaders", d.options.Caller)
 	}
-	return err != nil, err
+	return true, fmt.Errorf("%w; %s or, if it is a record, read it with %s.KeepRepeatedHeaders", err, remedy,
+		d.options.Caller)
 }
 
 // addTitle records a line above the header, because concatenated files repeat it with the header.

@@ -14,7 +14,7 @@ var ErrTooLong = errors.New("line too long")
 
 // ErrNUL is the error for a line with a NUL byte.
 var ErrNUL = errors.New("the line has a NUL byte, so it is not text: a hole left by a crash, " +
-	"UTF-16 or binary data; file.Decompress(file.Plain) accepts any bytes")
+	"UTF-16 or binary data")
 
 // A Scanner cuts an Input into lines. [Scanner.Next] returns lines from a buffer, which
 // [Scanner.Fill] fills.
@@ -225,11 +225,10 @@ func (s *Scanner) SkipRest() bool {
 
 func (s *Scanner) tooLong() error {
 	s.Last = Mark{s.Pos, s.Line}
-	hint := "raise the limit with file.MaxLine or check that the file is text"
 	if s.inQuotes {
-		hint = "a double quote may be left open, or raise the limit with file.MaxLine"
+		return fmt.Errorf("%w: more than %d bytes; a double quote may be left open", ErrTooLong, s.MaxLine)
 	}
-	return fmt.Errorf("%w: more than %d bytes; %s", ErrTooLong, s.MaxLine, hint)
+	return fmt.Errorf("%w: more than %d bytes", ErrTooLong, s.MaxLine)
 }
 
 // Fill reads the available bytes of the Input, and blocks until there are some. At the end of the
