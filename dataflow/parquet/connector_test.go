@@ -154,13 +154,13 @@ func TestTables(t *testing.T) {
 func TestChangedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.parquet")
 	writeFile(t, path, encode(t, item{Name: "a"}))
-	files, err := directory(path).List(t.Context())
+	files, err := container.Directory(path).List(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, path, encode(t, item{Name: "b"}))
-	if _, err := directory(path).Open(files.Files[0]); !errors.Is(err, errChanged) {
-		t.Errorf("got %v, want %v", err, errChanged)
+	if _, err := container.Directory(path).Open(files.Files[0]); !errors.As(err, &container.Unreadable{}) {
+		t.Errorf("got %v, want an unreadable file", err)
 	}
 }
 

@@ -117,7 +117,8 @@ func newSource(g *dataflow.Graph, name, path string, record reflect.Type) *conta
 	if path == "" || path == "-" {
 		g.Fail(name, fmt.Errorf("%q is not a path of Parquet files; give a file, a directory or a pattern", path))
 	}
-	return &container.Source{Store: directory(g.Path(path)), Format: newFormat(record, nil), Package: packageName}
+	files := container.Directory(g.Path(path))
+	return &container.Source{Store: files, Format: newFormat(record, nil), Package: packageName}
 }
 
 // RowGroups lets different subtasks read the row groups of a file at the same time. Its rows then lose their order. By

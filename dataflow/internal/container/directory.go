@@ -1,4 +1,4 @@
-package parquet
+package container
 
 import (
 	"cmp"
@@ -13,28 +13,27 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A directory is the store of the files at a path, which may also be a file or a pattern.
-type directory string
+// A Directory is the store of the files at a path, which may also be a file or a pattern.
+type Directory string
 
-func (directory) Start(context.Context, operator.Site) error { return nil }
+func (Directory) Start(context.Context, operator.Site) error { return nil }
 
-func (d directory) String() string { return fmt.Sprintf("%q", string(d)) }
+func (d Directory) String() string { return fmt.Sprintf("%q", string(d)) }
 
-func (d directory) Covers(name string) bool { return paths.Covers(string(d), filepath.FromSlash(name)) }
+func (d Directory) Covers(name string) bool { return paths.Covers(string(d), filepath.FromSlash(name)) }
 
 // Reads reports whether the path stands for the files of a sink, which have numbers before their extension.
-func (d directory) Reads(resource string) bool {
+func (d Directory) Reads(resource string) bool {
 	path, err := paths.Resolve(string(d))
 	base, ok := strings.CutSuffix(resource, ".parquet")
 	return err == nil && ok && paths.Covers(path, base+"-0001-00000001-000.parquet")
 }
 
-func (d directory) List(ctx context.Context) (found container.Listing, err error) {
+func (d Directory) List(ctx context.Context) (found Listing, err error) {
 	l, err := paths.List(string(d))
 	if err = cmp.Or(err, l.Missing); err != nil {
 		return found, operator.Permanent(err)
@@ -42,7 +41,7 @@ func (d directory) List(ctx context.Context) (found container.Listing, err error
 		return found, l.Unlisted[0]
 	}
 	isPattern := paths.IsPattern(string(d))
-	found.IsChosen = isPattern || container.IsPartition(filepath.ToSlash(string(d)))
+	found.IsChosen = isPattern || IsPartition(filepath.ToSlash(string(d)))
 	var visible []string
 	found.ToleratesHudi = true
 	seen := map[string]bool{}
@@ -51,7 +50,7 @@ func (d directory) List(ctx context.Context) (found container.Listing, err error
 		if err != nil || isPattern {
 			below = filepath.Base(path)
 		}
-		if below != "." && container.IsHidden(filepath.ToSlash(below)) {
+		if below != "." && IsHidden(filepath.ToSlash(below)) {
 			continue
 		}
 		visible = append(visible, path)
@@ -60,7 +59,7 @@ func (d directory) List(ctx context.Context) (found container.Listing, err error
 			if err := addLogs(&found, dir); err != nil {
 				return found, err
 			}
-			if !d.hasParentOf(dir) && !container.IsPartition(filepath.ToSlash(dir)) {
+			if !d.hasParentOf(dir) && !IsPartition(filepath.ToSlash(dir)) {
 				break
 			}
 		}
@@ -75,7 +74,7 @@ func (d directory) List(ctx context.Context) (found container.Listing, err error
 }
 
 // hasParentOf reports whether the search for files has passed through the parent of a directory that it has found.
-func (d directory) hasParentOf(dir string) bool {
+func (d Directory) hasParentOf(dir string) bool {
 	top := filepath.Clean(string(d))
 	for paths.IsPattern(top) {
 		top = filepath.Dir(top)
@@ -84,8 +83,8 @@ func (d directory) hasParentOf(dir string) bool {
 }
 
 // addLogs adds the logs of tables in a directory.
-func addLogs(to *container.Listing, dir string) error {
-	for _, name := range container.LogNames {
+func addLogs(to *Listing, dir string) error {
+	for _, name := range LogNames {
 		log := filepath.Join(dir, name)
 		if info, err := os.Stat(log); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
 			continue
@@ -93,8 +92,8 @@ func addLogs(to *container.Listing, dir string) error {
 			return err
 		}
 		from := len(log) - len(name)
-		to.AddLog(container.File{Name: filepath.ToSlash(log) + "/"}, from)
-		if name != container.SparkLog {
+		to.AddLog(File{Name: filepath.ToSlash(log) + "/"}, from)
+		if name != SparkLog {
 			continue
 		}
 		l, err := paths.List(log)
@@ -112,10 +111,10 @@ func addLogs(to *container.Listing, dir string) error {
 	return nil
 }
 
-func inspect(_ int, path string) (container.File, error) {
+func inspect(_ int, path string) (File, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return container.File{}, err
+		return File{}, err
 	}
 	defer f.Close()
 	return identify(f)
@@ -123,27 +122,27 @@ func inspect(_ int, path string) (container.File, error) {
 
 // identify takes the version of a file from its footer, which has the sizes and the bounds of all columns, and from a
 // part of its first and last pages. Unlike a time of change, that survives a copy.
-func identify(f *os.File) (container.File, error) {
+func identify(f *os.File) (File, error) {
 	const sampleBytes = 16 << 10
 	info, err := f.Stat()
 	if err != nil {
-		return container.File{}, err
+		return File{}, err
 	}
 	size, tail := info.Size(), int64(sampleBytes)
 	var trailer [8]byte
-	if _, err := f.ReadAt(trailer[:], size-8); err == nil && string(trailer[4:]) == magic {
+	if _, err := f.ReadAt(trailer[:], size-8); err == nil && string(trailer[4:]) == "PAR1" {
 		tail += int64(binary.LittleEndian.Uint32(trailer[:]))
 	}
 	sum := crc32.NewIEEE()
 	_, err = io.Copy(sum, io.MultiReader(
 		io.NewSectionReader(f, 0, sampleBytes), io.NewSectionReader(f, max(0, size-tail), tail)))
-	return container.File{Name: filepath.ToSlash(f.Name()), Version: fmt.Sprintf("%08x", sum.Sum32()), Size: size}, err
+	return File{Name: filepath.ToSlash(f.Name()), Version: fmt.Sprintf("%08x", sum.Sum32()), Size: size}, err
 }
 
-func (directory) Open(listed container.File) (container.Input, error) {
+func (Directory) Open(listed File) (Input, error) {
 	f, err := os.Open(filepath.FromSlash(listed.Name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, container.Unreadable{Err: errors.New("the file was removed after it was listed, or this machine " +
+		return nil, Unreadable{Err: errors.New("the file was removed after it was listed, or this machine " +
 			"does not see it; restore it, or let all machines share the directory")}
 	} else if err != nil {
 		return nil, err
@@ -158,7 +157,7 @@ func (directory) Open(listed container.File) (container.Input, error) {
 	return openFile{f}, nil
 }
 
-var errChanged = container.Unreadable{Err: errors.New("the file has changed since it was listed; restore it")}
+var errChanged = Unreadable{Err: errors.New("the file has changed since it was listed; restore it")}
 
 type openFile struct{ *os.File }
 
