@@ -25,6 +25,9 @@ func WriteFormat[T any](s dataflow.Stream[T], name, path string, f format.File[T
 // Partition makes [WriteFormat] write a directory for each partition below its path, as [WriteJSONTo] does. Each
 // subtask writes one file for each partition and checkpoint, and its memory does not depend on their number. For
 // directories called name=value, use [PartitionBy].
+//
+// In Parquet and other binary formats, an underscore at the start of a directory becomes %5F, because their readers
+// would leave it out.
 func Partition[T any](partition func(T) string) WriteOption {
 	o := partitionOption{record: reflect.TypeFor[T]()}
 	if partition != nil {

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 )
 
 // Limits of a partition's name, in bytes after escaping. File systems allow maxElement bytes for a
@@ -16,20 +17,18 @@ const (
 
 var errLongPartition = errors.New("the name is too long")
 
-// partitionDir returns the directory of a partition relative to the sink's directory, with slashes.
-// It is empty for the sink's directory itself.
-//
-// The directory is always below the sink's directory, and never hidden. A dot at the start of an
-// element, control characters, backslashes, percent signs and bytes that are not UTF-8 are escaped
-// as in URLs, so that different elements stay different. Empty elements are left out.
-func partitionDir(name string) (string, error) { return joinElements(name, escapeElement) }
+// partitionDir returns the directory of a partition relative to the sink's directory, with slashes. It is always below
+// that directory, or empty for the directory itself. Empty elements are left out.
+func partitionDir(name string, isBinary bool) (string, error) {
+	return joinElements(name, func(e string) string { return container.PlainDir(e, isBinary) })
+}
 
 // dirOf is partitionDir for a result of the sink's function. With PartitionBy, it has its escapes already.
 func (s *sink) dirOf(name string) (string, error) {
 	if len(s.levels) > 0 {
 		return joinElements(name, func(e string) string { return e })
 	}
-	return partitionDir(name)
+	return partitionDir(name, s.format != nil && s.format.IsBinary)
 }
 
 func joinElements(name string, escape func(string) string) (string, error) {
@@ -50,26 +49,9 @@ func joinElements(name string, escape func(string) string) (string, error) {
 	return strings.Join(elements, "/"), nil
 }
 
-func escapeElement(e string) string {
-	var b strings.Builder
-	for i := 0; i < len(e); {
-		r, n := utf8.DecodeRuneInString(e[i:])
-		bad := r == utf8.RuneError && n == 1 || r < ' ' || r == 0x7f || r == '%' || r == '\\' ||
-			r == '.' && i == 0
-		if bad {
-			fmt.Fprintf(&b, "%%%02X", e[i])
-		} else {
-			b.WriteString(e[i : i+n])
-		}
-		i += n
-	}
-
-	return b.String()
-}
-
-// isPartitionDir reports whether partitionDir can return dir.
+// isPartitionDir reports whether partitionDir can return dir, for any format and in any release.
 func isPartitionDir(dir string) bool {
 	plain := strings.ReplaceAll(dir, "%", "_")
-	same, err := partitionDir(plain)
+	same, err := partitionDir(plain, false)
 	return err == nil && same == plain
 }

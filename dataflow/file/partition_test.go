@@ -188,7 +188,7 @@ func TestPartitionNames(t *testing.T) {
 		"50%/a\\b\x00\n":  "50%25/a%5Cb%00%0A",
 		"caf\u00e9/\xff.": "caf\u00e9/%FF.",
 	} {
-		if got, err := partitionDir(name); err != nil || got != want {
+		if got, err := partitionDir(name, false); err != nil || got != want {
 			t.Errorf("%q: got %q, %v, want %q", name, got, err, want)
 		}
 	}
@@ -205,7 +205,7 @@ func FuzzPartition(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		dir, err := partitionDir(name)
+		dir, err := partitionDir(name, false)
 		if err != nil {
 			return
 		}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
@@ -60,27 +58,7 @@ func (s *source) Polls() bool { return true }
 
 // Reads reports whether the source would read the files of a sink of this package.
 func (s *source) Reads(resource string) bool {
-	if s.path == "" || s.path == standard {
-		return false
-	}
-	path, err := paths.Resolve(s.path)
-	if err != nil {
-		return false
-	}
-	separator := string(filepath.Separator)
-	if strings.HasPrefix(resource, strings.TrimSuffix(path, separator)+separator) {
-		return true // the sink writes below the source's directory
-	}
-
-	// The names that the sink gives have numbers between the resource's name and its extension.
-	ext := filepath.Ext(resource)
-	for _, c := range []Compression{Plain, Gzip, Zstd} {
-		name := strings.TrimSuffix(resource, ext) + "-0001-00000001-000" + ext + c.suffix()
-		if same, err := filepath.Match(path, name); err == nil && same {
-			return true
-		}
-	}
-	return false
+	return s.path != "" && s.path != standard && paths.CoversOutput(s.path, resource)
 }
 
 // Replayable reports whether the source can read its input again. Only standard input cannot be.

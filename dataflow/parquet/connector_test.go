@@ -154,12 +154,13 @@ func TestTables(t *testing.T) {
 func TestChangedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.parquet")
 	writeFile(t, path, encode(t, item{Name: "a"}))
-	files, err := container.Directory(path).List(t.Context())
+	dir := container.Directory{Path: path}
+	files, err := dir.List(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, path, encode(t, item{Name: "b"}))
-	if _, err := container.Directory(path).Open(files.Files[0]); !errors.As(err, &container.Unreadable{}) {
+	if _, err := dir.Open(files.Files[0]); !errors.As(err, &container.Unreadable{}) {
 		t.Errorf("got %v, want an unreadable file", err)
 	}
 }

@@ -108,18 +108,11 @@ func Write[T any](s dataflow.Stream[T], name, path string, opts ...file.WriteOpt
 //
 // A row that does not fit T fails the flow, unless [dataflow.OnError] sets another policy.
 func Read[T any](g *dataflow.Graph, name, path string, opts ...dataflow.ReadOption[T]) dataflow.Stream[T] {
-	return container.Read(g, name, newSource(g, name, path, reflect.TypeFor[T]()), opts)
+	f := newFormat(reflect.TypeFor[T](), nil)
+	return container.Read(g, name, container.DirectorySource(g, name, path, packageName, f), opts)
 }
 
 const packageName, extension = "parquet", ".parquet"
-
-func newSource(g *dataflow.Graph, name, path string, record reflect.Type) *container.Source {
-	if path == "" || path == "-" {
-		g.Fail(name, fmt.Errorf("%q is not a path of Parquet files; give a file, a directory or a pattern", path))
-	}
-	files := container.Directory(g.Path(path))
-	return &container.Source{Store: files, Format: newFormat(record, nil), Package: packageName}
-}
 
 // RowGroups lets different subtasks read the row groups of a file at the same time. Its rows then lose their order. By
 // default one subtask reads a whole file.

@@ -13,44 +13,61 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Directory is the store of the files at a path, which may also be a file or a pattern.
-type Directory string
-
-func (Directory) Start(context.Context, operator.Site) error { return nil }
-
-func (d Directory) String() string { return fmt.Sprintf("%q", string(d)) }
-
-func (d Directory) Covers(name string) bool { return paths.Covers(string(d), filepath.FromSlash(name)) }
-
-// Reads reports whether the path stands for the files of a sink, which have numbers before their extension.
-func (d Directory) Reads(resource string) bool {
-	path, err := paths.Resolve(string(d))
-	base, ok := strings.CutSuffix(resource, ".parquet")
-	return err == nil && ok && paths.Covers(path, base+"-0001-00000001-000.parquet")
+type Directory struct {
+	Path      string
+	Extension string
+	IsText    bool // sinks do not escape underscores for the format; see [PlainDir]
 }
 
+// DirectorySource returns the source of a package for the files at a path.
+func DirectorySource(g *dataflow.Graph, name, path, pkg string, f *Format) *Source {
+	if path == "" || path == "-" {
+		g.Fail(name, fmt.Errorf("%q is not a path of %s files; give a file, a directory or a pattern", path,
+			f.Extension))
+	}
+	return &Source{Store: Directory{g.Path(path), f.Extension, !f.IsBinary}, Format: f, Package: pkg}
+}
+
+// Start does nothing.
+func (Directory) Start(context.Context, operator.Site) error { return nil }
+
+// String returns the path in quotes.
+func (d Directory) String() string { return fmt.Sprintf("%q", d.Path) }
+
+// Covers reports whether the path stands for a file.
+func (d Directory) Covers(name string) bool { return paths.Covers(d.Path, filepath.FromSlash(name)) }
+
+// Reads reports whether the path stands for the files of a sink in the same format.
+func (d Directory) Reads(resource string) bool {
+	return strings.HasSuffix(resource, d.Extension) && paths.CoversOutput(d.Path, resource)
+}
+
+// List returns the files that are not hidden.
 func (d Directory) List(ctx context.Context) (found Listing, err error) {
-	l, err := paths.List(string(d))
+	l, err := paths.List(d.Path)
 	if err = cmp.Or(err, l.Missing); err != nil {
 		return found, operator.Permanent(err)
 	} else if len(l.Unlisted) > 0 {
 		return found, l.Unlisted[0]
 	}
-	isPattern := paths.IsPattern(string(d))
-	found.IsChosen = isPattern || IsPartition(filepath.ToSlash(string(d)))
+	isPattern := paths.IsPattern(d.Path)
+	found.IsChosen = isPattern || IsPartition(filepath.ToSlash(d.Path))
 	var visible []string
 	found.ToleratesHudi = true
 	seen := map[string]bool{}
 	for _, path := range l.Files {
-		below, err := filepath.Rel(string(d), path)
+		below, err := filepath.Rel(d.Path, path)
 		if err != nil || isPattern {
 			below = filepath.Base(path)
 		}
-		if below != "." && IsHidden(filepath.ToSlash(below)) {
+		if d.hides(filepath.ToSlash(below)) {
+			found.addHidden(filepath.ToSlash(path), len(path)-len(below))
 			continue
 		}
 		visible = append(visible, path)
@@ -73,9 +90,15 @@ func (d Directory) List(ctx context.Context) (found Listing, err error) {
 	return found, ctx.Err()
 }
 
+// hides reports whether a path below that of the store is left out. A hidden name can be asked for, also by a pattern.
+func (d Directory) hides(below string) bool {
+	isChosen := below == "." || paths.IsPattern(d.Path) && isHiddenName(filepath.Base(d.Path))
+	return !isChosen && IsHidden(below) && !(d.IsText && isOutput(below))
+}
+
 // hasParentOf reports whether the search for files has passed through the parent of a directory that it has found.
 func (d Directory) hasParentOf(dir string) bool {
-	top := filepath.Clean(string(d))
+	top := filepath.Clean(d.Path)
 	for paths.IsPattern(top) {
 		top = filepath.Dir(top)
 	}
@@ -120,8 +143,8 @@ func inspect(_ int, path string) (File, error) {
 	return identify(f)
 }
 
-// identify takes the version of a file from its footer, which has the sizes and the bounds of all columns, and from a
-// part of its first and last pages. Unlike a time of change, that survives a copy.
+// identify takes the version of a file from its first and last bytes. Those of Parquet include the footer, which has
+// the sizes and the bounds of all columns. Unlike a time of change, that survives a copy.
 func identify(f *os.File) (File, error) {
 	const sampleBytes = 16 << 10
 	info, err := f.Stat()
@@ -139,6 +162,7 @@ func identify(f *os.File) (File, error) {
 	return File{Name: filepath.ToSlash(f.Name()), Version: fmt.Sprintf("%08x", sum.Sum32()), Size: size}, err
 }
 
+// Open opens a file, unless it has changed.
 func (Directory) Open(listed File) (Input, error) {
 	f, err := os.Open(filepath.FromSlash(listed.Name))
 	if errors.Is(err, fs.ErrNotExist) {

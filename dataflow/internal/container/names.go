@@ -7,7 +7,72 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 )
+
+// Writers and readers of directories and buckets take the rule for names from this file.
+//
+// All readers hide names that begin with a dot. The sources of this package also hide those that begin with an
+// underscore, as Hadoop does. A sink escapes the first byte of a partition if its readers would hide it. Text is the
+// exception: file.ReadCSV and its like read names with an underscore, so those stay as they are, and a [Directory] reads
+// the sinks' text below them. Any other output that a source hides gets a warning.
+
+// isHiddenName reports whether the sources of this package hide an element of a path.
+func isHiddenName(e string) bool {
+	return paths.IsHidden(e) || strings.HasPrefix(e, "_") && !strings.Contains(e, "=")
+}
+
+// IsHidden reports whether a relative path with slashes is not that of a file with records, by the rule of Hadoop and
+// Spark: an element begins with a dot or an underscore and is not a partition, or it marks a directory.
+func IsHidden(path string) bool {
+	return hiddenPart(path) != "" || strings.HasSuffix(path, "/") || strings.HasSuffix(path, "_$folder$")
+}
+
+// hiddenPart returns a relative path up to its first hidden element, or "".
+func hiddenPart(path string) string {
+	end := 0
+	for e := range strings.SplitSeq(path, "/") {
+		if end += len(e) + 1; isHiddenName(e) {
+			return path[:end-1]
+		}
+	}
+	return ""
+}
+
+// outputName matches the end of the names that sinks give to committed files and objects.
+var outputName = regexp.MustCompile(`-\d{4,}-\d{8,}-\d{3,}\.\w+(\.gz|\.zst)?$`)
+
+// isOutput reports whether a sink may have written the file at a relative path. None writes below a dot.
+func isOutput(path string) bool {
+	return outputName.MatchString(path) && !strings.Contains("/"+path, "/.")
+}
+
+// PlainDir returns the name of the directory for an element of a partition's path. It escapes control characters,
+// backslashes, percent signs, bytes that are not UTF-8 and the first byte of a name that the readers of binary files or
+// of text would hide. So different elements stay different, and none leads upward.
+func PlainDir(e string, isBinary bool) string {
+	return escape(e, paths.IsHidden(e) || isBinary && isHiddenName(e), func(r rune, size int) bool {
+		return r == utf8.RuneError && size == 1 || r < ' ' || r == 0x7f || r == '%' || r == '\\'
+	})
+}
+
+// escape escapes the special characters of a string as in URLs, and perhaps its first one.
+func escape(s string, first bool, isSpecial func(r rune, size int) bool) string {
+	var b strings.Builder
+	for i := 0; i < len(s); {
+		r, n := utf8.DecodeRuneInString(s[i:])
+		if first && i == 0 || isSpecial(r, n) {
+			for _, c := range []byte(s[i : i+n]) {
+				fmt.Fprintf(&b, "%%%02X", c)
+			}
+		} else {
+			b.WriteString(s[i : i+n])
+		}
+		i += n
+	}
+	return b.String()
+}
 
 // noValue is Hive's name for the partition of records without a value.
 const noValue = "__HIVE_DEFAULT_PARTITION__"
@@ -34,22 +99,11 @@ func HiveDir(name, value string) string {
 	if value == "" {
 		return name + "=" + noValue
 	}
-	var b strings.Builder
-	b.WriteString(name + "=")
 	isReserved := value == noValue || strings.EqualFold(value, "null") // DuckDB reads both as NULL
-	for i := 0; i < len(value); {
-		r, n := utf8.DecodeRuneInString(value[i:])
-		if r <= ' ' || r == 0x7f || r >= utf8.RuneError && r <= 0xffff || isReserved && i == 0 ||
-			strings.ContainsRune("\"#%'*/:=?\\{[]^+<>|", r) {
-			for _, c := range []byte(value[i : i+n]) {
-				fmt.Fprintf(&b, "%%%02X", c)
-			}
-		} else {
-			b.WriteString(value[i : i+n])
-		}
-		i += n
-	}
-	return b.String()
+	return name + "=" + escape(value, isReserved, func(r rune, _ int) bool {
+		return r <= ' ' || r == 0x7f || r >= utf8.RuneError && r <= 0xffff ||
+			strings.ContainsRune("\"#%'*/:=?\\{[]^+<>|", r)
+	})
 }
 
 // HiveValue returns the value of the innermost partition with a name in the path of a file.
@@ -69,15 +123,4 @@ func HiveValue(path, name string) (value string, ok bool) {
 		return value, true
 	}
 	return "", false
-}
-
-// IsHidden reports whether a relative path with slashes is not that of a file with records, by the rule of Hadoop and
-// Spark: an element begins with a dot or an underscore and is not a partition, or it marks a directory.
-func IsHidden(path string) bool {
-	for e := range strings.SplitSeq(path, "/") {
-		if strings.HasPrefix(e, ".") || strings.HasPrefix(e, "_") && !strings.Contains(e, "=") {
-			return true
-		}
-	}
-	return strings.HasSuffix(path, "/") || strings.HasSuffix(path, "_$folder$")
 }

@@ -76,6 +76,7 @@ type Source struct {
 	listBegan, listedAt time.Time                 // of the latest listing
 	done                map[string]*doneSplit     // by ID
 	selected            selection                 // by the latest listing
+	hidden              map[string]string         // of the latest listing
 }
 
 // A Partition sets a field of records to a value in the path of their file.
@@ -273,8 +274,12 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 // list returns the files of the store that count.
 func (s *Source) list(ctx context.Context) ([]File, error) {
 	l, err := s.Store.List(ctx)
-	if err != nil || s.IgnoresLogs || len(l.Logs) == 0 {
-		return l.Files, err
+	if err != nil {
+		return nil, err
+	}
+	s.warnOfHidden(l.Hidden)
+	if s.IgnoresLogs || len(l.Logs) == 0 {
+		return l.Files, nil
 	}
 	s.mu.Lock()
 	before, log := s.selected, s.site.Log
@@ -300,6 +305,19 @@ func (s *Source) list(ctx context.Context) ([]File, error) {
 	defer s.mu.Unlock()
 	s.selected = now
 	return now.files, nil
+}
+
+// warnOfHidden warns once of each hidden place that has output of a sink.
+func (s *Source) warnOfHidden(hidden map[string]string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for place, file := range hidden {
+		if s.hidden[place] == "" {
+			s.site.Log.Warn("output of a sink is left out, because a name in its path begins with an underscore; "+
+				"to read it, rename it or give its path to another source", "place", place, "file", file)
+		}
+	}
+	s.hidden = hidden
 }
 
 func (s *Source) noteListing(listed map[File][]operator.Split, splits []operator.Split, began time.Time) {

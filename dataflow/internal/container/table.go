@@ -33,14 +33,18 @@ type Listing struct {
 	Files []File // in the order of their names
 	// Logs has the logs of tables, by their directories. It has all files of Spark's logs, and one of each other.
 	Logs map[string][]File
+	// Hidden has the hidden directories and files with output of a sink, each with one of its files.
+	Hidden map[string]string
 	// IsChosen says that the user has chosen some of the files, and not whole directories.
 	IsChosen bool
 	// ToleratesHudi says that a table of Hudi gets only a warning, because flows that read one must go on starting.
 	ToleratesHudi bool
 }
 
-// AddLog notes a file if the end of its name, from an offset, shows that it is in a log.
+// AddLog notes a file that is left out, if the end of its name, from an offset, shows that it is in a log or hidden
+// output.
 func (l *Listing) AddLog(f File, from int) {
+	l.addHidden(f.Name, from)
 	for _, name := range LogNames {
 		at := strings.Index("/"+f.Name[from:], "/"+name+"/")
 		if at < 0 {
@@ -53,6 +57,16 @@ func (l *Listing) AddLog(f File, from int) {
 		if name == SparkLog || l.Logs[dir] == nil {
 			l.Logs[dir] = append(l.Logs[dir], f)
 		}
+	}
+}
+
+// addHidden notes a file if the end of its name, from an offset, shows that it is hidden output.
+func (l *Listing) addHidden(name string, from int) {
+	if part := hiddenPart(name[from:]); part != "" && isOutput(name[from:]) {
+		if l.Hidden == nil {
+			l.Hidden = map[string]string{}
+		}
+		l.Hidden[name[:from]+part] = name
 	}
 }
 

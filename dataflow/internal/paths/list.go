@@ -84,9 +84,9 @@ func (l *Listing) addBelow(dir string) {
 		case err != nil && !HasVanished(path, err):
 			l.addError(err)
 		case err != nil:
-		case path != dir && isHidden(d.Name()) && d.IsDir():
+		case path != dir && IsHidden(d.Name()) && d.IsDir():
 			return fs.SkipDir
-		case path != dir && isHidden(d.Name()) || d.IsDir():
+		case path != dir && IsHidden(d.Name()) || d.IsDir():
 		default:
 			paths = append(paths, path)
 		}
@@ -95,7 +95,8 @@ func (l *Listing) addBelow(dir string) {
 	l.addFiles(paths)
 }
 
-func isHidden(name string) bool { return strings.HasPrefix(name, ".") }
+// IsHidden reports whether all readers leave out a name in a directory.
+func IsHidden(name string) bool { return strings.HasPrefix(name, ".") }
 
 // IsPattern reports whether a path has characters that are special to [filepath.Match].
 func IsPattern(path string) bool {
@@ -157,7 +158,7 @@ func (l *Listing) matchingEntries(dir, pattern string) (paths []string) {
 	}
 
 	for _, e := range entries {
-		if isHidden(e.Name()) && !isHidden(pattern) {
+		if IsHidden(e.Name()) && !IsHidden(pattern) {
 			continue
 		}
 		if ok, err := filepath.Match(pattern, e.Name()); ok && err == nil {

@@ -49,3 +49,15 @@ func Covers(pattern, path string) bool {
 	matches, err := filepath.Match(pattern, path)
 	return err == nil && matches
 }
+
+// CoversOutput reports whether a path or pattern stands for the files of the sink with a resource. Their names have
+// numbers between the resource's name and its extension.
+func CoversOutput(pattern, resource string) bool {
+	pattern, err := Resolve(pattern)
+	if err != nil || !filepath.IsAbs(resource) {
+		return false // the sink does not write files
+	}
+	ext := filepath.Ext(resource)
+	name := strings.TrimSuffix(resource, ext) + "-0001-00000001-000" + ext
+	return Covers(pattern, name) || Covers(pattern, name+".gz") || Covers(pattern, name+".zst")
+}
