@@ -7,6 +7,8 @@
 //   - [SideCSV] and [SideJSON] are tables for dataflow.Lookup.
 //   - [WriteLines], [WriteCSV] and [WriteJSON] are sinks, with options such as [Compress].
 //     [WriteJSONTo] writes a directory for each partition.
+//   - [ReadFormat] and [WriteFormat] take any format of whole files. The sections on reading
+//     describe the other sources.
 //
 // A flow that reads the flights of a year and writes their delays by the hour:
 //

@@ -22,6 +22,30 @@ func printFiles(dir, pattern string) {
 	_ = os.RemoveAll(dir)
 }
 
+// One flow writes records behind their lengths, and another reads them. The town is only in the path.
+func ExampleReadFormat() {
+	type dog struct {
+		Town string `json:"-"`
+		Name string
+	}
+	dir, _ := os.MkdirTemp("", "dogs")
+	defer os.RemoveAll(dir)
+	frames := format.Delimited(format.JSON[dog](), ".bin")
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		dogs := dataflowtest.FromSlice(g, "dogs", []dog{{"Biel/Bienne", "Bo"}, {"Biel/Bienne", "Rex"}})
+		file.WriteFormat(dogs, "out", dir, frames, file.PartitionBy("town", func(d dog) string { return d.Town }))
+	})
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		dogs := file.ReadFormat(g, "dogs", dir, frames,
+			file.FromPartition("town", func(d *dog, town string) { d.Town = town }))
+		described := dataflow.Map(dogs, "describe", func(d dog) string { return d.Name + " in " + d.Town })
+		file.WriteLines(described, "out", "-")
+	})
+	// Output:
+	// Bo in Biel/Bienne
+	// Rex in Biel/Bienne
+}
+
 // Each format has its own extension.
 func ExampleWriteFormat() {
 	dir, _ := os.MkdirTemp("", "words")

@@ -11,8 +11,53 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
+
+// ReadFormat reads files in a format, such as those that [WriteFormat] has written. The path is a file, a pattern as
+// for [path/filepath.Match], or a directory. Below a directory it leaves out names that begin with a dot or an
+// underscore, such as _SUCCESS, but not the directories of [Partition]. Text may be compressed with gzip or zstd.
+//
+// It reads the files that are there when the flow first starts. They must not change, and all machines that run the
+// flow must see them. Its options in this package are [FromPartition], [SkipUnreadable] and [AllFiles]; those for CSV
+// belong to the format. A record that cannot be decoded fails the flow, unless [dataflow.OnError] sets another policy.
+func ReadFormat[T any](
+	g *dataflow.Graph, name, path string, f format.File[T], opts ...dataflow.ReadOption[T],
+) dataflow.Stream[T] {
+	src := container.DirectorySource(g, name, path, packageName, container.Handle(f).Format())
+	return container.Read(g, name, src, opts)
+}
+
+const packageName = "file"
+
+// FromPartition makes [ReadFormat] call set for each record with the value of a partition, which is in the path of its
+// file as name=value. It undoes the escapes of [PartitionBy].
+func FromPartition[T any](name string, set func(v *T, value string)) dataflow.ReadOption[T] {
+	return formatOption("FromPartition", container.FromPartition(packageName, name, set))
+}
+
+// SkipUnreadable makes [ReadFormat] go on without the rest of a file that is damaged, has other columns, or was changed
+// or removed. It logs the file and adds it to the step's counter "unreadable". By default the flow stops.
+func SkipUnreadable[T any]() dataflow.ReadOption[T] {
+	return formatOption("SkipUnreadable", container.Option[T](packageName, "SkipUnreadable", container.SkipUnreadable))
+}
+
+// AllFiles makes [ReadFormat] read the files of a table whatever its log says. By default it leaves out files that a
+// streaming job of Spark has not committed to _spark_metadata, refuses a table of Delta Lake, and warns of one of Hudi.
+func AllFiles[T any]() dataflow.ReadOption[T] {
+	return formatOption("AllFiles", container.Option[T](packageName, "AllFiles", container.AllFiles))
+}
+
+// formatOption returns an option that is an error for the other sources of this package.
+func formatOption[T any](name string, o dataflow.ReadOption[T]) dataflow.ReadOption[T] {
+	return func(r *dataflow.Reading[T]) error {
+		if _, ok := operator.As[*source](r.Source); ok {
+			return fmt.Errorf("option file.%s applies only to file.ReadFormat", name)
+		}
+		return o(r)
+	}
+}
 
 // WriteFormat writes records to files in a format such as Parquet, called path-… and the format's extension. A record
 // that the format cannot encode is refused; see [dataflow.OnRefused]. The package comment describes how files appear.

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -72,12 +73,21 @@ func option[T any](name string, set func(*config) error) dataflow.ReadOption[T] 
 func configure(connector any, name string, set func(*config) error) error {
 	src, ok := operator.As[*source](connector)
 	if !ok {
-		return fmt.Errorf("option file.%s: the source is not one of package file", name)
+		return foreignError(connector, name)
 	}
 	if err := set(&src.cfg); err != nil {
 		return fmt.Errorf("option file.%s: %w", name, err)
 	}
 	return nil
+}
+
+// foreignError returns the error of an option for a source that does not take it.
+func foreignError(connector any, name string) error {
+	if s, ok := operator.As[*container.Source](connector); ok && s.Package == packageName {
+		return fmt.Errorf("option file.%s does not apply to file.ReadFormat; give the format its options, or use "+
+			"another source of package file", name)
+	}
+	return fmt.Errorf("option file.%s: the source is not one of package file", name)
 }
 
 // Decompress sets how the files are compressed. By default it is recognized by their first bytes.
@@ -141,7 +151,7 @@ func Position[T any](set func(v *T, file int, offset int64)) dataflow.ReadOption
 		// Only the source of T itself is known to have records of T; another one may wrap it.
 		src, ok := r.Source.(*typedSource[T])
 		if !ok {
-			return errors.New("option file.Position: the source is not one of package file")
+			return foreignError(r.Source, "Position")
 		}
 
 		if set == nil {
