@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // A shape is a Go type as it maps to columns.
@@ -92,7 +94,7 @@ func (w *shapeWalk) shape(t reflect.Type, path string, f flags) *shape {
 		if s.key.kind != scalarKind || s.key.typ == timeType {
 			w.refuse(path, "a %v cannot be the key of a map; use a string or a number", t.Key())
 		}
-	case k == reflect.Struct && t.PkgPath() == "database/sql" && t.NumField() == 2 && t.Field(1).Name == "Valid":
+	case fields.IsNull(t):
 		s.kind, s.elem = nullKind, w.shape(t.Field(0).Type, path, f)
 	case k == reflect.Struct:
 		if f != (flags{optional: f.optional}) {
@@ -117,7 +119,7 @@ func isBytes(t reflect.Type) bool {
 }
 
 func (w *shapeWalk) fillStruct(s *shape) {
-	w.addFields(s, s.typ, 0)
+	w.addFields(s)
 	if len(s.fields) == 0 {
 		w.refuse(s.path, "%v has no exported fields and no method %s", s.typ, w.textForm.Method(0).Name)
 	}
@@ -130,26 +132,26 @@ func (w *shapeWalk) fillStruct(s *shape) {
 	}
 }
 
-// addFields adds the fields of a struct that is at an offset in s.
-func (w *shapeWalk) addFields(s *shape, t reflect.Type, offset uintptr) {
-	for f := range t.Fields() {
-		tag, path := f.Tag.Get("parquet"), strings.TrimPrefix(s.path+"."+f.Name, ".")
-		isStruct := f.Type.Kind() == reflect.Struct && f.Type.PkgPath() != "database/sql"
-		switch {
-		case tag == "-":
-		case f.Anonymous && tag == "" && isStruct && !reflect.PointerTo(f.Type).Implements(w.textForm):
-			w.addFields(s, f.Type, offset+f.Offset)
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Pointer:
+// addFields adds the fields of a struct. An embedded sql.Null type or type with a text form is one column.
+func (w *shapeWalk) addFields(s *shape) {
+	isWhole := func(f reflect.StructField) bool {
+		return fields.IsNull(f.Type) || reflect.PointerTo(f.Type).Implements(w.textForm)
+	}
+	for _, f := range fields.Of(s.typ, "parquet", isWhole) {
+		switch path := strings.TrimPrefix(s.path+"."+f.Path, "."); {
+		case f.Err != nil:
+			w.refuse(path, "%v", f.Err)
+		case f.IsEmbeddedPointer():
 			w.refuse(path, `it is an embedded pointer; name its column in a tag, or tag it parquet:"-"`)
-		case f.IsExported() || f.Anonymous && tag != "":
-			name, flags, err := parseTag(tag)
+		case !f.IsExported() && f.Spec == "":
+			// TODO: warn that this embedded value has no column. To give it one would change the files of flows.
+		default:
+			name, flags, err := parseTag(f.Spec)
 			if err != nil {
 				w.refuse(path, "%v", err)
 			}
 			flags.optional = flags.optional || s.flags.optional
-			s.fields = append(s.fields, field{cmp.Or(name, f.Name), offset + f.Offset, w.shape(f.Type, path, flags)})
-		case tag != "":
-			w.refuse(path, "it has a tag, but is not exported; begin its name with a capital letter")
+			s.fields = append(s.fields, field{cmp.Or(name, f.Name), f.Offset, w.shape(f.Type, path, flags)})
 		}
 	}
 }

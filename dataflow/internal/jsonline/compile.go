@@ -1,11 +1,14 @@
 package jsonline
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // For returns an encoder for t, or nil if only encoding/json can encode t.
@@ -13,53 +16,24 @@ func For(t reflect.Type) *Encoder {
 	if t.Kind() != reflect.Struct || hasOwnForm(t) {
 		return nil
 	}
-	c := compiler{names: map[string]bool{}}
-	if !c.addFields(t, nil) || len(c.fields) == 0 {
+	isWhole := func(f reflect.StructField) bool { return !f.IsExported() || hasOwnForm(f.Type) }
+	var members []field
+	start, names := "{", map[string]bool{}
+	for _, f := range fields.Of(t, "json", isWhole) {
+		if f.Err != nil {
+			continue // as in encoding/json
+		}
+		name, appendValue := cmp.Or(f.Spec, f.Name), appendFuncFor(f.Type)
+		if f.Anonymous || appendValue == nil || !isPlainName(name) || names[name] {
+			return nil
+		}
+		members = append(members, field{start + `"` + name + `":`, f.Index, appendValue})
+		start, names[name] = ",", true
+	}
+	if len(members) == 0 {
 		return nil
 	}
-	return &Encoder{c.fields}
-}
-
-// A compiler collects the members of an object.
-type compiler struct {
-	fields []field
-	names  map[string]bool
-}
-
-// addFields adds the fields of a struct type that is embedded at index. It returns false if encoding/json must encode
-// the type.
-func (c *compiler) addFields(t reflect.Type, index []int) bool {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		at := append(index[:len(index):len(index)], i)
-		tag := f.Tag.Get("json")
-		switch {
-		case tag == "-" || !f.IsExported() && !f.Anonymous:
-			continue
-		case f.Anonymous:
-			if tag != "" || !f.IsExported() || f.Type.Kind() != reflect.Struct || hasOwnForm(f.Type) ||
-				!c.addFields(f.Type, at) {
-				return false
-			}
-			continue
-		}
-
-		name := tag
-		if name == "" {
-			name = f.Name
-		}
-		appendValue := appendFuncFor(f.Type)
-		if appendValue == nil || !isPlainName(name) || c.names[name] {
-			return false
-		}
-		c.names[name] = true
-		start := ","
-		if len(c.fields) == 0 {
-			start = "{"
-		}
-		c.fields = append(c.fields, field{start + `"` + name + `":`, at, appendValue})
-	}
-	return true
+	return &Encoder{members}
 }
 
 // isPlainName reports whether a tag or a field's name is the name of the member. Other tags have options.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // A Column is a field of a struct as a column of CSV.
@@ -81,25 +83,18 @@ func (w *columnWalk) refuse(path string, err error) {
 }
 
 func (w *columnWalk) addFields(t reflect.Type, outer prefix) {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag := f.Tag.Get("csv")
-		name, flag := parseTag(tag)
+	for _, f := range fields.Of(t, "csv", w.isWhole) {
+		name, flag := parseTag(f.Spec)
 		if name == "-" {
 			continue
-		}
-		// An embedded struct may have exported fields, even if its own type is not exported.
-		if !f.IsExported() && (!f.Anonymous || f.Type.Kind() != reflect.Struct && f.Type.Kind() != reflect.Pointer) {
-			if tag != "" {
-				w.refuse(outer.path+f.Name, errors.New("it has a csv tag, but is not exported; begin its name "+
-					"with a capital letter"))
-			}
+		} else if f.Err != nil {
+			w.refuse(outer.path+f.Path, f.Err)
 			continue
 		}
 
 		c := Column{
-			name: outer.name + cmp.Or(name, f.Name), path: outer.path + f.Name, structs: outer.structs,
-			index: append(slices.Clip(outer.index), i), field: f.Type, optional: outer.optional || flag == "optional",
+			name: outer.name + cmp.Or(name, f.Name), path: outer.path + f.Path, structs: outer.structs,
+			index: slices.Concat(outer.index, f.Index), field: f.Type, optional: outer.optional || flag == "optional",
 		}
 		if flag != "" && flag != "optional" {
 			w.refuse(c.path, fmt.Errorf("the csv tag has the unknown flag %q; the only flag is \"optional\"; "+
@@ -107,6 +102,12 @@ func (w *columnWalk) addFields(t reflect.Type, outer prefix) {
 		}
 		w.addField(f, c, outer)
 	}
+}
+
+// isWhole reports whether an embedded struct is one column, or is refused because it has none. A sql.Null type is not:
+// it has the columns of its two fields.
+func (w *columnWalk) isWhole(f reflect.StructField) bool {
+	return f.IsExported() && (reflect.PointerTo(f.Type).Implements(w.textForm) || hasOnlyHiddenData(f.Type))
 }
 
 // parseTag returns the name and the flag in a csv tag. A comma belongs to the name if the name is in single quotes,
@@ -125,11 +126,11 @@ func parseTag(tag string) (name, flag string) {
 }
 
 // addField adds the column c of a field, or the columns of its fields if it is a struct.
-func (w *columnWalk) addField(f reflect.StructField, c Column, outer prefix) {
+func (w *columnWalk) addField(f fields.Field, c Column, outer prefix) {
 	c.null, c.value = unwrapNull(f.Type)
 	c.kind = c.value.Kind()
-	switch isPromoted := f.Anonymous && f.Tag.Get("csv") == ""; {
-	case !f.IsExported() && c.null == notNull, isPromoted && c.null == nullStruct:
+	switch {
+	case !f.IsExported() && c.kind == reflect.Struct && c.null == notNull:
 		w.addStruct(f, c, outer)
 		return
 	case c.value == timeType:
@@ -161,9 +162,8 @@ func (w *columnWalk) setLayout(c *Column, tag string) {
 	}
 }
 
-// addStruct adds the columns of an inner struct. The fields of an embedded struct without a tag
-// have the names of fields of the outer struct.
-func (w *columnWalk) addStruct(f reflect.StructField, c Column, outer prefix) {
+// addStruct adds the columns of an inner struct.
+func (w *columnWalk) addStruct(f fields.Field, c Column, outer prefix) {
 	if f.IsExported() && hasOnlyHiddenData(f.Type) {
 		w.refuse(c.path, fmt.Errorf("a %v has no exported fields and no method %s, so it would get no CSV column; "+
 			"use a type with that method, or tag it csv:\"-\"", f.Type, w.textForm.Method(0).Name))
@@ -174,10 +174,7 @@ func (w *columnWalk) addStruct(f reflect.StructField, c Column, outer prefix) {
 		name: c.name + ".", path: c.path + ".", structs: append(slices.Clip(outer.structs), c.name), index: c.index,
 		optional: c.optional,
 	}
-	switch tag := f.Tag.Get("csv"); {
-	case f.Anonymous && tag == "":
-		inner.name, inner.path, inner.structs = outer.name, outer.path, outer.structs
-	case f.Anonymous && tag == ",optional":
+	if f.Anonymous && f.Spec == ",optional" {
 		// This tag does not say whether the columns have a prefix. They have one, and they are required: if they were
 		// optional, columns without the prefix would be read as zero in silence.
 		inner.optional = outer.optional

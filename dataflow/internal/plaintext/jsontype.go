@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 var jsonType = reflect.TypeFor[json.Marshaler]()
@@ -55,13 +57,10 @@ func (w *jsonWalk) walk(t reflect.Type, path string) {
 	case reflect.Pointer:
 		w.walk(t.Elem(), path)
 	case reflect.Struct:
-		for i := range t.NumField() {
-			f := t.Field(i)
-			tag := f.Tag.Get("json")
-			if tag == "-" || !f.IsExported() && !f.Anonymous {
-				continue
+		for _, f := range fields.Of(t, "json", fields.Whole) {
+			if f.Err == nil {
+				w.walk(f.Type, path+"."+f.Name)
 			}
-			w.walk(f.Type, path+"."+f.Name)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"reflect"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // ColumnNames returns the names in the header of a CSV file.
@@ -25,14 +27,13 @@ func memberNames(t reflect.Type, seen map[reflect.Type]bool) (names []string) {
 		return nil
 	}
 	seen[t] = true
-	for f := range t.Fields() {
-		tag := f.Tag.Get("json")
-		name, _, _ := strings.Cut(tag, ",")
+	for _, f := range fields.Of(t, "json", fields.Whole) {
+		name, _, _ := strings.Cut(f.Spec, ",")
 		isStruct := f.Type.Kind() == reflect.Struct ||
 			f.Type.Kind() == reflect.Pointer && f.Type.Elem().Kind() == reflect.Struct
 		if f.Anonymous && name == "" && isStruct {
 			names = append(names, memberNames(f.Type, seen)...)
-		} else if f.IsExported() && tag != "-" {
+		} else if f.IsExported() {
 			names = append(names, cmp.Or(name, f.Name))
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // A nullKind says how a field represents a missing value.
@@ -21,7 +23,7 @@ func unwrapNull(t reflect.Type) (nullKind, reflect.Type) {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return nullPointer, t.Elem()
-	case t.Kind() == reflect.Struct && t.PkgPath() == "database/sql" && t.NumField() == 2 && t.Field(1).Name == "Valid":
+	case fields.IsNull(t):
 		return nullStruct, t.Field(0).Type
 	}
 	return notNull, t

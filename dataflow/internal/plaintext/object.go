@@ -2,6 +2,7 @@ package plaintext
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"strconv"
@@ -9,6 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // An objectDecoder decodes JSON objects as encoding/json does, but several times faster. It returns false for values
@@ -27,17 +30,14 @@ func newObjectDecoder(t reflect.Type) (d objectDecoder) {
 	if t.Kind() != reflect.Struct || hasOwnForm(t) {
 		return nil
 	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name == "" {
-			name = f.Name
-		}
+	for _, f := range fields.Of(t, "json", fields.Whole) {
+		name, options, _ := strings.Cut(f.Spec, ",")
+		name = cmp.Or(name, f.Name)
 		m := member{name, f.Offset, newMemberSetter(f.Type)}
 		isPlain := strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
 		switch {
-		case !f.IsExported() && !f.Anonymous || f.Tag.Get("json") == "-":
-			continue
+		case f.Err != nil:
+			continue // as in encoding/json
 		case f.Anonymous || m.set == nil || !isPlain || options != "" && options != "omitempty" || d.find(name) != nil:
 			return nil
 		}

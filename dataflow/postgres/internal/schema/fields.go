@@ -1,12 +1,15 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
 // A Field is a field of a struct that stands for a column.
@@ -23,41 +26,24 @@ func Fields(t reflect.Type) ([]Field, error) {
 	if t.Kind() != reflect.Struct || t == timeType {
 		return nil, fmt.Errorf("a row must be a struct with a field for each column, not %v", t)
 	}
-	fields, err := appendFields(nil, t, t.Name(), 0)
-	if err == nil && len(fields) == 0 {
-		err = fmt.Errorf("%v has no exported fields for columns", t)
+	var all []Field
+	for _, f := range fields.Of(t, "db", func(f reflect.StructField) bool { return f.Type == timeType }) {
+		switch path := strings.TrimPrefix(t.Name()+"."+f.Path, "."); {
+		case f.Err != nil:
+			return nil, fmt.Errorf("field %s: %w", path, f.Err)
+		case f.IsEmbeddedPointer():
+			return nil, fmt.Errorf("field %s is an embedded pointer; embed the struct itself", path)
+		case f.IsExported() || f.Spec != "":
+			all = append(all, Field{cmp.Or(f.Spec, f.Name), f.Spec != "", path, f.Type, f.Offset})
+		}
 	}
-	return fields, err
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%v has no exported fields for columns", t)
+	}
+	return all, nil
 }
 
 var timeType = reflect.TypeFor[time.Time]()
-
-func appendFields(fields []Field, t reflect.Type, path string, offset uintptr) (_ []Field, err error) {
-	for f := range t.Fields() {
-		tag := f.Tag.Get("db")
-		field := Field{Name: f.Name, Type: f.Type, Offset: offset + f.Offset}
-		field.Path = strings.TrimPrefix(path+"."+f.Name, ".")
-		embedded := f.Anonymous && tag == "" && f.Type != timeType
-		switch {
-		case tag == "-":
-		case embedded && f.Type.Kind() == reflect.Struct:
-			if fields, err = appendFields(fields, f.Type, field.Path, field.Offset); err != nil {
-				return nil, err
-			}
-		case embedded && f.Type.Kind() == reflect.Pointer:
-			return nil, fmt.Errorf("field %s is an embedded pointer; embed the struct itself", field.Path)
-		case !f.IsExported() && tag != "":
-			return nil, fmt.Errorf("field %s has a db tag, but is not exported; begin its name with a capital letter",
-				field.Path)
-		case tag != "":
-			field.Name, field.Tagged = tag, true
-			fallthrough
-		case f.IsExported():
-			fields = append(fields, field)
-		}
-	}
-	return fields, nil
-}
 
 // Matches reports whether the field stands for a column: the tag is its name, or the field's name differs from it only
 // in case and underscores.
