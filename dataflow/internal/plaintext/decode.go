@@ -91,7 +91,7 @@ func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	ends, ok := d.rows.cut(line)
 	if !ok || len(ends) != len(d.cells) || d.rows.trimSpaces {
 		if err := d.setFields(record, line); err != nil {
-			return false, d.explain(line, err)
+			return false, d.explain(line, record, err)
 		}
 		return true, nil
 	}
@@ -100,7 +100,7 @@ func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	for i, end := range ends {
 		if c := &d.cells[i]; c.set != nil {
 			if err := c.setText(record, line[from:end], false); err != nil {
-				return false, d.explain(line, err)
+				return false, d.explain(line, record, err)
 			}
 		}
 		from = end + 1
@@ -131,9 +131,11 @@ func (d *CSVDecoder) isComment(line []byte) bool {
 	return prefix != "" && len(line) >= len(prefix) && string(line[:len(prefix)]) == prefix
 }
 
-// explain returns the error of a line that could not be decoded, or nil if the line is skipped.
-func (d *CSVDecoder) explain(line []byte, err error) error {
+// explain returns the error of a line that could not be decoded, or nil if the line is skipped. The record is zero
+// again then, because callers use it for the next line.
+func (d *CSVDecoder) explain(line []byte, record unsafe.Pointer, err error) error {
 	if isHeader, err := d.checkRepeated(line); isHeader {
+		reflect.NewAt(d.record, record).Elem().SetZero()
 		return err
 	}
 	if line[0] == '#' && d.options.Comment == "" && d.options.Caller == File {
