@@ -338,7 +338,7 @@ func Fetch[T any](
 }
 
 func origin[T any](r dataflow.Reader[T]) func() operator.Origin {
-	if o, ok := r.(interface{ Origin() operator.Origin }); ok {
+	if o, ok := operator.As[interface{ Origin() operator.Origin }](r); ok {
 		return o.Origin
 	}
 	return nil
