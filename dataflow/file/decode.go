@@ -1,9 +1,11 @@
 package file
 
 import (
+	"reflect"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
 type decoder = lines.Decoder
@@ -24,4 +26,18 @@ func (p *positioner) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 		p.set(record, p.reader.input.file, p.reader.Scanner.Last.Pos)
 	}
 	return ok, err
+}
+
+// A jsonDecoder decodes one JSON value per line.
+type jsonDecoder struct {
+	lines.Headless
+	*plaintext.JSON
+}
+
+func newJSON(record reflect.Type) func(*config) decoder {
+	return func(*config) decoder { return &jsonDecoder{JSON: plaintext.NewJSON(record)} }
+}
+
+func (d *jsonDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
+	return d.DecodeLine(line, record)
 }

@@ -200,3 +200,11 @@ func (c *Column) isNumber() bool { return c.kind >= reflect.Int && c.kind <= ref
 func isScalar(k reflect.Kind) bool {
 	return k == reflect.String || k >= reflect.Bool && k <= reflect.Float64 && k != reflect.Uintptr
 }
+
+// ColumnNames returns the names in the header of a CSV file.
+func ColumnNames(columns []Column) (names []string) {
+	for i := range columns {
+		names = append(names, columns[i].name)
+	}
+	return names
+}

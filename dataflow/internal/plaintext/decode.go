@@ -1,3 +1,14 @@
+// Package plaintext encodes and decodes records as CSV and JSON, for packages file and format.
+//
+//   - [CSVDecoder] and [CSVEncoder] convert rows, and [Rows] splits them. The [Column] values of a
+//     struct type say which field belongs to which column.
+//   - [JSON] and [JSONEncoder] convert values like encoding/json, but never replace text.
+//
+// A CSVDecoder belongs to one text, because it learns the header and the notation of numbers from
+// it. A JSONEncoder belongs to one writer. Several goroutines may use all others at the same time.
+//
+// Nothing here is generic, so that flows do not compile it again for each type of record. A decoder
+// gets the type when it is made, and then the address of each record, which must be of that type.
 package plaintext
 
 import (
@@ -263,3 +274,13 @@ func (d *CSVDecoder) fitColumns(line []byte, fields [][]byte) ([][]byte, error) 
 
 	return nil, err
 }
+
+// A FormError is the error for a line of another form than its file is read in. If the first line
+// has this error, no line is a record. Then the flow fails, whatever its policy is.
+type FormError struct{ Err error }
+
+// Error returns the text of Err.
+func (e FormError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e FormError) Unwrap() error { return e.Err }

@@ -1,3 +1,13 @@
+// Package protobuf has the format of protobuf messages whose schemas are in a registry.
+//
+// [Format] returns the format of a message type that protoc-gen-go has generated. [Convert] returns one that
+// decodes messages to records of another type, such as the keys and rows of a table.
+//
+// Messages cannot be part of a flow's state, and cannot be sent to another machine. So convert each
+// message to a record directly after the source:
+//
+//	values := kafka.ReadFormat(g, "orders", topic, protobuf.Format[*shop.Order](p.Registry.Topic("orders")))
+//	orders := dataflow.Map(values, "order", func(m *shop.Order) Order { return Order{m.GetId(), m.GetCents()} })
 package protobuf
 
 import (
@@ -89,4 +99,34 @@ func (f *messageFormat[T]) fetch(id int) (p parsed, err error) {
 		p.file, p.err = parseFile(all[len(all)-1])
 	}
 	return p, err
+}
+
+// Convert returns a format that decodes messages like [Format], and converts each to a record with a function. Use it
+// for the keys and rows of a table, which are state and so cannot be messages. The format cannot encode.
+func Convert[M proto.Message, T any](s registry.Subject, record func(M) T) format.Format[T] {
+	messages := Format[M](s).(*messageFormat[M])
+	if record == nil {
+		messages.Invalid = errors.New("the function of protobuf.Convert is nil")
+	}
+	return &convertedFormat[M, T]{messages, record}
+}
+
+type convertedFormat[M proto.Message, T any] struct {
+	*messageFormat[M]
+	record func(M) T
+}
+
+var errDecodeOnly = errors.New("protobuf.Convert only decodes; write messages with protobuf.Format")
+
+func (f *convertedFormat[M, T]) CheckAppend() error { return errDecodeOnly }
+
+func (f *convertedFormat[M, T]) Append(dst []byte, _ *T) ([]byte, error) { return dst, errDecodeOnly }
+
+func (f *convertedFormat[M, T]) Decode(data []byte, v *T) error {
+	var m M
+	err := f.messageFormat.Decode(data, &m)
+	if err == nil {
+		*v = f.record(m)
+	}
+	return err
 }

@@ -1,9 +1,17 @@
+// Package ledger has the two tables that a sink keeps in the schema of its target.
+//
+// flyball_ledger has the latest checkpoint that each step of a flow has committed. A commit locks the step's row first
+// and changes it in the transaction that writes the records. So the row says whether they were written, also after a
+// lost answer, and of two attempts that commit the same checkpoint only one writes them.
+//
+// flyball_spill has the pieces of the outbox that did not fit into memory, until they are committed.
 package ledger
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -68,4 +76,73 @@ func (e Entry) setting(checkpoint uint64) string {
 	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 	return fmt.Sprintf("INSERT INTO %s (state, step, flow, checkpoint) VALUES (%s, %s, %s, %d) ON CONFLICT (state, "+
 		"step) DO UPDATE SET checkpoint = %[5]d", e.table(), quote(e.State), quote(e.Step), quote(e.Flow), checkpoint)
+}
+
+// tables has the definition of each table and the privileges that a sink needs on it.
+var tables = []struct{ name, columns, privileges string }{
+	{"flyball_ledger", "state text, step text, flow text NOT NULL, checkpoint bigint NOT NULL DEFAULT 0, " +
+		"committed timestamptz, PRIMARY KEY (state, step)", "SELECT, INSERT, UPDATE"},
+	{"flyball_spill", `id text COLLATE "C" PRIMARY KEY, data bytea NOT NULL`, "SELECT, INSERT, DELETE"},
+}
+
+const inspect = `
+SELECT to_regclass($1) IS NOT NULL, has_schema_privilege($2::text::regnamespace, 'CREATE'), quote_ident(current_user),
+	(SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), false)
+	FROM unnest(string_to_array($3, ', ')) p)`
+
+// Create creates the tables in a schema, which the server has quoted, unless they exist. It returns the statements
+// that another user must run first, if any.
+func Create(ctx context.Context, conn *pgx.Conn, schema string) (missing []string, err error) {
+	for _, t := range tables {
+		var exists, mayCreate, mayUse bool
+		var user string
+		name := schema + "." + t.name
+		err := conn.QueryRow(ctx, inspect, name, schema, t.privileges).Scan(&exists, &mayCreate, &user, &mayUse)
+		if err != nil {
+			return nil, err
+		}
+		create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", name, t.columns)
+		grant := fmt.Sprintf("GRANT %s ON %s TO %s", t.privileges, name, user)
+		switch {
+		case !exists && mayCreate:
+			// Without the lock, one of two hosts that start together would fail in spite of IF NOT EXISTS.
+			const lock = "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "
+			if _, err := conn.Exec(ctx, lock+create); err != nil {
+				return nil, err
+			}
+		case !exists:
+			missing = append(missing, create, grant)
+		case !mayUse:
+			missing = append(missing, grant)
+		}
+	}
+	return missing, nil
+}
+
+// A Spill is the table of spilled pieces in a schema. Its methods are those of an outbox.Store, and may be repeated.
+type Spill struct {
+	Schema string // quoted by the server
+}
+
+func (s Spill) table() string { return s.Schema + ".flyball_spill" }
+
+// Put stores a piece.
+func (s Spill) Put(ctx context.Context, conn *pgx.Conn, id string, data []byte) error {
+	_, err := conn.Exec(ctx, "INSERT INTO "+s.table()+" (id, data) VALUES ($1, $2) ON CONFLICT DO NOTHING", id, data)
+	return err
+}
+
+// Get returns a piece.
+func (s Spill) Get(ctx context.Context, conn *pgx.Conn, id string) (data []byte, err error) {
+	err = conn.QueryRow(ctx, "SELECT data FROM "+s.table()+" WHERE id = $1", id).Scan(&data)
+	if errors.Is(err, pgx.ErrNoRows) {
+		err = fmt.Errorf("%s: %w", s.table(), fs.ErrNotExist)
+	}
+	return data, err
+}
+
+// Delete deletes the pieces with IDs in [from, to).
+func (s Spill) Delete(ctx context.Context, conn *pgx.Conn, from, to string) error {
+	_, err := conn.Exec(ctx, "DELETE FROM "+s.table()+" WHERE id >= $1 AND id < $2", from, to)
+	return err
 }

@@ -1,2 +1,0 @@
-// Package wal is the client of logical replication with the plugin pgoutput.
-package wal
