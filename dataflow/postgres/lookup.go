@@ -46,7 +46,7 @@ type Match[T, V any] struct {
 // A row is as the database has it at the time of the query, so a record that is processed again after a restart may get
 // another one. For results that can be repeated, read the table as a source and join it.
 //
-// While the server is away, the flow waits. A row that does not fit V fails the flow. The options are those of
+// While the server is unavailable, the flow waits. A row that does not fit V fails the flow. The options are those of
 // [dataflow.CallBatch]. Each process has up to four connections for the step.
 func Lookup[V, T any, K comparable](
 	s dataflow.Stream[T], name string, in Index, key func(T) K, opts ...dataflow.CallOption,
@@ -103,7 +103,7 @@ func newLookupClient(g *dataflow.Graph, name string, in Index, key, row reflect.
 	return &lookupClient{index: in, key: k, row: row}
 }
 
-// options puts the defaults before the user's options. A call lasts as long as the server is away.
+// options puts the defaults before the user's options. A call lasts as long as the server is unavailable.
 //
 //go:noinline
 func (c *lookupClient) options(opts []dataflow.CallOption) []dataflow.CallOption {

@@ -51,8 +51,8 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 	return s
 }
 
-// do calls f with a connection. It repeats that, with a new one, while the server is away or another transaction is in
-// the way.
+// do calls f with a connection. It repeats that, with a new one, while the server is unavailable or another
+// transaction is in the way.
 func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
 	return markLasting(s.outage.Retry(ctx, func() error { return s.try(ctx, f) }, func(err error) string {
 		switch sqlState(err) {
@@ -158,8 +158,8 @@ func (s *sessions) askAbout(ctx context.Context, pid int32) (what string, err er
 	return what, err
 }
 
-// inspect calls f once, for the checks at the start of an attempt. It does not wait for a server that is away, so that
-// a flow with a wrong address ends.
+// inspect calls f once, for the checks at the start of an attempt. It does not wait for a server that is unavailable,
+// so that a flow with a wrong address ends.
 func (s *sessions) inspect(ctx context.Context, f func(*pgx.Conn) error) error {
 	err := s.try(ctx, f)
 	if s.db.awaited(err) != "" {

@@ -46,7 +46,7 @@ func (s *source) Buffers(subtasks int) (least, most int64) {
 	return n, n
 }
 
-// Start checks the server and the tables, and changes nothing. If the server is away and has answered an earlier
+// Start checks the server and the tables, and changes nothing. If the server is unavailable and has answered an earlier
 // attempt, the reader waits for it.
 func (s *source) Start(ctx context.Context, site operator.Site) error {
 	s.site, s.restored = site, operator.Split{}

@@ -20,7 +20,7 @@ func sqlState(err error) string {
 	return ""
 }
 
-// awaited returns what a request that has failed with err waits for, or "" if a repetition would not help. It is a
+// awaited returns what a request that has failed with err waits for, or "" if a retry would not help. It is a
 // cause for remote.Outage.Retry. The connection may be unusable after such an error.
 func (d Database) awaited(err error) string {
 	if state := absence(err); state != "" {

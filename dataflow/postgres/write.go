@@ -28,7 +28,7 @@ type Target struct {
 //
 // Rows become visible when their checkpoint is durable. All sinks of a flow with the same [Database] commit a
 // checkpoint in one transaction. They record it in the table flyball_ledger, which they create next to their target.
-// While the server is away, the flow waits.
+// While the server is unavailable, the flow waits.
 //
 // A record that the table does not take goes to the policy of [dataflow.OnRefused].
 func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow.Option) {

@@ -1,5 +1,5 @@
 // Package catalog checks that a server and its tables can be followed, and keeps the publication and the slot of a
-// source. An error that a repetition would not mend is permanent, and has the statement that mends it.
+// source. An error that a retry would not mend is permanent, and has the statement that mends it.
 package catalog
 
 import (
