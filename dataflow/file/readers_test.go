@@ -203,8 +203,8 @@ func (o object) ReadAt(_ context.Context, b []byte, at int64) error {
 // TestEachName writes partitions with odd names, and reads them with each reader of their format.
 func TestEachName(t *testing.T) {
 	names := []string{
-		"", "a", "_default", "a/_b/c", "_temporary", "_SUCCESS", "_k=v", ".a", "..", "a_$folder$", "%5Fdefault", "a+b c",
-		"k=", "null", "__HIVE_DEFAULT_PARTITION__", "*", `a\b`, "é\t",
+		"", "a", "_default", "a/_b/c", "_temporary", "_SUCCESS", "_k=v", ".a", "..", "a_$folder$", "%5Fdefault",
+		"a+b c", "k=", "null", "__HIVE_DEFAULT_PARTITION__", "*", `a\b`, "é\t",
 	}
 	type row struct{ Name, Value string }
 	nameOf := func(r row) string { return r.Name }

@@ -41,7 +41,8 @@ func (r *reader) fillPatiently(ctx, patient context.Context) error {
 // before it opens one, and the lines since then fit into it.
 func (r *reader) findOpenRow() error {
 	s := &r.Scanner
-	if r.CSV == nil || r.Kind != lines.Whole || r.input.from == 0 || s.Line > 1 || s.Pos >= r.input.to || !r.HasHeader() {
+	isCutCSV := r.CSV != nil && r.Kind == lines.Whole && r.input.from > 0
+	if !isCutCSV || s.Line > 1 || s.Pos >= r.input.to || !r.HasHeader() {
 		return nil
 	}
 

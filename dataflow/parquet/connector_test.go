@@ -165,6 +165,27 @@ func TestChangedFile(t *testing.T) {
 	}
 }
 
+// TestHiddenPartitions reads partitions whose names the source would leave out.
+func TestHiddenPartitions(t *testing.T) {
+	dir, want := t.TempDir(), []string{".a", "_default", "_delta_log", "a/_b"}
+	err := run(t, func(g *dataflow.Graph) {
+		items := dataflow.Map(dataflowtest.FromSlice(g, "names", want), "items", func(n string) item {
+			return item{Name: n}
+		})
+		Write(items, "out", dir, file.Partition(func(v item) string { return v.Name }))
+	})
+	var out *dataflowtest.Collected[item]
+	read := func(g *dataflow.Graph) { out = dataflowtest.Collect(Read[item](g, "in", dir), "out") }
+	err = errors.Join(err, run(t, read))
+	var got []string
+	for _, v := range out.Values() {
+		got = append(got, v.Name)
+	}
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
 // TestPartitions writes more than the buffers hold, to partitions in turn. Each becomes one file.
 func TestPartitions(t *testing.T) {
 	const partitions, records = 40, 20_000

@@ -15,8 +15,8 @@ import (
 //
 // All readers hide names that begin with a dot. The sources of this package also hide those that begin with an
 // underscore, as Hadoop does. A sink escapes the first byte of a partition if its readers would hide it. Text is the
-// exception: file.ReadCSV and its like read names with an underscore, so those stay as they are, and a [Directory] reads
-// the sinks' text below them. Any other output that a source hides gets a warning.
+// exception: file.ReadCSV and its like read names with an underscore, so those stay as they are, and a [Directory]
+// reads the sinks' text below them. Any other output that a source hides gets a warning.
 
 // isHiddenName reports whether the sources of this package hide an element of a path.
 func isHiddenName(e string) bool {

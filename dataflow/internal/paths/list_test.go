@@ -48,7 +48,7 @@ func TestMatchesLikeGlob(t *testing.T) {
 func hiddenFrom(pattern, path string) bool {
 	elements := strings.Split(pattern, "/")
 	for i, e := range strings.Split(path, "/") {
-		if isHidden(e) && !isHidden(elements[i]) {
+		if IsHidden(e) && !IsHidden(elements[i]) {
 			return true
 		}
 	}
