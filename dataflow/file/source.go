@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -22,7 +23,7 @@ type source struct {
 	path       string
 	cfg        config
 	newDecoder func(*config) decoder
-	add        addFunc
+	add        lines.AddFunc
 	stdin      *pump
 	watch      follow.Watch
 	awaited    awaited
@@ -32,7 +33,7 @@ type source struct {
 // standard is the path of standard input and output.
 const standard = "-"
 
-func newSource(path string, newDecoder func(*config) decoder, add addFunc) *source {
+func newSource(path string, newDecoder func(*config) decoder, add lines.AddFunc) *source {
 	s := &source{
 		path: path, cfg: defaults(), newDecoder: withEncoding(newDecoder), add: add,
 		stdin: newPump(os.Stdin), watch: follow.NewWatch(),
@@ -41,8 +42,8 @@ func newSource(path string, newDecoder func(*config) decoder, add addFunc) *sour
 		d := s.newDecoder(&s.cfg)
 		return follow.New(follow.Config{
 			Path: s.path, Settle: s.cfg.quietPeriod, Format: text.Format(s.cfg.compression), Watch: s.watch,
-			Header: d.WantsHeader(), MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.multiLine,
-			EndsInQuotes: s.cfg.csv.quoteFinder(d), Ends: endsFor(d),
+			Header: d.WantsHeader(), MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.MultiLine,
+			EndsInQuotes: s.cfg.quoteFinder(d), Ends: endsFor(d),
 		})
 	})
 	return s
@@ -59,27 +60,7 @@ func (s *source) Polls() bool { return true }
 
 // Reads reports whether the source would read the files of a sink of this package.
 func (s *source) Reads(resource string) bool {
-	if s.path == "" || s.path == standard {
-		return false
-	}
-	path, err := paths.Resolve(s.path)
-	if err != nil {
-		return false
-	}
-	separator := string(filepath.Separator)
-	if strings.HasPrefix(resource, strings.TrimSuffix(path, separator)+separator) {
-		return true // the sink writes below the source's directory
-	}
-
-	// The names that the sink gives have numbers between the resource's name and its extension.
-	ext := filepath.Ext(resource)
-	for _, c := range []Compression{Plain, Gzip, Zstd} {
-		name := strings.TrimSuffix(resource, ext) + "-0001-00000001-000" + ext + c.suffix()
-		if same, err := filepath.Match(path, name); err == nil && same {
-			return true
-		}
-	}
-	return false
+	return s.path != "" && s.path != standard && paths.CoversOutput(s.path, resource)
 }
 
 // Replayable reports whether the source can read its input again. Only standard input cannot be.
@@ -87,7 +68,7 @@ func (s *source) Replayable() bool { return s.path != standard }
 
 // Unordered reports whether files are cut, so that their records lose their order.
 func (s *source) Unordered() bool {
-	return s.cfg.splitBytes < wholeFile && !s.cfg.csv.multiLine && !s.cfg.follow && s.path != standard
+	return s.cfg.splitBytes < wholeFile && !s.cfg.csv.MultiLine && !s.cfg.follow && s.path != standard
 }
 
 // Splits lists the pieces of the files. If a file cannot be inspected, a bounded source fails. A
@@ -184,7 +165,7 @@ func (s *source) pieces(path string, mayHash bool) ([]split.Piece, error) {
 			return nil, fmt.Errorf("read %q: %w", path, err)
 		}
 	}
-	if format != text.PlainFormat || s.cfg.csv.multiLine {
+	if format != text.PlainFormat || s.cfg.csv.MultiLine {
 		return []split.Piece{whole}, nil
 	}
 	return s.cut(whole, head)
@@ -243,16 +224,8 @@ func (s *source) open(ctx context.Context, piece operator.Split, offset []byte) 
 		return nil, err
 	}
 
-	d := s.newDecoder(&s.cfg)
-	r := &reader{input: in, decoder: d, add: s.add, csv: newCSVReader(d, &s.cfg)}
-	if s.cfg.setPosition != nil {
-		r.decoder = &positioner{r.decoder, r, s.cfg.setPosition}
-	}
-	r.scanner = text.Scanner{
-		Input: in.text, MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.multiLine, Pos: in.at.Pos, Line: in.at.Line,
-		AllowNUL: s.cfg.compression == Plain, EndsInQuotes: s.cfg.csv.quoteFinder(d), Ends: endsFor(d),
-	}
-	if err := r.start(ctx, offset != nil); err != nil {
+	r, err := s.newReader(ctx, in, offset != nil)
+	if err != nil {
 		return nil, errors.Join(err, in.text.Close())
 	}
 	return r, nil
@@ -303,4 +276,21 @@ func (s *source) openInput(
 		return nil, errors.Join(err, f.Close())
 	}
 	return in, nil
+}
+
+// markPermanent marks an error as permanent if a restart would not help. Errors of the operating
+// system may go away, except that a file is missing, exists already or may not be read. Errors in
+// the content of a file are permanent.
+func markPermanent(err error) error {
+	var errno syscall.Errno
+	switch {
+	case err == nil, err == io.EOF, errors.Is(err, context.Canceled),
+		errors.Is(err, context.DeadlineExceeded):
+		return err
+	case errors.As(err, &errno) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) &&
+		!errors.Is(err, fs.ErrPermission):
+		return err
+	}
+
+	return operator.Permanent(err)
 }

@@ -154,13 +154,35 @@ func TestTables(t *testing.T) {
 func TestChangedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.parquet")
 	writeFile(t, path, encode(t, item{Name: "a"}))
-	files, err := directory(path).List(t.Context())
+	dir := container.Directory{Path: path}
+	files, err := dir.List(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, path, encode(t, item{Name: "b"}))
-	if _, err := directory(path).Open(files.Files[0]); !errors.Is(err, errChanged) {
-		t.Errorf("got %v, want %v", err, errChanged)
+	if _, err := dir.Open(files.Files[0]); !errors.As(err, &container.Unreadable{}) {
+		t.Errorf("got %v, want an unreadable file", err)
+	}
+}
+
+// TestHiddenPartitions reads partitions whose names the source would leave out.
+func TestHiddenPartitions(t *testing.T) {
+	dir, want := t.TempDir(), []string{".a", "_default", "_delta_log", "a/_b"}
+	err := run(t, func(g *dataflow.Graph) {
+		items := dataflow.Map(dataflowtest.FromSlice(g, "names", want), "items", func(n string) item {
+			return item{Name: n}
+		})
+		Write(items, "out", dir, file.Partition(func(v item) string { return v.Name }))
+	})
+	var out *dataflowtest.Collected[item]
+	read := func(g *dataflow.Graph) { out = dataflowtest.Collect(Read[item](g, "in", dir), "out") }
+	err = errors.Join(err, run(t, read))
+	var got []string
+	for _, v := range out.Values() {
+		got = append(got, v.Name)
+	}
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }
 

@@ -1,3 +1,5 @@
+// Package paths finds the files that a path stands for: a file, the files below a directory, or the
+// matches of a pattern.
 package paths
 
 import (
@@ -9,6 +11,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -84,9 +88,9 @@ func (l *Listing) addBelow(dir string) {
 		case err != nil && !HasVanished(path, err):
 			l.addError(err)
 		case err != nil:
-		case path != dir && isHidden(d.Name()) && d.IsDir():
+		case path != dir && IsHidden(d.Name()) && d.IsDir():
 			return fs.SkipDir
-		case path != dir && isHidden(d.Name()) || d.IsDir():
+		case path != dir && IsHidden(d.Name()) || d.IsDir():
 		default:
 			paths = append(paths, path)
 		}
@@ -95,7 +99,8 @@ func (l *Listing) addBelow(dir string) {
 	l.addFiles(paths)
 }
 
-func isHidden(name string) bool { return strings.HasPrefix(name, ".") }
+// IsHidden reports whether all readers leave out a name in a directory.
+func IsHidden(name string) bool { return strings.HasPrefix(name, ".") }
 
 // IsPattern reports whether a path has characters that are special to [filepath.Match].
 func IsPattern(path string) bool {
@@ -157,7 +162,7 @@ func (l *Listing) matchingEntries(dir, pattern string) (paths []string) {
 	}
 
 	for _, e := range entries {
-		if isHidden(e.Name()) && !isHidden(pattern) {
+		if IsHidden(e.Name()) && !IsHidden(pattern) {
 			continue
 		}
 		if ok, err := filepath.Match(pattern, e.Name()); ok && err == nil {
@@ -165,4 +170,33 @@ func (l *Listing) matchingEntries(dir, pattern string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// maxConcurrent is the number of files that Each inspects at the same time. On a network or a disk
+// each of them takes a while.
+const maxConcurrent = 8
+
+// A Result is the result of inspecting one file.
+type Result[R any] struct {
+	Value R
+	Err   error
+}
+
+// Each calls inspect for several files at a time, and returns the results in the order of paths.
+// When ctx ends, the remaining results are zero.
+func Each[R any](
+	ctx context.Context, paths []string, inspect func(i int, path string) (R, error),
+) []Result[R] {
+	all := make([]Result[R], len(paths))
+	var next atomic.Int64
+	var running sync.WaitGroup
+	for range min(maxConcurrent, len(paths)) {
+		running.Go(func() {
+			for i := int(next.Add(1)) - 1; i < len(paths) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+				all[i].Value, all[i].Err = inspect(i, paths[i])
+			}
+		})
+	}
+	running.Wait()
+	return all
 }

@@ -1,3 +1,14 @@
+// Package plaintext encodes and decodes records as CSV and JSON, for packages file and format.
+//
+//   - [CSVDecoder] and [CSVEncoder] convert rows, and [Rows] splits them. The [Column] values of a
+//     struct type say which field belongs to which column.
+//   - [JSON] and [JSONEncoder] convert values like encoding/json, but never replace text.
+//
+// A CSVDecoder belongs to one text, because it learns the header and the notation of numbers from
+// it. A JSONEncoder belongs to one writer. Several goroutines may use all others at the same time.
+//
+// Nothing here is generic, so that flows do not compile it again for each type of record. A decoder
+// gets the type when it is made, and then the address of each record, which must be of that type.
 package plaintext
 
 import (
@@ -91,7 +102,7 @@ func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	ends, ok := d.rows.cut(line)
 	if !ok || len(ends) != len(d.cells) || d.rows.trimSpaces {
 		if err := d.setFields(record, line); err != nil {
-			return false, d.explain(line, err)
+			return false, d.explain(line, record, err)
 		}
 		return true, nil
 	}
@@ -100,7 +111,7 @@ func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	for i, end := range ends {
 		if c := &d.cells[i]; c.set != nil {
 			if err := c.setText(record, line[from:end], false); err != nil {
-				return false, d.explain(line, err)
+				return false, d.explain(line, record, err)
 			}
 		}
 		from = end + 1
@@ -131,9 +142,11 @@ func (d *CSVDecoder) isComment(line []byte) bool {
 	return prefix != "" && len(line) >= len(prefix) && string(line[:len(prefix)]) == prefix
 }
 
-// explain returns the error of a line that could not be decoded, or nil if the line is skipped.
-func (d *CSVDecoder) explain(line []byte, err error) error {
+// explain returns the error of a line that could not be decoded, or nil if the line is skipped. The record is zero
+// again then, because callers use it for the next line.
+func (d *CSVDecoder) explain(line []byte, record unsafe.Pointer, err error) error {
 	if isHeader, err := d.checkRepeated(line); isHeader {
+		reflect.NewAt(d.record, record).Elem().SetZero()
 		return err
 	}
 	if line[0] == '#' && d.options.Comment == "" && d.options.Caller == File {
@@ -261,3 +274,13 @@ func (d *CSVDecoder) fitColumns(line []byte, fields [][]byte) ([][]byte, error) 
 
 	return nil, err
 }
+
+// A FormError is the error for a line of another form than its file is read in. If the first line
+// has this error, no line is a record. Then the flow fails, whatever its policy is.
+type FormError struct{ Err error }
+
+// Error returns the text of Err.
+func (e FormError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e FormError) Unwrap() error { return e.Err }
