@@ -164,8 +164,18 @@ func (s service) NodeReady() error {
 	return nil
 }
 
-// StopJob stops or drains the job and returns when it is over.
+// StopJob stops or drains the job and returns when it is over. It takes a cancel for a stop, and refuses to forget.
 func (s service) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.StopJobResponse, error) {
+	if q.How == nodev1.StopJobRequest_HOW_FORGET {
+		remedy := "it has no -state, so nothing is kept after a stop (stop -http ADDRESS)"
+		if dir := s.settings.State; dir != "" {
+			remedy = "stop it (stop -http ADDRESS), then run the program on its machine with forget -state " +
+				report.Quote(dir) + " and the flags of the flow"
+		}
+		return nil, connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf(
+			"flow %s runs alone there and goes on, because only a cluster can forget a running job; %s",
+			s.plan.Graph.Flow, remedy))
+	}
 	if err := s.stopAndWait(ctx, q.How == nodev1.StopJobRequest_HOW_DRAIN); err != nil {
 		return nil, err
 	}

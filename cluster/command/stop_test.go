@@ -96,13 +96,13 @@ func TestSignalWhileNothingIsRead(t *testing.T) {
 }
 
 // startServing runs a job with a status server. It returns the server's address and a channel with the exit code.
-func startServing(t *testing.T, job *fakeJob) (address string, code chan int) {
+func startServing(t *testing.T, job *fakeJob, flags ...string) (address string, code chan int) {
 	stderr := &buffer{news: make(chan struct{}, 1)}
 	code = make(chan int, 1)
 	go func() {
 		code <- Run(context.Background(), Options{
 			Flows: []*dataflow.Flow{copyFlow("copy")}, Stdout: stderr, Stderr: stderr,
-			Args: []string{"prog", "-http", "127.0.0.1:0"}, engine: engineOf(job),
+			Args: append([]string{"prog", "-http", "127.0.0.1:0"}, flags...), engine: engineOf(job),
 			Env: func(string) string { return "" },
 		})
 	}()
@@ -132,6 +132,28 @@ func TestStopCommand(t *testing.T) {
 		}
 		if c := <-code; c != ExitOK || !strings.HasSuffix(want, how) {
 			t.Errorf("%q: the program %s with exit code %d", args, how, c)
+		}
+	}
+}
+
+// TestProgramRefusesToForget wants the flow to go on after cancel -forget, and to stop after a plain cancel.
+func TestProgramRefusesToForget(t *testing.T) {
+	dir := t.TempDir()
+	for remedy, flags := range map[string][]string{"with forget -state ": {"-state", dir}, "it has no -state": nil} {
+		running := make(chan context.Context, 1)
+		address, code := startServing(t, &fakeJob{run: func(ctx context.Context) error {
+			running <- ctx
+			<-ctx.Done()
+			return nil
+		}}, flags...)
+		ctx := <-running
+		expect(t, "cancel -forget other -to "+address, ExitFailure, remedy)
+		if ctx.Err() != nil {
+			t.Fatal("the flow is stopped")
+		}
+		expect(t, "cancel other -to "+address, ExitOK, "stopped")
+		if c := <-code; c != ExitOK {
+			t.Errorf("the program ends with exit code %d", c)
 		}
 	}
 }
