@@ -74,6 +74,8 @@ func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	j.mu.Lock()
 	j.lastFailure = err.Error()
 	j.job.Phase, j.job.Failure = stats.Restarting, j.lastFailure
+	j.job.LastFailure = message.FailureOf(err)
+	j.job.Recovering = true
 	j.job.Restarted = attempt - 1
 	j.job.Trouble = stats.HadToRestart + j.lastFailure
 	j.mu.Unlock()
@@ -145,6 +147,7 @@ func (j *jobStats) Durable(c stats.Checkpoint) {
 	j.mu.Lock()
 	j.job.Checkpoints.Completed++
 	j.job.Checkpoints.Failure, j.job.Trouble = "", ""
+	j.job.Recovering = false
 	j.job.Checkpoints.Last = c
 	j.job.Checkpoints.Durations = j.job.Checkpoints.Durations.With(c.Duration)
 	j.mu.Unlock()
@@ -167,6 +170,7 @@ func (j *jobStats) Failed(checkpoint uint64, err error) {
 	j.job.Checkpoints.Failed++
 	j.job.Checkpoints.Failure = err.Error()
 	j.job.Trouble = fmt.Sprintf("checkpoint %d failed: %v", checkpoint, err)
+	j.job.Recovering = false
 }
 
 // Scheduled implements [lead.Observer].

@@ -223,7 +223,7 @@ func (m *processor) apply(input *processorInput, in *operator.UntypedKeyed) (err
 		case s.outErr != nil:
 			return s.outErr
 		case err != nil:
-			return fmt.Errorf("record %s: %w", operator.Describe(input.Value.Value(record)), err)
+			return operator.Errorf("record %s: %w", operator.Quote(input.Value.Value(record)), err)
 		case !s.eventClock.timers.isDue(s.watermark):
 			continue
 		}

@@ -1,12 +1,14 @@
 package message
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
@@ -30,6 +32,14 @@ const (
 	Input                   // a piece of input is not a record
 	Hung                    // a stop has given up the calls of a service
 )
+
+var kindNames = [...]string{
+	"internal", "user", "source", "sink", "state", "network", "lost", "memory", "unavailable", "unready", "input",
+	"hung",
+}
+
+// String returns the name of the kind in lower case.
+func (k Kind) String() string { return kindNames[k] }
 
 // A TaskError is the failure of a task, with its step.
 type TaskError struct {
@@ -104,6 +114,18 @@ func KindOf(err error, otherwise Kind) Kind {
 	return otherwise
 }
 
+// FailureOf returns the fields of an error, also of one that another host has sent.
+func FailureOf(err error) *stats.Failure {
+	f := &stats.Failure{}
+	if task, ok := errors.AsType[*TaskError](err); ok {
+		f.Step, f.Kind, f.Remedy = task.Step, task.Kind.String(), task.Remedy()
+	} else if remote, ok := errors.AsType[*remoteError](err); ok {
+		*f = remote.failure
+	}
+	f.Cause, f.Values = operator.Redact(err)
+	return f
+}
+
 // IsLasting reports whether another attempt would fail in the same way.
 func IsLasting(err error) bool {
 	return operator.IsPermanent(err) || errors.Is(err, snapshot.ErrFenced) || errors.Is(err, snapshot.ErrClosed)
@@ -115,30 +137,47 @@ var ErrAbsent = errors.New("it does not run the flow")
 
 // A remoteError is an error of another process.
 type remoteError struct {
-	text  string
-	cause error // an [operator.Panic], [ErrAbsent], or nil
+	text    string
+	cause   error         // an [operator.Panic], [ErrAbsent], or nil
+	failure stats.Failure // empty if the process runs an earlier release
 }
 
 func (e *remoteError) Error() string { return e.text }
 
 func (e *remoteError) Unwrap() error { return e.cause }
 
+func (e *remoteError) Redact() (string, []string) {
+	return cmp.Or(e.failure.Cause, e.text), e.failure.Values
+}
+
 func errorToWire(err error) *linkv1.Error {
 	if err == nil {
 		return nil
 	}
-	return &linkv1.Error{
-		Text: strings.ToValidUTF8(err.Error(), "\ufffd"), Stack: stackOf(err), Permanent: IsLasting(err),
+	f := FailureOf(err)
+	e := &linkv1.Error{
+		Text: validText(err.Error()), Stack: stackOf(err), Permanent: IsLasting(err),
 		Absent: errors.Is(err, ErrAbsent), Unavailable: operator.IsUnavailable(err),
+		Step: validText(f.Step), Kind: f.Kind, Cause: validText(f.Cause), Remedy: f.Remedy,
 	}
+	for _, v := range f.Values {
+		e.Values = append(e.Values, validText(v))
+	}
+	return e
 }
+
+// validText replaces bytes that are no UTF-8, which a message cannot have.
+func validText(s string) string { return strings.ToValidUTF8(s, "\ufffd") }
 
 func errorFromWire(e *linkv1.Error) error {
 	if e == nil {
 		return errors.New("it does not say why")
 	}
 
-	remote := &remoteError{text: e.GetText()}
+	remote := &remoteError{
+		text:    e.Text,
+		failure: stats.Failure{Step: e.Step, Kind: e.Kind, Cause: e.Cause, Values: e.Values, Remedy: e.Remedy},
+	}
 	if s := e.GetStack(); s != nil {
 		remote.cause = &operator.Panic{Value: remote.text, Stack: s}
 	} else if e.GetAbsent() {

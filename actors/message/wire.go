@@ -48,7 +48,7 @@ func Encode(l Letter) ([]byte, error) {
 }
 
 // Decode returns the letter that Encode has encoded. An error in it has lost its type. It keeps its text, the stack
-// of a panic, and whether it is permanent.
+// of a panic, whether it is permanent, and the fields of [FailureOf].
 func Decode(b []byte) (Letter, error) {
 	var e linkv1.Envelope
 	if err := proto.Unmarshal(b, &e); err != nil {
@@ -136,7 +136,9 @@ func toWire(msg any) (*linkv1.Message, error) {
 
 	switch m := msg.(type) {
 	case Failed:
-		w.Error = errorToWire(m.Err.Err)
+		if w.Error = errorToWire(m.Err.Err); w.Error != nil {
+			w.Error.Remedy = m.Err.Remedy() // it depends on the type of the error
+		}
 	case Declined:
 		w.Error = errorToWire(m.Err)
 	}
@@ -173,7 +175,7 @@ func isPossible(msg any) bool {
 	case Inject:
 		return m.Extent <= Nothing
 	case Failed:
-		return m.Err != nil && m.Err.Kind >= 0 && m.Err.Kind <= Input
+		return m.Err != nil && m.Err.Kind >= 0 && int(m.Err.Kind) < len(kindNames)
 	case SaveManifest:
 		return m.Manifest != nil
 	case CheckState:

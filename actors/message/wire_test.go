@@ -3,6 +3,8 @@ package message
 import (
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"reflect"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/governor/workload"
+	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
 )
 
 // messages returns a message of each type, and more of those types that have something to lose.
@@ -126,7 +129,7 @@ func TestMessagesTravel(t *testing.T) {
 // TestDecodeRefusesImpossibleMessages decodes messages on which a task or a host would panic.
 func TestDecodeRefusesImpossibleMessages(t *testing.T) {
 	for _, m := range []any{
-		Inject{Barrier{Checkpoint: 1, Extent: Nothing + 1}}, Failed{Err: &TaskError{Kind: Input + 1}},
+		Inject{Barrier{Checkpoint: 1, Extent: Nothing + 1}}, Failed{Err: &TaskError{Kind: Hung + 1}},
 		SaveManifest{}, CheckState{}, Deploy{Hosts: []string{"a"}, Leader: "a"},
 		Deploy{Hosts: []string{"a"}, Assignment: &plan.Assignment{}},
 		SetRoster{Leader: "a"}, FetchState{}, Leadership{},
@@ -185,9 +188,38 @@ func TestErrorsTravel(t *testing.T) {
 	}
 }
 
+// TestFailureFieldsTravel sends a failure as that of a task, and as the answer to a request.
+func TestFailureFieldsTravel(t *testing.T) {
+	cause := operator.Errorf("record %s: %w", operator.Quote(4711), &fs.PathError{Op: "open", Path: "a", Err: io.EOF})
+	failed := &TaskError{Flow: "f", Step: "s", Kind: Sink, Err: cause}
+	want := &stats.Failure{
+		Step: "s", Kind: "sink", Cause: `flow "f": step "s": record …: open a: EOF`, Values: []string{"4711"},
+		Remedy: remedies[Sink].system,
+	}
+	for _, body := range []any{Failed{Err: failed}, failed} {
+		b, _ := Encode(Letter{Body: body})
+		l, err := Decode(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, ok := l.Body.(error)
+		if !ok {
+			got = l.Body.(Failed).Err
+		}
+		if f := FailureOf(got); !reflect.DeepEqual(f, want) || got.Error() != failed.Error() {
+			t.Errorf("%T: got %+v for %q, want %+v", body, f, got, want)
+		}
+	}
+
+	earlier := errorFromWire(&linkv1.Error{Text: "only text"})
+	if f := FailureOf(earlier); !reflect.DeepEqual(f, &stats.Failure{Cause: "only text"}) {
+		t.Errorf("from an earlier release: got %+v", f)
+	}
+}
+
 // TestAllFailuresTravel sends a failure of each kind.
 func TestAllFailuresTravel(t *testing.T) {
-	for kind := Internal; kind <= Input; kind++ {
+	for kind := Internal; kind <= Hung; kind++ {
 		b, err := Encode(Letter{Body: Failed{Err: &TaskError{Kind: kind, Err: errors.New("no answer")}}})
 		if err != nil {
 			t.Fatal(err)

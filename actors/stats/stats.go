@@ -3,7 +3,6 @@ package stats
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -32,6 +31,10 @@ type Job struct {
 	// Restarted is the number of restarts, including those whose attempt could not begin.
 	Restarted int
 	Failure   string // the reason why the last attempt failed, or what the next one waits for
+	// LastFailure is why the latest failed attempt has failed, or nil.
+	LastFailure *Failure
+	// Recovering is set from that failure until the next checkpoint has completed or failed.
+	Recovering bool
 	// Trouble describes the current problem, or is "" if there is none. It is the latest failure since the last
 	// complete checkpoint, a checkpoint that takes much longer than its interval, savepoints that lack replicas, or the
 	// missing thing that a source or sink waits for.
@@ -66,9 +69,10 @@ type Job struct {
 // Restarts returns how often the job has restarted.
 func (s *Job) Restarts() int { return max(0, s.Attempt-1, s.Restarted) }
 
-// IsRecovering reports whether the job has failed, and has not been free of trouble since.
+// IsRecovering reports whether [Job.Trouble] is the latest failure, because the job has neither had a checkpoint since,
+// nor waits for something.
 func (s Job) IsRecovering() bool {
-	return s.Failure != "" && strings.HasPrefix(s.Trouble, HadToRestart)
+	return s.Recovering && s.LongestWait() == "" && s.Checkpoints.Bucket.Trouble() == ""
 }
 
 // HadToRestart begins [Job.Trouble] from a failure until the next complete checkpoint.

@@ -13,8 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
-	"github.com/flyball-stream/flyball/dataflow/secret"
-	keyed "github.com/flyball-stream/flyball/dataflow/state"
 )
 
 // A usageError reports a wrong command line.
@@ -40,7 +38,7 @@ func (a *app) printError(err error) int {
 
 // describeError returns the text of err with a remedy, and the exit code.
 func (a *app) describeError(err error) (text string, code int) {
-	text = hideSecret(err.Error())
+	text = err.Error()
 	if errors.Is(err, actors.ErrUnfinished) {
 		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, a.nextStart()), ExitAborted
 	}
@@ -60,7 +58,7 @@ func (a *app) describeError(err error) (text string, code int) {
 	task, isTask := errors.AsType[*message.TaskError](err)
 	if isTask {
 		text += a.describeTaskError(task)
-	} else if errors.Is(err, syscall.ENOSPC) && a.settings.State != "" && strings.Contains(text, a.settings.State) {
+	} else if a.isStateDiskFull(err) {
 		text += "\nFree some space for the state directory, or move it to a larger disk (-state), and run again."
 	}
 	return text + a.describeTakenNames(text), ExitFailure
@@ -80,15 +78,13 @@ func (a *app) describeTakenNames(text string) (note string) {
 	return note
 }
 
-// quotedValue is the value of a flag or variable in an error message.
-var quotedValue = regexp.MustCompile(`(?s)(=| value )".*"`)
-
-// hideSecret removes the value from the error of a flag or variable that wants a reference to a secret.
-func hideSecret(text string) string {
-	if !strings.Contains(text, secret.ErrNoReference.Error()) {
-		return text
+// isStateDiskFull reports whether an error is that of a full disk, and names no file outside the state directory.
+func (a *app) isStateDiskFull(err error) bool {
+	if !errors.Is(err, syscall.ENOSPC) || a.settings.State == "" {
+		return false
 	}
-	return quotedValue.ReplaceAllString(text, "${1}…")
+	file, isOfFile := errors.AsType[*fs.PathError](err)
+	return !isOfFile || strings.Contains(file.Path, a.settings.State)
 }
 
 // nextStart describes where the next run starts if this one could not save its work.
@@ -108,7 +104,7 @@ func (a *app) describeTaskError(task *message.TaskError) (text string) {
 		}
 		text = "\n\n" + stack + "\n"
 	}
-	if remedy := remedyOf(task); remedy != "" {
+	if remedy := task.Remedy(); remedy != "" {
 		text += "\n" + remedy
 	}
 	return text
@@ -120,64 +116,7 @@ func (a *app) describeTaskError(task *message.TaskError) (text string) {
 var flowFrames = regexp.MustCompile(
 	`(?s).*\npanic\([^\n]*\n[^\n]*\n(.*?)\n` + regexp.QuoteMeta(modulePath) + `/actors\..*`)
 
-// remedyOf returns what the user can do about a failure, or "".
-func remedyOf(task *message.TaskError) string {
-	if _, ok := errors.AsType[*keyed.ReadError](task.Err); ok {
-		return spillRemedy
-	}
-	var path *fs.PathError
-	var number syscall.Errno
-	if errors.As(task.Err, &path) || errors.As(task.Err, &number) {
-		return remedies[task.Kind].system
-	}
-	return remedies[task.Kind].record
-}
-
-// remedies has the remedies for each kind of failure: one for errors of the operating system, such as a missing file,
-// and one for all other errors, which are mostly about records.
-var remedies = map[message.Kind]struct{ system, record string }{
-	message.User: {
-		"The step cannot use a file or service that it needs. Check that it exists and is " +
-			"accessible, then rerun.",
-		"The step failed. Fix it and rerun; with -state the flow resumes from its last " +
-			"checkpoint. If bad records are the cause, dataflow.TryMap can send them to a stream.",
-	},
-	message.Source: {
-		"The source cannot be read. Check that it exists and is readable, then rerun. " +
-			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
-		"The input cannot be read as the flow expects. Fix the input or the flow and rerun.",
-	},
-	message.Input: {inputRemedy, inputRemedy},
-	message.Sink: {
-		"The sink cannot be written. Check that it exists and has free space, then rerun. " +
-			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
-		"The sink does not accept the output. Remove the cause, in the flow or in the place that it writes to, " +
-			"and rerun; with -state the flow resumes from its last checkpoint.",
-	},
-	message.State: {
-		"The state directory cannot be used. Check that it exists, is writable and has free " +
-			"space and inodes, then rerun.",
-		"State cannot be saved or restored. The command checkpoints list -state DIR shows the " +
-			"checkpoints; -from ID starts from an earlier one.",
-	},
-	message.Unavailable: {serviceRemedy, serviceRemedy},
-	message.Internal:    {bugRemedy, bugRemedy},
-}
-
-const (
-	// restoreRemedy is for a flow that has changed too much to restore its state.
-	restoreRemedy = "Neither state nor output has changed. Undo the change, or resume with the program that " +
-		"took the checkpoint. -drop-state discards what is listed: such state starts empty, and output " +
-		"that was prepared but is not visible yet is lost."
-
-	inputRemedy = "Part of the input is not a record. Fix the input or the flow and rerun. " +
-		"dataflow.OnError can drop bad records or send them to a stream."
-
-	serviceRemedy = "A service that the flow reads or writes does not answer. Check its address and whether it runs, " +
-		"then rerun. A flow that has a checkpoint waits for it instead."
-
-	spillRemedy = "State that was evicted to the disk cannot be read back. Checkpoints do not depend on it. " +
-		"Check the disk, or choose another one (-spill-dir), then rerun."
-
-	bugRemedy = "This is a bug in Flyball, not in the flow. The last checkpoint is intact. Please report it."
-)
+// restoreRemedy is for a flow that has changed too much to restore its state.
+const restoreRemedy = "Neither state nor output has changed. Undo the change, or resume with the program that " +
+	"took the checkpoint. -drop-state discards what is listed: such state starts empty, and output " +
+	"that was prepared but is not visible yet is lost."

@@ -26,7 +26,7 @@ func TestRemedies(t *testing.T) {
 		{message.Sink, errors.New("a text with a line end"), "in the flow or in the place that it writes to"},
 	}
 	for _, test := range tests {
-		if got := remedyOf(&message.TaskError{Kind: test.kind, Err: test.err}); !strings.Contains(got, test.says) {
+		if got := (&message.TaskError{Kind: test.kind, Err: test.err}).Remedy(); !strings.Contains(got, test.says) {
 			t.Errorf("%v: %v: got %q, want %q in it", test.kind, test.err, got, test.says)
 		}
 	}

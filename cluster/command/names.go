@@ -65,7 +65,9 @@ func fromEnv(params []*param, lookup func(string) string) error {
 			if text == "" {
 				continue
 			}
-			if err := p.Set(text); err != nil {
+			if err := p.Set(text); p.gotSecret {
+				return usagef("environment variable %s=…: %w", name, err)
+			} else if err != nil {
 				return usagef("environment variable %s=%q: %w", name, text, err)
 			}
 			p.set = false // by the command line

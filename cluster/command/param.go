@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
 // A param is a struct field that is a flag. It implements [cli.Value].
@@ -33,7 +34,8 @@ type param struct {
 	set   bool     // by the command line
 	given []string // values that were set; nil for the default
 
-	ofFlow bool // a parameter of a flow, not a flag of Flyball
+	gotSecret bool // it has refused a secret in place of a reference; no message may repeat that value
+	ofFlow    bool // a parameter of a flow, not a flag of Flyball
 }
 
 // hidden is the help text of a flag that works but is not in help texts.
@@ -193,6 +195,7 @@ func kindOf(t reflect.Type) kind {
 // append to it.
 func (p *param) Set(text string) error {
 	v, err := p.kind.parse(text)
+	p.gotSecret = errors.Is(err, secret.ErrNoReference)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		return errors.New("the number is out of range")

@@ -123,8 +123,8 @@ func (p pastRun) GetJob(ctx context.Context, _ *nodev1.GetJobRequest) (*nodev1.G
 		case nodev1.JobEvent_KIND_LOST:
 			j.State, j.Ended, j.Reason = nodev1.Job_STATE_FAILED, e.Time, e.Summary
 		case nodev1.JobEvent_KIND_FAILED:
-			if j.State == nodev1.Job_STATE_FAILED {
-				j.Reason = cmp.Or(j.Reason, e.Detail)
+			if j.State == nodev1.Job_STATE_FAILED && j.Reason == "" {
+				j.Reason, j.Failure = e.Detail, cmp.Or(e.Failure, &nodev1.Failure{Step: e.Step})
 			}
 		default:
 			j.Submitted, j.Figures.Since = e.Time, e.Time

@@ -96,17 +96,19 @@ func (s service) GetJob(context.Context, *nodev1.GetJobRequest) (*nodev1.GetJobR
 func (s service) describe(now stats.Job) *nodev1.Job {
 	r := &nodev1.Job{
 		Name: now.Flow, Flow: now.Flow, Arguments: s.arguments(), State: nodev1.Job_STATE_RUNNING,
-		Submitted: timestamppb.New(s.began), Reason: now.Trouble, Moving: uint32(now.Moving),
+		Submitted: timestamppb.New(s.began), Moving: uint32(now.Moving),
 		Figures: status.AddFigures(&nodev1.Figures{Since: timestamppb.New(s.began)}, &now),
 	}
 	select {
 	case <-s.over:
 	default:
+		status.SetTrouble(r, &now)
 		return r
 	}
 	r.State, r.Summary, r.Reason = nodev1.Job_STATE_ENDED, s.summary, s.unreadInput
 	if s.err != nil {
-		r.State, r.Reason = nodev1.Job_STATE_FAILED, s.err.Error()
+		r.State = nodev1.Job_STATE_FAILED
+		status.SetFailure(r, s.err)
 	} else if s.stopped {
 		r.State = nodev1.Job_STATE_STOPPED
 	}

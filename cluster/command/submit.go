@@ -103,7 +103,7 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 			return err
 		}
 	}
-	if !i.settings.Quiet && !slices.ContainsFunc(r.Warnings, report.IsNothingLeft) {
+	if !i.settings.Quiet && !r.NothingLeft {
 		a.printf("job %s runs on %s", j.Name, report.Count(len(j.Nodes), "node"))
 		for _, absent := range j.Absences {
 			a.printf("without %s: %s", absent.Node, absent.Reason)

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
 // checkUsage makes c and all commands below it check their arguments and report usage errors in the same way, and adds
@@ -99,6 +101,11 @@ func (a *app) convertUsageError(_ context.Context, cmd *cli.Command, err error, 
 		return a.needFlow()
 	}
 	a.called = cmd.FullName()
+	for _, f := range cmd.Flags { // the error of the library repeats the value
+		if g, ok := f.(*cli.GenericFlag); ok && g.Value.(*param).gotSecret {
+			return usagef("invalid value … for flag -%s: %w", g.Name, secret.ErrNoReference)
+		}
+	}
 	flag, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {
 		return &usageError{err}

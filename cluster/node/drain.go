@@ -246,7 +246,7 @@ func (n *Node) outputWarnings(jobs []*controlv1.Job) (all []string) {
 func (n *Node) restartWarnings(before []*controlv1.Job) (all []string) {
 	for _, j := range before {
 		now := n.control.State().GetJobs()[j.Job.Name].GetJob()
-		if now.GetRun() != j.Job.Run || strings.Contains(now.GetReason(), restartNote) {
+		if now.GetRun() != j.Job.Run || now.GetRestartReason() != "" {
 			all = append(all, fmt.Sprintf("job %s: %s", j.Job.Name, cmp.Or(now.GetReason(), "it has started again")))
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/status"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -178,10 +179,10 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 		return nil, errors.Join(err, e.flow.Close())
 	}
 
-	j.warnings = nil
+	j.finishedAt = 0
 	if all := e.flow.Store().List(); len(all) > 0 {
 		if from := cmp.Or(f.config.From, all[len(all)-1].ID); isFinal(all, from) {
-			j.warnings = []string{report.NothingLeft(from)}
+			j.finishedAt = from
 		}
 	}
 	return e, nil
@@ -295,7 +296,7 @@ func (j *job) repeatIfBegun(r *nodev1.Job) (*nodev1.Job, error) {
 	next := place.RepeatEpoch(r)
 	err := n.propose(&controlv1.Command{Decision: &controlv1.Command_StartRun{StartRun: next}})
 	r = proto.CloneOf(r)
-	r.Reason = next.Reason
+	r.Reason, r.RestartReason = next.Reason, ""
 	r.Run++
 	return r, err
 }
@@ -433,7 +434,7 @@ func isFinal(all []snapshot.Info, checkpoint uint64) bool {
 // outcome returns the record of a job whose epoch has ended with err, after a request to end it, if there was one.
 func outcome(record *nodev1.Job, how nodev1.StopJobRequest_How, err error) *nodev1.Job {
 	record = proto.CloneOf(record)
-	record.Reason = ""
+	record.Reason, record.RestartReason = "", ""
 	unfinished := errors.Is(err, actors.ErrUnfinished)
 	switch {
 	case how >= nodev1.StopJobRequest_HOW_CANCEL:
@@ -447,7 +448,7 @@ func outcome(record *nodev1.Job, how nodev1.StopJobRequest_How, err error) *node
 		record.State = nodev1.Job_STATE_FAILED
 	}
 	if err != nil {
-		record.Reason = err.Error()
+		status.SetFailure(record, err)
 	}
 	return record
 }

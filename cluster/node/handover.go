@@ -32,7 +32,8 @@ func (e *epoch) handOver(ctx context.Context, ch *actors.Changer, successor stri
 		Name: successor, Note: note,
 		Confirm: func(ctx context.Context, restarted string) error {
 			return e.proposeChange(ctx, func(c *controlv1.ChangeJob) {
-				c.Nodes, c.Reason = nodes, withRestart(hasLeft(self), restarted)
+				c.Nodes = nodes
+				setReason(c, hasLeft(self), restarted)
 			})
 		},
 	})

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,8 +36,9 @@ func (n *Node) checkIdentity() error {
 		return nil
 	}
 	var foreign []string
-	for address, why := range n.members.Unreachable() { // memberlist turns errors into strings
-		isForeign := strings.Contains(why, link.ErrForeign.Error()) || strings.Contains(why, member.ErrForeign.Error())
+	for address := range n.members.Unreachable() {
+		why := n.members.Cause(address)
+		isForeign := errors.Is(why, link.ErrForeign) || errors.Is(why, member.ErrForeign)
 		if isForeign && slices.Contains(n.Cluster.Join, address) {
 			foreign = append(foreign, address)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/journal"
+	"github.com/flyball-stream/flyball/cluster/internal/status"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -28,8 +29,8 @@ type job struct {
 	// or ends an epoch, or this node's part in one. It is a channel because that may take long, and callers give up
 	// waiting.
 	lock       chan struct{}
-	warnings   []string // about the epoch that was opened last, for the user; guarded by lock
-	begunEpoch uint64   // the latest epoch that this process has led; guarded by lock
+	finishedAt uint64 // the final checkpoint from which the latest epoch was opened, or 0; guarded by lock
+	begunEpoch uint64 // the latest epoch that this process has led; guarded by lock
 	// applying is a semaphore for the one request that may stop the job and submit it again; see apply.go. It is
 	// acquired before lock.
 	applying chan struct{}
@@ -171,7 +172,7 @@ func (e *epoch) withProgress(record *nodev1.Job, now measurement) *nodev1.Job {
 	if now.stats.Phase == stats.Waiting {
 		record.State, record.Reason = nodev1.Job_STATE_WAITING, now.stats.Failure
 	} else if now.stats.Trouble != "" {
-		record.Reason = now.stats.Trouble
+		status.SetTrouble(record, &now.stats)
 	} else if why := e.whyUnchanged(); why != nil {
 		record.Reason = why.Error()
 	}

@@ -131,7 +131,7 @@ func (e *epoch) spread(ctx context.Context, ch *actors.Changer) error {
 	if err != nil || restarted == "" {
 		return err
 	}
-	return e.proposeChange(ctx, func(c *controlv1.ChangeJob) { c.Reason = withRestart(c.Reason, restarted) })
+	return e.proposeChange(ctx, func(c *controlv1.ChangeJob) { setReason(c, c.Reason, restarted) })
 }
 
 // committed returns the job as the cluster has committed it, with the record of this epoch.
@@ -165,10 +165,13 @@ func withRestart(reason, restarted string) string {
 	if restarted == "" {
 		return reason
 	}
-	return reason + restartNote + restarted
+	return reason + "; stopped at a checkpoint and started again, because " + restarted
 }
 
-const restartNote = "; stopped at a checkpoint and started again, because "
+// setReason sets the reason of a change, and why the job has stopped and started for it, if it has.
+func setReason(c *controlv1.ChangeJob, reason, restarted string) {
+	c.Reason, c.RestartReason = withRestart(reason, restarted), restarted
+}
 
 // addNode lets a node take part. If it refuses, the cluster records that, and the job goes on without it.
 func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) error {
@@ -182,7 +185,8 @@ func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) er
 			return api.Plain(err)
 		}
 		return e.proposeChange(ctx, func(c *controlv1.ChangeJob) {
-			c.Nodes, c.Reason = append(c.Nodes, name), name+" joined"
+			c.Nodes = append(c.Nodes, name)
+			setReason(c, name+" joined", "")
 		})
 	})
 	if refusal != nil {
@@ -201,7 +205,7 @@ func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) er
 func (e *epoch) removeNode(ctx context.Context, ch *actors.Changer, name string) error {
 	restarted, err := ch.RemoveHost(ctx, name)
 	if err == nil {
-		err = e.proposeChange(ctx, func(c *controlv1.ChangeJob) { c.Reason = withRestart(hasLeft(name), restarted) })
+		err = e.proposeChange(ctx, func(c *controlv1.ChangeJob) { setReason(c, hasLeft(name), restarted) })
 	}
 	if err != nil {
 		return err

@@ -198,7 +198,7 @@ func (e *epoch) proposeChange(ctx context.Context, edit func(c *controlv1.Change
 	n, r := e.job.node, e.record()
 	c := &controlv1.ChangeJob{
 		Name: r.Name, Run: r.Run, ExpectLead: n.Link.Name, Nodes: e.flow.Hosts(), Reason: r.Reason,
-		Parallelism: r.Parallelism, Width: r.Width,
+		RestartReason: r.RestartReason, Parallelism: r.Parallelism, Width: r.Width,
 	}
 	edit(c)
 	ctx, cancel := context.WithTimeout(ctx, proposalTime)

@@ -120,7 +120,7 @@ func (n *Node) endWithoutLeader(r *nodev1.Job, why error) error {
 func endCommand(r *nodev1.Job) *controlv1.Command {
 	return &controlv1.Command{Decision: &controlv1.Command_EndJob{EndJob: &controlv1.EndJob{
 		Name: r.Name, Run: r.Run, State: r.State, Reason: r.Reason, Summary: r.Summary, Ended: r.Ended,
-		Figures: r.Figures, Build: r.Build,
+		Figures: r.Figures, Build: r.Build, Failure: r.Failure,
 	}}}
 }
 

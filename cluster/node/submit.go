@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
+	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -103,7 +104,10 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 		}
 		return nil, connect.NewError(code, err)
 	}
-	a := &nodev1.SubmitJobResponse{Job: proto.CloneOf(record), Warnings: append(warnings, j.warnings...)}
+	a := &nodev1.SubmitJobResponse{Job: proto.CloneOf(record), Warnings: warnings, NothingLeft: j.finishedAt != 0}
+	if a.NothingLeft {
+		a.Warnings = append(a.Warnings, report.NothingLeft(j.finishedAt))
+	}
 	a.Job.Absences = n.absences(name)
 	return a, nil
 }

@@ -34,7 +34,7 @@ type refuser struct {
 func (r refuser) refuse(b batch, i int, err error) error {
 	err = fmt.Errorf("write %q: %w", r.place, err)
 	if r.policy == nil { // the sink runs without an engine
-		return operator.Permanent(fmt.Errorf("%w, at record %s", err, operator.Describe(recordAt(b, i))))
+		return operator.Permanent(operator.Errorf("%w, at record %s", err, operator.Quote(recordAt(b, i))))
 	}
 	return r.policy(recordAt(b, i), err)
 }

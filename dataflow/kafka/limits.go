@@ -186,7 +186,7 @@ func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond 
 // refuse passes a record that a topic does not accept to the policy of the flow.
 func (s site) refuse(record any, err error) error {
 	if s.Refuse == nil {
-		return operator.Permanent(fmt.Errorf("write %s: %w", operator.Describe(record), err))
+		return operator.Permanent(operator.Errorf("write %s: %w", operator.Quote(record), err))
 	}
 	return s.Refuse(record, err)
 }

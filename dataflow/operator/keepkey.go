@@ -1,7 +1,5 @@
 package operator
 
-import "fmt"
-
 // KeepKey returns an operator that gives every record v the key f(v), as [KeyBy] does.
 // The record must be in the subtask that owns the key, or the operator returns an error.
 func KeepKey[K comparable, T any](out *KeyedPool[K, T], f func(T) K, hash func(K) uint64) Operator {
@@ -26,9 +24,9 @@ func (k *keyer) checkKeys(to *UntypedKeyed) error {
 	for i, hash := range to.Hashes {
 		if !k.owns(hash) {
 			value, key := k.out.Value, k.out.Key
-			return Permanent(fmt.Errorf("record %s: the key %s is not the one that the record had in the keyed step "+
+			return Permanent(Errorf("record %s: the key %s is not the one that the record had in the keyed step "+
 				"before; return that key, or use KeyBy to change it",
-				Describe(value.Value(value.At(to.Values, i))), Describe(key.Value(key.At(to.Keys, i)))))
+				Quote(value.Value(value.At(to.Values, i))), Quote(key.Value(key.At(to.Keys, i)))))
 		}
 	}
 	return nil

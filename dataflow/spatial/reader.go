@@ -1,8 +1,6 @@
 package spatial
 
 import (
-	"fmt"
-
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/extend"
@@ -95,8 +93,8 @@ func (r *reader) Process(_ int, b operator.Batch, out operator.Outbox) error {
 
 // invalidError returns the error for an invalid record of a reader that keeps none.
 func invalidError(record any, reason error) error {
-	return operator.Permanent(fmt.Errorf("record %s: %w (to continue past such records, consume spatial.Invalid)",
-		operator.Describe(record), reason))
+	return operator.Permanent(operator.Errorf(
+		"record %s: %w (to continue past such records, consume spatial.Invalid)", operator.Quote(record), reason))
 }
 
 // typedPorts is the readerPorts for records of type T and values of type U.

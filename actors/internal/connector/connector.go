@@ -161,8 +161,8 @@ func (s *Set) addWait(w stats.Wait) (done func()) {
 // refuse applies the error policy of a sink to a record that the sink's service has refused.
 func (s *Set) refuse(step *plan.Step, record any, err error) error {
 	if step.OnRefused != plan.Drop {
-		return operator.Permanent(fmt.Errorf("%s is refused: %w; to go on without such records, use the option "+
-			"dataflow.OnRefused(dataflow.Drop)", operator.Describe(record), err))
+		return operator.Permanent(operator.Errorf("%s is refused: %w; to go on without such records, use the option "+
+			"dataflow.OnRefused(dataflow.Drop)", operator.Quote(record), err))
 	}
 	s.Counters.Add(step.Name, "dropped", 1)
 	if bin := s.Drops.Bin(step.Name, message.Refused); bin.Takes() {

@@ -45,6 +45,7 @@ func changeJob(s *controlv1.State, c *controlv1.ChangeJob) error {
 		r.HandedOver = r.Run
 	}
 	r.Lead, r.Nodes, r.Reason = c.Nodes[0], slices.Clone(c.Nodes), c.Reason
+	r.RestartReason = c.RestartReason
 	r.Parallelism, r.Width = c.Parallelism, c.Width
 	return nil
 }

@@ -192,6 +192,7 @@ func startRun(s *controlv1.State, c *controlv1.StartRun) error {
 	j.Refusals = slices.DeleteFunc(j.Refusals, func(r *controlv1.Refusal) bool { return r.Node == c.Accepts })
 	j.Job.Run++
 	j.Job.Lead, j.Job.Nodes, j.Job.Reason = c.Lead, slices.Clone(c.Nodes), c.Reason
+	j.Job.RestartReason = ""
 	if c.Figures != nil {
 		j.Job.Figures = proto.CloneOf(c.Figures)
 	}
@@ -241,6 +242,7 @@ func endJob(s *controlv1.State, c *controlv1.EndJob) error {
 		return staleError("end", c.Name, j, c.Run)
 	}
 	j.Job.State, j.Job.Reason, j.Job.Summary = c.State, c.Reason, c.Summary
+	j.Job.Failure, j.Job.RestartReason = proto.CloneOf(c.Failure), ""
 	j.Job.Ended = proto.CloneOf(c.Ended)
 	if c.Figures != nil {
 		j.Job.Figures = proto.CloneOf(c.Figures)

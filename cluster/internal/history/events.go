@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,9 +67,13 @@ func withoutPort(address string) string {
 
 // failure returns the event of an error that has ended something.
 func failure(what string, err error) *nodev1.JobEvent {
-	e := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_FAILED, Summary: what + " has failed", Detail: err.Error()}
-	if at, ok := errors.AsType[*message.TaskError](err); ok && at.Step != "" {
-		e.Step, e.Summary = at.Step, fmt.Sprintf("%s in step %q", e.Summary, at.Step)
+	f := message.FailureOf(err)
+	e := &nodev1.JobEvent{
+		Kind: nodev1.JobEvent_KIND_FAILED, Summary: what + " has failed", Step: f.Step, Detail: f.Cause,
+		Failure: status.Failure(&stats.Failure{Step: f.Step, Kind: f.Kind, Remedy: f.Remedy}),
+	}
+	if f.Step != "" {
+		e.Summary += fmt.Sprintf(" in step %q", f.Step)
 	}
 	return e
 }
@@ -168,7 +171,7 @@ func encodeRun(r stats.CheckpointRun, node string) *nodev1.CheckpointRun {
 		},
 	}
 	if r.Err != nil {
-		m.Outcome, m.Failure = nodev1.CheckpointRun_OUTCOME_DURABLE, scrub(r.Err.Error())
+		m.Outcome, m.Failure = nodev1.CheckpointRun_OUTCOME_DURABLE, scrub(message.FailureOf(r.Err).Cause)
 	}
 	if !r.Durable {
 		m.Outcome = nodev1.CheckpointRun_OUTCOME_FAILED

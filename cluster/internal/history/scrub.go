@@ -6,32 +6,36 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // maxDetail limits the text of an error, in bytes.
 const maxDetail = 2 << 10
 
 // omitted replaces a value.
-const omitted = "…"
+const omitted = operator.Omitted
 
 var (
 	// valueStart finds where a record or a key may begin in the text of an error: at a quote or a bracket, or behind a
-	// word with which the engine introduces one.
+	// word with which programs introduce one.
 	valueStart = regexp.MustCompile(
 		`["{\x60]|(?:^|\s|map|&)\[|(?:^|\s)'|=\(|\b(?:record|key|row is|rows|group|encode|write) `)
 	// beforeName matches text that the quoted name of a part of the flow or of its surroundings follows.
 	beforeName = regexp.MustCompile(`\b(?:flow|step|job|node|host|state|sink|source|topic|table|column|field|read) $`)
 	// noValue matches what follows such a word in a sentence, or in an error of a file or connection.
 	noValue = regexp.MustCompile(`^(?:/|(?:has|had|is|was|of|in|to|that|per|groups?|tcp|unix|manifest|checkpoint)\b)`)
-	number  = regexp.MustCompile(`^-?[0-9][0-9.e+]*(?:[:;, ]|$)`)
+	// short matches a value whose end is plain: a number, or one that has been omitted already.
+	short = regexp.MustCompile(`^(?:-?[0-9][0-9.e+]*|` + omitted + `)(?:[:;, ]|$)`)
 )
 
-// scrub returns the text of an error without passwords, and without the records and keys that it quotes. It knows the
-// forms in which the engine and Go's formatting print values, and in doubt leaves out too much. It cannot find a value
-// that a user's own error has in the middle of a sentence.
+// scrub returns a text without passwords, and without what looks like a record or a key.
+//
+// The engine's errors have such values as fields, and lose them before they get here; see [operator.Redact]. The errors
+// of a flow's functions, of libraries and of earlier releases are only text, so scrub guesses. It knows the forms in
+// which Go's formatting prints values, and in doubt leaves out too much. It cannot find a bare value in the middle of a
+// sentence.
 func scrub(text string) string {
 	text = redact.Text(validText(text[:min(len(text), 4*maxDetail)]))
-	text, _, _ = strings.Cut(text, ", at record ")
 	var b strings.Builder
 	for {
 		at := valueStart.FindStringIndex(text)
@@ -68,12 +72,8 @@ func valueLength(text, before string, followsWord bool) (n int, isValue bool) {
 			return end + 2, true
 		}
 		return len(text), true
-	case number.MatchString(text) && !strings.HasSuffix(before, "rows "): // two of them follow
-		return len(strings.TrimRight(number.FindString(text), ":;, ")), true
-	}
-	isVerb := strings.HasSuffix(before, "write ") || strings.HasSuffix(before, "encode ") // then a cause follows
-	if end := strings.LastIndex(text, ": "); isVerb && end >= 0 && !strings.ContainsAny(text[end:], "}]") {
-		return end, true
+	case short.MatchString(text) && !strings.HasSuffix(before, "rows "): // two of them follow
+		return len(strings.TrimRight(short.FindString(text), ":;, ")), true
 	}
 	return len(text), true
 }

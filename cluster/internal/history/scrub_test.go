@@ -1,11 +1,14 @@
 package history
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -13,7 +16,7 @@ type person struct{ Name, Note string }
 
 type name string
 
-// TestScrubRecords puts values of many types where the engine's errors have records and keys.
+// TestScrubRecords puts values of many types into errors: as fields, and as text like that of an earlier release.
 func TestScrubRecords(t *testing.T) {
 	const secret = "4711"
 	values := []any{
@@ -34,11 +37,29 @@ func TestScrubRecords(t *testing.T) {
 	} {
 		for _, v := range values {
 			const place = `flow "shop": step "pay": subtask 0: `
-			text := place + fmt.Sprintf(format, operator.Describe(v))
-			if got := scrub(text); strings.Contains(got, secret) || !strings.HasPrefix(got, place) {
-				t.Errorf("%.200s\ngot %.200s", text, got)
+			for _, err := range []error{
+				fmt.Errorf(place+format, operator.Describe(v)), operator.Errorf(place+format, operator.Quote(v)),
+			} {
+				got := scrub(failure("it", err).Detail)
+				if strings.Contains(got, secret) || !strings.HasPrefix(got, place) {
+					t.Errorf("%.200v\ngot %.200s", err, got)
+				}
 			}
 		}
+	}
+}
+
+// TestValuesAreFields has values where no guess would find them, and a foreign error behind them.
+func TestValuesAreFields(t *testing.T) {
+	inner := &operator.Panic{Value: `no user "ann"`, Record: "is 4711"}
+	cause := errors.Join(io.EOF, operator.Errorf("%s is refused: %w", operator.Quote(4711), inner))
+	e := failure("the job", &message.TaskError{Flow: "f", Step: "s", Kind: message.User, Err: cause})
+	want := "flow \"f\": step \"s\": EOF\n… is refused: user code panicked: no user …, at record …"
+	if got := scrub(e.Detail); got != want || e.Step != "s" || e.Failure.Kind != "user" || e.Failure.Remedy == "" {
+		t.Errorf("got %q in %v, want %q", got, e, want)
+	}
+	if strings.Contains(e.String(), "4711") {
+		t.Errorf("got %v", e)
 	}
 }
 
@@ -52,8 +73,9 @@ func TestScrub(t *testing.T) {
 
 		"record {ID:7 User:ann}: the service is closed":       "record …: the service is closed",
 		`read "a.csv": line 3: parsing "ann": invalid syntax`: `read "a.csv": line 3: parsing …: invalid syntax`,
-		"Key (mail)=(ann@example.com) already exists":         "Key (mail)=… already exists",
-		"dial postgres://app:hunter2@db/shop: refused":        "dial postgres://app:xxxxx@db/shop: refused",
+		"write …: too large":                                  "", "key …4711 is unknown": "key …",
+		"Key (mail)=(ann@example.com) already exists":  "Key (mail)=… already exists",
+		"dial postgres://app:hunter2@db/shop: refused": "dial postgres://app:xxxxx@db/shop: refused",
 	} {
 		if want == "" {
 			want = text

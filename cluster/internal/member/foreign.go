@@ -30,5 +30,10 @@ func (t *transport) NotifyMerge(all []*memberlist.Node) (err error) {
 			return nil // nodes of earlier releases may have mixed with others
 		}
 	}
+	for _, n := range all { // memberlist does not say which of them it has asked
+		if node, _ := decode(n.Meta); err != nil {
+			t.swapRefusal(node.Address, err)
+		}
+	}
 	return err
 }

@@ -42,12 +42,12 @@ func (l *List) keepConnected() {
 
 // join exchanges the lists of nodes with the nodes at the given addresses, all at the same time.
 func (l *List) join(addresses []string) {
-	problems := make([]string, len(addresses))
+	problems := make([]problem, len(addresses))
 	var joins sync.WaitGroup
 	for i, a := range addresses {
 		joins.Go(func() {
 			problems[i] = l.joinNode(a)
-			if problems[i] == "" {
+			if problems[i].text == "" {
 				l.joinedOnce.Do(func() { close(l.joined) })
 			}
 		})
@@ -57,36 +57,43 @@ func (l *List) join(addresses []string) {
 	l.joinedOnce.Do(func() { close(l.joined) })
 }
 
-// joinNode exchanges the lists of nodes with the node at an address. It returns "" or the problem.
-func (l *List) joinNode(address string) (problem string) {
+// A problem is why a node cannot be joined. The zero value means none.
+type problem struct {
+	text  string
+	cause error // nil if the error is memberlist's own
+}
+
+// joinNode exchanges the lists of nodes with the node at an address.
+func (l *List) joinNode(address string) problem {
 	ip := l.transport.register(address)
+	l.transport.swapRefusal(address, nil)
 	_, err := l.members.Join([]string{ip})
 	if err == nil {
-		return ""
+		return problem{}
 	}
-	_, problem, found := strings.Cut(err.Error(), ip+": ") // the text before the cause is the same for all nodes
+	_, text, found := strings.Cut(err.Error(), ip+": ") // the text before the cause is the same for all nodes
 	if !found {
-		problem = err.Error()
+		text = err.Error()
 	}
-	problem = strings.TrimSpace(problem)
-	if strings.Contains(problem, "crypt") {
-		problem = "it has other gossip keys; give all nodes the same: " + problem
+	p := problem{strings.TrimSpace(text), l.transport.swapRefusal(address, nil)}
+	if p.cause == nil && strings.Contains(text, "crypt") {
+		p.text = "it has other gossip keys; give all nodes the same: " + p.text
 	}
-	return problem
+	return p
 }
 
 // logProblems stores the problems of the last attempt and logs the new ones.
-func (l *List) logProblems(addresses, problems []string) {
+func (l *List) logProblems(addresses []string, problems []problem) {
 	l.problemsMu.Lock()
 	defer l.problemsMu.Unlock()
 	for i, a := range addresses {
-		problem := problems[i]
-		if withoutDigits(problem) == withoutDigits(l.problems[a]) || l.ctx.Err() != nil {
+		p := problems[i]
+		if withoutDigits(p.text) == withoutDigits(l.problems[a].text) || l.ctx.Err() != nil {
 			continue
 		}
-		l.problems[a] = problem
-		if problem != "" {
-			l.config.Log.Info("cannot join a node", "address", a, "error", problem)
+		l.problems[a] = p
+		if p.text != "" {
+			l.config.Log.Info("cannot join a node", "address", a, "error", p.text)
 		}
 	}
 }

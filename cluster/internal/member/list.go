@@ -70,7 +70,7 @@ type List struct {
 	joinedOnce sync.Once
 
 	problemsMu sync.Mutex
-	problems   map[string]string // why nodes cannot be joined, by address
+	problems   map[string]problem // why nodes cannot be joined, by address
 }
 
 // New creates a list and starts to look for other nodes. The caller must close the list or leave the cluster.
@@ -80,7 +80,7 @@ func New(c Config) (*List, error) {
 	if c.Cluster == nil {
 		c.Cluster = func() string { return "" }
 	}
-	l := &List{config: c, view: newView(c.Self), problems: map[string]string{}, joined: make(chan struct{})}
+	l := &List{config: c, view: newView(c.Self), problems: map[string]problem{}, joined: make(chan struct{})}
 	l.transport, l.changing = newTransport(&l.config, l.view.isAlone), make(chan struct{}, 1)
 
 	cfg, err := l.memberlistConfig()
@@ -171,11 +171,19 @@ func (l *List) Unreachable() map[string]string {
 	defer l.problemsMu.Unlock()
 	silent := map[string]string{}
 	for _, a := range l.view.missing(l.config.Join) {
-		if problem := l.problems[a]; problem != "" {
-			silent[a] = problem
+		if p := l.problems[a]; p.text != "" {
+			silent[a] = p.text
 		}
 	}
 	return silent
+}
+
+// Cause returns the error behind the reason that [List.Unreachable] has for an address: that of Config.Open, or
+// [ErrForeign]. It returns nil for other reasons.
+func (l *List) Cause(address string) error {
+	l.problemsMu.Lock()
+	defer l.problemsMu.Unlock()
+	return l.problems[address].cause
 }
 
 // Forget stops the search for a node that is gone, unless its address is in Config.Join. It reports whether the list

@@ -51,13 +51,15 @@ type transport struct {
 
 	mu             sync.Mutex
 	addresses      map[string]string      // real addresses by synthetic ones
+	refusals       map[string]error       // why the latest exchange has failed, by address; memberlist keeps only the text
 	takesDatagrams map[string]bool        // addresses of nodes that receive datagrams without a connection
 	routes         map[string]chan []byte // datagrams to be sent, by address
 }
 
 func newTransport(c *Config, isAlone func() bool) *transport {
 	t := &transport{config: c, isAlone: isAlone, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
-		addresses: map[string]string{}, takesDatagrams: map[string]bool{}, routes: map[string]chan []byte{}}
+		addresses: map[string]string{}, takesDatagrams: map[string]bool{}, routes: map[string]chan []byte{},
+		refusals: map[string]error{}}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.running.Go(t.acceptConns)
 	if c.Packets != nil {
@@ -143,9 +145,18 @@ func (t *transport) DialTimeout(synthetic string, timeout time.Duration) (net.Co
 	defer cancel()
 	c, err := t.open(ctx, address, streamConn)
 	if err != nil {
+		t.swapRefusal(address, err)
 		return nil, err
 	}
 	return lingeringConn{c}, c.SetDeadline(time.Now().Add(timeout))
+}
+
+// swapRefusal sets why an exchange with the node at an address has failed, and returns the reason before.
+func (t *transport) swapRefusal(address string, why error) (before error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	before, t.refusals[address] = t.refusals[address], why
+	return before
 }
 
 // A lingeringConn waits in Close until the other side has read everything and closed the connection, or until the

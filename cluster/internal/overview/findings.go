@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -69,7 +70,7 @@ func (j *jury) judgeRecord() {
 	case nodev1.Job_STATE_STOPPED, nodev1.Job_STATE_CANCELED:
 		j.verdict = nodev1.Verdict_VERDICT_STOPPED
 	case nodev1.Job_STATE_FAILED:
-		f := j.failure(r.Reason, failedTitle)
+		f := j.failure(r.Failure, r.Reason, failedTitle)
 		f.Remedy = "remove the cause of the error, then start the job again; it resumes from its latest checkpoint"
 		j.add(nodev1.Verdict_VERDICT_FAILED, f)
 	case nodev1.Job_STATE_WAITING:
@@ -103,8 +104,8 @@ func (j *jury) addStartWait() {
 }
 
 // failure returns the finding for an error. It has the given title if the error names no step.
-func (j *jury) failure(text, title string) *nodev1.Finding {
-	f := &nodev1.Finding{Severity: grave, Cause: "failure", Title: title, Evidence: text, Step: stats.FailedStep(text)}
+func (j *jury) failure(cause *nodev1.Failure, text, title string) *nodev1.Finding {
+	f := &nodev1.Finding{Severity: grave, Cause: "failure", Title: title, Evidence: text, Step: cause.GetStep()}
 	if f.Step != "" {
 		f.Title, f.Vertex = fmt.Sprintf("the step %q had an error", f.Step), FindVertex(j.status.Plan, f.Step).GetName()
 	}
@@ -116,7 +117,7 @@ func (j *jury) failure(text, title string) *nodev1.Finding {
 
 // addRestart adds the failure of the latest attempt.
 func (j *jury) addRestart(v nodev1.Verdict) {
-	f := j.failure(j.status.Stats.Failure, "its latest attempt has failed")
+	f := j.failure(j.status.Stats.LastFailure, j.status.Stats.Failure, "its latest attempt has failed")
 	f.Remedy = "if the error comes again, remove its cause; the job resumes from its latest checkpoint by itself"
 	if v == noVerdict {
 		f.Severity, f.Title = warning, "it has no checkpoint since its restart"
@@ -132,7 +133,7 @@ func (j *jury) judgeWork(t *nodev1.Tiles) {
 	if phase == stats.Stopping || phase == stats.Ended {
 		j.verdict = nodev1.Verdict_VERDICT_STOPPED
 	}
-	isRecovering := stats.Job{Failure: s.Failure, Trouble: s.Trouble}.IsRecovering()
+	isRecovering := status.Stats(j.status).IsRecovering()
 	if isRecovering && s.MeasuredNanos == 0 {
 		j.addRestart(nodev1.Verdict_VERDICT_RESTARTING)
 	}

@@ -55,8 +55,10 @@ func isRunning(m *nodev1.Status) bool { return m.Stats != nil && !isOver(m.Job) 
 
 // Public returns a copy of a status without keys, flags and the texts of errors. It has the same verdict and figures.
 func Public(m *nodev1.Status) *nodev1.Status {
+	isRecovering := status.IsRecovering(m.Stats)
 	m = redact.Private(m)
 	if m.Stats != nil {
+		m.Stats.Recovering = isRecovering
 		s := status.Stats(m)
 		status.SetFindings(m, &s)
 	}

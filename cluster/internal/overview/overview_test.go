@@ -120,7 +120,8 @@ var situations = []struct {
 		"Job j has failed.", "failure"},
 	{func(s *sample) { s.slowSink(); s.record.State = nodev1.Job_STATE_STOPPED }, "Job j is stopped.", ""},
 	{func(s *sample) {
-		s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, `flow "j": step "s1": `+secret
+		s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret
+		s.record.Failure = &nodev1.Failure{Step: "s1", Cause: secret, Values: []string{secret}}
 	},
 		`Job j has failed: the step "s1" had an error.`, "failure"},
 	{func(s *sample) { s.record.State = nodev1.Job_STATE_ENDED }, "Job j has ended.", ""},

@@ -2,12 +2,12 @@ package redact
 
 import (
 	"fmt"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/flyball-stream/flyball/actors/stats"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // private has the fields of the node API that may contain keys, records, flags or the texts of errors, each with the
@@ -18,16 +18,18 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.CheckpointStats.Bucket.address":      Hide,
 	"node.v1.CheckpointStats.Bucket.failure":      Hide,
 	"node.v1.CheckpointStats.failure":             Hide,
+	"node.v1.Failure.cause":                       Hide,
+	"node.v1.Failure.values":                      nil,
 	"node.v1.GetClusterResponse.trouble":          Hide,
 	"node.v1.GetVertexResponse.HotKey.key":        nil,
 	"node.v1.Job.arguments":                       nil,
 	"node.v1.Job.directory":                       nil,
-	"node.v1.Job.reason":                          hideFailure,
+	"node.v1.Job.reason":                          Hide,
 	"node.v1.JobEvent.caller":                     nil,
 	"node.v1.JobEvent.detail":                     nil,
 	"node.v1.JobStats.Wait.for":                   func(string) string { return "something outside the flow" },
-	"node.v1.JobStats.failure":                    hideFailure,
-	"node.v1.JobStats.trouble":                    hideTrouble,
+	"node.v1.JobStats.failure":                    Hide,
+	"node.v1.JobStats.trouble":                    Hide,
 	"node.v1.ListCheckpointRunsResponse.warnings": Hide,
 	"node.v1.ListCheckpointsResponse.warnings":    Hide,
 	"node.v1.ListEventsResponse.warnings":         Hide,
@@ -49,19 +51,24 @@ func Hide(text string) string {
 	return stats.Hidden
 }
 
-// hideFailure keeps the step that has failed.
-func hideFailure(text string) string {
-	if step := stats.FailedStep(text); step != "" {
-		return fmt.Sprintf("step %q: %s", step, stats.Hidden)
+// restateFailure puts the step of a failure back into the texts that have been hidden.
+func restateFailure(m proto.Message) {
+	restate := func(text *string, f *nodev1.Failure) {
+		if *text != "" && f.GetStep() != "" {
+			*text = fmt.Sprintf("step %q: %s", f.Step, stats.Hidden)
+		}
 	}
-	return Hide(text)
-}
-
-func hideTrouble(text string) string {
-	if strings.HasPrefix(text, stats.HadToRestart) {
-		return stats.HadToRestart + stats.Hidden
+	switch m := m.(type) {
+	case *nodev1.Job:
+		restate(&m.Reason, m.Failure)
+	case *nodev1.JobStats:
+		if stats.Phase(m.Phase) != stats.Waiting { // the text is then what the job waits for
+			restate(&m.Failure, m.LastFailure)
+		}
+		if m.Recovering {
+			m.Trouble = stats.HadToRestart + stats.Hidden
+		}
 	}
-	return Hide(text)
 }
 
 // Private returns a copy of an answer of the node API without keys, flags and the texts of errors. Texts that were
@@ -87,6 +94,7 @@ func hideFields(m protoreflect.Message) {
 			m.Set(f, hideValue(v, hide))
 		}
 	}
+	restateFailure(m.Interface())
 }
 
 // hideValue hides a string with a function, or the fields of a message if that is nil.

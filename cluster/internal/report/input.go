@@ -39,7 +39,7 @@ func UnreadInput(m *snapshot.Manifest) string {
 
 // NothingLeft explains why a run ended at once: the checkpoint that it started from was the last one of a finished run.
 func NothingLeft(checkpoint uint64) string {
-	return fmt.Sprint("checkpoint ", checkpoint, nothingLeft)
+	return fmt.Sprint("checkpoint ", checkpoint, wasLast, "nothing was left to do", startOver)
 }
 
 // Finished is [NothingLeft] for a run that has ended. Its sinks may have had output of the checkpoint left.
@@ -50,12 +50,8 @@ func Finished(checkpoint uint64, s stats.Job) string {
 	return fmt.Sprint("checkpoint ", checkpoint, wasLast, "this run has committed the rest of its output", startOver)
 }
 
-// IsNothingLeft reports whether a string is a result of [NothingLeft].
-func IsNothingLeft(text string) bool { return strings.HasSuffix(text, nothingLeft) }
-
 const (
 	wasLast   = " is from a run that had read all its input or was drained; "
 	startOver = ". A finished flow reads no new input: start over with another state directory, or let sources " +
 		"follow their input"
-	nothingLeft = wasLast + "nothing was left to do" + startOver
 )

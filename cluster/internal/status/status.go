@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -38,7 +39,31 @@ func SetFindings(m *nodev1.Status, s *stats.Job) {
 // Stats returns the stats in a status.
 func Stats(m *nodev1.Status) (s stats.Job) {
 	decode(m.GetStats(), &s)
+	s.Recovering = IsRecovering(m.GetStats())
 	return s
+}
+
+// IsRecovering returns [stats.Job.Recovering]. A leader of an earlier release lacks that field, and has the failure as
+// its trouble.
+func IsRecovering(s *nodev1.JobStats) bool {
+	return s.GetRecovering() || s.GetLastFailure() == nil && s.GetTrouble() == stats.HadToRestart+s.GetFailure()
+}
+
+// Failure returns the message of a failure.
+func Failure(f *stats.Failure) *nodev1.Failure { return encode(f, &nodev1.Failure{}) }
+
+// SetTrouble sets the reason in the record of a running job to its trouble.
+func SetTrouble(record *nodev1.Job, s *stats.Job) {
+	record.Reason = s.Trouble
+	if s.IsRecovering() && s.LastFailure != nil {
+		record.Failure = Failure(s.LastFailure)
+	}
+}
+
+// SetFailure sets the reason in the record of a job to the error that has ended it.
+func SetFailure(record *nodev1.Job, err error) {
+	record.Reason = err.Error()
+	record.Failure = Failure(message.FailureOf(err))
 }
 
 // Bound returns the memory bound in a status.

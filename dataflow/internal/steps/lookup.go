@@ -95,8 +95,8 @@ func indexNaN[K comparable, V any](t *loadedRows[K, V]) error {
 		}
 		encoded := string(t.encode(nil, key))
 		if other, twice := t.nan[encoded]; twice {
-			return fmt.Errorf("duplicate key %s: rows %s and %s; a table has one row per key",
-				operator.Describe(key), operator.Describe(other), operator.Describe(row))
+			return operator.Errorf("duplicate key %s: rows %s and %s; a table has one row per key",
+				operator.Quote(key), operator.Quote(other), operator.Quote(row))
 		}
 		t.nan[encoded] = row
 	}

@@ -1,8 +1,6 @@
 package steps
 
 import (
-	"fmt"
-
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -45,8 +43,8 @@ func (m *tryMapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (e
 		case m.hasBad:
 			err = m.bad.Put(operator.Failure[T]{Record: in.Values[i], Err: err.Error()}, in.Times[i], out)
 		default:
-			return fmt.Errorf("record %s: %w (to continue past such records, consume "+
-				"the step's second stream)", operator.Describe(in.Values[i]), err)
+			return operator.Errorf("record %s: %w (to continue past such records, consume "+
+				"the step's second stream)", operator.Quote(in.Values[i]), err)
 		}
 
 		if err != nil {

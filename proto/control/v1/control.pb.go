@@ -735,8 +735,10 @@ type ChangeJob struct {
 	Width       uint32 `protobuf:"varint,6,opt,name=width,proto3" json:"width,omitempty"`
 	Reason      string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	// As in StartRun.
-	Refusal       *Refusal `protobuf:"bytes,8,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	Accepts       string   `protobuf:"bytes,9,opt,name=accepts,proto3" json:"accepts,omitempty"`
+	Refusal *Refusal `protobuf:"bytes,8,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	Accepts string   `protobuf:"bytes,9,opt,name=accepts,proto3" json:"accepts,omitempty"`
+	// As in node.v1.Job. It only describes the change: earlier releases ignore it, and no rule reads it.
+	RestartReason string `protobuf:"bytes,10,opt,name=restart_reason,json=restartReason,proto3" json:"restart_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -834,6 +836,13 @@ func (x *ChangeJob) GetAccepts() string {
 	return ""
 }
 
+func (x *ChangeJob) GetRestartReason() string {
+	if x != nil {
+		return x.RestartReason
+	}
+	return ""
+}
+
 // CompleteCheckpoint records a durable checkpoint. The next epoch resumes from the latest one.
 type CompleteCheckpoint struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -924,7 +933,9 @@ type EndJob struct {
 	// Final progress of the job, if it is known.
 	Figures *v1.Figures `protobuf:"bytes,7,opt,name=figures,proto3" json:"figures,omitempty"`
 	// Hash of the program that ran the job.
-	Build         string `protobuf:"bytes,8,opt,name=build,proto3" json:"build,omitempty"`
+	Build string `protobuf:"bytes,8,opt,name=build,proto3" json:"build,omitempty"`
+	// As in node.v1.Job. It only describes the end: earlier releases ignore it, and no rule reads it.
+	Failure       *v1.Failure `protobuf:"bytes,9,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1013,6 +1024,13 @@ func (x *EndJob) GetBuild() string {
 		return x.Build
 	}
 	return ""
+}
+
+func (x *EndJob) GetFailure() *v1.Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
 }
 
 // ForgetJob deletes a job that has ended, with the records of its checkpoints.
@@ -1254,7 +1272,7 @@ var File_control_v1_control_proto protoreflect.FileDescriptor
 const file_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"\x18control/v1/control.proto\x12\n" +
-	"control.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x12node/v1/node.proto\"\x93\x02\n" +
+	"control.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x12node/v1/node.proto\x1a\x13node/v1/stats.proto\"\x93\x02\n" +
 	"\x05State\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12/\n" +
@@ -1309,7 +1327,7 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12-\n" +
 	"\arefusal\x18\x06 \x01(\v2\x13.control.v1.RefusalR\arefusal\x12\x18\n" +
 	"\aaccepts\x18\a \x01(\tR\aaccepts\x12*\n" +
-	"\afigures\x18\b \x01(\v2\x10.node.v1.FiguresR\afigures\"\x81\x02\n" +
+	"\afigures\x18\b \x01(\v2\x10.node.v1.FiguresR\afigures\"\xa8\x02\n" +
 	"\tChangeJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x1f\n" +
@@ -1320,7 +1338,9 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"\x05width\x18\x06 \x01(\rR\x05width\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12-\n" +
 	"\arefusal\x18\b \x01(\v2\x13.control.v1.RefusalR\arefusal\x12\x18\n" +
-	"\aaccepts\x18\t \x01(\tR\aaccepts\"\xa6\x01\n" +
+	"\aaccepts\x18\t \x01(\tR\aaccepts\x12%\n" +
+	"\x0erestart_reason\x18\n" +
+	" \x01(\tR\rrestartReason\"\xa6\x01\n" +
 	"\x12CompleteCheckpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x1e\n" +
@@ -1328,7 +1348,7 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"checkpoint\x18\x03 \x01(\x04R\n" +
 	"checkpoint\x12\x18\n" +
 	"\aholders\x18\x05 \x03(\tR\aholders\x12*\n" +
-	"\afigures\x18\x06 \x01(\v2\x10.node.v1.FiguresR\afiguresJ\x04\b\x04\x10\x05\"\xfe\x01\n" +
+	"\afigures\x18\x06 \x01(\v2\x10.node.v1.FiguresR\afiguresJ\x04\b\x04\x10\x05\"\xaa\x02\n" +
 	"\x06EndJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12(\n" +
@@ -1337,7 +1357,8 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"\asummary\x18\x05 \x01(\tR\asummary\x120\n" +
 	"\x05ended\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05ended\x12*\n" +
 	"\afigures\x18\a \x01(\v2\x10.node.v1.FiguresR\afigures\x12\x14\n" +
-	"\x05build\x18\b \x01(\tR\x05build\"1\n" +
+	"\x05build\x18\b \x01(\tR\x05build\x12*\n" +
+	"\afailure\x18\t \x01(\v2\x10.node.v1.FailureR\afailure\"1\n" +
 	"\tForgetJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\"4\n" +
@@ -1394,6 +1415,7 @@ var file_control_v1_control_proto_goTypes = []any{
 	(*v1.Figures)(nil),            // 17: node.v1.Figures
 	(v1.Job_State)(0),             // 18: node.v1.Job.State
 	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
+	(*v1.Failure)(nil),            // 20: node.v1.Failure
 }
 var file_control_v1_control_proto_depIdxs = []int32{
 	15, // 0: control.v1.State.jobs:type_name -> control.v1.State.JobsEntry
@@ -1416,14 +1438,15 @@ var file_control_v1_control_proto_depIdxs = []int32{
 	18, // 17: control.v1.EndJob.state:type_name -> node.v1.Job.State
 	19, // 18: control.v1.EndJob.ended:type_name -> google.protobuf.Timestamp
 	17, // 19: control.v1.EndJob.figures:type_name -> node.v1.Figures
-	5,  // 20: control.v1.Call.command:type_name -> control.v1.Command
-	0,  // 21: control.v1.Answer.refusal:type_name -> control.v1.Answer.Refusal
-	2,  // 22: control.v1.State.JobsEntry.value:type_name -> control.v1.Job
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	20, // 20: control.v1.EndJob.failure:type_name -> node.v1.Failure
+	5,  // 21: control.v1.Call.command:type_name -> control.v1.Command
+	0,  // 22: control.v1.Answer.refusal:type_name -> control.v1.Answer.Refusal
+	2,  // 23: control.v1.State.JobsEntry.value:type_name -> control.v1.Job
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_control_v1_control_proto_init() }

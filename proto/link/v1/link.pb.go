@@ -253,7 +253,13 @@ type Error struct {
 	// The cause is a missing host.
 	Absent bool `protobuf:"varint,4,opt,name=absent,proto3" json:"absent,omitempty"`
 	// The cause is a service outside the flow that does not respond.
-	Unavailable   bool `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	Unavailable bool `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	// As in node.v1.Failure. Earlier releases send none of these.
+	Step          string   `protobuf:"bytes,6,opt,name=step,proto3" json:"step,omitempty"`
+	Kind          string   `protobuf:"bytes,7,opt,name=kind,proto3" json:"kind,omitempty"`
+	Cause         string   `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
+	Values        []string `protobuf:"bytes,9,rep,name=values,proto3" json:"values,omitempty"`
+	Remedy        string   `protobuf:"bytes,10,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +327,41 @@ func (x *Error) GetUnavailable() bool {
 		return x.Unavailable
 	}
 	return false
+}
+
+func (x *Error) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *Error) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Error) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Error) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Error) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
 }
 
 // Hello is the first message on a connection between two nodes, in both directions. All versions can read it.
@@ -538,13 +579,19 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\aMessage\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12$\n" +
-	"\x05error\x18\x03 \x01(\v2\x0e.link.v1.ErrorR\x05error\"\x89\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x0e.link.v1.ErrorR\x05error\"\xf7\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n" +
 	"\x05stack\x18\x02 \x01(\fR\x05stack\x12\x1c\n" +
 	"\tpermanent\x18\x03 \x01(\bR\tpermanent\x12\x16\n" +
 	"\x06absent\x18\x04 \x01(\bR\x06absent\x12 \n" +
-	"\vunavailable\x18\x05 \x01(\bR\vunavailable\"\xe3\x02\n" +
+	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12\x12\n" +
+	"\x04step\x18\x06 \x01(\tR\x04step\x12\x12\n" +
+	"\x04kind\x18\a \x01(\tR\x04kind\x12\x14\n" +
+	"\x05cause\x18\b \x01(\tR\x05cause\x12\x16\n" +
+	"\x06values\x18\t \x03(\tR\x06values\x12\x16\n" +
+	"\x06remedy\x18\n" +
+	" \x01(\tR\x06remedy\"\xe3\x02\n" +
 	"\x05Hello\x12%\n" +
 	"\x0elowest_version\x18\x01 \x01(\rR\rlowestVersion\x12'\n" +
 	"\x0fhighest_version\x18\x02 \x01(\rR\x0ehighestVersion\x12\x18\n" +

@@ -1046,8 +1046,10 @@ type JobEvent struct {
 	// The checkpoint that it concerns; 0 for none.
 	Checkpoint uint64 `protobuf:"varint,8,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	// Of an action, a tap or a read of state: the method, such as "RescaleJob", and who has called it.
-	Action        string `protobuf:"bytes,9,opt,name=action,proto3" json:"action,omitempty"`
-	Caller        string `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
+	Action string `protobuf:"bytes,9,opt,name=action,proto3" json:"action,omitempty"`
+	Caller string `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
+	// Of a failure: its step, kind and remedy. Its cause is in detail, and its values are not stored.
+	Failure       *Failure `protobuf:"bytes,11,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1150,6 +1152,13 @@ func (x *JobEvent) GetCaller() string {
 		return x.Caller
 	}
 	return ""
+}
+
+func (x *JobEvent) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
 }
 
 type ListCheckpointRunsRequest struct {
@@ -1580,7 +1589,7 @@ var File_node_v1_history_proto protoreflect.FileDescriptor
 
 const file_node_v1_history_proto_rawDesc = "" +
 	"\n" +
-	"\x15node/v1/history.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15node/v1/console.proto\x1a\x14node/v1/status.proto\"3\n" +
+	"\x15node/v1/history.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15node/v1/console.proto\x1a\x13node/v1/stats.proto\x1a\x14node/v1/status.proto\"3\n" +
 	"\tSeriesKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\"\xf9\x01\n" +
@@ -1646,7 +1655,7 @@ const file_node_v1_history_proto_rawDesc = "" +
 	"\x12ListEventsResponse\x12)\n" +
 	"\x06events\x18\x01 \x03(\v2\x11.node.v1.JobEventR\x06events\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\xd1\x04\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\xfd\x04\n" +
 	"\bJobEvent\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12*\n" +
@@ -1660,7 +1669,8 @@ const file_node_v1_history_proto_rawDesc = "" +
 	"checkpoint\x12\x16\n" +
 	"\x06action\x18\t \x01(\tR\x06action\x12\x16\n" +
 	"\x06caller\x18\n" +
-	" \x01(\tR\x06caller\"\xac\x02\n" +
+	" \x01(\tR\x06caller\x12*\n" +
+	"\afailure\x18\v \x01(\v2\x10.node.v1.FailureR\afailure\"\xac\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_STARTED\x10\x01\x12\x0e\n" +
@@ -1768,6 +1778,7 @@ var file_node_v1_history_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil),      // 18: google.protobuf.Timestamp
 	(*Overview)(nil),                   // 19: node.v1.Overview
 	(*Plan)(nil),                       // 20: node.v1.Plan
+	(*Failure)(nil),                    // 21: node.v1.Failure
 }
 var file_node_v1_history_proto_depIdxs = []int32{
 	2,  // 0: node.v1.ReadHistoryRequest.series:type_name -> node.v1.SeriesKey
@@ -1794,25 +1805,26 @@ var file_node_v1_history_proto_depIdxs = []int32{
 	12, // 21: node.v1.ListEventsResponse.events:type_name -> node.v1.JobEvent
 	18, // 22: node.v1.JobEvent.time:type_name -> google.protobuf.Timestamp
 	0,  // 23: node.v1.JobEvent.kind:type_name -> node.v1.JobEvent.Kind
-	18, // 24: node.v1.ListCheckpointRunsRequest.before:type_name -> google.protobuf.Timestamp
-	15, // 25: node.v1.ListCheckpointRunsResponse.runs:type_name -> node.v1.CheckpointRun
-	18, // 26: node.v1.CheckpointRun.started:type_name -> google.protobuf.Timestamp
-	1,  // 27: node.v1.CheckpointRun.outcome:type_name -> node.v1.CheckpointRun.Outcome
-	16, // 28: node.v1.CheckpointRun.slowest:type_name -> node.v1.CheckpointRun.Part
-	17, // 29: node.v1.CheckpointRun.sizes:type_name -> node.v1.CheckpointRun.Size
-	3,  // 30: node.v1.HistoryService.ReadHistory:input_type -> node.v1.ReadHistoryRequest
-	8,  // 31: node.v1.HistoryService.ReadMoment:input_type -> node.v1.ReadMomentRequest
-	10, // 32: node.v1.HistoryService.ListEvents:input_type -> node.v1.ListEventsRequest
-	13, // 33: node.v1.HistoryService.ListCheckpointRuns:input_type -> node.v1.ListCheckpointRunsRequest
-	4,  // 34: node.v1.HistoryService.ReadHistory:output_type -> node.v1.ReadHistoryResponse
-	9,  // 35: node.v1.HistoryService.ReadMoment:output_type -> node.v1.ReadMomentResponse
-	11, // 36: node.v1.HistoryService.ListEvents:output_type -> node.v1.ListEventsResponse
-	14, // 37: node.v1.HistoryService.ListCheckpointRuns:output_type -> node.v1.ListCheckpointRunsResponse
-	34, // [34:38] is the sub-list for method output_type
-	30, // [30:34] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	21, // 24: node.v1.JobEvent.failure:type_name -> node.v1.Failure
+	18, // 25: node.v1.ListCheckpointRunsRequest.before:type_name -> google.protobuf.Timestamp
+	15, // 26: node.v1.ListCheckpointRunsResponse.runs:type_name -> node.v1.CheckpointRun
+	18, // 27: node.v1.CheckpointRun.started:type_name -> google.protobuf.Timestamp
+	1,  // 28: node.v1.CheckpointRun.outcome:type_name -> node.v1.CheckpointRun.Outcome
+	16, // 29: node.v1.CheckpointRun.slowest:type_name -> node.v1.CheckpointRun.Part
+	17, // 30: node.v1.CheckpointRun.sizes:type_name -> node.v1.CheckpointRun.Size
+	3,  // 31: node.v1.HistoryService.ReadHistory:input_type -> node.v1.ReadHistoryRequest
+	8,  // 32: node.v1.HistoryService.ReadMoment:input_type -> node.v1.ReadMomentRequest
+	10, // 33: node.v1.HistoryService.ListEvents:input_type -> node.v1.ListEventsRequest
+	13, // 34: node.v1.HistoryService.ListCheckpointRuns:input_type -> node.v1.ListCheckpointRunsRequest
+	4,  // 35: node.v1.HistoryService.ReadHistory:output_type -> node.v1.ReadHistoryResponse
+	9,  // 36: node.v1.HistoryService.ReadMoment:output_type -> node.v1.ReadMomentResponse
+	11, // 37: node.v1.HistoryService.ListEvents:output_type -> node.v1.ListEventsResponse
+	14, // 38: node.v1.HistoryService.ListCheckpointRuns:output_type -> node.v1.ListCheckpointRunsResponse
+	35, // [35:39] is the sub-list for method output_type
+	31, // [31:35] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_history_proto_init() }
@@ -1821,6 +1833,7 @@ func file_node_v1_history_proto_init() {
 		return
 	}
 	file_node_v1_console_proto_init()
+	file_node_v1_stats_proto_init()
 	file_node_v1_status_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

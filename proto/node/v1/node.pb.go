@@ -192,7 +192,11 @@ type Job struct {
 	// Latest epoch whose leader has handed the running job to another node; 0 for none.
 	HandedOver uint64 `protobuf:"fixed64,21,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`
 	// Number of key groups that are still to move to other tasks.
-	Moving        uint32 `protobuf:"varint,22,opt,name=moving,proto3" json:"moving,omitempty"`
+	Moving uint32 `protobuf:"varint,22,opt,name=moving,proto3" json:"moving,omitempty"`
+	// The failure that reason describes; unset if it describes none, or comes from an earlier release.
+	Failure *Failure `protobuf:"bytes,23,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Why the job had to stop and start again for the change that reason describes; empty if records flowed all the time.
+	RestartReason string `protobuf:"bytes,24,opt,name=restart_reason,json=restartReason,proto3" json:"restart_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -379,6 +383,20 @@ func (x *Job) GetMoving() uint32 {
 		return x.Moving
 	}
 	return 0
+}
+
+func (x *Job) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *Job) GetRestartReason() string {
+	if x != nil {
+		return x.RestartReason
+	}
+	return ""
 }
 
 // Figures has the progress of a job in numbers. Counts include all epochs, as far as they are known.
@@ -749,7 +767,9 @@ type SubmitJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Job   *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// Warnings for the user about the accepted job.
-	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// Set if the job resumes from the last checkpoint of a finished run, and so ends at once.
+	NothingLeft   bool `protobuf:"varint,3,opt,name=nothing_left,json=nothingLeft,proto3" json:"nothing_left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -796,6 +816,13 @@ func (x *SubmitJobResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *SubmitJobResponse) GetNothingLeft() bool {
+	if x != nil {
+		return x.NothingLeft
+	}
+	return false
 }
 
 type ListJobsRequest struct {
@@ -2206,7 +2233,7 @@ var File_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc5\x06\n" +
+	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13node/v1/stats.proto\"\x98\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04flow\x18\x02 \x01(\tR\x04flow\x12\x1c\n" +
@@ -2231,7 +2258,9 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\vparallelism\x18\x14 \x01(\rR\vparallelism\x12\x1f\n" +
 	"\vhanded_over\x18\x15 \x01(\x06R\n" +
 	"handedOver\x12\x16\n" +
-	"\x06moving\x18\x16 \x01(\rR\x06moving\"\x8e\x01\n" +
+	"\x06moving\x18\x16 \x01(\rR\x06moving\x12*\n" +
+	"\afailure\x18\x17 \x01(\v2\x10.node.v1.FailureR\afailure\x12%\n" +
+	"\x0erestart_reason\x18\x18 \x01(\tR\rrestartReason\"\x8e\x01\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTATE_RUNNING\x10\x01\x12\x11\n" +
@@ -2275,10 +2304,11 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\vfingerprint\x18\x04 \x01(\tR\vfingerprint\x12 \n" +
 	"\vparallelism\x18\x05 \x01(\rR\vparallelism\x12\x19\n" +
 	"\x05since\x18\x06 \x01(\x04H\x00R\x05since\x88\x01\x01B\b\n" +
-	"\x06_since\"O\n" +
+	"\x06_since\"r\n" +
 	"\x11SubmitJobResponse\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x17\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12!\n" +
+	"\fnothing_left\x18\x03 \x01(\bR\vnothingLeft\"\x17\n" +
 	"\x0fListJobsRequestJ\x04\b\x01\x10\x02\":\n" +
 	"\x10ListJobsResponse\x12 \n" +
 	"\x04jobs\x18\x01 \x03(\v2\f.node.v1.JobR\x04jobsJ\x04\b\x02\x10\x03\"#\n" +
@@ -2458,6 +2488,7 @@ var file_node_v1_node_proto_goTypes = []any{
 	nil,                              // 35: node.v1.ReadLogsResponse.ReadEntry
 	nil,                              // 36: node.v1.OpenJobRequest.ConnectorsEntry
 	(*timestamppb.Timestamp)(nil),    // 37: google.protobuf.Timestamp
+	(*Failure)(nil),                  // 38: node.v1.Failure
 }
 var file_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: node.v1.Job.state:type_name -> node.v1.Job.State
@@ -2466,57 +2497,58 @@ var file_node_v1_node_proto_depIdxs = []int32{
 	3,  // 3: node.v1.Job.figures:type_name -> node.v1.Figures
 	5,  // 4: node.v1.Job.absences:type_name -> node.v1.Absence
 	37, // 5: node.v1.Job.opened:type_name -> google.protobuf.Timestamp
-	37, // 6: node.v1.Figures.watermark:type_name -> google.protobuf.Timestamp
-	4,  // 7: node.v1.Figures.checkpoint:type_name -> node.v1.Checkpoint
-	37, // 8: node.v1.Figures.since:type_name -> google.protobuf.Timestamp
-	37, // 9: node.v1.Checkpoint.completed:type_name -> google.protobuf.Timestamp
-	2,  // 10: node.v1.SubmitJobRequest.job:type_name -> node.v1.Job
-	2,  // 11: node.v1.SubmitJobResponse.job:type_name -> node.v1.Job
-	2,  // 12: node.v1.ListJobsResponse.jobs:type_name -> node.v1.Job
-	2,  // 13: node.v1.GetJobResponse.job:type_name -> node.v1.Job
-	1,  // 14: node.v1.StopJobRequest.how:type_name -> node.v1.StopJobRequest.How
-	2,  // 15: node.v1.StopJobResponse.job:type_name -> node.v1.Job
-	34, // 16: node.v1.ReadLogsRequest.read:type_name -> node.v1.ReadLogsRequest.ReadEntry
-	20, // 17: node.v1.ReadLogsResponse.entries:type_name -> node.v1.LogEntry
-	35, // 18: node.v1.ReadLogsResponse.read:type_name -> node.v1.ReadLogsResponse.ReadEntry
-	37, // 19: node.v1.LogEntry.time:type_name -> google.protobuf.Timestamp
-	4,  // 20: node.v1.ListCheckpointsResponse.checkpoints:type_name -> node.v1.Checkpoint
-	27, // 21: node.v1.ListNodesResponse.nodes:type_name -> node.v1.Node
-	37, // 22: node.v1.Node.started:type_name -> google.protobuf.Timestamp
-	37, // 23: node.v1.Node.certificate_end:type_name -> google.protobuf.Timestamp
-	2,  // 24: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
-	36, // 25: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
-	6,  // 26: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
-	8,  // 27: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
-	10, // 28: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
-	12, // 29: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
-	14, // 30: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
-	16, // 31: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
-	18, // 32: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
-	25, // 33: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
-	30, // 34: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
-	32, // 35: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
-	21, // 36: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
-	23, // 37: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
-	28, // 38: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
-	7,  // 39: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
-	9,  // 40: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
-	11, // 41: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
-	13, // 42: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
-	15, // 43: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
-	17, // 44: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
-	19, // 45: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
-	26, // 46: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
-	31, // 47: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
-	33, // 48: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
-	22, // 49: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
-	24, // 50: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
-	29, // 51: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
-	39, // [39:52] is the sub-list for method output_type
-	26, // [26:39] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	38, // 6: node.v1.Job.failure:type_name -> node.v1.Failure
+	37, // 7: node.v1.Figures.watermark:type_name -> google.protobuf.Timestamp
+	4,  // 8: node.v1.Figures.checkpoint:type_name -> node.v1.Checkpoint
+	37, // 9: node.v1.Figures.since:type_name -> google.protobuf.Timestamp
+	37, // 10: node.v1.Checkpoint.completed:type_name -> google.protobuf.Timestamp
+	2,  // 11: node.v1.SubmitJobRequest.job:type_name -> node.v1.Job
+	2,  // 12: node.v1.SubmitJobResponse.job:type_name -> node.v1.Job
+	2,  // 13: node.v1.ListJobsResponse.jobs:type_name -> node.v1.Job
+	2,  // 14: node.v1.GetJobResponse.job:type_name -> node.v1.Job
+	1,  // 15: node.v1.StopJobRequest.how:type_name -> node.v1.StopJobRequest.How
+	2,  // 16: node.v1.StopJobResponse.job:type_name -> node.v1.Job
+	34, // 17: node.v1.ReadLogsRequest.read:type_name -> node.v1.ReadLogsRequest.ReadEntry
+	20, // 18: node.v1.ReadLogsResponse.entries:type_name -> node.v1.LogEntry
+	35, // 19: node.v1.ReadLogsResponse.read:type_name -> node.v1.ReadLogsResponse.ReadEntry
+	37, // 20: node.v1.LogEntry.time:type_name -> google.protobuf.Timestamp
+	4,  // 21: node.v1.ListCheckpointsResponse.checkpoints:type_name -> node.v1.Checkpoint
+	27, // 22: node.v1.ListNodesResponse.nodes:type_name -> node.v1.Node
+	37, // 23: node.v1.Node.started:type_name -> google.protobuf.Timestamp
+	37, // 24: node.v1.Node.certificate_end:type_name -> google.protobuf.Timestamp
+	2,  // 25: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
+	36, // 26: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
+	6,  // 27: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
+	8,  // 28: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
+	10, // 29: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
+	12, // 30: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
+	14, // 31: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
+	16, // 32: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
+	18, // 33: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
+	25, // 34: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
+	30, // 35: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
+	32, // 36: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
+	21, // 37: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
+	23, // 38: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
+	28, // 39: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
+	7,  // 40: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
+	9,  // 41: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
+	11, // 42: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
+	13, // 43: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
+	15, // 44: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
+	17, // 45: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
+	19, // 46: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
+	26, // 47: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
+	31, // 48: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
+	33, // 49: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
+	22, // 50: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
+	24, // 51: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
+	29, // 52: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
+	40, // [40:53] is the sub-list for method output_type
+	27, // [27:40] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_node_proto_init() }
@@ -2524,6 +2556,7 @@ func file_node_v1_node_proto_init() {
 	if File_node_v1_node_proto != nil {
 		return
 	}
+	file_node_v1_stats_proto_init()
 	file_node_v1_node_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -251,6 +251,90 @@ func (GoalConflict) EnumDescriptor() ([]byte, []int) {
 	return file_node_v1_stats_proto_rawDescGZIP(), []int{2}
 }
 
+// Failure is an error that has ended an attempt or a job.
+type Failure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty if it is not that of a step.
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// internal, user, source, sink, state, network, lost, memory, unavailable, unready, input or hung; empty if it is not
+	// that of a task.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Text of the error, with "…" for each of values. It needs the right to inspect, because the errors of a flow's
+	// functions and of libraries may have further values.
+	Cause string `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	// Records and keys that the engine has quoted. They need the right to inspect.
+	Values []string `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`
+	// What to do; empty if there is nothing, or if cause has it.
+	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Failure) Reset() {
+	*x = Failure{}
+	mi := &file_node_v1_stats_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Failure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Failure) ProtoMessage() {}
+
+func (x *Failure) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Failure.ProtoReflect.Descriptor instead.
+func (*Failure) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *Failure) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *Failure) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Failure) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Failure) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Failure) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // JobStats has the measurements of a job. Counts begin with the process of its leader and include earlier attempts.
 type JobStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -287,14 +371,18 @@ type JobStats struct {
 	// Longest first.
 	Waits []*JobStats_Wait `protobuf:"bytes,19,rep,name=waits,proto3" json:"waits,omitempty"`
 	// Unset if the tuner has never been on.
-	Tuning        *TunerStatus `protobuf:"bytes,20,opt,name=tuning,proto3" json:"tuning,omitempty"`
+	Tuning *TunerStatus `protobuf:"bytes,20,opt,name=tuning,proto3" json:"tuning,omitempty"`
+	// Why the latest failed attempt has failed; unset if none has, or if the leader runs an earlier release.
+	LastFailure *Failure `protobuf:"bytes,21,opt,name=last_failure,json=lastFailure,proto3" json:"last_failure,omitempty"`
+	// Set from that failure until the next checkpoint has completed or failed.
+	Recovering    bool `protobuf:"varint,22,opt,name=recovering,proto3" json:"recovering,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobStats) Reset() {
 	*x = JobStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[0]
+	mi := &file_node_v1_stats_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -306,7 +394,7 @@ func (x *JobStats) String() string {
 func (*JobStats) ProtoMessage() {}
 
 func (x *JobStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[0]
+	mi := &file_node_v1_stats_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -319,7 +407,7 @@ func (x *JobStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats.ProtoReflect.Descriptor instead.
 func (*JobStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *JobStats) GetFlow() string {
@@ -462,6 +550,20 @@ func (x *JobStats) GetTuning() *TunerStatus {
 	return nil
 }
 
+func (x *JobStats) GetLastFailure() *Failure {
+	if x != nil {
+		return x.LastFailure
+	}
+	return nil
+}
+
+func (x *JobStats) GetRecovering() bool {
+	if x != nil {
+		return x.Recovering
+	}
+	return false
+}
+
 // ProcessStats tells how a process has recently used CPUs.
 type ProcessStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -484,7 +586,7 @@ type ProcessStats struct {
 
 func (x *ProcessStats) Reset() {
 	*x = ProcessStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[1]
+	mi := &file_node_v1_stats_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -496,7 +598,7 @@ func (x *ProcessStats) String() string {
 func (*ProcessStats) ProtoMessage() {}
 
 func (x *ProcessStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[1]
+	mi := &file_node_v1_stats_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -509,7 +611,7 @@ func (x *ProcessStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessStats.ProtoReflect.Descriptor instead.
 func (*ProcessStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ProcessStats) GetUsed() float64 {
@@ -630,7 +732,7 @@ type TaskStats struct {
 
 func (x *TaskStats) Reset() {
 	*x = TaskStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[2]
+	mi := &file_node_v1_stats_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -642,7 +744,7 @@ func (x *TaskStats) String() string {
 func (*TaskStats) ProtoMessage() {}
 
 func (x *TaskStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[2]
+	mi := &file_node_v1_stats_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -655,7 +757,7 @@ func (x *TaskStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats.ProtoReflect.Descriptor instead.
 func (*TaskStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *TaskStats) GetVertex() string {
@@ -954,7 +1056,7 @@ type RecentStats struct {
 
 func (x *RecentStats) Reset() {
 	*x = RecentStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[3]
+	mi := &file_node_v1_stats_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -966,7 +1068,7 @@ func (x *RecentStats) String() string {
 func (*RecentStats) ProtoMessage() {}
 
 func (x *RecentStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[3]
+	mi := &file_node_v1_stats_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -979,7 +1081,7 @@ func (x *RecentStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats.ProtoReflect.Descriptor instead.
 func (*RecentStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RecentStats) GetWorking() float64 {
@@ -1117,7 +1219,7 @@ type StateStats struct {
 
 func (x *StateStats) Reset() {
 	*x = StateStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[4]
+	mi := &file_node_v1_stats_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1231,7 @@ func (x *StateStats) String() string {
 func (*StateStats) ProtoMessage() {}
 
 func (x *StateStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[4]
+	mi := &file_node_v1_stats_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1244,7 @@ func (x *StateStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateStats.ProtoReflect.Descriptor instead.
 func (*StateStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StateStats) GetStep() string {
@@ -1263,7 +1365,7 @@ type GovernorStats struct {
 
 func (x *GovernorStats) Reset() {
 	*x = GovernorStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[5]
+	mi := &file_node_v1_stats_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1275,7 +1377,7 @@ func (x *GovernorStats) String() string {
 func (*GovernorStats) ProtoMessage() {}
 
 func (x *GovernorStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[5]
+	mi := &file_node_v1_stats_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1288,7 +1390,7 @@ func (x *GovernorStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats.ProtoReflect.Descriptor instead.
 func (*GovernorStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GovernorStats) GetReason() *GovernorStats_Reason {
@@ -1415,7 +1517,7 @@ type WorkloadStats struct {
 
 func (x *WorkloadStats) Reset() {
 	*x = WorkloadStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1427,7 +1529,7 @@ func (x *WorkloadStats) String() string {
 func (*WorkloadStats) ProtoMessage() {}
 
 func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1440,7 +1542,7 @@ func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats.ProtoReflect.Descriptor instead.
 func (*WorkloadStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WorkloadStats) GetLoad() float32 {
@@ -1497,7 +1599,7 @@ type BalanceStats struct {
 
 func (x *BalanceStats) Reset() {
 	*x = BalanceStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1611,7 @@ func (x *BalanceStats) String() string {
 func (*BalanceStats) ProtoMessage() {}
 
 func (x *BalanceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1624,7 @@ func (x *BalanceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats.ProtoReflect.Descriptor instead.
 func (*BalanceStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BalanceStats) GetContinuous() bool {
@@ -1594,7 +1696,7 @@ type CheckpointStats struct {
 
 func (x *CheckpointStats) Reset() {
 	*x = CheckpointStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1606,7 +1708,7 @@ func (x *CheckpointStats) String() string {
 func (*CheckpointStats) ProtoMessage() {}
 
 func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1619,7 +1721,7 @@ func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats.ProtoReflect.Descriptor instead.
 func (*CheckpointStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CheckpointStats) GetCompleted() int64 {
@@ -1726,7 +1828,7 @@ type TunerStatus struct {
 
 func (x *TunerStatus) Reset() {
 	*x = TunerStatus{}
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1840,7 @@ func (x *TunerStatus) String() string {
 func (*TunerStatus) ProtoMessage() {}
 
 func (x *TunerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1853,7 @@ func (x *TunerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus.ProtoReflect.Descriptor instead.
 func (*TunerStatus) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TunerStatus) GetMode() string {
@@ -1843,7 +1945,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +1957,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +1970,7 @@ func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Schedule.ProtoReflect.Descriptor instead.
 func (*JobStats_Schedule) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
 }
 
 func (x *JobStats_Schedule) GetIntervalNanos() int64 {
@@ -1905,7 +2007,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2019,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2032,7 @@ func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Spill.ProtoReflect.Descriptor instead.
 func (*JobStats_Spill) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
 }
 
 func (x *JobStats_Spill) GetUsed() int64 {
@@ -1958,7 +2060,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2072,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2085,7 @@ func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Counter.ProtoReflect.Descriptor instead.
 func (*JobStats_Counter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
 }
 
 func (x *JobStats_Counter) GetStep() string {
@@ -2018,7 +2120,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2030,7 +2132,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2043,7 +2145,7 @@ func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Gauge.ProtoReflect.Descriptor instead.
 func (*JobStats_Gauge) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
 }
 
 func (x *JobStats_Gauge) GetStep() string {
@@ -2084,7 +2186,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2198,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2211,7 @@ func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Wait.ProtoReflect.Descriptor instead.
 func (*JobStats_Wait) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{0, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
 }
 
 func (x *JobStats_Wait) GetStep() string {
@@ -2173,7 +2275,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2287,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2300,7 @@ func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Timing.ProtoReflect.Descriptor instead.
 func (*TaskStats_Timing) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
 }
 
 func (x *TaskStats_Timing) GetRecords() int64 {
@@ -2256,7 +2358,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2370,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2383,7 @@ func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_PendingCall.ProtoReflect.Descriptor instead.
 func (*TaskStats_PendingCall) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
 }
 
 func (x *TaskStats_PendingCall) GetStep() string {
@@ -2308,7 +2410,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2422,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2435,7 @@ func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Output.ProtoReflect.Descriptor instead.
 func (*TaskStats_Output) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
 }
 
 func (x *TaskStats_Output) GetTasks() []int64 {
@@ -2356,7 +2458,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2470,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2483,7 @@ func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Cost.ProtoReflect.Descriptor instead.
 func (*TaskStats_Cost) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 3}
 }
 
 func (x *TaskStats_Cost) GetCallNanos() int64 {
@@ -2423,7 +2525,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2537,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2550,7 @@ func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Backlog.ProtoReflect.Descriptor instead.
 func (*TaskStats_Backlog) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{2, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 4}
 }
 
 func (x *TaskStats_Backlog) GetStep() int64 {
@@ -2504,7 +2606,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2516,7 +2618,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2529,7 +2631,7 @@ func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats_Calling.ProtoReflect.Descriptor instead.
 func (*RecentStats_Calling) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{4, 0}
 }
 
 func (x *RecentStats_Calling) GetWaited() float64 {
@@ -2582,7 +2684,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2696,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2709,7 @@ func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats_Spilling.ProtoReflect.Descriptor instead.
 func (*RecentStats_Spilling) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{4, 1}
 }
 
 func (x *RecentStats_Spilling) GetWaited() float64 {
@@ -2654,7 +2756,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2666,7 +2768,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2679,7 +2781,7 @@ func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentStats_Output.ProtoReflect.Descriptor instead.
 func (*RecentStats_Output) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{4, 2}
 }
 
 func (x *RecentStats_Output) GetShares() []float64 {
@@ -2710,7 +2812,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2824,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +2837,7 @@ func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Reason.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Reason) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 0}
 }
 
 func (x *GovernorStats_Reason) GetRateBound() FlowLimit {
@@ -2805,7 +2907,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2817,7 +2919,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2830,7 +2932,7 @@ func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Window.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Window) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 1}
 }
 
 func (x *GovernorStats_Window) GetBatches() int64 {
@@ -2866,7 +2968,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +2980,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +2993,7 @@ func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Prediction.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Prediction) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 2}
 }
 
 func (x *GovernorStats_Prediction) GetAlignNanos() int64 {
@@ -2960,7 +3062,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2972,7 +3074,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2985,7 +3087,7 @@ func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Measurement.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 3}
 }
 
 func (x *GovernorStats_Measurement) GetDirty() int64 {
@@ -3043,7 +3145,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3157,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3170,7 @@ func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_HotKey.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_HotKey) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 0}
 }
 
 func (x *WorkloadStats_HotKey) GetKey() string {
@@ -3108,7 +3210,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3120,7 +3222,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3133,7 +3235,7 @@ func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_Partition.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_Partition) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 1}
 }
 
 func (x *WorkloadStats_Partition) GetColumn() int64 {
@@ -3198,7 +3300,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3312,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3325,7 @@ func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_KeyedStep.ProtoReflect.Descriptor instead.
 func (*BalanceStats_KeyedStep) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
 }
 
 func (x *BalanceStats_KeyedStep) GetName() string {
@@ -3261,7 +3363,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3273,7 +3375,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3286,7 +3388,7 @@ func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_Grid.ProtoReflect.Descriptor instead.
 func (*BalanceStats_Grid) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
 }
 
 func (x *BalanceStats_Grid) GetColumns() int64 {
@@ -3345,7 +3447,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3459,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3472,7 @@ func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_HotKeys.ProtoReflect.Descriptor instead.
 func (*BalanceStats_HotKeys) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
 }
 
 func (x *BalanceStats_HotKeys) GetSplit() bool {
@@ -3407,7 +3509,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3521,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3534,7 @@ func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Durations.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Durations) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *CheckpointStats_Durations) GetCounts() []int64 {
@@ -3479,7 +3581,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3593,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3606,7 @@ func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Bucket.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Bucket) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *CheckpointStats_Bucket) GetAddress() string {
@@ -3603,7 +3705,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3717,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3730,7 @@ func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Completed.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Completed) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
 }
 
 func (x *CheckpointStats_Completed) GetId() uint64 {
@@ -3695,7 +3797,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3707,7 +3809,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3720,7 +3822,7 @@ func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_PartTime.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_PartTime) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
 }
 
 func (x *CheckpointStats_PartTime) GetTookNanos() int64 {
@@ -3768,7 +3870,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +3882,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +3895,7 @@ func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Knob.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Knob) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 0}
 }
 
 func (x *TunerStatus_Knob) GetName() string {
@@ -3863,7 +3965,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3875,7 +3977,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3888,7 +3990,7 @@ func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Counts.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Counts) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *TunerStatus_Counts) GetTrials() int64 {
@@ -3957,7 +4059,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4071,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4084,7 @@ func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Step.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Step) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
 }
 
 func (x *TunerStatus_Step) GetAt() *timestamppb.Timestamp {
@@ -4062,7 +4164,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4074,7 +4176,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4087,7 +4189,7 @@ func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Measurement.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
 }
 
 func (x *TunerStatus_Measurement) GetRate() float64 {
@@ -4161,7 +4263,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4275,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4288,7 @@ func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Point.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Point) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 4}
 }
 
 func (x *TunerStatus_Point) GetAt() *timestamppb.Timestamp {
@@ -4238,7 +4340,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4250,7 +4352,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4263,7 +4365,7 @@ func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Rejection.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Rejection) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 5}
 }
 
 func (x *TunerStatus_Rejection) GetAt() *timestamppb.Timestamp {
@@ -4305,7 +4407,13 @@ var File_node_v1_stats_proto protoreflect.FileDescriptor
 
 const file_node_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\v\n" +
+	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"w\n" +
+	"\aFailure\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\tR\x05cause\x12\x16\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xde\v\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
@@ -4327,7 +4435,11 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\bcounters\x18\x11 \x03(\v2\x19.node.v1.JobStats.CounterR\bcounters\x12/\n" +
 	"\x06gauges\x18\x12 \x03(\v2\x17.node.v1.JobStats.GaugeR\x06gauges\x12,\n" +
 	"\x05waits\x18\x13 \x03(\v2\x16.node.v1.JobStats.WaitR\x05waits\x12,\n" +
-	"\x06tuning\x18\x14 \x01(\v2\x14.node.v1.TunerStatusR\x06tuning\x1aS\n" +
+	"\x06tuning\x18\x14 \x01(\v2\x14.node.v1.TunerStatusR\x06tuning\x123\n" +
+	"\flast_failure\x18\x15 \x01(\v2\x10.node.v1.FailureR\vlastFailure\x12\x1e\n" +
+	"\n" +
+	"recovering\x18\x16 \x01(\bR\n" +
+	"recovering\x1aS\n" +
 	"\x0eProcessesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
 	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1a\x91\x01\n" +
@@ -4742,129 +4854,131 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
 	(GoalConflict)(0),                 // 2: node.v1.GoalConflict
-	(*JobStats)(nil),                  // 3: node.v1.JobStats
-	(*ProcessStats)(nil),              // 4: node.v1.ProcessStats
-	(*TaskStats)(nil),                 // 5: node.v1.TaskStats
-	(*RecentStats)(nil),               // 6: node.v1.RecentStats
-	(*StateStats)(nil),                // 7: node.v1.StateStats
-	(*GovernorStats)(nil),             // 8: node.v1.GovernorStats
-	(*WorkloadStats)(nil),             // 9: node.v1.WorkloadStats
-	(*BalanceStats)(nil),              // 10: node.v1.BalanceStats
-	(*CheckpointStats)(nil),           // 11: node.v1.CheckpointStats
-	(*TunerStatus)(nil),               // 12: node.v1.TunerStatus
-	nil,                               // 13: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Schedule)(nil),         // 14: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 15: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 16: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 17: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 18: node.v1.JobStats.Wait
-	(*TaskStats_Timing)(nil),          // 19: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 20: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 21: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 22: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 23: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 24: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 25: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 26: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 27: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 28: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 29: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 30: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 31: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 32: node.v1.WorkloadStats.Partition
-	nil,                               // 33: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 34: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 35: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 36: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 37: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 38: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 39: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 40: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 41: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 42: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 43: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 44: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 45: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 46: node.v1.TunerStatus.Rejection
-	nil,                               // 47: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 48: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 49: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 50: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 51: google.protobuf.Timestamp
+	(*Failure)(nil),                   // 3: node.v1.Failure
+	(*JobStats)(nil),                  // 4: node.v1.JobStats
+	(*ProcessStats)(nil),              // 5: node.v1.ProcessStats
+	(*TaskStats)(nil),                 // 6: node.v1.TaskStats
+	(*RecentStats)(nil),               // 7: node.v1.RecentStats
+	(*StateStats)(nil),                // 8: node.v1.StateStats
+	(*GovernorStats)(nil),             // 9: node.v1.GovernorStats
+	(*WorkloadStats)(nil),             // 10: node.v1.WorkloadStats
+	(*BalanceStats)(nil),              // 11: node.v1.BalanceStats
+	(*CheckpointStats)(nil),           // 12: node.v1.CheckpointStats
+	(*TunerStatus)(nil),               // 13: node.v1.TunerStatus
+	nil,                               // 14: node.v1.JobStats.ProcessesEntry
+	(*JobStats_Schedule)(nil),         // 15: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 16: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 17: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 18: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 19: node.v1.JobStats.Wait
+	(*TaskStats_Timing)(nil),          // 20: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 21: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 22: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 23: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 24: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 25: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 26: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 27: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 28: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 29: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 30: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 31: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 32: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 33: node.v1.WorkloadStats.Partition
+	nil,                               // 34: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 35: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 36: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 37: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 38: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 39: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 40: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 41: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 42: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 43: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 44: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 45: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 46: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 47: node.v1.TunerStatus.Rejection
+	nil,                               // 48: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 49: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 50: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 51: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 52: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
-	5,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
-	10, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
-	11, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	14, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
-	4,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
-	13, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	15, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	16, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	17, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	18, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
-	12, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
-	7,  // 11: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	8,  // 12: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
-	6,  // 13: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	9,  // 14: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	19, // 15: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	20, // 16: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	21, // 17: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	22, // 18: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	23, // 19: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	25, // 20: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	26, // 21: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	24, // 22: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	27, // 23: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	28, // 24: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	29, // 25: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	30, // 26: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	29, // 27: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	29, // 28: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	31, // 29: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	32, // 30: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	33, // 31: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	39, // 32: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	40, // 33: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	38, // 34: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	37, // 35: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	41, // 36: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	42, // 37: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	43, // 38: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	45, // 39: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	46, // 40: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	4,  // 41: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	1,  // 42: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 43: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	51, // 44: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	0,  // 45: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 46: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 47: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	34, // 48: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	35, // 49: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	36, // 50: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	51, // 51: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	40, // 52: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	51, // 53: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	47, // 54: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	48, // 55: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	44, // 56: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	44, // 57: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	51, // 58: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	51, // 59: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	49, // 60: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	50, // 61: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
+	11, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
+	12, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
+	15, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
+	14, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
+	16, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	17, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	18, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	19, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	13, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
+	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
+	8,  // 12: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	9,  // 13: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	7,  // 14: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
+	10, // 15: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	20, // 16: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	21, // 17: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	22, // 18: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	23, // 19: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	24, // 20: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	26, // 21: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	27, // 22: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	25, // 23: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	28, // 24: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	29, // 25: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	30, // 26: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	31, // 27: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	30, // 28: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	30, // 29: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	32, // 30: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	33, // 31: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	34, // 32: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	40, // 33: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	41, // 34: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	39, // 35: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	38, // 36: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	42, // 37: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	43, // 38: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	44, // 39: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	46, // 40: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	47, // 41: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 42: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	1,  // 43: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 44: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	52, // 45: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	0,  // 46: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 47: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 48: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	35, // 49: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	36, // 50: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	37, // 51: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	52, // 52: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	41, // 53: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	52, // 54: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	48, // 55: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	49, // 56: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	45, // 57: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	45, // 58: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	52, // 59: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	52, // 60: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	50, // 61: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	51, // 62: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -4878,7 +4992,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

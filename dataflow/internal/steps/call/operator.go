@@ -180,8 +180,8 @@ func (o *caller) emit(c *call, out operator.Outbox) error {
 	case c.isFatal:
 		return c.err
 	case o.cfg.Failures == nil:
-		return fmt.Errorf("%s: %w (to continue past such records, consume the step's second stream)",
-			c.describe(o.cfg.In.Value), c.err)
+		return c.wrap(o.cfg.In.Value,
+			fmt.Errorf("%w (to continue past such records, consume the step's second stream)", c.err))
 	}
 
 	o.rt.Count("failed", len(c.times))

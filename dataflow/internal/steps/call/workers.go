@@ -30,13 +30,13 @@ type call struct {
 
 func (c *call) hasReturned() bool { return c.returned.Load() }
 
-// describe names the records for an error.
-func (c *call) describe(record *raw.Type) string {
-	first := operator.Describe(record.Value(c.records.Data))
+// wrap returns an error of the call that names its records.
+func (c *call) wrap(record *raw.Type, err error) error {
+	first := operator.Quote(record.Value(c.records.Data))
 	if c.records.Len == 1 {
-		return "record " + first
+		return operator.Errorf("record %s: %w", first, err)
 	}
-	return fmt.Sprintf("%d records from %s on", c.records.Len, first)
+	return operator.Errorf("%d records from %s on: %w", c.records.Len, first, err)
 }
 
 // workers make the calls of a subtask. There are as many as calls have been open at a time.
@@ -129,8 +129,8 @@ func (w *workers) run(ctx context.Context, c *call) {
 	case ctx.Err() != nil:
 		c.err = operator.ErrStopped
 	case err == nil && c.results.Len != c.records.Len:
-		c.err = operator.Permanent(fmt.Errorf("%s: the function has returned %d results; return one for each record, "+
-			"in the same order", c.describe(w.cfg.In.Value), c.results.Len))
+		c.err = operator.Permanent(c.wrap(w.cfg.In.Value, fmt.Errorf(
+			"the function has returned %d results; return one for each record, in the same order", c.results.Len)))
 	default:
 		c.err, c.isFatal = err, false
 	}

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"fmt"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
@@ -211,7 +210,7 @@ func (r *regroup[K, G, V, A, R]) updateGroup(x *grouped[A, R], u *table.Update[K
 
 // emptyGroupError returns the error for a row that leaves a group without rows.
 func emptyGroupError[K, G comparable, V any](g G, u table.Update[K, V]) error {
-	return fmt.Errorf("%v of row %s: its group %s is empty; the function that returns the groups "+
+	return operator.Errorf("%v of row %s: its group %s is empty; the function that returns the groups "+
 		"must depend only on its arguments, and must not have changed since the state was stored",
-		u.Kind, operator.Describe(u.Before), operator.Describe(g))
+		u.Kind, operator.Quote(u.Before), operator.Quote(g))
 }

@@ -1,7 +1,6 @@
 package window
 
 import (
-	"fmt"
 	"iter"
 	"time"
 
@@ -141,8 +140,8 @@ func (s layout) expired(end, watermark operator.Timestamp) bool {
 
 // noTimeError returns the error for a record without event time.
 func (s layout) noTimeError(record any) error {
-	return fmt.Errorf("assign %v window: record %s has no event time; read the source with "+
-		"dataflow.EventTime", s, operator.Describe(record))
+	return operator.Errorf("assign %v window: record %s has no event time; read the source with "+
+		"dataflow.EventTime", s, operator.Quote(record))
 }
 
 // lacksTime reports whether a record with event time t cannot be assigned because it has none.

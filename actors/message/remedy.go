@@ -1,0 +1,69 @@
+package message
+
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+
+	"github.com/flyball-stream/flyball/dataflow/state"
+)
+
+// Remedy returns what the user can do about the failure, or "".
+func (e *TaskError) Remedy() string {
+	if remote, ok := errors.AsType[*remoteError](e.Err); ok {
+		return remote.failure.Remedy
+	}
+	if _, ok := errors.AsType[*state.ReadError](e.Err); ok {
+		return spillRemedy
+	}
+	var path *fs.PathError
+	var number syscall.Errno
+	if errors.As(e.Err, &path) || errors.As(e.Err, &number) {
+		return remedies[e.Kind].system
+	}
+	return remedies[e.Kind].record
+}
+
+// remedies has the remedies for each kind of failure: one for errors of the operating system, such as a missing file,
+// and one for all other errors, which are mostly about records.
+var remedies = map[Kind]struct{ system, record string }{
+	User: {
+		"The step cannot use a file or service that it needs. Check that it exists and is " +
+			"accessible, then rerun.",
+		"The step failed. Fix it and rerun; with -state the flow resumes from its last " +
+			"checkpoint. If bad records are the cause, dataflow.TryMap can send them to a stream.",
+	},
+	Source: {
+		"The source cannot be read. Check that it exists and is readable, then rerun. " +
+			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
+		"The input cannot be read as the flow expects. Fix the input or the flow and rerun.",
+	},
+	Input: {inputRemedy, inputRemedy},
+	Sink: {
+		"The sink cannot be written. Check that it exists and has free space, then rerun. " +
+			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
+		"The sink does not accept the output. Remove the cause, in the flow or in the place that it writes to, " +
+			"and rerun; with -state the flow resumes from its last checkpoint.",
+	},
+	State: {
+		"The state directory cannot be used. Check that it exists, is writable and has free " +
+			"space and inodes, then rerun.",
+		"State cannot be saved or restored. The command checkpoints list -state DIR shows the " +
+			"checkpoints; -from ID starts from an earlier one.",
+	},
+	Unavailable: {serviceRemedy, serviceRemedy},
+	Internal:    {bugRemedy, bugRemedy},
+}
+
+const (
+	inputRemedy = "Part of the input is not a record. Fix the input or the flow and rerun. " +
+		"dataflow.OnError can drop bad records or send them to a stream."
+
+	serviceRemedy = "A service that the flow reads or writes does not answer. Check its address and whether it runs, " +
+		"then rerun. A flow that has a checkpoint waits for it instead."
+
+	spillRemedy = "State that was evicted to the disk cannot be read back. Checkpoints do not depend on it. " +
+		"Check the disk, or choose another one (-spill-dir), then rerun."
+
+	bugRemedy = "This is a bug in Flyball, not in the flow. The last checkpoint is intact. Please report it."
+)
