@@ -29,29 +29,3 @@ func (b *Bucket) Trouble() string {
 	return fmt.Sprintf("output waits for the bucket %s (%v so far): %s", b.Address, b.Waiting.Round(time.Second),
 		b.Failure)
 }
-
-// explainBucket explains checkpoints by the bucket. It returns nil if that is not what they wait for.
-func (c *Checkpoints) explainBucket() *Hop {
-	const mend = "whatever lets the store answer; the flow then goes on by itself"
-	const faster = "a faster or nearer store, checkpoints less often (-interval), or uploads in the background " +
-		"(-copies-lag)"
-	b, h := &c.Bucket, &Hop{Task: -1}
-	switch {
-	case b.Failure != "" && b.Waiting >= minExplainedWait:
-		h.explain(CauseOutside, mend, "output has waited for the bucket %s for %v: %s",
-			b.Address, b.Waiting.Round(time.Second), b.Failure)
-	case b.Failure != "" && b.Behind > 0:
-		h.explain(CauseOutside, mend, "the bucket %s is %v behind, and output will wait at -copies-lag: %s",
-			b.Address, b.Behind.Round(time.Second), b.Failure)
-	case b.Waiting >= max(minExplainedWait, c.Interval):
-		h.explain(CauseDisk, faster, "checkpoint %d has been uploading to the bucket %s for %v",
-			c.InProgress, b.Address, b.Waiting.Round(time.Second))
-	case c.Interval > 0 && 4*b.Waited >= c.Interval && 2*b.Waited >= c.Last.Duration:
-		h.explain(CauseDisk, faster, "checkpoint %d took %v of an interval of %v, %s of it for the bucket %s",
-			c.Last.ID, c.Last.Duration.Round(time.Millisecond), c.Interval.Round(time.Millisecond),
-			percent(Share(int64(b.Waited), int64(c.Last.Duration))), b.Address)
-	default:
-		return nil
-	}
-	return h
-}

@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"fmt"
 	"time"
 )
 
@@ -19,24 +18,4 @@ type Calling struct {
 func (l *Lately) waitsForService() bool {
 	waited := l.Calling.Waited
 	return waited > notable && waited >= max(l.Working+l.Saving, l.Blocked, l.Dry())
-}
-
-// explainCalling explains a task that waits for a service.
-func (s Job) explainCalling(h *Hop) {
-	l := &s.Tasks[h.Task].Lately
-	c := &l.Calling
-	h.Step = c.Step
-	text := fmt.Sprintf("waits %s of the time for the service that %s calls", percent(c.Waited), c.Step)
-	if c.Silent >= max(minExplainedWait, 4*c.Latency) {
-		h.explain(CauseCall, "a service that answers, or a shorter dataflow.Timeout",
-			"%s: no call has returned for %v", text, c.Silent.Round(time.Second))
-		return
-	}
-
-	h.explain(CauseCall, "a faster service or, if it takes more load, a higher dataflow.Concurrency, "+
-		"dataflow.CallBatch or more subtasks (-parallelism)",
-		"%s: a call takes %v, and up to %d are open at a time", text, roughly(c.Latency), c.Concurrency)
-	if p := &s.Process; p.May > 0 && p.Used >= busyProcess*float64(p.May) {
-		h.Why += "; this process also uses all its CPUs, so calls may wait for them"
-	}
 }

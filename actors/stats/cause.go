@@ -1,15 +1,5 @@
 package stats
 
-import (
-	"cmp"
-	"fmt"
-	"slices"
-	"strconv"
-	"strings"
-
-	"github.com/dustin/go-humanize"
-)
-
 const (
 	// mainShare is the share from which on an activity counts as the main part of another one.
 	mainShare = 0.5
@@ -28,34 +18,6 @@ const (
 	// this ratio on the readers work all the time.
 	busyReaders = 0.7
 )
-
-// describeWork returns how much a task works.
-func (s Job) describeWork(t *Task) string {
-	l := &t.Lately
-	text := fmt.Sprintf("works %s of the time", percent(l.Working))
-	work := l.Working * s.Measured.Seconds()
-	if l.Working > notable {
-		text += fmt.Sprintf(" and does %.0f records a second while it works", float64(l.Records)/work)
-	}
-	return text
-}
-
-// describeSteps returns how much a task works, for which step most, and whether it computes or waits meanwhile.
-func (s Job) describeSteps(t *Task) string {
-	l := &t.Lately
-	text := s.describeWork(t)
-	step, _ := t.busiestStep()
-	if len(l.Steps) > 1 && l.Working > 0 {
-		text += fmt.Sprintf(", %s of that in %s", percent(slices.Max(l.Steps)/l.Working), step)
-	}
-	if l.CPUs >= 0 && !computes(l.CPUs, l.Working) {
-		text += fmt.Sprintf("; it computes %s of the time and waits for the rest", percent(l.CPUs))
-	}
-	if cost, isSlow := t.slowCost(); isSlow {
-		text += fmt.Sprintf("; %s takes %v", step, cost)
-	}
-	return text
-}
 
 // busiestStep returns the step that takes most of the task's working time, and whether it is a sink.
 func (t *Task) busiestStep() (step string, sink bool) {
@@ -76,43 +38,6 @@ func (t *Task) busiest() (step int) {
 	return step
 }
 
-// explainBusy explains a task that works all the time, or half of the time while no CPU is idle.
-func (s Job) explainBusy(h *Hop) {
-	t := &s.Tasks[h.Task]
-	l := &t.Lately
-	subtasks, part := s.skew(h.Task)
-	switch {
-	case s.savingShare(t) > notable:
-		s.explainSaving(h)
-	case l.Spilling.Waited > notable:
-		s.explainSpilling(h)
-	case s.waitsForCollector(l):
-		s.explainCollector(h)
-	case s.lacksCPU(l.CPUs, l.Working):
-		s.explainCPU(h)
-	case s.explainUneven(h):
-	case subtasks > 1:
-		h.explain(CauseHotKey, "a finer key, or an aggregation before it; more subtasks would not",
-			"%s; it gets %s of the records of %d subtasks", s.describeSteps(t), percent(part), subtasks)
-	default:
-		h.explain(CauseService, "a cheaper step, or more subtasks (-parallelism)", "%s", s.describeSteps(t))
-		if _, sink := t.busiestStep(); sink {
-			h.Cause, h.Help = CauseSink, sinkRemedy(l)+", or more subtasks (-parallelism)"
-		}
-	}
-}
-
-// sinkRemedy returns the remedy for a sink that works all the time.
-func sinkRemedy(l *Lately) string {
-	switch {
-	case l.CPUs < 0:
-		return "a faster destination or a cheaper encoding"
-	case computes(l.CPUs, l.Working):
-		return "a cheaper encoding"
-	}
-	return "a faster destination"
-}
-
 // computes reports whether CPU time is the main part of some working time. It returns true if the CPU
 // time is unknown.
 func computes(cpu, worked float64) bool { return cpu < 0 || cpu >= mainShare*worked }
@@ -120,9 +45,11 @@ func computes(cpu, worked float64) bool { return cpu < 0 || cpu >= mainShare*wor
 // cpusBusy reports whether no CPU is idle. Process has the stats of the task's host.
 func (s Job) cpusBusy() bool {
 	p := &s.Process
-	return p.May > 0 && p.Used >= busyProcess*float64(p.May) || p.Machine >= busyMachine ||
+	return p.usesAllCPUs() || p.Machine >= busyMachine ||
 		p.Machine >= busyMachineWaiting && p.Waited >= notable
 }
+
+func (p *Process) usesAllCPUs() bool { return p.May > 0 && p.Used >= busyProcess*float64(p.May) }
 
 // However busy the CPUs are, work only waits if the ratio of its CPU time to its working time is below onlyWaits. It
 // mostly waits below mostlyWaits.
@@ -140,132 +67,6 @@ func (s Job) lacksCPU(cpu, worked float64) bool {
 		waited *= min(1, 2*cpu/s.Process.Used)
 	}
 	return cpu > onlyWaits*worked && computes(cpu+waited, worked)
-}
-
-// explainCPU names the processes that keep a task from getting a CPU.
-func (s Job) explainCPU(h *Hop) {
-	p := &s.Process
-	text := fmt.Sprintf("all CPUs are busy: this process uses %.1f of %d", p.Used, p.May)
-	if p.Waited > notable {
-		text += fmt.Sprintf(" and has work for %.1f more", p.Waited)
-	}
-	if p.Used < busyProcess*float64(p.May) {
-		text += fmt.Sprintf(", and the machine's are in use %s of the time", percent(p.Machine))
-	}
-	consumers := s.consumers(h.Host)
-	if largest := describeLargest(consumers); largest != "" {
-		text += "; of what this process uses, most is for " + largest
-	}
-
-	h.explain(CauseCPU, s.cpuRemedy(h, consumers), "%s; %s", s.describeWork(&s.Tasks[h.Task]), text)
-	if subtasks, part := s.skew(h.Task); subtasks > 1 {
-		h.Why += fmt.Sprintf("; it gets %s of the records of %d subtasks", percent(part), subtasks)
-	}
-}
-
-// cpuRemedy returns the remedy for a task that lacks CPUs.
-func (s Job) cpuRemedy(h *Hop, consumers []consumer) string {
-	p := &s.Process
-	if p.Used < busyProcess*float64(p.May) && p.Used < p.Machine*float64(p.MachineCPUs)/2 {
-		return "more or faster CPUs, or less work in other programs on the machine"
-	}
-	largest := strconv.Quote(h.Step)
-	if len(consumers) > 0 {
-		var all []int
-		for i := range consumers {
-			all = append(all, i)
-		}
-		largest = consumers[firstOfLargest(all, func(i int) float64 { return consumers[i].used })].work
-	}
-	return "more or faster CPUs, or less work in " + largest
-}
-
-// A consumer uses CPUs.
-type consumer struct {
-	name string  // a vertex, its readers, or the garbage collector
-	work string  // the work that could be reduced
-	used float64 // average number of CPUs
-}
-
-// consumers returns the consumers of a host's CPUs, in the order of tasks.
-func (s Job) consumers(host string) []consumer {
-	var all []consumer
-	add := func(name, work string, used float64) {
-		i := slices.IndexFunc(all, func(c consumer) bool { return c.name == name })
-		switch {
-		case i >= 0:
-			all[i].used += max(0, used)
-		case used > 0:
-			all = append(all, consumer{name, work, used})
-		}
-	}
-
-	for _, t := range s.Tasks {
-		if t.Host != host {
-			continue
-		}
-		step, _ := t.busiestStep()
-		add(t.Vertex, strconv.Quote(step), t.Lately.CPUs)
-		if t.Source {
-			add("the readers of "+t.Vertex, fmt.Sprintf("the readers of %q", t.Vertex), t.Lately.Readers)
-		}
-	}
-	add("the garbage collector", "the garbage collector (more memory, -memory or GOGC, or fewer allocations)",
-		s.Process.Collector*s.Process.Used)
-	return all
-}
-
-// describeLargest names up to three of the largest consumers.
-func describeLargest(consumers []consumer) string {
-	consumers = slices.Clone(consumers)
-	slices.SortStableFunc(consumers, func(a, b consumer) int { return cmp.Compare(b.used, a.used) })
-	var names []string
-	for _, c := range consumers[:min(3, len(consumers))] {
-		if c.used >= 0.05 {
-			names = append(names, fmt.Sprintf("%s (%.2f)", c.name, c.used))
-		}
-	}
-	return strings.Join(names, ", ")
-}
-
-// explainReaders explains a source that waits only for its readers.
-func (s Job) explainReaders(h *Hop) {
-	t := &s.Tasks[h.Task]
-	l := &t.Lately
-	waited := l.Dry()
-	text := fmt.Sprintf("reads %.0f records a second and waits for its readers %s of the time",
-		float64(l.Records)/s.Measured.Seconds(), percent(waited))
-	if l.Readers >= 0 {
-		text += fmt.Sprintf(", which use %.2f CPUs", l.Readers)
-	}
-
-	readersBusy := l.Readers >= busyReaders*waited
-	switch {
-	case readersBusy && s.collectsMuch():
-		s.explainCollector(h)
-	case s.lacksCPU(l.Readers, waited):
-		s.explainCPU(h)
-	case readersBusy || l.Readers >= notable:
-		h.explain(CauseReader, "a cheaper parse, or more splits at a time: more files or file.Splits, and -parallelism",
-			"%s: %s", text, s.describeReaders(l, waited))
-		h.KeepsUp = l.Readers+s.Process.Waited < busyReaders*waited
-	case l.Readers < 0:
-		h.explain(CauseInput, "nothing if its input brings no more; otherwise a cheaper parse, or more splits",
-			"%s", text)
-	default:
-		h.explain(CauseInput, "", "%s: %sthe source brings no more", text, allIsWell)
-	}
-}
-
-// describeReaders describes the work of readers while their source waits for them.
-func (s Job) describeReaders(l *Lately, waited float64) string {
-	switch {
-	case l.Readers >= busyReaders*waited:
-		return "they work all the time"
-	case l.Readers+s.Process.Waited >= busyReaders*waited:
-		return "they work all the time, or wait for a CPU"
-	}
-	return "they work, and wait for more to read in between"
 }
 
 // collectsMuch reports whether garbage collection takes a notable part of the CPU time, and the process uses
@@ -286,17 +87,10 @@ func (s Job) waitsForCollector(l *Lately) bool {
 	return s.collectsMuch() && computes(l.CPUs+s.Process.Collector*s.Process.Used, l.Working)
 }
 
-// explainCollector explains a task by garbage collection.
-func (s Job) explainCollector(h *Hop) {
-	h.explain(CauseCollector, "more memory (-memory, or GOGC), or fewer and smaller allocations in user code",
-		"%s; garbage collection takes %s of the CPU time of the process",
-		s.describeSteps(&s.Tasks[h.Task]), percent(s.Process.Collector))
-}
-
 // skew reports whether a task gets far more records than the other subtasks of its vertex, while they have time to
 // spare. If so, it returns the number of subtasks and the task's share of their records. Otherwise it returns 1 and
 // 1.
-func (s Job) skew(task int) (subtasks int, part float64) {
+func (s Job) skew(task int) (subtasks int64, part float64) {
 	t := &s.Tasks[task]
 	var records int64
 	var work float64
@@ -328,13 +122,4 @@ func (s Job) savingShare(t *Task) float64 {
 		return Share(int64(g.Last.Capture+g.Last.Encode), int64(s.Checkpoints.Interval))
 	}
 	return t.Lately.Saving
-}
-
-// explainSaving explains a task that spends much of its time saving state.
-func (s Job) explainSaving(h *Hop) {
-	t := &s.Tasks[h.Task]
-	g := &t.Governed
-	h.explain(CauseCheckpoint, "checkpoints less often (-interval), less state, or more subtasks (-parallelism)",
-		"saves state %s of the time, %s changed of %s; %s", percent(s.savingShare(t)), humanize.IBytes(uint64(g.Dirty)),
-		humanize.IBytes(uint64(g.State)), s.describeWork(t))
 }

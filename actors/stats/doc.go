@@ -1,17 +1,21 @@
-// Package stats describes the status of a job and finds its bottlenecks.
+// Package stats describes the status of a job, and judges it.
 //
 //   - A [Job] is a snapshot of a job: its phase, its checkpoints, and a [Task] with counters for each subtask.
 //   - [Lately] tells how a task spent the last seconds, and [Process] how much of the machine the process used.
-//   - An [Answer] names the bottlenecks. For each source it has a [WaitPath]: the source, the task for which it waits,
-//     and so on to the bottleneck. It also explains slow checkpoints. Each [Hop] has a [Cause], the measurement and a
-//     remedy.
+//   - [Job.Judge] returns a [Verdict] and ranked findings. A [Finding] has a [Kind], a step and numbers.
+//   - [Job.Words] and [Job.Sentence] put these into words. [Job.Why] does that for each source: its [WaitPath] has the
+//     source, the task for which it waits, and so on to the bottleneck.
 //
-// To print the explanation:
+// To print the judgment:
 //
 //	s := job.Stats()
-//	for _, path := range s.Why().Paths {
-//		fmt.Print(path)
+//	j := s.Judge(stats.Record{})
+//	fmt.Println(s.Sentence("shop", j))
+//	for _, f := range j.Findings {
+//		fmt.Println(s.Words(f).Evidence)
 //	}
+//
+// A new finding needs a kind in finding.go, a rule in judge.go or a case in bottleneck.go, and a row in wording.go.
 //
 // The package is pure: it neither measures nor changes anything. Equal jobs get equal answers, and among tasks that are
 // similarly busy it always names the same one.

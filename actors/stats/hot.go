@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/flyball-stream/flyball/governor/workload"
 )
 
 // A Hotspot is a key, a tile or a partition that has a large share of a vertex's work.
@@ -52,7 +50,7 @@ func (s Job) hotKeys(vertex string) (all []Hotspot) {
 		for _, k := range t.Workload.HotKeys {
 			h := Hotspot{Task: i, Vertex: vertex, What: DescribeKey(k, s.Balance.Steps[vertex].Grid)}
 			h.Share = k.Share * float64(t.Workload.Rate) / rate
-			h.Text = fmt.Sprintf("%s has %s of the records of %s, in %s", h.What, percent(h.Share), vertex, t.name())
+			h.Text = fmt.Sprintf("%s has %s of the records of %s, in %s", h.What, Percent(h.Share), vertex, t.name())
 			if h.Share >= hotShare {
 				all = append(all, h)
 			}
@@ -78,52 +76,6 @@ func (s Job) hottestPartition(vertex string) []Hotspot {
 	if partitions < 2 || h.Share == 0 {
 		return nil
 	}
-	h.Text = fmt.Sprintf("%s has %s of the work of %s, in %s", h.What, percent(h.Share), vertex, s.Tasks[h.Task].name())
+	h.Text = fmt.Sprintf("%s has %s of the work of %s, in %s", h.What, Percent(h.Share), vertex, s.Tasks[h.Task].name())
 	return []Hotspot{h}
-}
-
-// explainUneven explains a busy task by its workload, if other subtasks have time to spare. It reports whether it has.
-func (s Job) explainUneven(h *Hop) bool {
-	t := &s.Tasks[h.Task]
-	tasks, load, _ := s.subtasks(t.Vertex)
-	if len(tasks) < 2 || !slices.Contains(tasks, h.Task) {
-		return false
-	}
-	// This uses the same margin as skew, which is wider than the tolerance of a balance.
-	others := (load - float64(t.Workload.Load)) / float64(len(tasks)-1)
-	if others >= spare*float64(t.Workload.Load) {
-		return false
-	}
-
-	step := s.Balance.Steps[t.Vertex]
-	for _, k := range s.hotKeys(t.Vertex) {
-		if k.Task == h.Task && k.Share*float64(len(tasks)) > 1+workload.Tolerance {
-			h.explain(CauseHotKey, step.hotKeyRemedy(), "%s; %s has %s of the records of %d subtasks",
-				s.describeSteps(t), k.What, percent(k.Share), len(tasks))
-			return true
-		}
-	}
-
-	help := "moving key groups to the other subtasks: the command balance, or -balance on"
-	if s.Balance.Continuous {
-		help = "nothing if the load has just shifted, because the job balances itself; otherwise more key groups"
-	}
-	h.explain(CauseUneven, help, "%s; it has %s of the work of %d subtasks", s.describeSteps(t),
-		percent(float64(t.Workload.Load)/load), len(tasks))
-	return true
-}
-
-// hotKeyRemedy returns the remedy for a key or tile that is too much for one subtask.
-func (k KeyedStep) hotKeyRemedy() string {
-	const futile = "; neither moves of key groups nor more subtasks can help, because one subtask has all of "
-	switch {
-	case k.Grid != nil:
-		return "smaller tiles: more key groups (WithKeyGroups), or a smaller box for the space" + futile + "a tile"
-	case k.HotKeys.Split:
-		return fmt.Sprintf("a finer key, because step %q splits hot keys already", k.Name) + futile + "a key"
-	case k.HotKeys.Possible:
-		return fmt.Sprintf("the option dataflow.SplitHotKeys for step %q", k.Name) + futile + "a key"
-	}
-	return "a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: " +
-		k.HotKeys.Reason() + ")" + futile + "a key"
 }

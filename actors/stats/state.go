@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/dustin/go-humanize"
 )
 
 // State describes one state of a step: where its entries are, and how it has used the disk.
@@ -128,25 +126,6 @@ func SpillingSince(from, to []State, window time.Duration) (s Spilling) {
 	return s
 }
 
-// evictionsPerMiss is the ratio from which on a task counts as one that only writes.
-const evictionsPerMiss = 100
-
-// explainSpilling explains a task that spends much of its time on the spill file.
-func (s Job) explainSpilling(h *Hop) {
-	t := &s.Tasks[h.Task]
-	l := &t.Lately
-	misses := float64(l.Spilling.Misses) / float64(max(1, l.Records))
-	help := "more memory (-memory), a faster disk (-spill-dir), or more subtasks (-parallelism), which read at the " +
-		"same time"
-	if l.Spilling.Misses*evictionsPerMiss < l.Spilling.Evictions { // it writes, and more memory would only delay that
-		help = "a faster disk (-spill-dir), or less state"
-	}
-	h.Step = l.Spilling.Step
-	h.explain(CauseSpill, help, "waits %s of the time for the disk, mostly for state %q of %s; it has %s on disk and "+
-		"%s in memory, and misses %.2f entries a record", percent(l.Spilling.Waited), l.Spilling.State, h.Step,
-		bytes(t.DiskBytes()), bytes(t.StateBytes), misses)
-}
-
 // DiskBytes returns the bytes that the task has in the spill file.
 func (t *Task) DiskBytes() (sum int64) {
 	for i := range t.States {
@@ -169,14 +148,12 @@ func (s Job) DescribeState() (lines []string) {
 func (s *StepState) describe() (lines []string) {
 	for _, st := range s.States {
 		lines = append(lines, fmt.Sprintf("%q of %s: %s in memory, index %s, %s on disk, %.2f misses a record, "+
-			"waited %v for the disk", st.Name, s.Step, bytes(st.Memory), bytes(st.Index), bytes(st.Disk),
+			"waited %v for the disk", st.Name, s.Step, Bytes(st.Memory), Bytes(st.Index), Bytes(st.Disk),
 			float64(st.Misses)/float64(max(1, s.Records)), st.Waited.Round(time.Millisecond)))
 	}
 	if s.Derived > 0 {
 		lines = append(lines, fmt.Sprintf("%s derives %s from its state, which stays in memory", s.Step,
-			bytes(s.Derived)))
+			Bytes(s.Derived)))
 	}
 	return lines
 }
-
-func bytes(n int64) string { return humanize.IBytes(uint64(n)) }

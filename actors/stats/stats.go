@@ -129,6 +129,15 @@ type Task struct {
 	Preloading, AwaitsPreload bool
 }
 
+// name returns the name of the task for users, for example "count[1] on b".
+func (t *Task) name() string {
+	name := fmt.Sprintf("%s[%d]", t.Vertex, t.Subtask)
+	if t.Host != "" {
+		name += " on " + t.Host
+	}
+	return name
+}
+
 // Add adds the counts of an earlier task.
 func (t *Task) Add(before *Task) {
 	t.RecordsIn += before.RecordsIn

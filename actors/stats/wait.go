@@ -3,7 +3,6 @@ package stats
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -16,9 +15,6 @@ type Wait struct {
 	Since  time.Time
 	Lasted time.Duration // until the stats were taken
 }
-
-// WaitRemedy is the remedy for a [Wait].
-const WaitRemedy = "whatever ends this wait; the flow then goes on by itself"
 
 // String describes the wait, without its step.
 func (w Wait) String() string {
@@ -50,18 +46,4 @@ func (s *Job) LongestWait() string {
 		}
 	}
 	return ""
-}
-
-// explainOutsideWait explains a task by a wait for something outside the flow. It returns false if there is none.
-func (s *Job) explainOutsideWait(h *Hop) bool {
-	t := &s.Tasks[h.Task]
-	for _, w := range s.Waits {
-		if w.Lasted >= minExplainedWait && w.Host == t.Host && slices.Contains(t.Steps, w.Step) {
-			h.Step = w.Step
-			h.explain(CauseOutside, WaitRemedy, "%v", w)
-			h.KeepsUp = w.Normal
-			return true
-		}
-	}
-	return false
 }

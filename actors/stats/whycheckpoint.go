@@ -1,118 +1,82 @@
 package stats
 
 import (
-	"fmt"
 	"slices"
-	"strings"
-	"time"
-
-	"github.com/dustin/go-humanize"
 )
 
-// explainCheckpoints explains why checkpoints are slow. It returns nil if they are not, or if no disk, bucket or
-// sink is the reason.
-func (s Job) explainCheckpoints() *Hop {
+// limitOfCheckpoints returns why checkpoints are slow, and sets the place and the measurements of the finding. It
+// returns 0 if they are not, or if no disk, bucket or sink is the reason.
+func (s Job) limitOfCheckpoints(f *Finding) Kind {
 	c := &s.Checkpoints
-	if h := c.explainBucket(); h != nil {
-		return h
-	}
-	last, disk := &c.Last, &c.Last.Disk
+	b, last := &c.Bucket, &c.Last
 	_, waiting := s.outsideWaitAmong(c.Missing)
 	switch {
+	case b.Failure != "" && b.Waiting >= minExplainedWait:
+		return BucketAway
+	case b.Failure != "" && b.Behind > 0:
+		return BucketBehind
+	case b.Waiting >= max(minExplainedWait, c.Interval):
+		return PendingUpload
 	case c.Interval <= 0:
-		return nil
+		return 0
+	case 4*b.Waited >= c.Interval && 2*b.Waited >= last.Duration:
+		f.Share = Share(int64(b.Waited), int64(last.Duration))
+		return SlowUpload
 	case c.InProgress != 0 && c.InProgress == last.ID && waiting >= 0: // its commit waits for a service
-		return s.explainPending()
+		return s.limitOfPending(f)
 	case c.InProgress != 0 && c.Pending > 2*max(c.Interval, last.Duration+c.Commit.Took):
-		return s.explainPending()
-	case c.Commit.Took >= disk.Took && 4*c.Commit.Took >= c.Interval:
-		return s.explainCommit()
-	case last.ID == 0 || 4*last.Duration < c.Interval || 2*disk.Took < last.Duration:
-		return nil
+		return s.limitOfPending(f)
+	case c.Commit.Took >= last.Disk.Took && 4*c.Commit.Took >= c.Interval:
+		s.locate(f, c.Commit)
+		return SlowCommit
+	case last.ID == 0 || 4*last.Duration < c.Interval || 2*last.Disk.Took < last.Duration:
+		return 0
 	}
-
-	h := s.hopOf(disk)
-	part, help := "its list of parts", "a faster disk"
-	switch {
-	case disk.Step != "":
-		part = fmt.Sprintf("the output of %s in %s[%d]", disk.Step, disk.Vertex, disk.Subtask)
-		help = "a faster disk or other destination"
-	case disk.Vertex != "":
-		part = fmt.Sprintf("the state of %s[%d]", disk.Vertex, disk.Subtask)
-	}
-	h.explain(CauseDisk, help+", or checkpoints less often (-interval)",
-		"checkpoint %d took %v of an interval of %v, %s of it to write %s to disk; %s of state in all",
-		last.ID, last.Duration.Round(time.Millisecond), c.Interval.Round(time.Millisecond),
-		percent(Share(int64(disk.Took), int64(last.Duration))), part, humanize.IBytes(uint64(last.Bytes)))
-	return h
+	s.locate(f, last.Disk)
+	f.Share = Share(int64(last.Disk.Took), int64(last.Duration))
+	return SlowDisk
 }
 
-// hopOf returns a hop for the task of a part.
-func (s Job) hopOf(p *PartTime) *Hop {
-	task := slices.IndexFunc(s.Tasks, func(t Task) bool {
-		return t.Vertex == p.Vertex && t.Subtask == p.Subtask
-	})
-	return &Hop{Task: task, Vertex: p.Vertex, Subtask: p.Subtask, Step: p.Step}
+// locate sets the step and the task of a finding to those of a part.
+func (s Job) locate(f *Finding, p PartTime) {
+	f.Step, f.Vertex, f.Subtask = p.Step, p.Vertex, p.Subtask
+	f.Task = slices.IndexFunc(s.Tasks, func(t Task) bool { return t.Vertex == p.Vertex && t.Subtask == p.Subtask })
 }
 
-// explainCommit names the sink that takes long to commit, which delays the next checkpoint.
-func (s Job) explainCommit() *Hop {
+// limitOfPending is limitOfCheckpoints for a checkpoint that takes much longer than others.
+func (s Job) limitOfPending(f *Finding) Kind {
 	c := &s.Checkpoints
-	h := s.hopOf(&c.Commit)
-	h.explain(CauseSink, "a faster destination, or checkpoints less often (-interval)",
-		"%s in %s[%d] takes %v of an interval of %v between checkpoints to commit its output",
-		h.Step, h.Vertex, h.Subtask, c.Commit.Took.Round(time.Millisecond), c.Interval.Round(time.Millisecond))
-	return h
-}
-
-// explainPending names the task or disk for which a checkpoint waits that takes much longer than others.
-func (s Job) explainPending() *Hop {
-	c := &s.Checkpoints
-	h := &Hop{Task: -1}
-	waitsFor := func(cause Cause, help, format string, args ...any) *Hop {
-		h.explain(cause, help, "checkpoint %d has been under way for %v: it waits for %s",
-			c.InProgress, c.Pending.Round(time.Second), fmt.Sprintf(format, args...))
-		return h
-	}
-
-	const diskRemedy = "a disk that responds, or a faster one"
 	if len(c.Missing) == 0 {
-		return waitsFor(CauseDisk, diskRemedy, "its list of parts to be written to disk")
+		return PendingManifest
 	}
 	if w, task := s.outsideWaitAmong(c.Missing); task >= 0 {
-		h.Task, h.Vertex, h.Subtask, h.Step = task, s.Tasks[task].Vertex, s.Tasks[task].Subtask, w.Step
-		return waitsFor(CauseOutside, "whatever ends this wait; the flow then goes on by itself",
-			"%s, which waits for %s", w.Step, w.For)
+		f.Task, f.Vertex, f.Subtask = task, s.Tasks[task].Vertex, s.Tasks[task].Subtask
+		f.Step, f.Wait = w.Step, w
+		return PendingOutage
 	}
-	h.Task = firstOfLargest(c.Missing, s.suspicion)
-	if s.Tasks[h.Task].PendingCall.Call == "" { // a task that waits for credit cannot send its barrier
-		path := s.tasksWaitedFor(h.Task)
-		h.Task = path[len(path)-1]
+	f.Task = firstOfLargest(c.Missing, s.suspicion)
+	if s.Tasks[f.Task].PendingCall.Call == "" { // a task that waits for credit cannot send its barrier
+		path := s.tasksWaitedFor(f.Task)
+		f.Task = path[len(path)-1]
 	}
 
-	t := s.withUnsent(h.Task)
-	h.Vertex, h.Subtask, h.Step = t.Vertex, t.Subtask, t.PendingCall.Step
-	work, _ := t.work()
-	switch {
-	case h.Step != "":
-		return waitsFor(CauseSink, "a destination that responds, or a faster one",
-			"the %s of %s in %s", t.PendingCall.Call, h.Step, t.name())
+	t := s.withUnsent(f.Task)
+	f.Vertex, f.Subtask, f.Step = t.Vertex, t.Subtask, t.PendingCall.Step
+	switch work, _ := t.work(); {
+	case f.Step != "":
+		return PendingSink
 	case t.PendingCall.Call != "":
-		return waitsFor(CauseDisk, diskRemedy, "the state of %s to be written to disk", t.name())
+		return PendingDisk
 	case c.InProgress == c.Last.ID: // it is durable, and the leader commits for all subtasks
-		return waitsFor(CauseSink, "a destination that responds, or a faster one",
-			"the commit of the output of %s", s.listTasks(c.Missing))
+		return PendingCommit
 	case work > c.Interval:
-		h.Step = t.Steps[t.Backlog.Step]
-		return waitsFor(CauseCheckpoint, fmt.Sprintf("whatever lets %q return sooner", h.Step),
-			"%s: %s", t.name(), t.describeBacklog())
+		f.Step = t.Steps[t.Backlog.Step]
+		return PendingBacklog
 	case t.Lately.Working >= fullTime:
-		h.Step, _ = t.busiestStep()
-		return waitsFor(CauseCheckpoint, fmt.Sprintf("whatever lets %q return sooner", h.Step),
-			"%s, which %s", t.name(), s.describeSteps(t))
+		f.Step, _ = t.busiestStep()
+		return PendingStep
 	}
-	return waitsFor(CauseCheckpoint, "a look at the disk and at the steps of these tasks",
-		"%s", s.listTasks(c.Missing))
+	return PendingTasks
 }
 
 // outsideWaitAmong returns the longest wait of a step of the tasks that indicates a problem, and its task, or -1. The
@@ -140,16 +104,4 @@ func (s Job) suspicion(task int) float64 {
 		return 1
 	}
 	return 0
-}
-
-// listTasks returns the names of up to three tasks, and the number of further ones.
-func (s Job) listTasks(tasks []int) string {
-	var names []string
-	for _, i := range tasks[:min(3, len(tasks))] {
-		names = append(names, s.Tasks[i].name())
-	}
-	if more := len(tasks) - len(names); more > 0 {
-		names = append(names, fmt.Sprintf("%d more", more))
-	}
-	return strings.Join(names, ", ")
 }

@@ -1,6 +1,6 @@
-// Package overview judges a job by its status: whether it is well, and why not.
+// Package overview shows a job by its status: whether it is well, why not, and its figures.
 //
-// [Of] returns a verdict, ranked findings with one cause and one remedy each, and the main figures. The commands why
+// [Of] returns the verdict and the findings of [stats.Job.Judge] in words, and the main figures. The commands why
 // and top, the console and the history all show its result, so they never disagree. [Vertex], [Subtasks] and [Splits]
 // have the details of one step, [Cluster] sums up all jobs, and [Text] is for terminals.
 //

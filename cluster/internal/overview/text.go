@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -86,7 +87,7 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 	}
 	if t.MemoryBytes > 0 {
 		rows.row("memory", fmt.Sprintf("%s of %s, state %s", report.Bytes(t.MemoryBytes),
-			report.Bytes(t.MemoryBoundBytes), stateSize(t.StateBytes, t.SpilledBytes)))
+			report.Bytes(t.MemoryBoundBytes), report.StateSize(t.StateBytes, t.SpilledBytes)))
 	}
 }
 
@@ -103,7 +104,8 @@ func writeVertices(b *strings.Builder, vertices []*nodev1.VertexFigures, path []
 			remark = "ended"
 		}
 		rows.row(v.Name, fmt.Sprint(v.Parallelism), perSecond(v.InPerSecond), perSecond(v.OutPerSecond),
-			percent(v.Busy), percent(v.Blocked), strings.TrimSpace(stateSize(v.StateBytes, v.SpilledBytes)+"  "+remark))
+			stats.Percent(v.Busy), stats.Percent(v.Blocked),
+			strings.TrimSpace(report.StateSize(v.StateBytes, v.SpilledBytes)+"  "+remark))
 	}
 }
 
@@ -145,21 +147,12 @@ func lagOf(t *nodev1.Tiles) string {
 	return strings.Join(parts, ", ")
 }
 
-func stateSize(memory, disk int64) string {
-	if disk == 0 {
-		return report.Bytes(memory)
-	}
-	return report.Bytes(memory) + " and " + report.Bytes(disk) + " on disk"
-}
-
 func perSecond(rate float64) string {
 	if rate < 10 {
 		return report.Number(math.Round(10*rate) / 10)
 	}
 	return report.Number(math.Round(rate))
 }
-
-func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
 
 func duration(seconds float64) string {
 	const longest = 9e9 // a Duration has no more

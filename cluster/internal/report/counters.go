@@ -13,13 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 )
 
-// leftOutCounters are the counters of input that contributes to no result. The line of progress shows them, and the
-// summary has them first.
-var leftOutCounters = []string{
-	"late", "dropped", "refused", "expired", "invalid", "outside", "tied", "timers dropped", "deleted_partitions",
-	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated",
-}
-
 // maxOtherCounters limits the length of a summary, because a flow may make up any number of names.
 const maxOtherCounters = 20
 
@@ -34,10 +27,10 @@ func counterTotals(s stats.Job) map[string]int64 {
 	return totals
 }
 
-// leftOut returns the leftOutCounters that are not 0, with their values.
+// leftOut returns the [stats.LeftOutCounters] that are not 0, with their values.
 func leftOut(s stats.Job) (counts []string) {
 	totals := counterTotals(s)
-	for _, name := range leftOutCounters {
+	for _, name := range stats.LeftOutCounters {
 		if n, ok := totals[name]; ok {
 			counts = append(counts, name+" "+humanize.Comma(n))
 		}
@@ -50,7 +43,7 @@ func leftOut(s stats.Job) (counts []string) {
 func otherCounters(s stats.Job) (counts []string) {
 	totals := counterTotals(s)
 	for _, name := range slices.Sorted(maps.Keys(totals)) {
-		if !slices.Contains(leftOutCounters, name) {
+		if !slices.Contains(stats.LeftOutCounters, name) {
 			counts = append(counts, printable(name)+" "+humanize.Comma(totals[name]))
 		}
 	}
@@ -69,4 +62,4 @@ func printable(name string) string {
 }
 
 // IsLeftOut reports whether a counter is one of input that contributes to no result.
-func IsLeftOut(counter string) bool { return slices.Contains(leftOutCounters, counter) }
+func IsLeftOut(counter string) bool { return slices.Contains(stats.LeftOutCounters, counter) }

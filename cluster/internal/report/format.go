@@ -3,29 +3,19 @@ package report
 import (
 	"fmt"
 	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// Number formats n. From a thousand on it has three digits and a unit: 12.3k, 4.56M.
-func Number[N int64 | float64](n N) string {
-	if -1000 < n && n < 1000 {
-		return strconv.FormatFloat(float64(n), 'g', 5, 64)
-	}
-
-	// Round first: 999,600 is 1M and not 1000k.
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(float64(n), 'g', 3, 64), 64)
-	return strings.ReplaceAll(humanize.SI(rounded, ""), " ", "")
-}
+// Number is [stats.Number] for counts, too.
+func Number[N int64 | float64](n N) string { return stats.Number(float64(n)) }
 
 // Bytes formats a size in bytes with a unit: 3.0 MiB. Negative sizes are shown as 0.
-func Bytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
+func Bytes(n int64) string { return stats.Bytes(n) }
 
 // Count formats n with its noun: 1 task, 2 tasks.
 func Count[N int | int64](n N, noun string) string { return english.Plural(int(n), noun, "") }

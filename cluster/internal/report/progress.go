@@ -44,7 +44,7 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 		phase = "downloaded " + Bytes(b.Downloaded)
 	}
 	if total.Entries > 0 {
-		state = "state " + Number(total.Entries) + " in " + stateSize(total)
+		state = "state " + Number(total.Entries) + " in " + StateSize(total.StateBytes, total.DiskBytes)
 	}
 	return []string{
 		phase, Duration(now.Sub(p.began)), Number(total.Read) + " records", Number(int64(p.rate)) + "/s",
@@ -53,12 +53,12 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 	}
 }
 
-// stateSize returns the size of the keyed state in memory and, if it has any there, on disk.
-func stateSize(t stats.Total) string {
-	if t.DiskBytes == 0 {
-		return Bytes(t.StateBytes)
+// StateSize formats the size of keyed state in memory and, if it has any there, on disk.
+func StateSize(memory, disk int64) string {
+	if disk == 0 {
+		return Bytes(memory)
 	}
-	return Bytes(t.StateBytes) + " and " + Bytes(t.DiskBytes) + " on disk"
+	return Bytes(memory) + " and " + Bytes(disk) + " on disk"
 }
 
 func (p *Pace) updateRate(read int64, now time.Time) {
@@ -115,7 +115,7 @@ func Summary(s stats.Job, outcome string, took time.Duration) string {
 	}
 	line += ", " + Count(int64(s.Restarts()), "restart")
 	if total.Entries > 0 {
-		line += ", state of " + humanize.Comma(total.Entries) + " entries in " + stateSize(total)
+		line += ", state of " + humanize.Comma(total.Entries) + " entries in " + StateSize(total.StateBytes, total.DiskBytes)
 	}
 	return strings.Join(slices.Concat([]string{line}, leftOut(s), otherCounters(s)), ", ")
 }

@@ -1,0 +1,274 @@
+package stats
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+)
+
+// Verdict says in a word how a job is doing.
+type Verdict int
+
+// The verdicts.
+const (
+	noVerdict         Verdict = iota
+	VerdictKeepsUp            // it processes all input that arrives
+	VerdictBehind             // something in the flow limits its rate
+	VerdictWaiting            // it waits for something outside the flow
+	VerdictRestarting         // an attempt has failed, and the next one has not begun to work
+	VerdictFailed             // it has failed and does not start again
+	VerdictStopped            // it was stopped or canceled
+	VerdictEnded              // it has read all its input, or was drained
+	VerdictStarting           // nothing has been measured yet
+	VerdictUnknown            // its leader does not answer
+	VerdictStopping           // it takes its final checkpoint
+)
+
+// A Record is what is known of a job besides its stats.
+type Record struct {
+	// State is the verdict on a job that is over or has no stats, and 0 for other jobs.
+	State          Verdict
+	Reason         string // for State
+	FailedStep     string // the step that Reason is about, or ""
+	Sources, Sinks []string
+}
+
+// A Judgment says whether a job is well, and why not.
+type Judgment struct {
+	Verdict Verdict
+	// Findings has the most important first, and notes last. Unless the job keeps up, the first one is the cause of the
+	// verdict.
+	Findings []Finding
+}
+
+// Judge judges the job. The command why, the console, the history and the metrics all show its result.
+func (s Job) Judge(r Record) Judgment {
+	j := &judge{Job: s, record: r}
+	switch {
+	case r.State != noVerdict:
+		j.findInRecord()
+	case s.Phase == Waiting:
+		j.findStartWait()
+	case s.Phase == Restarting:
+		j.add(VerdictRestarting, Grave, j.failure(AttemptFailed))
+	default:
+		j.paths, j.checkpoint = s.findLimits()
+		for _, rule := range rules {
+			rule(j)
+		}
+	}
+	j.findDrops()
+	return j.Judgment
+}
+
+// rules judge a job whose attempt is under way. Their order is the ranking: what stops the job, what slows it down, and
+// what is wrong although it keeps up. The first one that has a verdict decides.
+var rules = []func(*judge){
+	(*judge).findStop,
+	(*judge).findRestart,
+	(*judge).findOutages,
+	(*judge).findPreloads,
+	(*judge).findBottlenecks,
+	(*judge).findLag,
+	(*judge).findCheckpointTrouble,
+	(*judge).findRisk,
+	(*judge).findDrift,
+	(*judge).findNothing,
+}
+
+// A judge collects the findings about a job.
+type judge struct {
+	Job
+	Judgment
+	record     Record
+	paths      []Finding // the limit of each source
+	checkpoint *Finding  // why checkpoints are slow, or nil
+}
+
+// add adds a finding, and gives the verdict unless there is one.
+func (j *judge) add(v Verdict, severity Severity, f Finding) {
+	j.Verdict = cmp.Or(j.Verdict, v)
+	f.Severity, f.IsSink = severity, slices.Contains(j.record.Sinks, f.Step)
+	at := slices.IndexFunc(j.Findings, func(k Finding) bool { return k.Severity == Note })
+	if at < 0 || severity == Note {
+		at = len(j.Findings)
+	}
+	j.Findings = slices.Insert(j.Findings, at, f)
+}
+
+// addOnce is add, unless the step has such a finding: several paths and hosts may lead to it.
+func (j *judge) addOnce(v Verdict, severity Severity, f Finding) {
+	if !slices.ContainsFunc(j.Findings, func(k Finding) bool {
+		return k.Kind.Cause() == f.Kind.Cause() && k.Step == f.Step && k.Severity == severity
+	}) {
+		j.add(v, severity, f)
+	}
+}
+
+// addPaths adds the paths that do not keep up, and end at a cause that is wanted.
+func (j *judge) addPaths(v Verdict, severity Severity, isWanted func(Cause) bool) {
+	for _, f := range j.paths {
+		if !f.KeepsUp && isWanted(f.Kind.Cause()) {
+			j.addOnce(v, severity, f)
+		}
+	}
+}
+
+func (c Cause) is(other Cause) bool { return c == other }
+
+func (j *judge) findInRecord() {
+	r := &j.record
+	j.Verdict = r.State
+	kind := map[Verdict]Kind{VerdictFailed: JobFailed, VerdictWaiting: AwaitsNodes, VerdictUnknown: NoLeader}[r.State]
+	if kind != 0 {
+		j.add(r.State, Grave, Finding{Kind: kind, Task: -1, Step: r.FailedStep, Private: r.Reason})
+	}
+}
+
+func (j *judge) findStartWait() {
+	f := Finding{Kind: AwaitsNodes, Task: -1, Private: j.Failure}
+	if b := &j.Checkpoints.Bucket; b.Waiting > 0 || b.Failure != "" {
+		f.Kind, f.Private = AwaitsBucket, cmp.Or(b.Failure, j.Failure)
+	}
+	j.add(VerdictWaiting, Grave, f)
+}
+
+// failure returns a finding for the failure of the latest attempt.
+func (j *judge) failure(kind Kind) Finding {
+	f := Finding{Kind: kind, Task: -1, Private: j.Failure}
+	if j.LastFailure != nil {
+		f.Step = j.LastFailure.Step
+	}
+	return f
+}
+
+func (j *judge) findStop() {
+	if j.Phase == Stopping || j.Phase == Ended {
+		j.Verdict = VerdictStopping
+	}
+}
+
+func (j *judge) findRestart() {
+	if j.IsRecovering() && j.Measured == 0 {
+		j.add(VerdictRestarting, Grave, j.failure(AttemptFailed))
+	}
+}
+
+// findOutages finds all that waits for something outside the flow.
+func (j *judge) findOutages() {
+	j.addPaths(VerdictWaiting, Grave, CauseOutside.is)
+	for _, w := range j.Waits {
+		f := Finding{Kind: StepWaits, Task: -1, Step: w.Step, Host: w.Host, Wait: w}
+		if w.IsProblem() {
+			j.addOnce(VerdictWaiting, Grave, f)
+		} else if w.Normal && w.Lasted >= MinReportedWait {
+			f.Kind = SourceWaits
+			j.addOnce(noVerdict, Note, f)
+		}
+	}
+	if f := j.checkpoint; f != nil && f.Kind.Cause() == CauseOutside {
+		j.addCheckpoint(j.Checkpoints.Bucket.Waiting >= minExplainedWait)
+	}
+}
+
+// addCheckpoint adds the reason why checkpoints are slow. No output is committed while one is stuck.
+func (j *judge) addCheckpoint(isStuck bool) {
+	if isStuck && j.Verdict != VerdictBehind {
+		j.add(VerdictWaiting, Grave, *j.checkpoint)
+	} else {
+		j.add(noVerdict, Warning, *j.checkpoint)
+	}
+}
+
+func (j *judge) findPreloads() { j.addPaths(VerdictWaiting, Warning, CausePreload.is) }
+
+func (j *judge) findBottlenecks() {
+	j.addPaths(VerdictBehind, Warning, func(c Cause) bool {
+		return c != CauseOutside && c != CausePreload && c != CauseDrift
+	})
+}
+
+// A source is behind if it has more unread records than minLag, and than it reads in lagTime.
+const (
+	minLag  = 1000
+	lagTime = 10 * time.Second
+)
+
+// findLag finds the sources that know of much unread input, although nothing in the flow holds them up.
+func (j *judge) findLag() {
+	if j.Verdict != noVerdict || j.Measured == 0 {
+		return
+	}
+	for _, step := range slices.Sorted(slices.Values(j.record.Sources)) {
+		var rate float64
+		for _, t := range j.Tasks {
+			if slices.Contains(t.Steps, step) {
+				rate += float64(t.Lately.Records) / j.Measured.Seconds()
+			}
+		}
+		lag := j.Gauges[CounterKey{step, "lag"}]
+		isAhead := slices.ContainsFunc(j.paths, func(f Finding) bool { return f.Kind == AheadInTime && f.Step == step })
+		if lag > max(minLag, rate*lagTime.Seconds()) && !math.IsInf(lag, 0) && !isAhead {
+			j.add(VerdictBehind, Warning, Finding{Kind: Lag, Task: -1, Step: step, Count: int64(lag), Rate: rate})
+		}
+	}
+}
+
+func (j *judge) findCheckpointTrouble() {
+	c := &j.Checkpoints
+	if f := j.checkpoint; f != nil && f.Kind.Cause() != CauseOutside {
+		usual := max(c.Interval, c.Last.Duration+c.Commit.Took)
+		j.addCheckpoint(c.InProgress != 0 && c.Pending > max(2*usual, MinReportedWait))
+	}
+	if c.Failure != "" {
+		j.add(noVerdict, Grave, Finding{Kind: CheckpointFailed, Task: -1, Private: c.Failure})
+	}
+}
+
+// findRisk finds why the state of a job is not safe.
+func (j *judge) findRisk() {
+	if j.IsRecovering() && j.Measured > 0 {
+		j.add(noVerdict, Warning, j.failure(NotRecovered))
+	}
+	if j.Trouble != "" && !slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Severity > Note }) {
+		j.add(noVerdict, Warning, Finding{Kind: StateAtRisk, Task: -1, Private: j.Trouble})
+	}
+}
+
+func (j *judge) findDrift() { j.addPaths(noVerdict, Note, CauseDrift.is) }
+
+// findNothing gives the verdict if no finding has.
+func (j *judge) findNothing() {
+	if j.Measured == 0 {
+		j.Verdict = cmp.Or(j.Verdict, VerdictStarting)
+	}
+	j.Verdict = cmp.Or(j.Verdict, VerdictKeepsUp)
+}
+
+// LeftOutCounters names the counters of input that contributes to no result.
+var LeftOutCounters = []string{
+	"late", "dropped", "refused", "expired", "invalid", "outside", "tied", "timers dropped", "deleted_partitions",
+	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated",
+}
+
+// findDrops finds the largest count of records that were left out.
+func (j *judge) findDrops() {
+	f := Finding{Kind: Dropped, Task: -1}
+	for _, k := range slices.SortedFunc(maps.Keys(j.Counters), CounterKey.compare) {
+		if n := j.Counters[k]; n > 0 && slices.Contains(LeftOutCounters, k.Name) {
+			f.Total += n
+			if n > f.Count {
+				f.Step, f.Name, f.Count = k.Step, k.Name, n
+			}
+		}
+	}
+	if f.Total > 0 {
+		j.add(noVerdict, Warning, f)
+	}
+}
+
+func (k CounterKey) compare(other CounterKey) int {
+	return cmp.Or(cmp.Compare(k.Step, other.Step), cmp.Compare(k.Name, other.Name))
+}
