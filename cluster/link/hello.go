@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protodelim"
 	"google.golang.org/protobuf/proto"
@@ -38,11 +37,25 @@ var (
 // reasons has the reasons by their number in a refusal. Append new ones at the end.
 var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign}
 
+// A refusalError is one of the reasons with its details.
+type refusalError struct{ reason, detail error }
+
+func refusef(reason error, format string, args ...any) error {
+	return &refusalError{reason, fmt.Errorf(format, args...)}
+}
+
+func (e *refusalError) Error() string { return fmt.Sprintf("%v: %v", e.reason, e.detail) }
+
+func (e *refusalError) Unwrap() []error { return []error{e.reason, e.detail} }
+
 // refusal returns the message for an error that wraps one of the reasons, and nil for any other.
 func refusal(err error) *linkv1.Refusal {
 	for i, r := range reasons {
 		if errors.Is(err, r) {
-			return &linkv1.Refusal{Reason: uint32(i), Text: strings.TrimPrefix(err.Error(), r.Error()+": ")}
+			if e, ok := errors.AsType[*refusalError](err); ok && e.reason == r {
+				err = e.detail // the other side adds the reason
+			}
+			return &linkv1.Refusal{Reason: uint32(i), Text: err.Error()}
 		}
 	}
 	return nil
@@ -76,12 +89,12 @@ func (n *Network) check(c *conn, p *peer) error {
 	case h.Refusal != nil:
 		return fmt.Errorf("refused: %w: %s", reasonOf(h.Refusal), h.Refusal.Text)
 	case self.TLS != nil && secure == nil:
-		return fmt.Errorf("%w: %s has certificates, %s has not: configure all nodes alike", ErrTLS, self.Name, h.From)
+		return refusef(ErrTLS, "%s has certificates, %s has not: configure all nodes alike", self.Name, h.From)
 	case h.LowestVersion > version || h.HighestVersion < version:
-		return fmt.Errorf("%w: %s speaks %d to %d, %s speaks %d", ErrVersion, h.From, h.LowestVersion,
+		return refusef(ErrVersion, "%s speaks %d to %d, %s speaks %d", h.From, h.LowestVersion,
 			h.HighestVersion, self.Name, version)
 	case h.Cluster != self.Cluster:
-		return fmt.Errorf("%w: %s is in %q, %s in %q", ErrCluster, h.From, h.Cluster, self.Name, self.Cluster)
+		return refusef(ErrCluster, "%s is in %q, %s in %q", h.From, h.Cluster, self.Name, self.Cluster)
 	}
 	if err := checkCertificate(secure, c.hello.From); err != nil {
 		return err
@@ -92,13 +105,13 @@ func (n *Network) check(c *conn, p *peer) error {
 
 	switch h, self := c.hello, n.config; {
 	case h.Service != "" && n.services[h.Service] == nil:
-		return fmt.Errorf("%w: %s has no service %s", ErrName, self.Name, h.Service)
+		return refusef(ErrName, "%s has no service %s", self.Name, h.Service)
 	case h.Service != "", h.To == "":
 		// Any node of the cluster may use services and ask for the name.
 	case h.To != self.Name:
-		return fmt.Errorf("%w: this is %s, not %s: check the addresses of nodes", ErrName, self.Name, h.To)
+		return refusef(ErrName, "this is %s, not %s: check the addresses of nodes", self.Name, h.To)
 	case p == nil || p.name != h.From && p.name != "":
-		return fmt.Errorf("%w: %w", ErrName, &unknownNodeError{self.Name, h.From})
+		return refusef(ErrName, "%w", &unknownNodeError{self.Name, h.From})
 	}
 	return nil
 }
@@ -125,7 +138,7 @@ func (n *Network) checkName(h *linkv1.Hello) error {
 	if at == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: a node called %s is there already, at %s: choose another name (-name)", ErrTaken, h.From, at)
+	return refusef(ErrTaken, "a node called %s is there already, at %s: choose another name (-name)", h.From, at)
 }
 
 // checkCertificate returns an error if the certificate of a TLS connection is not valid for a node's name. It accepts
@@ -135,7 +148,7 @@ func checkCertificate(c *tls.Conn, name string) error {
 		return nil
 	}
 	if err := c.ConnectionState().PeerCertificates[0].VerifyHostname(name); err != nil {
-		return fmt.Errorf("%w: the certificate of %s must have its name: %w", ErrTLS, name, err)
+		return refusef(ErrTLS, "the certificate of %s must have its name: %w", name, err)
 	}
 	return nil
 }
@@ -154,7 +167,7 @@ func writeHello(w io.Writer, h *linkv1.Hello) error {
 func readHello(r protodelim.Reader) (*linkv1.Hello, error) {
 	h := &linkv1.Hello{}
 	if err := (protodelim.UnmarshalOptions{MaxSize: maxHello}).UnmarshalFrom(r, h); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrHello, err)
+		return nil, refusef(ErrHello, "%w", err)
 	}
 	return h, nil
 }

@@ -1,7 +1,6 @@
 package link
 
 import (
-	"fmt"
 	"sync"
 
 	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
@@ -48,7 +47,7 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 	case own != "":
 		return &foreignError{self: n.config.Name, from: h.From, identity: h.Identity}
 	case !isMet && !n.config.AwaitsCall:
-		return fmt.Errorf("%w: %w", ErrName, &unknownNodeError{n.config.Name, h.From})
+		return refusef(ErrName, "%w", &unknownNodeError{n.config.Name, h.From})
 	}
 	n.identity.id = h.Identity
 	return nil
@@ -57,11 +56,11 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 // foreignError reports that a node belongs to another cluster.
 type foreignError struct{ self, from, identity string }
 
-func (e *foreignError) Error() string {
-	return fmt.Sprintf("%v: nodes %s and %s cannot work together", ErrForeign, e.from, e.self)
-}
+func (e *foreignError) Error() string { return e.Unwrap().Error() }
 
-func (e *foreignError) Unwrap() error { return ErrForeign }
+func (e *foreignError) Unwrap() error {
+	return refusef(ErrForeign, "nodes %s and %s cannot work together", e.from, e.self)
+}
 
 // isKnown reports whether a node of that other cluster has been refused before. Such nodes call again and again.
 func (i *identity) isKnown(e *foreignError) bool {
