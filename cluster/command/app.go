@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow"
 )
 
@@ -285,3 +286,9 @@ func hideFlags(list []cli.Flag) []cli.Flag {
 
 // name returns the name by which the program was called.
 func (a *app) name() string { return filepath.Base(a.Args[0]) }
+
+// version prints the versions of the program, of Flyball and of Go.
+func (a *app) version(context.Context, *cli.Command) error {
+	_, err := fmt.Fprintln(a.Stdout, node.Release())
+	return err
+}

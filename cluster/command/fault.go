@@ -110,6 +110,8 @@ func (a *app) describeTaskError(task *message.TaskError) (text string) {
 	return text
 }
 
+const modulePath = "github.com/flyball-stream/flyball"
+
 // flowFrames matches a stack trace of a panic in a flow's function. Its group has the frames between the panic and the
 // engine: the flow's functions and the operator that called them. Each frame has two lines, the function and its
 // position. Other stack traces do not match and are printed whole.

@@ -14,7 +14,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// tables is the [api.Tables] of a node. The leader of a job finds the owner of a key.
+// tables reads the tables that jobs serve. The leader of a job finds the owner of a key.
 type tables struct{ node *Node }
 
 // GetRow returns the committed row of a key.

@@ -11,17 +11,6 @@ import (
 // A Process runs jobs: a node, or a program that runs one flow alone. Methods with a request and a response are those
 // of the services in proto/node/v1. Any goroutine may call them.
 type Process interface {
-	Jobs
-	Controls
-	Tables
-	// Readiness is the answer to /readyz: nil if all jobs are well, and a node may be lost.
-	Readiness() (warning string, err error)
-	// NodeReady is the answer to /readyz/node: nil if this process does its part.
-	NodeReady() error
-}
-
-// Jobs describes jobs.
-type Jobs interface {
 	ListJobs(context.Context, *nodev1.ListJobsRequest) (*nodev1.ListJobsResponse, error)
 	GetJob(context.Context, *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error)
 	// Status returns the status of a running job with its stats, or an error. If patient is set, it waits while the
@@ -29,47 +18,39 @@ type Jobs interface {
 	Status(ctx context.Context, q *nodev1.GetStatusRequest, patient bool) (*nodev1.Status, error)
 	// LedJobs returns the status of each running job that this process leads.
 	LedJobs() []*nodev1.Status
-}
 
-// Controls changes running jobs.
-type Controls interface {
 	StopJob(context.Context, *nodev1.StopJobRequest) (*nodev1.StopJobResponse, error)
 	TakeSavepoint(context.Context, *nodev1.TakeSavepointRequest) (*nodev1.TakeSavepointResponse, error)
 	RescaleJob(context.Context, *nodev1.RescaleJobRequest) (*nodev1.RescaleJobResponse, error)
 	BalanceJob(context.Context, *nodev1.BalanceJobRequest) (*nodev1.BalanceJobResponse, error)
 	TuneJob(context.Context, *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error)
+
+	GetRow(context.Context, *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error)
+
+	// Readiness is the answer to /readyz: nil if all jobs are well, and a node may be lost.
+	Readiness() (warning string, err error)
+	// NodeReady is the answer to /readyz/node: nil if this process does its part.
+	NodeReady() error
 }
 
 // A Cluster does what only a node can do.
 type Cluster interface {
-	Submissions
-	History
-	Members
-	// Leader returns a transport to the node that leads a job, or nil if that is this node or none.
-	Leader(ctx context.Context, job string) (http.RoundTripper, error)
-	NodeMetrics() report.NodeMetrics
-}
-
-// Submissions places jobs on nodes.
-type Submissions interface {
 	SubmitJob(context.Context, *nodev1.SubmitJobRequest) (*nodev1.SubmitJobResponse, error)
 	ApplyJob(context.Context, *nodev1.ApplyJobRequest) (*nodev1.ApplyJobResponse, error)
 	OpenJob(context.Context, *nodev1.OpenJobRequest) (*nodev1.OpenJobResponse, error)
 	CloseJob(context.Context, *nodev1.CloseJobRequest) (*nodev1.CloseJobResponse, error)
-}
 
-// History has the logs and checkpoints of jobs, whether they run or not.
-type History interface {
 	Listings
 	DeleteCheckpoint(context.Context, *nodev1.DeleteCheckpointRequest) (*nodev1.DeleteCheckpointResponse, error)
-}
 
-// Members manages nodes.
-type Members interface {
 	// ListNodes lists this node first.
 	ListNodes(context.Context, *nodev1.ListNodesRequest) (*nodev1.ListNodesResponse, error)
 	RemoveNode(context.Context, *nodev1.RemoveNodeRequest) (*nodev1.RemoveNodeResponse, error)
 	DrainNode(context.Context, *nodev1.DrainNodeRequest) (*nodev1.DrainNodeResponse, error)
+
+	// Leader returns a transport to the node that leads a job, or nil if that is this node or none.
+	Leader(ctx context.Context, job string) (http.RoundTripper, error)
+	NodeMetrics() report.NodeMetrics
 }
 
 // Listings lists the log and the checkpoints of a job. A program that runs alone may have it, too.

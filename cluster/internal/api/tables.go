@@ -22,11 +22,6 @@ const CheckpointHeader = "Flyball-Checkpoint"
 // RowTime is how long a request for a row waits for a job that restarts or moves.
 const RowTime = 5 * time.Second
 
-// Tables reads the tables that jobs serve.
-type Tables interface {
-	GetRow(context.Context, *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error)
-}
-
 // A RowReader is a job that runs in this process, such as an [actors.Job].
 type RowReader interface {
 	ReadRow(ctx context.Context, table, key string) (actors.Row, error)
