@@ -69,7 +69,7 @@ func testNothingLeft(t *testing.T) {
 	}
 	const nothing = "nothing was left to do"
 	r, err := tc.client("b").SubmitJob(t.Context(), tc.request("x", "count", -1))
-	if err != nil || len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], nothing) {
+	if err != nil || !r.NothingLeft || len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], nothing) {
 		t.Errorf("got %v, %v, want a warning", r, err)
 	}
 	if j := tc.awaitState("b", "x", nodev1.Job_STATE_ENDED); !strings.Contains(j.Reason, nothing) {
@@ -96,6 +96,13 @@ func testFailure(t *testing.T) {
 		j := tc.awaitState("b", "x", nodev1.Job_STATE_FAILED)
 		if !strings.Contains(j.Reason, `step "fail"`) || j.Ended == nil {
 			t.Errorf("got %v, want the step that has failed", j)
+		}
+		committed := tc.nodes["a"].control.State().Jobs["x"].Job
+		for _, f := range []*nodev1.Failure{j.Failure, committed.Failure} {
+			if f.GetStep() != "fail" || f.Kind != "user" || f.Remedy == "" || len(f.Values) != 1 ||
+				!strings.HasSuffix(f.Cause, "at record …") {
+				t.Errorf("got the failure %v for %q", f, j.Reason)
+			}
 		}
 	}
 	tc.mustEnd("b", "x", forget)

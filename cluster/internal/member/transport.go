@@ -51,7 +51,7 @@ type transport struct {
 
 	mu             sync.Mutex
 	addresses      map[string]string      // real addresses by synthetic ones
-	refusals       map[string]error       // why the latest exchange has failed, by address; memberlist keeps only the text
+	refusals       map[string]error       // of the latest exchange, by address; memberlist keeps only their texts
 	takesDatagrams map[string]bool        // addresses of nodes that receive datagrams without a connection
 	routes         map[string]chan []byte // datagrams to be sent, by address
 }

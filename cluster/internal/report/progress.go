@@ -115,7 +115,8 @@ func Summary(s stats.Job, outcome string, took time.Duration) string {
 	}
 	line += ", " + Count(int64(s.Restarts()), "restart")
 	if total.Entries > 0 {
-		line += ", state of " + humanize.Comma(total.Entries) + " entries in " + StateSize(total.StateBytes, total.DiskBytes)
+		line += ", state of " + humanize.Comma(total.Entries) + " entries in " +
+			StateSize(total.StateBytes, total.DiskBytes)
 	}
 	return strings.Join(slices.Concat([]string{line}, leftOut(s), otherCounters(s)), ", ")
 }

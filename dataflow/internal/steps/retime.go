@@ -34,8 +34,8 @@ func (r *retime) stamp(in *operator.UntypedRecords) (err error) {
 		t := r.of(record)
 		at := operator.TimestampOf(t)
 		if at <= operator.MinTimestamp+1 || at >= operator.MaxTimestamp-1 {
-			return operator.Permanent(operator.Errorf("record %s: the event time %v is zero or outside the years 1678 to "+
-				"2261; remove such records with Filter or TryMap before the step",
+			return operator.Permanent(operator.Errorf("record %s: the event time %v is zero or outside the years "+
+				"1678 to 2261; remove such records with Filter or TryMap before the step",
 				operator.Quote(r.Value.Value(record)), t))
 		}
 		in.Times[i], r.latest = at, max(r.latest, at)
