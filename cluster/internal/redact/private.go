@@ -25,6 +25,7 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.Job.arguments":                       nil,
 	"node.v1.Job.directory":                       nil,
 	"node.v1.Job.reason":                          Hide,
+	"node.v1.Job.restart_reason":                  Hide,
 	"node.v1.JobEvent.caller":                     nil,
 	"node.v1.JobEvent.detail":                     nil,
 	"node.v1.JobStats.Wait.for":                   func(string) string { return "something outside the flow" },
