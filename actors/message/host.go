@@ -1,11 +1,11 @@
 package message
 
 import (
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // Messages between the leader and the hosts.
@@ -109,3 +109,18 @@ type (
 
 // HTTP is a request to a node itself in the format of HTTP/1.1, or the answer.
 type HTTP []byte
+
+// Haste says how much checkpoints go before records.
+type Haste uint8
+
+// The degrees of haste.
+const (
+	NoHaste  Haste = iota // the policy of each task paces its checkpoints
+	Hurrying              // nothing is paced, and encoding gets nearly all of a task's time
+	Stopping              // the same, and sources read no more, because the next checkpoint is the final one
+)
+
+// Knobs are the settings that the job's tuner has chosen for the tasks. They are 0 while it is off.
+type Knobs struct {
+	Linger time.Duration // for which a batch waits to fill
+}

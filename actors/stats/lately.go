@@ -1,5 +1,12 @@
 package stats
 
+import (
+	"time"
+
+	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/governor/estimate"
+)
+
 // Lately tells how a task spent the latest time that was measured, in shares of [Job.Measured]. Working, Saving,
 // Blocked, Calling.Waited and the idle time add up to 1. The other shares overlap with these.
 type Lately struct {
@@ -41,3 +48,53 @@ type Process struct {
 
 // Share returns part/all, limited to [0, 1].
 func Share(part, all int64) float64 { return min(1, max(0, float64(part)/float64(all))) }
+
+// Calling tells how a task has waited for the services that its steps call.
+type Calling struct {
+	Waited float64 // share of the time
+	// The other fields describe the step that has waited longest.
+	Step        string
+	Concurrency int           // most calls at a time
+	Latency     time.Duration // mean of the latest calls; 0 before the first
+	Silent      time.Duration // for which no call has returned, if the step is waiting
+}
+
+// waitsForService reports whether calls of services take more of a task's time than anything else.
+func (l *Lately) waitsForService() bool {
+	waited := l.Calling.Waited
+	return waited > notable && waited >= max(l.Working+l.Saving, l.Blocked, l.Dry())
+}
+
+// Timing tells how long records have stayed in a task in the current attempt, while the tuner was not off. The sums
+// may overflow, so only their differences have a meaning.
+type Timing struct {
+	Records int64 // processed
+	Stayed  int64 // nanoseconds from their arrival until they were processed, summed over the records
+	Sent    int64 // records sent to other tasks
+	Held    int64 // nanoseconds for which they waited for a batch to fill and for credit, summed over the records
+	// FullBatches is the number of full batches that a source has read in a row. Input was waiting for them.
+	FullBatches int64
+	// ShortBatches is the number of other batches in a row. One alone may only be the end of a reader's buffer.
+	ShortBatches int64
+}
+
+// Governed is the state of a task's governor in the latest control period.
+type Governed struct {
+	Reason  governor.Reason
+	Rate    float64 // limit for a source, in records per second; 0 for none
+	Service float64 // records processed per second of work
+	// Busy, Blocked and Saving are shares of the period: in operators, waiting for credit, and capturing and encoding
+	// state.
+	Busy, Blocked, Saving float64
+	Windows               []governor.Window   // by input channel
+	Next                  estimate.Prediction // of the next checkpoint
+	CheckpointCost        time.Duration       // time that the next checkpoint is predicted to cost
+	// Last describes the latest durable checkpoint, whose number is LastID. Forecast is the prediction of the last
+	// decision before its barrier, from the expected amount of changed state. Predicted is the prediction at the
+	// barrier, from the actual amount.
+	LastID              uint64
+	Last                estimate.Checkpoint
+	Forecast, Predicted estimate.Prediction
+	// Dirty is the estimated size of the changed state, and State the estimated size of all state, in encoded bytes.
+	Dirty, State int64
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"time"
 
 	"connectrpc.com/connect"
@@ -235,4 +236,50 @@ func (r *runner) stopAndWait(ctx context.Context, drain bool) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// announceTables prints the URL of each served table. The address is that of the API server, nil if there is none.
+func (r *runner) announceTables(address net.Addr) {
+	for _, name := range r.plan.Graph.ServedTables() {
+		if address == nil {
+			r.warn(fmt.Sprintf("nobody can read table %q, because the run listens at no address; give it one, such as "+
+				"-http localhost:8080", name))
+			continue
+		}
+		r.say("table %s at http://%s/tables/%s/KEY", name, address, url.PathEscape(name))
+		if r.settings.Interval < 0 && r.settings.Batch == 0 {
+			r.warn(fmt.Sprintf("table %q shows only what a checkpoint has committed, and the run takes none before "+
+				"its end; set an interval (-interval)", name))
+		}
+	}
+}
+
+// GetRow returns the committed row of a key.
+func (s service) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
+	if flow := s.plan.Graph.Flow; q.Name != "" && q.Name != flow {
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", q.Name, flow))
+	}
+	j, ok := s.job.(apiserver.RowReader)
+	if !ok {
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no table %q", q.Table))
+	}
+	return apiserver.ReadRow(ctx, j, q)
+}
+
+// findUnreadInput returns a warning about the input that a drain left unread, judged by the job's last checkpoint. It
+// returns "" if everything was read, or if the job was not drained.
+func (r *runner) findUnreadInput() string {
+	j, ok := r.job.(interface{ Store() *snapshot.Store })
+	if !ok || !r.drained.Load() {
+		return ""
+	}
+	checkpoints := j.Store().List()
+	if len(checkpoints) == 0 {
+		return ""
+	}
+	m, err := j.Store().Load(checkpoints[len(checkpoints)-1].ID)
+	if err != nil {
+		return fmt.Sprintf("the drain may have left input unread: %v", err)
+	}
+	return report.UnreadInput(m)
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	_ "embed" // examples.txt
 	"fmt"
 	"slices"
 	"strings"
@@ -137,4 +138,79 @@ func (a *app) describeCompletion(c *cli.Command) {
 	c.Hidden, c.Description = false, ""
 	c.Usage = "print a script that completes commands and flags in bash, zsh, fish or PowerShell"
 	a.checkUsage(c, c.Name)
+}
+
+// mostSimilar returns the name that a mistyped word most resembles, or "" if none is similar enough.
+func mostSimilar(word string, names []string) (best string) {
+	least := max(1, len(word)/3) + 1 // allows a typing error for every three letters, and at least one
+	for _, name := range names {
+		if d := distance(word, name); d < least && d < len(name) {
+			best, least = name, d
+		}
+	}
+	return best
+}
+
+// distance returns how many letters must be inserted, removed, replaced or swapped with their neighbour to turn a into
+// b: the optimal string alignment distance.
+func distance(a, b string) int {
+	// Row i of the table has the distances from a[:i] to each b[:j]. The last two rows suffice.
+	var beforeLast []int
+	last := make([]int, len(b)+1)
+	for j := range last {
+		last[j] = j
+	}
+	for i := range len(a) {
+		row := make([]int, len(b)+1)
+		row[0] = i + 1
+		for j := range len(b) {
+			replaced := last[j]
+			if a[i] != b[j] {
+				replaced++
+			}
+			row[j+1] = min(last[j+1]+1, row[j]+1, replaced)
+			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+				row[j+1] = min(row[j+1], beforeLast[j-1]+1)
+			}
+		}
+		beforeLast, last = last, row
+	}
+	return last[len(b)]
+}
+
+// examples has a paragraph for each command: the command, a colon, and command lines with their purpose. PROG stands
+// for the program and FLOW for its flow.
+//
+//go:embed examples.txt
+var examples string
+
+// examplesOf returns the examples of a command for its help text, or "" if there are none. Call has the names of the
+// command and of those above it, without the program's name; it is "" for the program itself.
+func (a *app) examplesOf(call string) string {
+	if command, flow, ok := strings.Cut(call, " "); ok && command == "submit" && a.findFlow(flow) != nil {
+		call = "submit FLOW"
+	}
+	if call == "" && len(a.Flows) == 0 {
+		call = "without a flow"
+	}
+	heading := strings.TrimSpace("PROG " + call)
+
+	for paragraph := range strings.SplitSeq(examples, "\n\n") {
+		first, lines, _ := strings.Cut(strings.TrimSpace(paragraph), "\n")
+		if strings.TrimSuffix(first, ":") == heading {
+			return "\n\nExamples:\n" + strings.NewReplacer("PROG", a.name(), "FLOW", a.exampleFlow()).Replace(lines)
+		}
+	}
+	return ""
+}
+
+// exampleFlow returns the name of the flow for the examples.
+func (a *app) exampleFlow() string {
+	switch {
+	case a.flow != nil:
+		return a.flow.Name()
+	case len(a.Flows) > 0:
+		return a.Flows[0].Name()
+	}
+	return "FLOW"
 }

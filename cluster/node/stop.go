@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
@@ -292,4 +293,27 @@ func sizeOf(dir string) (sum int64) {
 		return nil
 	})
 	return sum
+}
+
+// forgetInServices lets the connectors of a job release what their services keep for it. A service may be gone for
+// good, so a failure does not keep the job. It is logged, and added to the summary in r for the user.
+func (j *job) forgetInServices(ctx context.Context, r *nodev1.Job) {
+	f, err := j.build(r)
+	if err != nil {
+		j.log().Warn("the flow cannot be built, so its services may keep something for the job", "err", err)
+		return
+	}
+	identity := j.node.control.State().GetJobs()[r.Name].GetIdentity()
+	if identity == "" || !actors.HasForgetter(f.graph) {
+		return
+	}
+	if f.config.Bucket != nil {
+		r.Summary += "\nservices keep what they have for the job, such as replication slots, because it can resume " +
+			"from its bucket"
+		return
+	}
+	if err := actors.Release(ctx, f.graph, identity, nil); err != nil {
+		j.log().Warn("a service may keep something for the job", "err", err)
+		r.Summary += fmt.Sprintf("\na service may keep something for the job: %v", err)
+	}
 }

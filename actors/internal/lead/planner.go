@@ -1,10 +1,12 @@
 package lead
 
 import (
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 )
 
@@ -91,4 +93,51 @@ func loadOf(reports map[int]message.Report) (sum load) {
 		}
 	}
 	return sum
+}
+
+// haste says how much checkpoints go before records. Stops and drains of nodes have a deadline, and wait for several
+// checkpoints in a row.
+func (l *Leader) haste() message.Haste {
+	switch target := l.mover.target; {
+	case l.coordinator.life == finishing:
+		return message.Stopping
+	case l.coordinator.life == draining, l.hold != nil && l.hold.Vacate != "",
+		target != nil && vacatesHost(l.mover.current, target):
+		return message.Hurrying
+	}
+	return message.NoHaste
+}
+
+// vacatesHost reports whether a host has tasks before a move, and none after it.
+func vacatesHost(before, after *plan.Assignment) bool {
+	kept := message.Tasks(after)
+	return slices.ContainsFunc(message.Tasks(before), func(old message.TaskID) bool {
+		return !slices.ContainsFunc(kept, func(t message.TaskID) bool { return t.Host == old.Host })
+	})
+}
+
+// Tune is a message to a Leader that changes settings of the attempt. A time of 0 keeps the current one.
+type Tune struct {
+	Interval time.Duration // between checkpoints, without micro-batches
+	Batch    time.Duration // between micro-batches
+	Every    int           // micro-batches from one checkpoint to the next, if Batch is set
+	Knobs    message.Knobs // the hosts get them with each [message.Schedule]
+}
+
+func (l *Leader) handleTune(m Tune) {
+	l.knobs = m.Knobs
+	if l.batcher != nil && m.Batch > 0 {
+		l.batcher.cfg.Interval, l.batcher.cfg.Every = m.Batch, m.Every
+		*l.cfg.Batches = l.batcher.cfg
+	}
+
+	switch {
+	case m.Interval <= 0:
+	case l.planner.schedule != nil: // it decides at the next tick
+		l.planner.schedule.SetFixed(m.Interval)
+	case m.Interval != l.planner.interval:
+		l.planner.interval = m.Interval
+		l.carryOut(l.coordinator.setInterval(m.Interval))
+	}
+	l.sendSchedule()
 }

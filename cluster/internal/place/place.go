@@ -1,9 +1,13 @@
 package place
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -151,4 +155,70 @@ func Without(names, others []string) (rest []string) {
 		}
 	}
 	return rest
+}
+
+// Disconnected reports whether two nodes do not reach each other. If only one of them says so, the other one may be
+// dead, and is then missing among the nodes that are there.
+func Disconnected(a, b Node) bool {
+	return slices.Contains(a.Unreachable, b.Name) && slices.Contains(b.Unreachable, a.Name)
+}
+
+// Connected returns nodes that all reach each other, as the tasks of a job must. Of two disconnected nodes it leaves
+// one out: it prefers nodes of the job, and among these the leader.
+func Connected(j *controlv1.Job, all []Node) (connected []Node) {
+	nodes := j.GetJob().GetNodes()
+	position := func(n Node) uint { return uint(slices.Index(nodes, n.Name)) } // the greatest for other nodes
+	for _, n := range slices.SortedStableFunc(slices.Values(all), func(a, b Node) int {
+		return cmp.Compare(position(a), position(b))
+	}) {
+		if !slices.ContainsFunc(connected, func(o Node) bool { return Disconnected(n, o) }) {
+			connected = append(connected, n)
+		}
+	}
+	return connected
+}
+
+// meetTime is how long a process that has just started may take to hear of the other nodes.
+const meetTime = 5 * time.Second
+
+// Met has the names of the nodes of which a process has learned that they are there, or that they have ended. It may
+// win an election before it has met all, as in a rolling update, and must not take the others for lost.
+type Met map[string]bool
+
+// Knows reports whether a process of some age can tell which of some nodes are lost.
+func (m Met) Knows(names []string, age time.Duration) bool {
+	return age >= meetTime || !slices.ContainsFunc(names, func(name string) bool { return !m[name] })
+}
+
+// Width returns how many nodes a flow is to have, 0 for all nodes. It is the number of subtasks of the widest step,
+// however many splits these read, and not below a minimum. A flow needs all nodes if each has input or output of its
+// own.
+func Width(p *plan.Plan, minimum int) uint32 {
+	if LocatedSource(p.Graph) != "" || LocatedSink(p.Graph) != "" {
+		return 0
+	}
+	for _, v := range p.Vertices {
+		minimum = max(minimum, v.Parallelism)
+	}
+	return uint32(minimum)
+}
+
+// LocatedSource returns the name of a step that reads other input on each node, "" if there is none.
+func LocatedSource(g *plan.Graph) string {
+	for _, s := range g.Steps {
+		if s.Source != nil && operator.IsLocated(s.Source.Source) {
+			return s.Name
+		}
+	}
+	return ""
+}
+
+// LocatedSink returns the name of a step that writes to the machine that it runs on, "" if there is none.
+func LocatedSink(g *plan.Graph) string {
+	for _, s := range g.Steps {
+		if operator.IsLocated(s.Sink) {
+			return s.Name
+		}
+	}
+	return ""
 }

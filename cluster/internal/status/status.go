@@ -1,3 +1,12 @@
+// Package status converts what the engine knows of a job to the message [nodev1.Status], and back.
+//
+// The message is the one source of the command why, of pages and of metrics. [New] makes it where the job runs. [Stats]
+// and [Bound] give its parts to the code that judges and shows them, wherever that runs.
+//
+// Fields are matched by name. So a new field in package stats needs a field of that name in stats.proto, and no code
+// here. A test fails until it has one.
+//
+// The package belongs to the engine: programs do not import it.
 package status
 
 import (
@@ -112,3 +121,25 @@ func typeOf(shape operator.Shape) string {
 
 // importPath matches the directories of a package, which the names of types have in their type arguments.
 var importPath = regexp.MustCompile(`[\w./~-]+/`)
+
+// AddFigures adds the stats of an epoch to the stats of earlier epochs.
+func AddFigures(earlier *nodev1.Figures, s *stats.Job) *nodev1.Figures {
+	f, total := proto.CloneOf(earlier), s.Total()
+	f.RecordsRead += uint64(total.Read)
+	f.RecordsWritten += uint64(total.Written)
+	f.Checkpoints += uint64(s.Checkpoints.Completed)
+	f.FailedCheckpoints += uint64(s.Checkpoints.Failed)
+	f.Restarts += uint64(s.Restarts())
+	f.StateBytes, f.RecordsReadPerSecond = uint64(total.StateBytes), 0
+	switch total.Watermark {
+	case operator.MinTimestamp: // no record has been read yet
+	case operator.MaxTimestamp:
+		f.Watermark = nil
+	default:
+		f.Watermark = timestamppb.New(total.Watermark.Time())
+	}
+	if c := s.Checkpoints.Last; c.ID > 0 {
+		f.Checkpoint = &nodev1.Checkpoint{Id: c.ID, Completed: timestamppb.New(c.At), DurationNanos: int64(c.Duration)}
+	}
+	return f
+}
