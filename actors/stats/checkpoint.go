@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// CheckpointRun is the course of one checkpoint, from its trigger to its end.
+// CheckpointRun is the timeline of one checkpoint, from its trigger to its end.
 type CheckpointRun struct {
 	ID        uint64
 	Started   time.Time

@@ -39,7 +39,7 @@ type Config struct {
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.
 	AskHosts func(ctx context.Context, request any) error
 	Observer Observer
-	// Ran receives the course of each checkpoint when it is over. It may be nil.
+	// Ran receives the timeline of each checkpoint when it is over. It may be nil.
 	Ran func(stats.CheckpointRun)
 	// Reported receives the reports of the other hosts.
 	Reported func(r message.Report)

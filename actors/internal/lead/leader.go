@@ -74,7 +74,7 @@ type checkpoint struct {
 	isAwaited   bool   // see [message.Acked]
 	uncopied    uint64 // see [message.Durable]
 
-	course course
+	timeline timeline
 }
 
 // answer answers the request for the savepoint, if the checkpoint is one.
@@ -337,7 +337,7 @@ func (l *Leader) sendTasks(msg any) {
 func (l *Leader) sendSchedule() {
 	s := message.Schedule{
 		Injected: l.schedule.Injected, Interval: max(0, l.planner.interval), Next: l.coordinator.nextDue(),
-		Knobs: l.knobs, Haste: l.haste(),
+		Knobs: l.knobs, Haste: l.urgency(),
 	}
 	if l.pending != nil {
 		s.Injected = l.pending.Checkpoint
@@ -479,7 +479,7 @@ func (l *Leader) handleSaved(m saved) {
 		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
 		c.Duration = c.At.Sub(p.started)
 		l.cfg.Observer.Durable(c)
-		p.course.durable, p.uncopied = c, m.uncopied
+		p.timeline.durable, p.uncopied = c, m.uncopied
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
 			l.planner.recordCheckpoint(c)
 			l.adaptInterval(c.At, loadOf(l.reports))

@@ -95,9 +95,9 @@ func loadOf(reports map[int]message.Report) (sum load) {
 	return sum
 }
 
-// haste says how much checkpoints go before records. Stops and drains of nodes have a deadline, and wait for several
+// urgency says how much checkpoints go before records. Stops and drains of nodes have a deadline, and wait for several
 // checkpoints in a row.
-func (l *Leader) haste() message.Haste {
+func (l *Leader) urgency() message.Haste {
 	switch target := l.mover.target; {
 	case l.coordinator.life == finishing:
 		return message.Stopping

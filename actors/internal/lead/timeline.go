@@ -9,8 +9,8 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 )
 
-// A course has what the Leader notes about the checkpoint under way for [Config.Ran]. No decision depends on it.
-type course struct {
+// A timeline has what the Leader notes about the checkpoint under way for [Config.Ran]. No decision depends on it.
+type timeline struct {
 	last       message.TaskID  // the task that has acknowledged last
 	align      time.Duration   // until the barriers had reached that task
 	decliner   *message.TaskID // the task that could not make its part durable, if any
@@ -22,13 +22,13 @@ type course struct {
 // noteAcked notes when the barriers had reached a task. It needs no common clock: the task tells how long ago that was.
 func (l *Leader) noteAcked(m message.Acked) {
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
-		p.course.last, p.course.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
+		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 	}
 }
 
 func (l *Leader) noteDeclined(m message.Declined) {
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
-		p.course.decliner = &m.Task
+		p.timeline.decliner = &m.Task
 	}
 }
 
@@ -40,19 +40,19 @@ func (l *Leader) noteSizes(m *snapshot.Manifest) {
 	for ref := range m.Refs() {
 		sizes[ref.Step] += int64(ref.Bytes)
 	}
-	l.pending.course.sizes = sizes
+	l.pending.timeline.sizes = sizes
 }
 
 // reportCourse reports that the checkpoint under way is over, unless there is none or that has been reported.
 func (l *Leader) reportCourse(err error) {
 	p := l.pending
-	if l.cfg.Ran == nil || p == nil || p.course.isReported {
+	if l.cfg.Ran == nil || p == nil || p.timeline.isReported {
 		return
 	}
-	p.course.isReported = true
+	p.timeline.isReported = true
 	r := stats.CheckpointRun{ID: p.Checkpoint, Started: p.started, Savepoint: p.Savepoint != nil, Err: err}
 	took := l.cfg.Clock.Wall().Sub(p.started)
-	if p.course.durable.ID == 0 {
+	if p.timeline.durable.ID == 0 {
 		l.describeFailed(&r, took)
 	} else {
 		l.describeDurable(&r, took)
@@ -61,7 +61,7 @@ func (l *Leader) reportCourse(err error) {
 }
 
 func (l *Leader) describeDurable(r *stats.CheckpointRun, took time.Duration) {
-	c := &l.pending.course
+	c := &l.pending.timeline
 	r.Durable, r.Bytes, r.Entries, r.Sizes = true, c.durable.Bytes, c.durable.Entries, c.sizes
 	r.Align, r.Persist, r.Commit = c.align, c.durable.Duration-c.align, took-c.durable.Duration
 	if l.coordinator.stage == idle { // all sinks have committed, whatever ends the attempt now
@@ -85,10 +85,10 @@ func (l *Leader) describeFailed(r *stats.CheckpointRun, took time.Duration) {
 		_, ok := p.parts[t]
 		return !ok
 	})
-	r.Align, r.Persist, r.Phase = p.course.align, took-p.course.align, "persist"
+	r.Align, r.Persist, r.Phase = p.timeline.align, took-p.timeline.align, "persist"
 	switch {
-	case p.course.decliner != nil:
-		r.Slowest = l.partOf(*p.course.decliner, r.Persist)
+	case p.timeline.decliner != nil:
+		r.Slowest = l.partOf(*p.timeline.decliner, r.Persist)
 	case missing >= 0:
 		r.Align, r.Persist, r.Phase, r.Slowest = took, 0, "align", l.partOf(l.tasks[missing], took)
 	default:
