@@ -75,6 +75,10 @@ func valueLength(text, before string, followsWord bool) (n int, isValue bool) {
 	case short.MatchString(text) && !strings.HasSuffix(before, "rows "): // two of them follow
 		return len(strings.TrimRight(short.FindString(text), ":;, ")), true
 	}
+	isVerb := strings.HasSuffix(before, "write ") || strings.HasSuffix(before, "encode ") // then a cause follows
+	if end := strings.LastIndex(text, ": "); isVerb && end >= 0 && !strings.ContainsAny(text[end:], "}]") {
+		return end, true
+	}
 	return len(text), true
 }
 

@@ -74,6 +74,7 @@ func TestScrub(t *testing.T) {
 		"record {ID:7 User:ann}: the service is closed":       "record …: the service is closed",
 		`read "a.csv": line 3: parsing "ann": invalid syntax`: `read "a.csv": line 3: parsing …: invalid syntax`,
 		"write …: too large":                                  "", "key …4711 is unknown": "key …",
+		"write ann: the ledger is closed":              "write …: the ledger is closed",
 		"Key (mail)=(ann@example.com) already exists":  "Key (mail)=… already exists",
 		"dial postgres://app:hunter2@db/shop: refused": "dial postgres://app:xxxxx@db/shop: refused",
 	} {
