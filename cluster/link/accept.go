@@ -111,7 +111,7 @@ func (n *Network) identify(ctx context.Context, raw net.Conn) (*conn, error) {
 	const tlsRecord = 22 // first byte of every TLS connection
 	var first [1]byte
 	if _, err := io.ReadFull(raw, first[:]); err != nil {
-		return nil, refusef(ErrHello, "%w", err)
+		return nil, refuse(ErrHello, "%w", err)
 	}
 	whole := &prefixedConn{raw, io.MultiReader(bytes.NewReader(first[:]), raw)}
 	switch {
@@ -120,7 +120,7 @@ func (n *Network) identify(ctx context.Context, raw net.Conn) (*conn, error) {
 	case first[0] != tlsRecord:
 		return nil, n.others.pass(ctx, whole)
 	case n.config.TLS == nil:
-		return nil, refusef(ErrTLS, "%s has no certificates: configure all nodes alike", n.config.Name)
+		return nil, refuse(ErrTLS, "%s has no certificates: configure all nodes alike", n.config.Name)
 	}
 
 	secure, isNode, err := n.config.TLS.server(ctx, whole)
@@ -163,7 +163,7 @@ func (p *peer) match(c *conn) (first *conn, err error) {
 	if c.hello.Data {
 		if first == nil || first.hello.Pair != c.hello.Pair ||
 			first.hello.StartedUnixNanos != c.hello.StartedUnixNanos {
-			return nil, refusef(ErrHello, "%s has not opened its first connection", p.name)
+			return nil, refuse(ErrHello, "%s has not opened its first connection", p.name)
 		}
 		p.first = nil
 		return first, nil

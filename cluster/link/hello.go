@@ -37,23 +37,22 @@ var (
 // reasons has the reasons by their number in a refusal. Append new ones at the end.
 var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign}
 
-// A refusalError is one of the reasons with its details.
-type refusalError struct{ reason, detail error }
+// A reasonError is one of the reasons, with details. A refusal has the two in fields of their own.
+type reasonError struct{ reason, details error }
 
-func refusef(reason error, format string, args ...any) error {
-	return &refusalError{reason, fmt.Errorf(format, args...)}
+func refuse(reason error, format string, args ...any) error {
+	return &reasonError{reason, fmt.Errorf(format, args...)}
 }
 
-func (e *refusalError) Error() string { return fmt.Sprintf("%v: %v", e.reason, e.detail) }
-
-func (e *refusalError) Unwrap() []error { return []error{e.reason, e.detail} }
+func (e *reasonError) Error() string   { return e.reason.Error() + ": " + e.details.Error() }
+func (e *reasonError) Unwrap() []error { return []error{e.reason, e.details} }
 
 // refusal returns the message for an error that wraps one of the reasons, and nil for any other.
 func refusal(err error) *linkv1.Refusal {
 	for i, r := range reasons {
 		if errors.Is(err, r) {
-			if e, ok := errors.AsType[*refusalError](err); ok && e.reason == r {
-				err = e.detail // the other side adds the reason
+			if e, ok := err.(*reasonError); ok {
+				err = e.details
 			}
 			return &linkv1.Refusal{Reason: uint32(i), Text: err.Error()}
 		}
@@ -89,12 +88,12 @@ func (n *Network) check(c *conn, p *peer) error {
 	case h.Refusal != nil:
 		return fmt.Errorf("refused: %w: %s", reasonOf(h.Refusal), h.Refusal.Text)
 	case self.TLS != nil && secure == nil:
-		return refusef(ErrTLS, "%s has certificates, %s has not: configure all nodes alike", self.Name, h.From)
+		return refuse(ErrTLS, "%s has certificates, %s has not: configure all nodes alike", self.Name, h.From)
 	case h.LowestVersion > version || h.HighestVersion < version:
-		return refusef(ErrVersion, "%s speaks %d to %d, %s speaks %d", h.From, h.LowestVersion,
+		return refuse(ErrVersion, "%s speaks %d to %d, %s speaks %d", h.From, h.LowestVersion,
 			h.HighestVersion, self.Name, version)
 	case h.Cluster != self.Cluster:
-		return refusef(ErrCluster, "%s is in %q, %s in %q", h.From, h.Cluster, self.Name, self.Cluster)
+		return refuse(ErrCluster, "%s is in %q, %s in %q", h.From, h.Cluster, self.Name, self.Cluster)
 	}
 	if err := checkCertificate(secure, c.hello.From); err != nil {
 		return err
@@ -105,13 +104,13 @@ func (n *Network) check(c *conn, p *peer) error {
 
 	switch h, self := c.hello, n.config; {
 	case h.Service != "" && n.services[h.Service] == nil:
-		return refusef(ErrName, "%s has no service %s", self.Name, h.Service)
+		return refuse(ErrName, "%s has no service %s", self.Name, h.Service)
 	case h.Service != "", h.To == "":
 		// Any node of the cluster may use services and ask for the name.
 	case h.To != self.Name:
-		return refusef(ErrName, "this is %s, not %s: check the addresses of nodes", self.Name, h.To)
+		return refuse(ErrName, "this is %s, not %s: check the addresses of nodes", self.Name, h.To)
 	case p == nil || p.name != h.From && p.name != "":
-		return refusef(ErrName, "%w", &unknownNodeError{self.Name, h.From})
+		return refuse(ErrName, "%w", &unknownNodeError{self.Name, h.From})
 	}
 	return nil
 }
@@ -138,7 +137,7 @@ func (n *Network) checkName(h *linkv1.Hello) error {
 	if at == "" {
 		return nil
 	}
-	return refusef(ErrTaken, "a node called %s is there already, at %s: choose another name (-name)", h.From, at)
+	return refuse(ErrTaken, "a node called %s is there already, at %s: choose another name (-name)", h.From, at)
 }
 
 // checkCertificate returns an error if the certificate of a TLS connection is not valid for a node's name. It accepts
@@ -148,7 +147,7 @@ func checkCertificate(c *tls.Conn, name string) error {
 		return nil
 	}
 	if err := c.ConnectionState().PeerCertificates[0].VerifyHostname(name); err != nil {
-		return refusef(ErrTLS, "the certificate of %s must have its name: %w", name, err)
+		return refuse(ErrTLS, "the certificate of %s must have its name: %w", name, err)
 	}
 	return nil
 }
@@ -167,7 +166,7 @@ func writeHello(w io.Writer, h *linkv1.Hello) error {
 func readHello(r protodelim.Reader) (*linkv1.Hello, error) {
 	h := &linkv1.Hello{}
 	if err := (protodelim.UnmarshalOptions{MaxSize: maxHello}).UnmarshalFrom(r, h); err != nil {
-		return nil, refusef(ErrHello, "%w", err)
+		return nil, refuse(ErrHello, "%w", err)
 	}
 	return h, nil
 }

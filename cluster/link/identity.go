@@ -1,6 +1,7 @@
 package link
 
 import (
+	"fmt"
 	"sync"
 
 	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
@@ -45,9 +46,9 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 	case h.Identity == "" || h.Identity == own:
 		return nil
 	case own != "":
-		return &foreignError{self: n.config.Name, from: h.From, identity: h.Identity}
+		return refuse(ErrForeign, "%w", &foreignError{self: n.config.Name, from: h.From, identity: h.Identity})
 	case !isMet && !n.config.AwaitsCall:
-		return refusef(ErrName, "%w", &unknownNodeError{n.config.Name, h.From})
+		return refuse(ErrName, "%w", &unknownNodeError{n.config.Name, h.From})
 	}
 	n.identity.id = h.Identity
 	return nil
@@ -56,10 +57,8 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 // foreignError reports that a node belongs to another cluster.
 type foreignError struct{ self, from, identity string }
 
-func (e *foreignError) Error() string { return e.Unwrap().Error() }
-
-func (e *foreignError) Unwrap() error {
-	return refusef(ErrForeign, "nodes %s and %s cannot work together", e.from, e.self)
+func (e *foreignError) Error() string {
+	return fmt.Sprintf("nodes %s and %s cannot work together", e.from, e.self)
 }
 
 // isKnown reports whether a node of that other cluster has been refused before. Such nodes call again and again.

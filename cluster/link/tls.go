@@ -69,10 +69,10 @@ func (f *Files) client(ctx context.Context, raw net.Conn, name string) (net.Conn
 
 	t := tls.Client(&recordConn{Conn: raw}, c)
 	if err := t.HandshakeContext(ctx); err != nil {
-		return nil, refusef(ErrTLS, "%w", explainExpiry(err))
+		return nil, refuse(ErrTLS, "%w", explainExpiry(err))
 	}
 	if _, err := io.ReadFull(t, make([]byte, 1)); err != nil {
-		return nil, refusef(ErrTLS, "%s refuses the certificate of this node: %w", name, err)
+		return nil, refuse(ErrTLS, "%s refuses the certificate of this node: %w", name, err)
 	}
 	return t, nil
 }
@@ -113,7 +113,7 @@ func (f *Files) server(ctx context.Context, raw net.Conn) (t *tls.Conn, isNode b
 		_, err = t.Write([]byte{magic}) // see client
 	}
 	if err != nil {
-		err = refusef(ErrTLS, "%w", explainExpiry(err))
+		err = refuse(ErrTLS, "%w", explainExpiry(err))
 	}
 	return t, isNode, err
 }
