@@ -3,7 +3,6 @@ package stats
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -32,6 +31,10 @@ type Job struct {
 	// Restarted is the number of restarts, including those whose attempt could not begin.
 	Restarted int
 	Failure   string // the reason why the last attempt failed, or what the next one waits for
+	// LastFailure is why the latest failed attempt has failed, or nil.
+	LastFailure *Failure
+	// Recovering is set from that failure until the next checkpoint has completed or failed.
+	Recovering bool
 	// Trouble describes the current problem, or is "" if there is none. It is the latest failure since the last
 	// complete checkpoint, a checkpoint that takes much longer than its interval, savepoints that lack replicas, or the
 	// missing thing that a source or sink waits for.
@@ -66,9 +69,10 @@ type Job struct {
 // Restarts returns how often the job has restarted.
 func (s *Job) Restarts() int { return max(0, s.Attempt-1, s.Restarted) }
 
-// IsRecovering reports whether the job has failed, and has not been free of trouble since.
+// IsRecovering reports whether [Job.Trouble] is the latest failure, because the job has neither had a checkpoint since,
+// nor waits for something.
 func (s Job) IsRecovering() bool {
-	return s.Failure != "" && strings.HasPrefix(s.Trouble, HadToRestart)
+	return s.Recovering && s.LongestWait() == "" && s.Checkpoints.Bucket.Trouble() == ""
 }
 
 // HadToRestart begins [Job.Trouble] from a failure until the next complete checkpoint.
@@ -123,6 +127,15 @@ type Task struct {
 	Edges   []int // ID of the edge of each output
 	// Preloading is set for a source that is being preloaded, and AwaitsPreload for the sources that wait for it.
 	Preloading, AwaitsPreload bool
+}
+
+// name returns the name of the task for users, for example "count[1] on b".
+func (t *Task) name() string {
+	name := fmt.Sprintf("%s[%d]", t.Vertex, t.Subtask)
+	if t.Host != "" {
+		name += " on " + t.Host
+	}
+	return name
 }
 
 // Add adds the counts of an earlier task.
@@ -214,4 +227,15 @@ func Slower(a, b PartTime) PartTime {
 		return b
 	}
 	return a
+}
+
+// A Failure is an error that has ended an attempt or a job.
+type Failure struct {
+	Step string // "" if it is not that of a step
+	Kind string // such as "user" or "sink"; "" if it is not that of a task
+	// Cause is the text of the error, without the values that the engine has quoted. The errors of a flow's functions
+	// and of libraries may have further ones.
+	Cause  string
+	Values []string // the records and keys that Cause omits
+	Remedy string   // "" if there is none, or if Cause has it
 }

@@ -51,13 +51,15 @@ type transport struct {
 
 	mu             sync.Mutex
 	addresses      map[string]string      // real addresses by synthetic ones
+	refusals       map[string]error       // of the latest exchange, by address; memberlist keeps only their texts
 	takesDatagrams map[string]bool        // addresses of nodes that receive datagrams without a connection
 	routes         map[string]chan []byte // datagrams to be sent, by address
 }
 
 func newTransport(c *Config, isAlone func() bool) *transport {
 	t := &transport{config: c, isAlone: isAlone, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
-		addresses: map[string]string{}, takesDatagrams: map[string]bool{}, routes: map[string]chan []byte{}}
+		addresses: map[string]string{}, takesDatagrams: map[string]bool{}, routes: map[string]chan []byte{},
+		refusals: map[string]error{}}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.running.Go(t.acceptConns)
 	if c.Packets != nil {
@@ -143,9 +145,18 @@ func (t *transport) DialTimeout(synthetic string, timeout time.Duration) (net.Co
 	defer cancel()
 	c, err := t.open(ctx, address, streamConn)
 	if err != nil {
+		t.swapRefusal(address, err)
 		return nil, err
 	}
 	return lingeringConn{c}, c.SetDeadline(time.Now().Add(timeout))
+}
+
+// swapRefusal sets why an exchange with the node at an address has failed, and returns the reason before.
+func (t *transport) swapRefusal(address string, why error) (before error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	before, t.refusals[address] = t.refusals[address], why
+	return before
 }
 
 // A lingeringConn waits in Close until the other side has read everything and closed the connection, or until the
@@ -336,4 +347,35 @@ func (t *transport) openRoute(ctx context.Context, address string) (c net.Conn, 
 		_, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...))
 		return err
 	}, nil
+}
+
+// Connections between nodes of two clusters are refused before they reach this package. Datagrams and nodes of earlier
+// releases do not name their cluster in that way, so the list also looks at the descriptions of nodes.
+
+// ErrForeign reports that a node belongs to another cluster.
+var ErrForeign = errors.New("the node belongs to another cluster")
+
+// isForeign reports whether a node belongs to another cluster than this one.
+func (c *Config) isForeign(n Node) bool {
+	own := c.Cluster()
+	return own != "" && n.Cluster != "" && n.Cluster != own
+}
+
+// NotifyMerge implements [memberlist.MergeDelegate]. Memberlist calls it with all nodes of a node that it joins. An
+// error rejects them, also the new nodes of another cluster, which do not name it yet.
+func (t *transport) NotifyMerge(all []*memberlist.Node) (err error) {
+	for _, n := range all {
+		switch node, _ := decode(n.Meta); { // NotifyAlive rejects a node without a description
+		case t.config.isForeign(node):
+			err = fmt.Errorf("%w, as %s does", ErrForeign, node.Name)
+		case node.Cluster != "" && node.Name != t.config.Self.Name:
+			return nil // nodes of earlier releases may have mixed with others
+		}
+	}
+	for _, n := range all { // memberlist does not say which of them it has asked
+		if node, _ := decode(n.Meta); err != nil {
+			t.swapRefusal(node.Address, err)
+		}
+	}
+	return err
 }
