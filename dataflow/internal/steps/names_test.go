@@ -1,6 +1,7 @@
 package steps_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/pattern"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
@@ -19,7 +21,12 @@ import (
 // They contain names of types and packages. If one changes, two builds no longer agree on the flow, or on the state
 // that a move hands over.
 func TestNamesStay(t *testing.T) {
-	f := dataflow.Define("names", dataflow.ExactlyOnce, defineSteps)
+	compareNames(t, defineSteps, "testdata/names.txt")
+	compareNames(t, defineProcessors, "testdata/processors.txt")
+}
+
+func compareNames(t *testing.T, define func(*dataflow.Graph, struct{}), file string) {
+	f := dataflow.Define("names", dataflow.ExactlyOnce, define)
 	g, err := f.Build(f.Params())
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +47,7 @@ func TestNamesStay(t *testing.T) {
 			fmt.Fprintf(&got, "%s: %q\n", s.Name, schema)
 		}
 	}
-	if want, err := os.ReadFile("testdata/names.txt"); err != nil || got.String() != string(want) {
+	if want, err := os.ReadFile(file); err != nil || got.String() != string(want) {
 		t.Errorf("got\n%s\nwant\n%s%v", &got, want, err)
 	}
 }
@@ -69,3 +76,52 @@ func defineSteps(g *dataflow.Graph, _ struct{}) {
 		dataflow.Join(left, fmt.Sprint("join-", i), right, func(k, _, _ int64) int64 { return k })
 	}
 }
+
+// defineProcessors adds the steps that run as processors, with the options that add tables.
+func defineProcessors(g *dataflow.Graph, _ struct{}) {
+	same, count := func(n int64) int64 { return n }, agg.Count[int64]()
+	first, group := func(k, _, _ int64) int64 { return k }, func(_, n int64) int64 { return n }
+	in := gen.Sequence(g, "in", 1, dataflow.EventTime(func(n int64) time.Time { return time.Unix(n, 0) }, 0))
+	keyed := dataflow.KeyBy(in, "by", same)
+	inOrder, expire, ttl := dataflow.InOrder(), dataflow.Expire(time.Hour), dataflow.TTL(time.Hour)
+
+	dataflow.Process(keyed, "process", func() *allState {
+		return &allState{
+			dataflow.NewValue[int64]("value", dataflow.ProcessingTTL(time.Hour)), dataflow.NewList[int64]("list", ttl),
+			dataflow.NewMapState[string, int64]("map", ttl), dataflow.NewDistinct[int64]("distinct"),
+		}
+	}, inOrder)
+	dataflow.Dedupe(keyed, "dedupe", time.Hour)
+	dataflow.Top(keyed, "top", 2, cmp.Compare)
+	dataflow.Improving(keyed, "improving", same, cmp.Compare)
+	dataflow.Match(keyed, "match", keyed, first, ttl)
+	dataflow.Attach(keyed, "attach", keyed, first, ttl)
+	dataflow.Over(keyed, "over", dataflow.LastRows(20), agg.List[int64](), func(v int64, _ []int64) int64 { return v })
+	pattern.Find(keyed, "find", pattern.Begin("any", func(int64) bool { return true }), time.Hour)
+	early := dataflow.AggregateEarly(dataflow.Window(keyed, window.Global()), "early", count, dataflow.AtBarrier())
+	dataflow.WindowTable(early, "windows", time.Hour)
+
+	for i, opts := range [][]dataflow.Option{nil, {inOrder}, {expire}} {
+		dataflow.Rolling(keyed, fmt.Sprint("rolling-", i), count, opts...)
+		dataflow.Fold(keyed, fmt.Sprint("fold-", i), count, opts...)
+		dataflow.Upsert(keyed, fmt.Sprint("upsert-", i), func(n int64) (int64, bool) { return n, true }, opts...)
+	}
+	rows := dataflow.Fold(keyed, "rows", count, inOrder)
+	dataflow.AsOf(keyed, "as-of", rows, func(v, _ int64, found bool) (int64, bool) { return v, found })
+	dataflow.Regroup(rows, "regroup", group, count, inOrder)
+	dataflow.Regroup(rows, "stored-rows", group, agg.Max(same), inOrder)
+	dataflow.Rank(rows, "rank", group, 2, cmp.Compare)
+	dataflow.JoinBy(rows, "join-by", rows, same, func(k, _ int64, _ *int64) (int64, bool) { return k, true })
+}
+
+// allState is a processor with each kind of handle and timer.
+type allState struct {
+	value    dataflow.Value[int64]
+	list     dataflow.List[int64]
+	entries  dataflow.MapState[string, int64]
+	distinct dataflow.Distinct[int64]
+}
+
+func (*allState) Process(*dataflow.Context[int64, int64], int64) error               { return nil }
+func (*allState) OnTimer(*dataflow.Context[int64, int64], time.Time) error           { return nil }
+func (*allState) OnProcessingTimer(*dataflow.Context[int64, int64], time.Time) error { return nil }
