@@ -55,7 +55,7 @@ func (t *attach[K, A, B, U]) ProcessRight(c *Context[K, U], b B) error {
 		return err
 	}
 	if !ok {
-		return t.waiting.add(c, unsafe.Pointer(&dated[B]{b, c.s.at}))
+		return t.waiting.add(&c.s, unsafe.Pointer(&dated[B]{b, c.s.at}))
 	}
 	if a.At > c.s.at && t.waiting.byEventTime() {
 		// In the order of event time, b would have kept the waiting records until a came.
@@ -67,7 +67,7 @@ func (t *attach[K, A, B, U]) ProcessRight(c *Context[K, U], b B) error {
 
 // release pairs the waiting records with a.
 func (t *attach[K, A, B, U]) release(c *Context[K, U], a *dated[A]) error {
-	return t.waiting.take(c, func(record unsafe.Pointer) {
+	return t.waiting.take(&c.s, func(record unsafe.Pointer) {
 		b := (*dated[B])(record)
 		c.emit(t.f(c.key, a.V, b.V), max(a.At, b.At))
 	})

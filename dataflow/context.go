@@ -75,9 +75,7 @@ func (c *Context[K, U]) emit(u U, at operator.Timestamp) {
 func (c *Context[K, U]) SetTimer(at time.Time) { c.s.setEventTimer(at) }
 
 // DeleteTimer deletes the key's timer for the event time at, if it has not fired.
-func (c *Context[K, U]) DeleteTimer(at time.Time) {
-	c.s.eventClock.timers.delete(&c.s, operator.TimestampOf(at))
-}
+func (c *Context[K, U]) DeleteTimer(at time.Time) { c.s.deleteEventTimer(at) }
 
 // SetProcessingTimer sets a timer of the key for the processing time at.
 // OnProcessingTimer is called at that time or soon after. Setting the timer again with an
@@ -87,6 +85,4 @@ func (c *Context[K, U]) SetProcessingTimer(at time.Time) { c.s.setProcessingTime
 
 // DeleteProcessingTimer deletes the key's timer for the processing time at, if it has not
 // fired.
-func (c *Context[K, U]) DeleteProcessingTimer(at time.Time) {
-	c.s.processingClock.timers.delete(&c.s, operator.TimestampOf(at))
-}
+func (c *Context[K, U]) DeleteProcessingTimer(at time.Time) { c.s.deleteProcessingTimer(at) }

@@ -1,10 +1,13 @@
 package dataflow
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -24,7 +27,34 @@ func Expire(d time.Duration) Option { return newSetting(expire, d, "Rolling, Fol
 // expire names the setting of [Expire].
 const expire = "Expire"
 
-// lifetimes has the event times of the keys of a [keeper].
+// expiryOf returns the duration of the option [Expire], or 0.
+//
+//go:noinline
+func expiryOf(opts []Option) time.Duration {
+	d, _ := settingOf(opts, expire).(time.Duration)
+	return d
+}
+
+// usesEventTime reports whether the options of a verb include [Expire] or [InOrder].
+func usesEventTime(opts []Option) bool {
+	return settingOf(opts, expire) != nil || settingOf(opts, inOrder) != nil
+}
+
+// addExpiring adds a step that takes [Expire]. New makes its processor, which must read spec.
+func addExpiring(in port, s *plan.Step, spec *untypedSpec, new func() *processor, opts []Option) port {
+	d, expires := settingOf(opts, expire).(time.Duration)
+	if expires {
+		opts = append(slices.Clip(opts), InOrder())
+		s.Kind += fmt.Sprintf(", expire %v,", d)
+	}
+	if expires && d <= 0 {
+		in.g.Fail(s.Name, fmt.Errorf("keys expire after %v; want more than 0", d))
+	}
+	spec.expire, s.MakesOrder = d, true
+	return addProcessor(s, spec.out, new, []port{in}, takes(opts, expire))
+}
+
+// lifetimes has the event times of the keys of a [keyValues]. A nil one keeps none.
 type lifetimes struct {
 	s     *scope
 	table *state.Table  // of lifetime
@@ -49,12 +79,18 @@ func (l *lifetimes) open(s *scope, b *state.Backend, values string) (err error) 
 
 // isOvertaken reports whether the key has had a later record than the one in progress.
 func (l *lifetimes) isOvertaken() bool {
+	if l == nil || l.s.at >= l.s.eventNow {
+		return false
+	}
 	life := (*lifetime)(l.table.Get(l.s.entry, l.s.hash))
 	return life != nil && l.s.at < life.Latest
 }
 
 // extend notes the record in progress.
 func (l *lifetimes) extend() {
+	if l == nil {
+		return
+	}
 	s := l.s
 	p, created := l.table.Update(s.entry, s.hash)
 	life := (*lifetime)(p)
@@ -81,6 +117,9 @@ func (l *lifetimes) setTimer(life *lifetime) {
 
 // end forgets the current key.
 func (l *lifetimes) end() {
+	if l == nil {
+		return
+	}
 	s := l.s
 	if life := (*lifetime)(l.table.Get(s.entry, s.hash)); life != nil {
 		s.eventClock.timers.delete(s, life.Timer)

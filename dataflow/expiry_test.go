@@ -16,7 +16,7 @@ func TestExpiryAsModelled(t *testing.T) {
 		for _, begin := range []operator.Timestamp{operator.MinTimestamp, -500, 1 << 60} {
 			rng := rand.New(rand.NewPCG(uint64(ttl), 3))
 			s, b := opened(t)
-			v := NewValue[int]("v", TTL(ttl)).cell
+			v := &valueCell{handle: newHandle("v", (*int)(nil), withTTL(ttl, false))}
 			if err := v.bind(s, b); err != nil {
 				t.Fatal(err)
 			}

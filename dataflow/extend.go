@@ -8,8 +8,8 @@ import (
 
 func init() {
 	extend.Add = addExtension
-	extend.Property = func(name, value string) any { return withProperty(name, value) }
-	extend.Layout = func(layout string, isUsed bool) any { return withLayout(layout, isUsed) }
+	extend.Property = func(name, value string) any { return StateOption(withProperty(name, value)) }
+	extend.Layout = func(layout string, isUsed bool) any { return StateOption(withLayout(layout, isUsed)) }
 	extend.Parallelism = func(s any) int { return parallelismOf(s.(interface{ output() port }).output()) }
 	extend.Groups = func(g any) int { return g.(*Graph).plan.Groups }
 }

@@ -2,13 +2,14 @@ package dataflow
 
 import (
 	"errors"
+	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Fold makes a table with the aggregate of all records of each key. The rows stay for
@@ -26,8 +27,8 @@ func Fold[K comparable, T, A, R any](
 	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkState[R]("row")))
 	if usesEventTime(opts) {
 		pool := operator.NewPool[Update[K, R]]()
-		spec := &keeperSpec{name: name, batch: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), pool: pool}
-		return Table[K, R]{Stream[Update[K, R]]{addTimedFold(k.port, spec, eraseAggregate(a), opts), pool}, k.hash}
+		spec := &untypedSpec{in: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), out: pool}
+		return Table[K, R]{Stream[Update[K, R]]{addTimedFold(k.port, name, spec, eraseAggregate(a), opts), pool}, k.hash}
 	}
 	s := step(k.port, name, "fold "+a.Name,
 		func(out *operator.Pool[Update[K, R]]) operator.Operator {
@@ -37,24 +38,28 @@ func Fold[K comparable, T, A, R any](
 	return Table[K, R]{s, k.hash}
 }
 
-// addTimedFold adds a Fold by event time. It stores its accumulators as [tablesteps.NewFold] does,
-// so that each can restore those of the other.
+// addTimedFold adds a Fold by event time.
 //
 //go:noinline
-func addTimedFold(in port, spec *keeperSpec, a *untypedAggregate, opts []Option) port {
-	spec.kind, spec.newRule = "fold "+a.name, func() keeperRule { return &foldRule{agg: a} }
-	return addKeeper(in, a.keep(spec, "rows", kindProperty("fold")), opts)
+func addTimedFold(in port, name string, spec *untypedSpec, a *untypedAggregate, opts []Option) port {
+	s := &plan.Step{Name: name, Kind: "fold " + a.name}
+	return addExpiring(in, s, spec, func() *processor { return newFold(spec, a) }, opts)
 }
 
-// foldRule is the [keeperRule] of Fold. Its values are the accumulators.
-type foldRule struct {
+// fold is the processor of a Fold by event time. Its values are the accumulators.
+type fold struct {
 	rowWriter
 	agg *untypedAggregate
 }
 
-func (r *foldRule) open(k *keeper, _ *state.Backend) error { return r.rowWriter.open(k) }
+// newFold returns the operator of a Fold by event time. It stores its accumulators as [tablesteps.NewFold] does,
+// so that each can restore those of the other. That one takes neither InOrder nor Expire, but takes half the time.
+func newFold(spec *untypedSpec, a *untypedAggregate) *processor {
+	r := &fold{newRowWriter(spec, a.state(spec, "rows", kindProperty("fold"))), a}
+	return spec.newOperator(r, r.process, r.sweep)
+}
 
-func (r *foldRule) apply(record unsafe.Pointer) (bool, error) {
+func (r *fold) process(record unsafe.Pointer) error {
 	acc, created := r.values.Update(r.s.entry, r.s.hash)
 	if !created {
 		r.setResult(r.before, r.agg, acc)
@@ -62,10 +67,16 @@ func (r *foldRule) apply(record unsafe.Pointer) (bool, error) {
 	r.agg.add(acc, record, created)
 	r.setResult(r.after, r.agg, acc)
 	r.write(!created, true)
-	return true, nil
+	r.times.extend()
+	return nil
 }
 
-func (r *foldRule) expire(acc unsafe.Pointer) {
-	r.setResult(r.before, r.agg, acc)
-	r.write(true, false)
+// sweep deletes the row of the current key if it has expired.
+func (r *fold) sweep(time.Time) error {
+	if r.times.fire() {
+		r.setResult(r.before, r.agg, r.values.Get(r.s.entry, r.s.hash))
+		r.write(true, false)
+		r.values.Delete(r.s.entry, r.s.hash)
+	}
+	return nil
 }

@@ -13,9 +13,25 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
+// A frame is the last rows of a key, or those of a span of time.
+type frame struct {
+	rows   int
+	span   time.Duration
+	byTime bool
+}
+
+// String describes the frame. Stored state has the description.
+func (f frame) String() string {
+	if f.byTime {
+		return fmt.Sprintf("last %v", f.span)
+	}
+	return fmt.Sprintf("last %d rows", f.rows)
+}
+
 // A frameSpec is the frame and the aggregate of [Over], without their types.
 type frameSpec struct {
-	Frame
+	frame
+	expire      time.Duration // see dataflow.Expire; 0 without it
 	aggregate   string
 	accumulator any // a nil pointer to one
 	zero        func(to unsafe.Pointer)
@@ -25,7 +41,7 @@ type frameSpec struct {
 }
 
 //go:noinline
-func (f *frameSpec) kind() string { return fmt.Sprintf("%s over the %v", f.aggregate, f.Frame) }
+func (f *frameSpec) kind() string { return fmt.Sprintf("%s over the %v", f.aggregate, f.frame) }
 
 // frames is the state of [Over]: for each key, a queue with a slot for each record of its frame.
 //
@@ -63,13 +79,13 @@ type frameHead struct {
 // install makes m the operator of Over. Its input has batches of the type of the nil pointer batch.
 //
 //go:noinline
-func (f *frameSpec) install(m *processor, batch operator.Batch, opts []Option, emit func(record, acc unsafe.Pointer)) {
+func (f *frameSpec) install(m *processor, batch operator.Batch, emit func(record, acc unsafe.Pointer)) {
 	mayStride := f.subtract == nil && (f.byTime || f.rows > fewSlots) &&
 		codec.HasReferences(reflect.TypeOf(f.accumulator).Elem())
-	q := &frames{frameSpec: f, emit: emit, handle: newHandle("frames", f.accumulator, []StateOption{
-		withGroup("frames"), withProperty("aggregate", f.aggregate), withProperty("frame", f.Frame.String()),
+	q := &frames{frameSpec: f, life: f.expire, emit: emit, handle: newHandle("frames", f.accumulator,
+		withGroup("frames"), withProperty("aggregate", f.aggregate), withProperty("frame", f.frame.String()),
 		withLayout("with strides", mayStride),
-	})}
+	)}
 	withAccumulator := func(name string, t reflect.Type) (*raw.Type, uintptr) {
 		both := reflect.StructOf([]reflect.StructField{{Name: name, Type: t}, {Name: "Accumulator", Type: q.value}})
 		return raw.TypeOf(both), both.Field(1).Offset
@@ -77,12 +93,11 @@ func (f *frameSpec) install(m *processor, batch operator.Batch, opts []Option, e
 	q.head, q.headAcc = withAccumulator("Slots", reflect.TypeFor[frameHead]())
 	q.slot, q.slotAcc = withAccumulator("At", reflect.TypeFor[operator.Timestamp]())
 	q.sum, q.suffix = raw.TypeOf(q.value).New(), q.slot.New()
-	q.life, _ = settingOf(opts, expire).(time.Duration)
 	if mayStride {
 		q.encoding, _ = codec.OfType(q.value) // Over has reported the error
 	}
 
-	m.handles = append(m.handles, q)
+	m.states = append(m.states, q)
 	m.handleTimers(q.sweep)
 	m.addInput(batch, q.process)
 	if f.byTime {
@@ -253,19 +268,20 @@ func (q *frames) setTimer(h *frameHead) {
 }
 
 // sweep handles the timer of a key. It removes the frame, unless the key has had later records.
-func (q *frames) sweep() {
+func (q *frames) sweep(time.Time) error {
 	s := q.owner
 	if s.ended {
-		return
+		return nil
 	}
 	p, _ := q.heads.Update(s.entry, s.hash)
 	h := (*frameHead)(p)
 	if q.life == 0 || h.Latest.Add(q.life) > s.at {
 		q.setTimer(h)
-		return
+		return nil
 	}
 	for n := h.First; n < h.End; n++ {
 		q.slots.Delete(q.slotKey(n))
 	}
 	q.heads.Delete(s.entry, s.hash)
+	return nil
 }

@@ -30,12 +30,13 @@ type StateOption func(*handle)
 // If state was stored before it had a TTL, it starts to expire with its next write.
 // Removing a TTL from a handle requires a restore that allows state to be dropped, and
 // drops the state that records ahead of the watermark have started.
-func TTL(d time.Duration) StateOption { return ttl(d, false) }
+func TTL(d time.Duration) StateOption { return withTTL(d, false) }
 
 // ProcessingTTL is like [TTL], in processing time.
-func ProcessingTTL(d time.Duration) StateOption { return ttl(d, true) }
+func ProcessingTTL(d time.Duration) StateOption { return withTTL(d, true) }
 
-func ttl(d time.Duration, processingTime bool) StateOption {
+// withTTL makes state expire d after a write, in event time or in processing time.
+func withTTL(d time.Duration, processingTime bool) func(*handle) {
 	return func(h *handle) {
 		if d <= 0 {
 			h.mistake = fmt.Errorf("the time to live is %v; it must be positive", d)
@@ -46,7 +47,7 @@ func ttl(d time.Duration, processingTime bool) StateOption {
 
 // withLayout says whether a handle's entries may have a layout that a release has added, so that
 // earlier releases refuse them instead of misreading them. This one reads both layouts.
-func withLayout(layout string, isUsed bool) StateOption {
+func withLayout(layout string, isUsed bool) func(*handle) {
 	const plain = "plain"
 	p := state.Property{Name: "layout", Value: plain, Unset: plain}
 	p.Accepts = func(stored string) bool { return stored == plain || stored == layout }
@@ -58,7 +59,7 @@ func withLayout(layout string, isUsed bool) StateOption {
 
 // withProperty adds a property to the stored description of a handle's state. Verbs use
 // it for their own handles, so that a checkpoint is refused if the property has changed.
-func withProperty(property, value string) StateOption {
+func withProperty(property, value string) func(*handle) {
 	return func(h *handle) {
 		h.meaning = append(h.meaning, state.Property{Name: property, Value: value})
 	}
@@ -66,11 +67,11 @@ func withProperty(property, value string) StateOption {
 
 // withGroup puts the handle's state into a group. The states of a group are restored
 // together or dropped together.
-func withGroup(group string) StateOption { return func(h *handle) { h.group = group } }
+func withGroup(group string) func(*handle) { return func(h *handle) { h.group = group } }
 
 // withVersions makes each write far ahead of the watermark start a life of its own, so that
 // no record sees a value that was written a TTL or more after it.
-func withVersions() StateOption { return func(h *handle) { h.versions = true } }
+func withVersions() func(*handle) { return func(h *handle) { h.versions = true } }
 
 // handle is the common part of the cells of all kinds of state: the author's declaration,
 // and the processor that the state belongs to.
@@ -86,17 +87,31 @@ type handle struct {
 	owner          *scope           // scope of the processor that the handle is bound to
 }
 
-// newHandle returns a handle for values of the type that value points at.
-func newHandle(name string, value any, opts []StateOption) handle {
-	h := handle{name: name, value: reflect.TypeOf(value).Elem()}
+// declare returns the declaration of a handle for values of the type that value points at.
+func declare(name string, value any, opts []StateOption) handle {
+	h := newHandle(name, value)
 	for _, o := range opts {
-		if o == nil {
-			h.mistake = errors.New("an option is nil")
-			continue
-		}
-		o(&h)
+		h.apply(o)
 	}
 	return h
+}
+
+// newHandle returns a handle for values of the type that value points at.
+func newHandle(name string, value any, opts ...func(*handle)) handle {
+	h := handle{name: name, value: reflect.TypeOf(value).Elem()}
+	for _, o := range opts {
+		h.apply(o)
+	}
+	return h
+}
+
+// apply applies an option. A nil one is a mistake.
+func (h *handle) apply(option func(*handle)) {
+	if option == nil {
+		h.mistake = errors.New("an option is nil")
+		return
+	}
+	option(h)
 }
 
 func (h *handle) label() string { return h.name }
@@ -171,17 +186,14 @@ func (h *handle) setOwner(s *scope) error {
 	return nil
 }
 
-// scopeOf returns the scope of c. It fails if the handle is not bound to the processor
-// that c belongs to.
-func (h *handle) scopeOf(c Scope) (*scope, error) {
-	if h == nil {
-		return nil, errors.New("the state handle was not created by a New function such as NewValue")
-	}
-	s := c.scope()
+var errZeroHandle = errors.New("the state handle was not created by a New function such as NewValue")
+
+// usableIn returns an error unless the handle is bound to the processor of a scope.
+func (h *handle) usableIn(s *scope) error {
 	if h.owner != s {
-		return nil, h.unbound(s)
+		return h.unbound(s)
 	}
-	return s, nil
+	return nil
 }
 
 func (h *handle) unbound(s *scope) error {
@@ -190,17 +202,32 @@ func (h *handle) unbound(s *scope) error {
 		h.name, s.step)
 }
 
-// A cell is the part of a handle such as [Value] that all copies of the handle share.
-type cell interface {
-	label() string
-	check() error // returns the mistakes in the declaration
-	byEventTime() bool
+// A stateOpener is state of a processor. Bind opens its tables.
+type stateOpener interface {
 	bind(s *scope, b *state.Backend) error
 }
 
-// isHandle marks the handle types. Each is a struct whose field cell points to a cell.
-// Its blank field keeps handles for different types from being converted into each other.
-type isHandle interface{ isHandle() }
+// A cell is the part of a handle such as dataflow.Value that all copies of the handle share.
+type cell interface {
+	stateOpener
+	label() string
+	check() error // returns the mistakes in the declaration
+	byEventTime() bool
+}
+
+// checkHandles returns the mistakes in the handles of two processors of one step, and reports whether
+// they have state that expires in event time.
+func checkHandles(first, second any) (byEventTime bool, errs []error) {
+	handles, errs := findHandles(first)
+	others, _ := findHandles(second)
+	for _, h := range handles {
+		if slices.Contains(others, h) {
+			errs = append(errs, fmt.Errorf("state %q: all processors share one handle; "+
+				"make it inside the function that makes the processor", h.label()))
+		}
+	}
+	return slices.ContainsFunc(handles, cell.byEventTime), errs
+}
 
 // foundHandle is a handle found in a processor's fields.
 type foundHandle struct {
@@ -301,11 +328,14 @@ func bareName(t reflect.Type) string {
 	return name
 }
 
-// isHandleType reports whether t is a handle. A user's struct that embeds a handle has its
-// methods, too, but is in another package.
+// isHandleType reports whether t is a handle: a struct with a field cell that points to a cell. A user's
+// struct that embeds a handle is none.
 func isHandleType(t reflect.Type) bool {
-	return t.Kind() == reflect.Struct && t.Implements(reflect.TypeFor[isHandle]()) &&
-		t.PkgPath() == reflect.TypeFor[handle]().PkgPath()
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	f, ok := t.FieldByName("cell")
+	return ok && len(f.Index) == 1 && f.Type.Implements(reflect.TypeFor[cell]())
 }
 
 // holdsHandles reports whether a value of type t can contain or point to a handle. Seen has

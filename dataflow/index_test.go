@@ -2,37 +2,58 @@ package dataflow
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"unsafe"
 )
 
-// openedMap returns a map and the context in which to use it.
-func openedMap(t *testing.T) (MapState[int, int], *Context[int, int]) {
+// A typedMap is the cell of a map with keys of type K and numbers as values.
+type typedMap[K comparable] struct{ cell *mapCell }
+
+func newTypedMap[K comparable]() typedMap[K] {
+	return typedMap[K]{mapOf(newHandle("m", (*int)(nil)), reflect.TypeFor[K]())}
+}
+
+func (m typedMap[K]) Put(s *scope, k K, v int) error {
+	return m.cell.put(s, unsafe.Pointer(&k), unsafe.Pointer(&v))
+}
+
+func (m typedMap[K]) Delete(s *scope, k K) error { return m.cell.delete(s, unsafe.Pointer(&k)) }
+
+func (m typedMap[K]) All(s *scope) iter.Seq[K] {
+	return func(yield func(K) bool) {
+		m.cell.each(s, course{}, func(k, _ unsafe.Pointer) bool { return yield(*(*K)(k)) })
+	}
+}
+
+// openedMap returns a map and the scope in which to use it.
+func openedMap[K comparable](t *testing.T) (typedMap[K], *scope) {
 	t.Helper()
 	s, b := opened(t)
-	c, m := &Context[int, int]{s: *s}, NewMapState[int, int]("m")
-	if err := m.cell.bind(&c.s, b); err != nil {
+	m := newTypedMap[K]()
+	if err := m.cell.bind(s, b); err != nil {
 		t.Fatal(err)
 	}
-	return m, c
+	return m, s
 }
 
 // TestIndexAsModelled compares loops over a map with those over the sorted keys of a Go map. They
 // break early, change the map, and are nested.
 func TestIndexAsModelled(t *testing.T) {
 	t.Run("in memory", func(t *testing.T) {
-		m, c := openedMap(t)
-		compareWithModel(t, m, c, 600)
+		m, s := openedMap[int](t)
+		compareWithModel(t, m, s, 600)
 	})
 	t.Run("spilled", func(t *testing.T) {
-		m, c := openedMap(t)
-		spill(t, m.cell, &c.s)
-		compareWithModel(t, m, c, 300)
+		m, s := openedMap[int](t)
+		spill(t, m.cell, s)
+		compareWithModel(t, m, s, 300)
 	})
 }
 
@@ -64,23 +85,19 @@ func TestSpilledOrder(t *testing.T) {
 func compareOrders[K comparable](t *testing.T, keys ...K) {
 	var lists [2][]string
 	for i := range lists {
-		s, b := opened(t)
-		c, m := &Context[int, int]{s: *s}, NewMapState[K, int]("m")
-		if err := m.cell.bind(&c.s, b); err != nil {
-			t.Fatal(err)
-		}
+		m, s := openedMap[K](t)
 		if i == 1 {
-			spill(t, m.cell, &c.s)
+			spill(t, m.cell, s)
 		}
 		courses := []course{{}, {backward: true}}
 		for n := range keys {
 			if n%4 != 3 {
-				_ = m.Put(c, keys[n], n)
+				_ = m.Put(s, keys[n], n)
 			}
 			courses = append(courses, course{unsafe.Pointer(&keys[n]), false}, course{unsafe.Pointer(&keys[n]), true})
 		}
 		for n, r := range courses {
-			m.cell.each(c, r, func(k, v unsafe.Pointer) bool {
+			m.cell.each(s, r, func(k, v unsafe.Pointer) bool {
 				lists[i] = append(lists[i], fmt.Sprintf("%d:%.9v=%d", n, fmt.Sprint(*(*K)(k)), *(*int)(v)))
 				return true
 			})
@@ -91,13 +108,13 @@ func compareOrders[K comparable](t *testing.T, keys ...K) {
 	}
 }
 
-func compareWithModel(t *testing.T, m MapState[int, int], c *Context[int, int], rounds int) {
+func compareWithModel(t *testing.T, m typedMap[int], s *scope, rounds int) {
 	rng, model := rand.New(rand.NewPCG(1, 2)), map[int]bool{}
 	change := func(k int, put bool) {
 		if put {
-			_, model[k] = m.Put(c, k, k), true
+			_, model[k] = m.Put(s, k, k), true
 		} else {
-			_ = m.Delete(c, k)
+			_ = m.Delete(s, k)
 			delete(model, k)
 		}
 	}
@@ -105,7 +122,7 @@ func compareWithModel(t *testing.T, m MapState[int, int], c *Context[int, int], 
 	var loop func(depth int)
 	loop = func(depth int) {
 		want, most := slices.Sorted(maps.Keys(model)), rng.IntN(1+len(model))+rng.IntN(2)*len(model)
-		for k := range m.All(c) {
+		for k := range m.All(s) {
 			want = slices.DeleteFunc(want, func(w int) bool { return w <= k && !model[w] })
 			if len(want) == 0 || want[0] != k {
 				t.Fatalf("got the key %d, want the first of %v", k, want)
@@ -134,7 +151,7 @@ func compareWithModel(t *testing.T, m MapState[int, int], c *Context[int, int], 
 			change(rng.IntN(600), rng.IntN(10) < []int{9, 5, 1}[round/100%3])
 		}
 		loop(0)
-		if n, _ := m.Len(c); n != len(model) {
+		if n, _ := m.cell.len(s); n != len(model) {
 			t.Fatalf("round %d: Len is %d, want %d", round, n, len(model))
 		}
 	}
@@ -144,11 +161,11 @@ func compareWithModel(t *testing.T, m MapState[int, int], c *Context[int, int], 
 // of the first. They must hardly grow with the map.
 func TestMapAsQueue(t *testing.T) {
 	cost := func(size, kept int) (steps int) {
-		m, c := openedMap(t)
+		m, s := openedMap[int](t)
 		for i := range size {
-			_ = m.Put(c, i, i)
+			_ = m.Put(s, i, i)
 		}
-		for range m.All(c) {
+		for range m.All(s) {
 		}
 		x := m.cell.index
 		compare, has := x.compare, x.has
@@ -156,13 +173,13 @@ func TestMapAsQueue(t *testing.T) {
 		x.has = func(k unsafe.Pointer) bool { steps++; return has(k) }
 
 		for i := range 2000 {
-			_ = m.Put(c, size+i, 0)
-			for k := range m.All(c) {
+			_ = m.Put(s, size+i, 0)
+			for k := range m.All(s) {
 				if k >= kept {
 					if k != kept+i {
 						t.Fatalf("got the key %d, want %d", k, kept+i)
 					}
-					_ = m.Delete(c, k)
+					_ = m.Delete(s, k)
 					break
 				}
 			}

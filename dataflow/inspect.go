@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 )
 
 // optionalMethod describes an optional method of a processor.
@@ -40,17 +39,7 @@ func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) 
 		return false
 	}
 
-	handles, errs := findHandles(first)
-	otherHandles, _ := findHandles(second)
-	for _, h := range handles {
-		for _, o := range otherHandles {
-			if h == o {
-				errs = append(errs, fmt.Errorf("state %q: all processors share one handle; "+
-					"make it inside the function that makes the processor", h.label()))
-			}
-		}
-	}
-
+	expires, errs := checkHandles(first, second)
 	for _, m := range optional {
 		has, ok := reflect.TypeOf(first).MethodByName(m.name)
 		if ok && !has.Type.In(0).Implements(m.interfaceType) {
@@ -64,5 +53,5 @@ func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) 
 		g.Fail(step, err)
 	}
 	_, timers := reflect.TypeOf(first).MethodByName("OnTimer")
-	return timers || slices.ContainsFunc(handles, cell.byEventTime)
+	return timers || expires
 }

@@ -20,23 +20,27 @@ type dated[T any] struct {
 // the earlier records of the chain that is alive at its time. The methods find the same pairs in
 // any order of arrival.
 type joinSide struct {
-	list List[struct{}] // only its cell is used, which knows the true type
-	at   uintptr        // offset of the event time in a record
+	cell *listCell
+	at   uintptr // offset of the event time in a record
 }
 
 func newJoinSide[T any](name string, opts []StateOption) joinSide {
-	cell := newListCell(name, (*dated[T])(nil), (*head[dated[T]])(nil), opts)
-	return joinSide{List[struct{}]{cell: cell}, cell.value.Field(1).Offset}
+	return joinSideOf(newListCell(name, (*dated[T])(nil), (*head[dated[T]])(nil), opts))
 }
 
-func (j joinSide) byEventTime() bool { return j.list.cell.byEventTime() }
+// joinSideOf returns the side that keeps its records in a list. Their second field is the event time.
+//
+//go:noinline
+func joinSideOf(l *listCell) joinSide { return joinSide{l, l.value.Field(1).Offset} }
+
+func (j joinSide) byEventTime() bool { return j.cell.byEventTime() }
 
 func (j joinSide) timeOf(record unsafe.Pointer) operator.Timestamp {
 	return *(*operator.Timestamp)(unsafe.Add(record, j.at))
 }
 
-func (j joinSide) add(c Scope, record unsafe.Pointer) error {
-	return j.list.cell.append(c, raw.One(record))
+func (j joinSide) add(s *scope, record unsafe.Pointer) error {
+	return j.cell.append(s, raw.One(record))
 }
 
 // match calls pair for the pairs that a new record of this side makes, and stores the record.
@@ -44,31 +48,30 @@ func (j joinSide) add(c Scope, record unsafe.Pointer) error {
 // The record meets the other side's records from the chain that is alive at its time up to the end
 // of its own chain. If it makes that chain last longer, the chain's earlier records also meet the
 // other side's records of the added time.
-func (j joinSide) match(c Scope, record unsafe.Pointer, other joinSide, pair func(own, other unsafe.Pointer)) error {
-	s, err := j.list.cell.scopeOf(c)
-	if err != nil {
+func (j joinSide) match(s *scope, record unsafe.Pointer, other joinSide, pair func(own, other unsafe.Pointer)) error {
+	if err := j.cell.usableIn(s); err != nil {
 		return err
 	}
 
 	before, after := j.chainEnds(s)
-	other.eachUntil(c, after, func(o unsafe.Pointer) {
+	other.eachUntil(s, after, func(o unsafe.Pointer) {
 		at := other.timeOf(o)
 		if at >= after {
 			return
 		}
 		if at >= before {
-			j.each(c, func(earlier unsafe.Pointer) { pair(earlier, o) })
+			j.each(s, func(earlier unsafe.Pointer) { pair(earlier, o) })
 		}
 		pair(record, o)
 	})
-	return j.add(c, record)
+	return j.add(s, record)
 }
 
 // chainEnds returns the end of the chain that is alive at the time of the call in progress, and its
 // end after a write. The first is MaxTimestamp if there is no such chain, and both are if the list
 // does not expire in event time.
 func (j joinSide) chainEnds(s *scope) (before, after operator.Timestamp) {
-	l := j.list.cell
+	l := j.cell
 	if !l.byEventTime() {
 		return operator.MaxTimestamp, operator.MaxTimestamp
 	}
@@ -92,9 +95,9 @@ func (j joinSide) chainEnds(s *scope) (before, after operator.Timestamp) {
 }
 
 // each calls f with the records that the call in progress sees.
-func (j joinSide) each(c Scope, f func(record unsafe.Pointer)) {
-	l := j.list.cell
-	l.chunksOf(c, func(_ int, chunk raw.Slice) bool {
+func (j joinSide) each(s *scope, f func(record unsafe.Pointer)) {
+	l := j.cell
+	l.chunksOf(s, func(_ int, chunk raw.Slice) bool {
 		for i := range chunk.Len {
 			f(l.element.At(chunk, i))
 		}
@@ -104,10 +107,10 @@ func (j joinSide) each(c Scope, f func(record unsafe.Pointer)) {
 
 // eachUntil calls f with the records of the chains that are alive at some time from that of the call in
 // progress up to end.
-func (j joinSide) eachUntil(c Scope, end operator.Timestamp, f func(record unsafe.Pointer)) {
-	l, s := j.list.cell, c.scope()
+func (j joinSide) eachUntil(s *scope, end operator.Timestamp, f func(record unsafe.Pointer)) {
+	l := j.cell
 	if !l.byEventTime() {
-		j.each(c, f)
+		j.each(s, f)
 		return
 	}
 
@@ -131,33 +134,32 @@ func (j joinSide) eachUntil(c Scope, end operator.Timestamp, f func(record unsaf
 
 // take calls f with the records that wait for a record of the call's time, and removes them. With a
 // TTL in event time, records that are a TTL or more ahead go on waiting.
-func (j joinSide) take(c Scope, f func(record unsafe.Pointer)) error {
-	l := j.list.cell
-	s, err := l.scopeOf(c)
-	if err != nil {
+func (j joinSide) take(s *scope, f func(record unsafe.Pointer)) error {
+	l := j.cell
+	if err := l.usableIn(s); err != nil {
 		return err
 	}
 	if !l.byEventTime() {
-		j.each(c, f)
-		return l.clear(c)
+		j.each(s, f)
+		return l.clear(s)
 	}
 
 	var rest raw.Slice
 	now, end := s.eventNow, s.eventNow.Add(l.ttl)
 	_, touched := j.chainEnds(s) // the end of the lives that clear removes
-	j.eachUntil(c, touched, func(record unsafe.Pointer) {
+	j.eachUntil(s, touched, func(record unsafe.Pointer) {
 		if j.timeOf(record) < end {
 			f(record)
 		} else {
 			l.element.Append(&rest, record)
 		}
 	})
-	err = l.clear(c)
+	err := l.clear(s)
 
 	for i := 0; i < rest.Len && err == nil; i++ {
 		record := l.element.At(rest, i)
 		s.eventNow = j.timeOf(record)
-		err = j.add(c, record)
+		err = j.add(s, record)
 	}
 	s.eventNow = now
 	return err

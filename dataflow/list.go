@@ -17,8 +17,6 @@ type List[T any] struct {
 	cell *listCell
 }
 
-func (List[T]) isHandle() {}
-
 // NewList makes a handle. The name identifies the state within its step. A [TTL] applies
 // to the whole list and counts from the Append with the greatest event time.
 func NewList[T any](name string, opts ...StateOption) List[T] {
@@ -27,7 +25,7 @@ func NewList[T any](name string, opts ...StateOption) List[T] {
 
 // Append adds values to the end of the key's list.
 func (l List[T]) Append(c Scope, values ...T) error {
-	return l.cell.append(c, raw.SliceOf(values))
+	return l.cell.append(c.scope(), raw.SliceOf(values))
 }
 
 // All returns the elements of the key's list with their indexes. Elements appended during
@@ -36,7 +34,7 @@ func (l List[T]) Append(c Scope, values ...T) error {
 // sequence is empty and the processor's call fails.
 func (l List[T]) All(c Scope) iter.Seq2[int, T] {
 	return func(yield func(int, T) bool) {
-		l.cell.chunksOf(c, func(first int, chunk raw.Slice) bool {
+		l.cell.chunksOf(c.scope(), func(first int, chunk raw.Slice) bool {
 			for i, v := range raw.Typed[T](chunk) {
 				if !yield(first+i, v) {
 					return false
@@ -48,10 +46,10 @@ func (l List[T]) All(c Scope) iter.Seq2[int, T] {
 }
 
 // Len returns the length of the key's list.
-func (l List[T]) Len(c Scope) (int, error) { return l.cell.len(c) }
+func (l List[T]) Len(c Scope) (int, error) { return l.cell.len(c.scope()) }
 
 // Clear removes the key's list.
-func (l List[T]) Clear(c Scope) error { return l.cell.clear(c) }
+func (l List[T]) Clear(c Scope) error { return l.cell.clear(c.scope()) }
 
 // chunkLen is the number of elements that are stored in one entry. A checkpoint rewrites
 // fewer elements than this for a list that has grown. Smaller chunks would need more
@@ -89,17 +87,20 @@ type listCell struct {
 //
 //go:noinline
 func newListCell(name string, element, head any, opts []StateOption) *listCell {
-	l := &listCell{handle: newHandle(name, element, opts), head: reflect.TypeOf(head).Elem()}
-	l.element = raw.TypeOf(l.value)
-	return l
+	return listOf(declare(name, element, opts), reflect.TypeOf(head).Elem())
 }
 
-// scopeOf also works for a zero handle, whose cell is nil.
-func (l *listCell) scopeOf(c Scope) (*scope, error) {
+// listOf returns the cell of a list. Its stored heads have the layout of untypedHead.
+func listOf(h handle, head reflect.Type) *listCell {
+	return &listCell{handle: h, element: raw.TypeOf(h.value), head: head}
+}
+
+// usableIn also works for a zero handle, whose cell is nil.
+func (l *listCell) usableIn(s *scope) error {
 	if l == nil {
-		return (*handle)(nil).scopeOf(c)
+		return errZeroHandle
 	}
-	return l.handle.scopeOf(c)
+	return l.handle.usableIn(s)
 }
 
 func (l *listCell) bind(s *scope, b *state.Backend) (err error) {
@@ -141,9 +142,8 @@ func (l *listCell) fetchChunks(hash uint64, n, full int) {
 	l.chunks.Fetch(hashes[:min(ahead, full-n)])
 }
 
-func (l *listCell) append(c Scope, values raw.Slice) error {
-	s, err := l.scopeOf(c)
-	if err != nil || values.Len == 0 {
+func (l *listCell) append(s *scope, values raw.Slice) error {
+	if err := l.usableIn(s); err != nil || values.Len == 0 {
 		return err
 	}
 	later := l.expiry.write(s.entry, s.hash)
@@ -198,10 +198,9 @@ func (l *listCell) joinNext(s *scope, written *life) {
 
 // chunksOf calls f for the parts of the key's list, each with the index of its first element, until
 // f returns false.
-func (l *listCell) chunksOf(c Scope, f func(first int, chunk raw.Slice) bool) {
-	s, err := l.scopeOf(c)
-	if err != nil {
-		c.scope().fail(err)
+func (l *listCell) chunksOf(s *scope, f func(first int, chunk raw.Slice) bool) {
+	if err := l.usableIn(s); err != nil {
+		s.fail(err)
 		return
 	}
 	if later, isCurrent := l.expiry.read(s.entry, s.hash); later != nil {
@@ -231,9 +230,8 @@ func (l *listCell) currentChunks(s *scope, f func(first int, chunk raw.Slice) bo
 	f(full*chunkLen, tail)
 }
 
-func (l *listCell) len(c Scope) (int, error) {
-	s, err := l.scopeOf(c)
-	if err != nil {
+func (l *listCell) len(s *scope) (int, error) {
+	if err := l.usableIn(s); err != nil {
 		return 0, err
 	}
 	later, isCurrent := l.expiry.read(s.entry, s.hash)
@@ -246,9 +244,8 @@ func (l *listCell) len(c Scope) (int, error) {
 	return 0, nil
 }
 
-func (l *listCell) clear(c Scope) error {
-	s, err := l.scopeOf(c)
-	if err != nil {
+func (l *listCell) clear(s *scope) error {
+	if err := l.usableIn(s); err != nil {
 		return err
 	}
 	if l.expiry == nil {

@@ -16,8 +16,8 @@ import (
 func TestMapKeysAreOwned(t *testing.T) {
 	line := strings.Repeat("x", 1000)
 	word := line[10:15]
-	words, c := NewMapState[string, int]("words"), &Context[string, int]{}
-	m, s, b := words.cell, &c.s, state.NewBackend(state.Config{Step: "step"})
+	words := newTypedMap[string]()
+	m, s, b := words.cell, &scope{}, state.NewBackend(state.Config{Step: "step"})
 	k, err := newKeySpace(reflect.TypeFor[string](), func(unsafe.Pointer) uint64 { return 1 })
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestMapKeysAreOwned(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.keyIndex(s)
-	if err := words.Put(c, word, 0); err != nil {
+	if err := words.Put(s, word, 0); err != nil {
 		t.Fatal(err)
 	}
 	check := func(where, kept string) {

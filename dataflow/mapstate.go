@@ -26,8 +26,6 @@ type MapState[MK comparable, MV any] struct {
 	cell *mapCell
 }
 
-func (MapState[MK, MV]) isHandle() {}
-
 // NewMapState makes a handle. The name identifies the state within its step. MK must be a
 // type that package codec can hash. A [TTL] applies to each entry separately.
 func NewMapState[MK comparable, MV any](name string, opts ...StateOption) MapState[MK, MV] {
@@ -36,7 +34,7 @@ func NewMapState[MK comparable, MV any](name string, opts ...StateOption) MapSta
 
 // Get returns the value of k in the key's map and whether there is one.
 func (m MapState[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
-	p, err := m.cell.lookUp(c, unsafe.Pointer(&k))
+	p, err := m.cell.lookUp(c.scope(), unsafe.Pointer(&k))
 	if p == nil {
 		return v, false, err
 	}
@@ -45,11 +43,13 @@ func (m MapState[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
 
 // Put sets the value of k in the key's map.
 func (m MapState[MK, MV]) Put(c Scope, k MK, v MV) error {
-	return m.cell.put(c, unsafe.Pointer(&k), unsafe.Pointer(&v))
+	return m.cell.put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
 // Delete removes k from the key's map.
-func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, unsafe.Pointer(&k)) }
+func (m MapState[MK, MV]) Delete(c Scope, k MK) error {
+	return m.cell.delete(c.scope(), unsafe.Pointer(&k))
+}
 
 // All returns the entries of the key's map. The order depends only on the map keys:
 // numbers and strings are in ascending order, with NaN before all numbers; other types
@@ -65,16 +65,16 @@ func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, 
 // processor's call fails.
 func (m MapState[MK, MV]) All(c Scope) iter.Seq2[MK, MV] {
 	return func(yield func(MK, MV) bool) {
-		m.cell.each(c, course{}, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
+		m.cell.each(c.scope(), course{}, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
 // Len returns the number of entries of the key's map. With a [TTL], its time grows with
 // the number of entries.
-func (m MapState[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c) }
+func (m MapState[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c.scope()) }
 
 // Clear removes all entries of the key's map.
-func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.clear(c, course{}) }
+func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.clear(c.scope(), course{}) }
 
 type mapCell struct {
 	handle
@@ -91,15 +91,21 @@ type mapCell struct {
 //
 //go:noinline
 func newMapCell(name string, key, value any, opts []StateOption) *mapCell {
-	return &mapCell{handle: newHandle(name, value, opts), mapKey: reflect.TypeOf(key).Elem()}
+	return mapOf(declare(name, value, opts), reflect.TypeOf(key).Elem())
 }
 
-// scopeOf also works for a zero handle, whose cell is nil.
-func (m *mapCell) scopeOf(c Scope) (*scope, error) {
+// mapOf returns the cell of a map with keys of a type.
+func mapOf(h handle, key reflect.Type) *mapCell { return &mapCell{handle: h, mapKey: key} }
+
+// keyOrder returns the order of the map keys. The cell must be bound.
+func (m *mapCell) keyOrder() func(a, b unsafe.Pointer) int { return orderOf(m.keys.sub) }
+
+// usableIn also works for a zero handle, whose cell is nil.
+func (m *mapCell) usableIn(s *scope) error {
 	if m == nil {
-		return (*handle)(nil).scopeOf(c)
+		return errZeroHandle
 	}
-	return m.handle.scopeOf(c)
+	return m.handle.usableIn(s)
 }
 
 func (m *mapCell) check() error {
@@ -175,17 +181,15 @@ func (m *mapCell) laterEntries() *state.Table {
 	return m.expiry.later.table
 }
 
-func (m *mapCell) lookUp(c Scope, k unsafe.Pointer) (unsafe.Pointer, error) {
-	s, err := m.scopeOf(c)
-	if err != nil {
+func (m *mapCell) lookUp(s *scope, k unsafe.Pointer) (unsafe.Pointer, error) {
+	if err := m.usableIn(s); err != nil {
 		return nil, err
 	}
 	return m.get(s, k), nil
 }
 
-func (m *mapCell) put(c Scope, k, v unsafe.Pointer) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
+func (m *mapCell) put(s *scope, k, v unsafe.Pointer) error {
+	if err := m.usableIn(s); err != nil {
 		return err
 	}
 	e, hash := m.entry(s, k)
@@ -214,9 +218,8 @@ func (m *mapCell) put(c Scope, k, v unsafe.Pointer) error {
 	return nil
 }
 
-func (m *mapCell) delete(c Scope, k unsafe.Pointer) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
+func (m *mapCell) delete(s *scope, k unsafe.Pointer) error {
+	if err := m.usableIn(s); err != nil {
 		return err
 	}
 	e, hash := m.entry(s, k)
@@ -244,10 +247,9 @@ func (m *mapCell) remove(entry unsafe.Pointer, hash uint64) {
 }
 
 // each calls f for the entries of the key's map, along a course, until f returns false.
-func (m *mapCell) each(c Scope, r course, f func(k, v unsafe.Pointer) bool) {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		c.scope().fail(err)
+func (m *mapCell) each(s *scope, r course, f func(k, v unsafe.Pointer) bool) {
+	if err := m.usableIn(s); err != nil {
+		s.fail(err)
 		return
 	}
 	m.eachKey(s, r, func(k unsafe.Pointer) bool {
@@ -256,26 +258,24 @@ func (m *mapCell) each(c Scope, r course, f func(k, v unsafe.Pointer) bool) {
 	})
 }
 
-func (m *mapCell) len(c Scope) (n int, err error) {
-	s, err := m.scopeOf(c)
-	if err != nil {
+func (m *mapCell) len(s *scope) (n int, err error) {
+	if err := m.usableIn(s); err != nil {
 		return 0, err
 	}
 	if m.expiry == nil {
 		return m.keyIndex(s).count(s.key), nil
 	}
-	m.each(c, course{}, func(_, _ unsafe.Pointer) bool { n++; return true })
+	m.each(s, course{}, func(_, _ unsafe.Pointer) bool { n++; return true })
 	return n, nil
 }
 
 // clear deletes the entries along a course.
-func (m *mapCell) clear(c Scope, r course) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
+func (m *mapCell) clear(s *scope, r course) (err error) {
+	if err := m.usableIn(s); err != nil {
 		return err
 	}
 	m.eachKey(s, r, func(k unsafe.Pointer) bool {
-		err = m.delete(c, k)
+		err = m.delete(s, k)
 		return err == nil
 	})
 	return err

@@ -38,13 +38,13 @@ type match[K comparable, L, R, U any] struct {
 // ProcessLeft pairs l with the stored records of the right side.
 func (m *match[K, L, R, U]) ProcessLeft(c *Context[K, U], l L) error {
 	stored := dated[L]{l, c.s.at}
-	return m.left.match(c, unsafe.Pointer(&stored), m.right, func(l, r unsafe.Pointer) { m.pair(c, l, r) })
+	return m.left.match(&c.s, unsafe.Pointer(&stored), m.right, func(l, r unsafe.Pointer) { m.pair(c, l, r) })
 }
 
 // ProcessRight pairs r with the stored records of the left side.
 func (m *match[K, L, R, U]) ProcessRight(c *Context[K, U], r R) error {
 	stored := dated[R]{r, c.s.at}
-	return m.right.match(c, unsafe.Pointer(&stored), m.left, func(r, l unsafe.Pointer) { m.pair(c, l, r) })
+	return m.right.match(&c.s, unsafe.Pointer(&stored), m.left, func(r, l unsafe.Pointer) { m.pair(c, l, r) })
 }
 
 func (m *match[K, L, R, U]) pair(c *Context[K, U], left, right unsafe.Pointer) {

@@ -12,26 +12,17 @@ import (
 )
 
 // A Frame says which records of its key [Over] aggregates for a record.
-type Frame struct {
-	rows   int
-	span   time.Duration
-	byTime bool
-}
+type Frame struct{ of frame }
 
 // LastRows is the frame of a record and the n-1 before it, as SQL's ROWS n-1 PRECEDING.
-func LastRows(n int) Frame { return Frame{rows: n} }
+func LastRows(n int) Frame { return Frame{frame{rows: n}} }
 
 // LastTime is the frame of all records from d before a record's time up to that time, both
 // included, as SQL's RANGE d PRECEDING. Records of the same time have the same frame.
-func LastTime(d time.Duration) Frame { return Frame{span: d, byTime: true} }
+func LastTime(d time.Duration) Frame { return Frame{frame{span: d, byTime: true}} }
 
 // String returns a text such as "last 10 rows" or "last 1h0m0s".
-func (f Frame) String() string {
-	if f.byTime {
-		return fmt.Sprintf("last %v", f.span)
-	}
-	return fmt.Sprintf("last %d rows", f.rows)
-}
+func (f Frame) String() string { return f.of.String() }
 
 // Over emits f(v, r) for each record v, where r is the aggregate of the record's frame. It
 // is SQL's OVER with an order by event time. The result has the record's event time.
@@ -47,9 +38,9 @@ func Over[K comparable, T, A, R, U any](
 	k Keyed[K, T], name string, frame Frame, a agg.Aggregate[T, A, R], f func(v T, r R) U, opts ...Option,
 ) Stream[U] {
 	k.g.Need(name, "function", f)
-	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkOver(frame, a.Merge != nil, opts)))
+	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkOver(frame.of, a.Merge != nil, opts)))
 	spec := frameSpec{
-		Frame: frame, aggregate: a.Name, accumulator: (*A)(nil),
+		frame: frame.of, expire: expiryOf(opts), aggregate: a.Name, accumulator: (*A)(nil),
 		zero:  func(to unsafe.Pointer) { *(*A)(to) = a.Zero() },
 		add:   func(to, v unsafe.Pointer) { *(*A)(to) = a.Add(*(*A)(to), *(*T)(v)) },
 		merge: func(to, from unsafe.Pointer) { *(*A)(to) = a.Merge(*(*A)(to), *(*A)(from)) },
@@ -61,7 +52,7 @@ func Over[K comparable, T, A, R, U any](
 	pool := operator.NewPool[U]()
 	return Stream[U]{addOver(k.port, name, pool, func() *processor {
 		m, c := newProcessor(nil, pool, k.hash)
-		spec.install(m, (*operator.Keyed[K, T])(nil), opts, func(v, acc unsafe.Pointer) {
+		spec.install(m, (*operator.Keyed[K, T])(nil), func(v, acc unsafe.Pointer) {
 			c.Emit(f(*(*T)(v), a.Result(*(*A)(acc))))
 		})
 		return m
@@ -74,7 +65,7 @@ func addOver(in port, name string, pool operator.Shape, new func() *processor, o
 }
 
 //go:noinline
-func checkOver(f Frame, hasMerge bool, opts []Option) error {
+func checkOver(f frame, hasMerge bool, opts []Option) error {
 	life, expires := settingOf(opts, expire).(time.Duration)
 	switch {
 	case f.byTime && f.span < 0:

@@ -145,7 +145,7 @@ func addProcessor(s *plan.Step, pool operator.Shape, new func() *processor, ins 
 	s.Outputs, s.NeedsOrder, s.Takes = []operator.Shape{pool}, true, []string{inOrder}
 	s.New = func() operator.Operator {
 		m := new()
-		m.sorter, m.s.outputs = newSorter(p), newSideOutlets(p.outputs)
+		m.configure(p)
 		return m
 	}
 

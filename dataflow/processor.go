@@ -16,13 +16,12 @@ import (
 // A processor is the operator of [Process] and [Connect]: the context, the handles and the
 // clocks of a user's processor.
 type processor struct {
-	s       *scope         // of the context
-	key     unsafe.Pointer // of the context
+	s       *scope // of the context
 	user    any
 	inputs  []processorInput // by port
 	hash    func(key unsafe.Pointer) uint64
 	scratch []byte
-	handles []cell
+	states  []stateOpener
 	sorter  *sorter // nil without InOrder
 
 	onTimer, onProcessingTimer func(at time.Time) error
@@ -49,30 +48,47 @@ func newProcessor[K comparable, U any](
 	user any, pool *operator.Pool[U], hash func(K) uint64,
 ) (*processor, *Context[K, U]) {
 	c := &Context[K, U]{}
-	m := &processor{s: &c.s, key: unsafe.Pointer(&c.key), user: user, hash: raw.ByPointer(hash)}
+	m := newOperator(&c.s, unsafe.Pointer(&c.key), raw.ByPointer(hash), pool, user)
 	if t, ok := user.(TimerProcessor[K, U]); ok {
-		m.onTimer = func(at time.Time) error { return t.OnTimer(c, at) }
+		m.handleTimers(func(at time.Time) error { return t.OnTimer(c, at) })
 	}
 	if t, ok := user.(ProcessingTimerProcessor[K, U]); ok {
-		m.onProcessingTimer = func(at time.Time) error { return t.OnProcessingTimer(c, at) }
+		m.handleProcessingTimers(func(at time.Time) error { return t.OnProcessingTimer(c, at) })
 	}
-	m.init(pool)
 	return m, c
 }
 
-// init searches for handles again, because each of the user's processors has its own.
-func (m *processor) init(pool operator.Shape) {
-	m.handles, _ = findHandles(m.user)
-	m.s.to = operator.NewUntypedOutlet(pool, 0)
-	m.s.eventClock.handled, m.s.processingClock.handled = m.onTimer != nil, m.onProcessingTimer != nil
+// newOperator returns an operator without inputs, which emits batches of a pool. It describes each call in s, and
+// copies the key of the call to key. Its state is that of the handles in user, which may be nil.
+func newOperator(
+	s *scope, key unsafe.Pointer, hash func(key unsafe.Pointer) uint64, pool operator.Shape, user any,
+) *processor {
+	s.typedKey, s.to = key, operator.NewUntypedOutlet(pool, 0)
+	m := &processor{s: s, user: user, hash: hash}
+	cells, _ := findHandles(user) // checkHandles has reported the mistakes
+	for _, c := range cells {
+		m.states = append(m.states, c)
+	}
+	return m
 }
 
-// handleTimers sets the function for event-time timers, for a verb without a typed processor.
-func (m *processor) handleTimers(f func()) {
-	m.s.eventClock.handled, m.onTimer = true, func(time.Time) error {
-		f()
-		return nil
-	}
+// configure applies what the flow has declared for the step.
+func (m *processor) configure(p *processorStep) {
+	m.sorter, m.s.outputs = newSorter(p), newSideOutlets(p.outputs)
+}
+
+// handleTimers sets the function for event-time timers.
+//
+//go:noinline
+func (m *processor) handleTimers(f func(at time.Time) error) {
+	m.s.eventClock.handled, m.onTimer = true, f
+}
+
+// handleProcessingTimers sets the function for processing-time timers.
+//
+//go:noinline
+func (m *processor) handleProcessingTimers(f func(at time.Time) error) {
+	m.s.processingClock.handled, m.onProcessingTimer = true, f
 }
 
 // addInput adds the next input port. Its batches have the type of the nil pointer batch.
@@ -103,7 +119,7 @@ func (m *processor) OpenState(b *state.Backend) error {
 		}
 	}
 
-	for _, h := range m.handles {
+	for _, h := range m.states {
 		if err := h.bind(s, b); err != nil {
 			return err
 		}
@@ -137,11 +153,11 @@ func (m *processor) Derives() bool {
 	if m.sorter != nil {
 		return true
 	}
-	isMap := func(h cell) bool {
+	isMap := func(h stateOpener) bool {
 		_, ok := h.(*mapCell)
 		return ok
 	}
-	return derives(&m.s.eventClock) || derives(&m.s.processingClock) || slices.ContainsFunc(m.handles, isMap)
+	return derives(&m.s.eventClock) || derives(&m.s.processingClock) || slices.ContainsFunc(m.states, isMap)
 }
 
 // startCall is called first in each call of the engine. It sets the receiver of results and
@@ -159,10 +175,10 @@ func (m *processor) enterRecord(key unsafe.Pointer, hash uint64, at operator.Tim
 	s.hash, s.at = hash, at
 	s.eventNow = max(at, s.keyWatermark(s.watermark))
 	if s.keys.form == wordForm && s.keys.Size() == 8 { // the most frequent keys need no call
-		*(*uint64)(m.key), *(*uint64)(s.entry) = *(*uint64)(key), *(*uint64)(key)
+		*(*uint64)(s.typedKey), *(*uint64)(s.entry) = *(*uint64)(key), *(*uint64)(key)
 		return nil
 	}
-	s.keys.Copy(m.key, key)
+	s.keys.Copy(s.typedKey, key)
 	if s.keys.isDirect() {
 		s.keys.Copy(s.entry, key)
 		return nil
@@ -333,12 +349,12 @@ func (m *processor) fire(t timer, at operator.Timestamp, f func(time.Time) error
 	s := m.s
 	s.key, s.hash, s.at = t.Item, t.Hash, at
 	s.eventNow = max(at, s.keyWatermark(s.previousWatermark))
-	if err = s.keys.restore(m.key, t.Item); err != nil {
+	if err = s.keys.restore(s.typedKey, t.Item); err != nil {
 		return err
 	}
 
 	setFor := operator.Timestamp(t.At).Time()
-	describe := func() string { return operator.Describe(firing{s.keys.Value(m.key), setFor}) }
+	describe := func() string { return operator.Describe(firing{s.keys.Value(s.typedKey), setFor}) }
 	defer operator.GuardFunc(&err, describe)
 	err = m.callError(f(setFor))
 	if s.outErr != nil {

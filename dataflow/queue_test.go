@@ -54,7 +54,7 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 	})
 	t.Run("expiry", func(t *testing.T) {
 		s, b := opened(t)
-		v := NewValue[int]("v", TTL(1)).cell
+		v := &valueCell{handle: newHandle("v", (*int)(nil), withTTL(1, false))}
 		if err := v.bind(s, b); err != nil {
 			t.Fatal(err)
 		}
@@ -68,25 +68,18 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 		}
 	})
 	t.Run("index", func(t *testing.T) {
-		s, b := opened(t)
-		m := NewMapState[int, int]("m")
-		if err := m.cell.bind(s, b); err != nil {
+		m, s := openedMap[int](t)
+		if err := m.Put(s, -1, 0); err != nil {
 			t.Fatal(err)
 		}
-		c := &Context[int, int]{}
-		c.s = *s
-		m.cell.owner = &c.s
-		if err := m.Put(c, -1, 0); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := m.Len(c); err != nil { // builds the index
+		if _, err := m.cell.len(s); err != nil { // builds the index
 			t.Fatal(err)
 		}
 		for i := range rounds {
-			if err := m.Put(c, i, 0); err != nil {
+			if err := m.Put(s, i, 0); err != nil {
 				t.Fatal(err)
 			}
-			if err := m.Delete(c, i); err != nil {
+			if err := m.Delete(s, i); err != nil {
 				t.Fatal(err)
 			}
 		}

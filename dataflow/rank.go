@@ -187,7 +187,7 @@ func (r *rank[K, G, V]) precedes(a, b Entry[K, V]) bool {
 		return order < 0
 	}
 	if r.compareKeys == nil {
-		r.compareKeys = orderOf(r.slots.cell.keys.sub)
+		r.compareKeys = r.slots.cell.keyOrder()
 	}
 	r.tied = [2]K{a.Key, b.Key}
 	return r.compareKeys(unsafe.Pointer(&r.tied[0]), unsafe.Pointer(&r.tied[1])) < 0

@@ -42,11 +42,17 @@ func fetchingRanks(n int) Option {
 	return func(s *plan.Step) {
 		newProcessor := s.New
 		s.New = func() operator.Operator {
-			o := &rankOperator{processor: newProcessor().(*processor), n: n}
-			o.rows, o.slots = o.user.(interface{ heap() (rows, slots *mapCell) }).heap()
-			return o
+			m := newProcessor().(*processor)
+			rows, slots := m.user.(interface{ heap() (rows, slots *mapCell) }).heap()
+			return newRankOperator(m, rows, slots, n)
 		}
 	}
+}
+
+// newRankOperator returns m as the operator of a heap with n places. Rows has the rows by slot, and slots has
+// the slots by key.
+func newRankOperator(m *processor, rows, slots *mapCell, n int) operator.Operator {
+	return &rankOperator{m, rows, slots, n}
 }
 
 // cachedRows is the number of rows whose entries stay in the CPU's caches anyway.

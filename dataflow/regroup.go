@@ -8,7 +8,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
 // Regroup makes a table by aggregating the rows of another one. The function by assigns
@@ -36,10 +38,8 @@ func Regroup[K, G comparable, V, A, R any](
 	if a.Subtract == nil {
 		g.failIf(name, checkState[V]("stored row"))
 		pool := operator.NewPool[Update[G, R]]()
-		spec := &keeperSpec{
-			name: name, batch: (*operator.Keyed[G, Update[K, V]])(nil), hash: raw.ByPointer(keyed.hash), pool: pool,
-		}
-		at := addStoredRegroup(keyed.port, spec, eraseMerging(a), opts)
+		spec := &untypedSpec{in: (*operator.Keyed[G, Update[K, V]])(nil), hash: raw.ByPointer(keyed.hash), out: pool}
+		at := addStoredRegroup(keyed.port, name, spec, eraseMerging(a), opts)
 		takesRows(at, t.rowHash())
 		return Table[G, R]{Stream[Update[G, R]]{at, pool}, keyed.hash}
 	}
@@ -69,15 +69,14 @@ func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *untypedAggregate {
 // addStoredRegroup adds the step of a Regroup whose aggregate has no Subtract.
 //
 //go:noinline
-func addStoredRegroup(in port, spec *keeperSpec, a *untypedAggregate, opts []Option) port {
-	spec.newRule = func() keeperRule { return &regroupRule{agg: a} }
-	a.keep(spec, "groups", kindProperty("groups of stored rows"))
-	return addProcessorOf(in, spec, nil, readsRows(opts, "regroup "+a.name+" from stored rows"))
+func addStoredRegroup(in port, name string, spec *untypedSpec, a *untypedAggregate, opts []Option) port {
+	opts = readsRows(opts, "regroup "+a.name+" from stored rows")
+	new := func() *processor { return newRegroup(spec, a) }
+	return addProcessor(&plan.Step{Name: name}, spec.out, new, []port{in}, opts)
 }
 
-// regroupRule is the [keeperRule] of a Regroup that stores rows. Its values are the accumulators of
-// the groups.
-type regroupRule struct {
+// regroup is the processor of a Regroup that stores rows. Its values are the accumulators of the groups.
+type regroup struct {
 	rowWriter
 	agg    *untypedAggregate
 	in     updateLayout
@@ -85,29 +84,37 @@ type regroupRule struct {
 	blocks *rowBlocks // nil if the aggregate has no Merge
 }
 
-func (r *regroupRule) open(k *keeper, b *state.Backend) error {
-	if err := r.rowWriter.open(k); err != nil {
+// newRegroup returns the operator of a Regroup whose aggregate has no Subtract.
+func newRegroup(spec *untypedSpec, a *untypedAggregate) *processor {
+	in := layoutOfUpdate(operator.ViewOf(spec.in).Value.Reflect())
+	r := &regroup{
+		rowWriter: newRowWriter(spec, a.state(spec, "groups", kindProperty("groups of stored rows"))),
+		agg:       a, in: in, rows: mapOf(handle{name: "groups/rows", value: in.row.Reflect()}, in.key.Reflect()),
+	}
+	return spec.newOperator(r, r.process, nil)
+}
+
+func (r *regroup) bind(s *scope, b *state.Backend) error {
+	if err := r.rowWriter.bind(s, b); err != nil {
 		return err
 	}
-	r.in = layoutOfUpdate(operator.ViewOf(k.batch).Value.Reflect())
-	r.rows = &mapCell{handle: handle{name: "groups/rows", value: r.in.row.Reflect()}, mapKey: r.in.key.Reflect()}
 	if r.agg.merge != nil {
 		r.blocks = newRowBlocks(b, r.rows, r.agg)
 	}
-	return r.rows.bind(k.s, b)
+	return r.rows.bind(s, b)
 }
 
-func (r *regroupRule) apply(update unsafe.Pointer) (has bool, err error) {
+func (r *regroup) process(update unsafe.Pointer) (err error) {
 	s, key, row := r.s, update, unsafe.Add(update, r.in.after)
-	kind, known := *(*ChangeKind)(unsafe.Add(update, r.in.kind)), r.rows.get(s, key) != nil
+	kind, known := *(*table.ChangeKind)(unsafe.Add(update, r.in.kind)), r.rows.get(s, key) != nil
 	countUnknown(s, known, kind)
-	if kind == Deleted {
-		err = r.rows.delete(r, key)
+	if kind == table.Deleted {
+		err = r.rows.delete(s, key)
 	} else {
-		err = r.rows.put(r, key, row)
+		err = r.rows.put(s, key, row)
 	}
-	if err != nil || kind == Deleted && !known {
-		return false, err
+	if err != nil || kind == table.Deleted && !known {
+		return err
 	}
 	if r.blocks != nil {
 		r.blocks.invalidate(s, key)
@@ -117,10 +124,11 @@ func (r *regroupRule) apply(update unsafe.Pointer) (has bool, err error) {
 	if !created {
 		r.setResult(r.before, r.agg, acc)
 	}
-	if has = !known && r.agg.commutative; has {
+	has := !known && r.agg.commutative
+	if has {
 		r.agg.add(acc, row, created)
-	} else if has = r.blocks != nil && r.blocks.aggregate(r, acc); !has {
-		r.rows.each(r, course{}, func(_, row unsafe.Pointer) bool {
+	} else if has = r.blocks != nil && r.blocks.aggregate(s, acc); !has {
+		r.rows.each(s, course{}, func(_, row unsafe.Pointer) bool {
 			r.agg.add(acc, row, !has)
 			has = true
 			return true
@@ -133,7 +141,5 @@ func (r *regroupRule) apply(update unsafe.Pointer) (has bool, err error) {
 		r.values.Delete(s.entry, s.hash)
 	}
 	r.write(!created, has)
-	return has, nil
+	return nil
 }
-
-func (r *regroupRule) expire(unsafe.Pointer) {} // Regroup does not take Expire

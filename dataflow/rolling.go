@@ -2,13 +2,14 @@ package dataflow
 
 import (
 	"errors"
+	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // An Entry is a key with a value.
@@ -23,8 +24,8 @@ func Rolling[K comparable, T, A, R any](
 	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator")))
 	if usesEventTime(opts) {
 		pool := operator.NewPool[Entry[K, R]]()
-		spec := &keeperSpec{name: name, batch: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), pool: pool}
-		return Stream[Entry[K, R]]{addTimedRolling(k.port, spec, eraseAggregate(a), opts), pool}
+		spec := &untypedSpec{in: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), out: pool}
+		return Stream[Entry[K, R]]{addTimedRolling(k.port, name, spec, eraseAggregate(a), opts), pool}
 	}
 	s := step(k.port, name, "rolling "+a.Name,
 		func(out *operator.Pool[Entry[K, R]]) operator.Operator {
@@ -34,36 +35,44 @@ func Rolling[K comparable, T, A, R any](
 	return s
 }
 
-// addTimedRolling adds a Rolling by event time. It stores its accumulators as [steps.Rolling] does,
-// so that each can restore those of the other.
+// addTimedRolling adds a Rolling by event time.
 //
 //go:noinline
-func addTimedRolling(in port, spec *keeperSpec, a *untypedAggregate, opts []Option) port {
-	spec.kind, spec.newRule = "rolling "+a.name, func() keeperRule { return &rollingRule{agg: a} }
-	return addKeeper(in, a.keep(spec, "acc", nil), opts)
+func addTimedRolling(in port, name string, spec *untypedSpec, a *untypedAggregate, opts []Option) port {
+	s := &plan.Step{Name: name, Kind: "rolling " + a.name}
+	return addExpiring(in, s, spec, func() *processor { return newRolling(spec, a) }, opts)
 }
 
-// rollingRule is the [keeperRule] of Rolling. Its values are the accumulators.
-type rollingRule struct {
-	*keeper
-	agg          *untypedAggregate
-	entry, value unsafe.Pointer // an Entry, and its field Value
+// rolling is the processor of a Rolling by event time. Its values are the accumulators.
+type rolling struct {
+	keyValues
+	agg           *untypedAggregate
+	entry, result unsafe.Pointer // an Entry, and its field Value
 }
 
-func (r *rollingRule) open(k *keeper, _ *state.Backend) error {
-	t := k.result()
-	r.keeper, r.entry = k, t.New()
-	r.value = unsafe.Add(r.entry, t.Reflect().Field(1).Offset)
+// newRolling returns the operator of a Rolling by event time. It stores its accumulators as steps.Rolling does,
+// so that each can restore those of the other. That one takes neither InOrder nor Expire, but takes half the time.
+func newRolling(spec *untypedSpec, a *untypedAggregate) *processor {
+	t := spec.result()
+	r := &rolling{keyValues: a.state(spec, "acc", nil), agg: a, entry: t.New()}
+	r.result = unsafe.Add(r.entry, t.Reflect().Field(1).Offset)
+	return spec.newOperator(r, r.process, r.sweep)
+}
+
+func (r *rolling) process(record unsafe.Pointer) error {
+	acc, created := r.values.Update(r.s.entry, r.s.hash)
+	r.agg.add(acc, record, created)
+	r.s.keys.Copy(r.entry, r.s.typedKey)
+	r.agg.result(acc, r.result)
+	r.emit(r.entry)
+	r.times.extend()
 	return nil
 }
 
-func (r *rollingRule) apply(record unsafe.Pointer) (bool, error) {
-	acc, created := r.values.Update(r.s.entry, r.s.hash)
-	r.agg.add(acc, record, created)
-	r.s.keys.Copy(r.entry, r.key)
-	r.agg.result(acc, r.value)
-	r.emit(r.entry)
-	return true, nil
+// sweep removes the accumulator of the current key if it has expired.
+func (r *rolling) sweep(time.Time) error {
+	if r.times.fire() {
+		r.values.Delete(r.s.entry, r.s.hash)
+	}
+	return nil
 }
-
-func (r *rollingRule) expire(unsafe.Pointer) {}

@@ -77,8 +77,7 @@ func (x *rowBlocks) invalidate(s *scope, rowKey unsafe.Pointer) {
 
 // aggregate sets acc to the aggregate of the current group. It returns false, and does nothing,
 // if the group has few rows.
-func (x *rowBlocks) aggregate(c Scope, acc unsafe.Pointer) bool {
-	s := c.scope()
+func (x *rowBlocks) aggregate(s *scope, acc unsafe.Pointer) bool {
 	blocks := x.groups[s.key]
 	if x.rows.keyIndex(s).count(s.key) <= fewRows {
 		for _, b := range blocks {
@@ -93,7 +92,7 @@ func (x *rowBlocks) aggregate(c Scope, acc unsafe.Pointer) bool {
 	}
 	for i, isFirst := 0, true; i < len(blocks); i++ {
 		if blocks[i].isStale {
-			blocks = x.rebuild(c, blocks, i)
+			blocks = x.rebuild(s, blocks, i)
 			x.groups[s.key.clone()] = blocks
 		}
 		if blocks[i].acc != nil {
@@ -105,10 +104,10 @@ func (x *rowBlocks) aggregate(c Scope, acc unsafe.Pointer) bool {
 }
 
 // rebuild replaces block i by new ones for the rows up to the next block.
-func (x *rowBlocks) rebuild(c Scope, blocks []rowBlock, i int) []rowBlock {
+func (x *rowBlocks) rebuild(s *scope, blocks []rowBlock, i int) []rowBlock {
 	keys, compare := x.rows.keys.sub, x.rows.index.compare
 	fresh := []rowBlock{{first: blocks[i].first}}
-	x.rows.each(c, course{start: blocks[i].first}, func(k, row unsafe.Pointer) bool {
+	x.rows.each(s, course{start: blocks[i].first}, func(k, row unsafe.Pointer) bool {
 		if i+1 < len(blocks) && compare(k, blocks[i+1].first) >= 0 {
 			return false
 		}

@@ -7,6 +7,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
+	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
 // updateLayout has the types and offsets of the fields of an [Update].
@@ -22,10 +24,10 @@ func layoutOfUpdate(t reflect.Type) updateLayout {
 	}
 }
 
-// A rowWriter emits the updates of a [keeper]. The rule writes the old and the new row to
-// before and after, and calls write.
+// A rowWriter is the state of a processor that makes a table, and emits its updates. The processor writes the old
+// and the new row to before and after, and calls write.
 type rowWriter struct {
-	*keeper
+	keyValues
 	before, after unsafe.Pointer // in update
 
 	update   unsafe.Pointer
@@ -34,13 +36,19 @@ type rowWriter struct {
 	detacher *tablesteps.Detacher
 }
 
-func (w *rowWriter) open(k *keeper) (err error) {
-	t := k.result()
-	w.keeper, w.layout, w.update = k, layoutOfUpdate(t.Reflect()), t.New()
+func newRowWriter(spec *untypedSpec, values keyValues) rowWriter {
+	t := spec.result()
+	w := rowWriter{keyValues: values, layout: layoutOfUpdate(t.Reflect()), update: t.New()}
 	w.before, w.after = unsafe.Add(w.update, w.layout.before), unsafe.Add(w.update, w.layout.after)
 	w.detacher = tablesteps.NewDetacher(reflect.New(w.layout.row.Reflect()).Interface())
-	w.equal, err = codec.EqualOf(w.layout.row.Reflect())
-	return err
+	return w
+}
+
+func (w *rowWriter) bind(s *scope, b *state.Backend) (err error) {
+	if w.equal, err = codec.EqualOf(w.layout.row.Reflect()); err != nil {
+		return err
+	}
+	return w.keyValues.bind(s, b)
 }
 
 // setResult sets before or after to the result of an accumulator.
@@ -54,20 +62,20 @@ func (w *rowWriter) setResult(row unsafe.Pointer, a *untypedAggregate, acc unsaf
 // write emits the update of the current key, given whether it had a row and has one. It reports
 // whether anything has changed.
 func (w *rowWriter) write(had, has bool) (changed bool) {
-	kind := (*ChangeKind)(unsafe.Add(w.update, w.layout.kind))
+	kind := (*table.ChangeKind)(unsafe.Add(w.update, w.layout.kind))
 	switch {
 	case had && has && !w.equal(w.before, w.after):
-		*kind = Changed
+		*kind = table.Changed
 	case had == has:
 		return false
 	case has:
-		*kind = Inserted
+		*kind = table.Inserted
 		w.layout.row.Zero(w.before)
 	default:
-		*kind = Deleted
+		*kind = table.Deleted
 		w.layout.row.Zero(w.after)
 	}
-	w.layout.key.Copy(w.update, w.key)
+	w.layout.key.Copy(w.update, w.s.typedKey)
 	w.emit(w.update)
 	return true
 }

@@ -22,6 +22,7 @@ type scope struct {
 
 	// The key and the time of the record or timer in progress.
 	key      key            // its memory is reused for the next record
+	typedKey unsafe.Pointer // the same in its own type
 	entry    unsafe.Pointer // its entry in keyTables, which points into key
 	hash     uint64
 	at       operator.Timestamp
@@ -151,6 +152,16 @@ func (s *scope) setProcessingTimer(at time.Time) {
 		return
 	}
 	s.setTimer(&s.processingClock, "OnProcessingTimer", at)
+}
+
+// deleteEventTimer implements [Context.DeleteTimer].
+func (s *scope) deleteEventTimer(at time.Time) {
+	s.eventClock.timers.delete(s, operator.TimestampOf(at))
+}
+
+// deleteProcessingTimer implements [Context.DeleteProcessingTimer].
+func (s *scope) deleteProcessingTimer(at time.Time) {
+	s.processingClock.timers.delete(s, operator.TimestampOf(at))
 }
 
 var errTimeEnds = errors.New("the latest possible time is in the year 2261")

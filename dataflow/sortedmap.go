@@ -23,8 +23,6 @@ type SortedMap[MK cmp.Ordered, MV any] struct {
 	cell *mapCell
 }
 
-func (SortedMap[MK, MV]) isHandle() {}
-
 // NewSortedMap makes a handle. The name identifies the state within its step. A [TTL] applies to
 // each entry separately.
 func NewSortedMap[MK cmp.Ordered, MV any](name string, opts ...StateOption) SortedMap[MK, MV] {
@@ -33,7 +31,7 @@ func NewSortedMap[MK cmp.Ordered, MV any](name string, opts ...StateOption) Sort
 
 // Get returns the value of k in the key's map and whether there is one.
 func (m SortedMap[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
-	p, err := m.cell.lookUp(c, unsafe.Pointer(&k))
+	p, err := m.cell.lookUp(c.scope(), unsafe.Pointer(&k))
 	if p == nil {
 		return v, false, err
 	}
@@ -42,15 +40,17 @@ func (m SortedMap[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
 
 // Put sets the value of k in the key's map.
 func (m SortedMap[MK, MV]) Put(c Scope, k MK, v MV) error {
-	return m.cell.put(c, unsafe.Pointer(&k), unsafe.Pointer(&v))
+	return m.cell.put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
 // Delete removes k from the key's map.
-func (m SortedMap[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, unsafe.Pointer(&k)) }
+func (m SortedMap[MK, MV]) Delete(c Scope, k MK) error {
+	return m.cell.delete(c.scope(), unsafe.Pointer(&k))
+}
 
 // DeleteBefore removes the entries whose map keys are less than k.
 func (m SortedMap[MK, MV]) DeleteBefore(c Scope, k MK) error {
-	return m.cell.clear(c, course{unsafe.Pointer(&k), true})
+	return m.cell.clear(c.scope(), course{unsafe.Pointer(&k), true})
 }
 
 // All returns the entries of the key's map in ascending order.
@@ -73,13 +73,13 @@ func (m SortedMap[MK, MV]) Before(c Scope, k MK) iter.Seq2[MK, MV] {
 
 func (m SortedMap[MK, MV]) along(c Scope, r course) iter.Seq2[MK, MV] {
 	return func(yield func(MK, MV) bool) {
-		m.cell.each(c, r, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
+		m.cell.each(c.scope(), r, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
 // Len returns the number of entries of the key's map. With a [TTL], its time grows with the
 // number of entries.
-func (m SortedMap[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c) }
+func (m SortedMap[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c.scope()) }
 
 // Clear removes all entries of the key's map.
-func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.clear(c, course{}) }
+func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.clear(c.scope(), course{}) }

@@ -20,9 +20,7 @@ func allowInOrder(p port, hash func(key unsafe.Pointer) uint64) {
 		if step.held == nil {
 			return new()
 		}
-		o := &sortedStep{processor: &processor{s: &scope{}, hash: hash, sorter: newSorter(step)}, inner: new()}
-		o.connect(g.plan, s)
-		return o
+		return newSortedStep(new(), step, hash, g.plan, s)
 	}
 }
 
@@ -36,8 +34,14 @@ type sortedStep struct {
 	port  int                    // of the batch
 }
 
-func (o *sortedStep) connect(g *plan.Graph, s *plan.Step) {
-	o.init(s.Outputs[0])
+// newSortedStep returns an operator that passes the records of step s to inner in the order of event time.
+func newSortedStep(
+	inner operator.Operator, p *processorStep, hash func(key unsafe.Pointer) uint64, g *plan.Graph, s *plan.Step,
+) operator.Operator {
+	first := s.Inputs[0]
+	key := operator.ViewOf(g.Steps[first.From].Outputs[first.Port].New()).Key.New()
+	o := &sortedStep{processor: newOperator(&scope{}, key, hash, s.Outputs[0], nil), inner: inner}
+	o.configure(p)
 	for port, in := range s.Inputs {
 		shape := g.Steps[in.From].Outputs[in.Port]
 		o.addInput(shape.New(), func(record unsafe.Pointer) error {
@@ -45,7 +49,7 @@ func (o *sortedStep) connect(g *plan.Graph, s *plan.Step) {
 			return nil
 		})
 	}
-	o.key = o.inputs[0].Key.New()
+	return o
 }
 
 // add adds the record in progress to the batch. An error of the operator goes to the scope, because it names its own
@@ -59,7 +63,7 @@ func (o *sortedStep) add(port int, shape operator.Shape, record unsafe.Pointer) 
 		o.batch, o.port = in.Keyed(shape.New()), port
 	}
 	b := o.batch
-	in.Key.Append(&b.Keys, o.key)
+	in.Key.Append(&b.Keys, o.s.typedKey)
 	in.Value.Append(&b.Values, record)
 	b.Hashes, b.Times = append(b.Hashes, o.s.hash), append(b.Times, o.s.at)
 }

@@ -128,8 +128,8 @@ func (t Table[K, V]) rowHash() rowHash { return raw.ByPointer(t.hash) }
 
 // countUnknown counts an update that changes or deletes a row that the step does not know.
 // The step treats it as an insertion, or ignores it.
-func countUnknown(s *scope, known bool, kind ChangeKind) {
-	if !known && kind != Inserted && kind != tablesteps.MovedIn {
+func countUnknown(s *scope, known bool, kind table.ChangeKind) {
+	if !known && kind != table.Inserted && kind != tablesteps.MovedIn {
 		s.count(tablesteps.UnknownRows, 1)
 	}
 }

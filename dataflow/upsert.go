@@ -1,12 +1,12 @@
 package dataflow
 
 import (
-	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Upsert makes a table from the last record of each key. The function f returns the new
@@ -20,11 +20,8 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 	k.g.Need(name, "function", f)
 	k.g.failIf(name, checkState[V]("row"))
 	pool := operator.NewPool[Update[K, V]]()
-	spec := &keeperSpec{
-		name: name, batch: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), pool: pool,
-		value: reflect.TypeOf((*V)(nil)).Elem(),
-	}
-	at := addUpsert(k.port, spec, func(record, row unsafe.Pointer) (has bool) {
+	spec := &untypedSpec{in: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), out: pool}
+	at := addUpsert(k.port, name, spec, func(record, row unsafe.Pointer) (has bool) {
 		*(*V)(row), has = f(*(*T)(record))
 		return has
 	}, opts)
@@ -32,38 +29,60 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 }
 
 //go:noinline
-func addUpsert(in port, spec *keeperSpec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
-	spec.kind, spec.dropsOvertaken = "upsert", true
-	spec.table = tableSpec{name: "row", meaning: kindProperty("value"), putOnly: true}
-	spec.newRule = func() keeperRule { return &upsertRule{f: f} }
-	return addKeeper(in, spec, opts)
+func addUpsert(in port, name string, spec *untypedSpec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
+	s, byEventTime := &plan.Step{Name: name, Kind: "upsert"}, usesEventTime(opts)
+	return addExpiring(in, s, spec, func() *processor { return newUpsert(spec, f, byEventTime) }, opts)
 }
 
-// upsertRule is the [keeperRule] of Upsert. Its values are the rows.
-type upsertRule struct {
+// upsert is the processor of Upsert. Its values are the rows.
+type upsert struct {
 	rowWriter
 	f func(record, row unsafe.Pointer) bool
 }
 
-func (r *upsertRule) open(k *keeper, _ *state.Backend) error { return r.rowWriter.open(k) }
+// newUpsert returns the operator of Upsert. F writes the row of a record, or returns false. By event time, a late
+// record is ignored if its key has had a later one.
+func newUpsert(spec *untypedSpec, f func(record, row unsafe.Pointer) bool, byEventTime bool) *processor {
+	row := layoutOfUpdate(spec.result().Reflect()).row.Reflect()
+	rows := newKeyValues(spec, tableSpec{name: "row", meaning: kindProperty("value"), putOnly: true}, row)
+	if byEventTime {
+		rows.times = &lifetimes{d: spec.expire}
+	}
+	r := &upsert{newRowWriter(spec, rows), f}
+	return spec.newOperator(r, r.process, r.sweep)
+}
 
-func (r *upsertRule) apply(record unsafe.Pointer) (has bool, err error) {
+func (r *upsert) process(record unsafe.Pointer) error {
+	if r.times.isOvertaken() {
+		return nil // it has been counted as late
+	}
 	s := r.s
 	stored := r.values.Get(s.entry, s.hash)
 	if stored != nil {
 		r.layout.row.Copy(r.before, stored)
 	}
-	switch has = r.f(record, r.after); {
+	has := r.f(record, r.after)
+	switch {
 	case !r.write(stored != nil, has):
 	case has:
 		r.values.Put(s.entry, s.hash, r.after)
 	default:
 		r.values.Delete(s.entry, s.hash)
 	}
-	return has, nil
+	if has {
+		r.times.extend()
+	} else {
+		r.times.end()
+	}
+	return nil
 }
 
-func (r *upsertRule) expire(row unsafe.Pointer) {
-	r.layout.row.Copy(r.before, row)
-	r.write(true, false)
+// sweep deletes the row of the current key if it has expired.
+func (r *upsert) sweep(time.Time) error {
+	if r.times.fire() {
+		r.layout.row.Copy(r.before, r.values.Get(r.s.entry, r.s.hash))
+		r.write(true, false)
+		r.values.Delete(r.s.entry, r.s.hash)
+	}
+	return nil
 }

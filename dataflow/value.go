@@ -14,11 +14,9 @@ import (
 // If T contains slices, maps or pointers, Get returns a value that shares memory with the
 // state. Change it only if you Set it before the call returns.
 type Value[T any] struct {
-	_    [0]*T
+	_    [0]*T // keeps handles of different types from being converted into each other
 	cell *valueCell
 }
-
-func (Value[T]) isHandle() {}
 
 // NewValue makes a handle. The name identifies the state within its step.
 func NewValue[T any](name string, opts ...StateOption) Value[T] {
@@ -33,7 +31,7 @@ func (v Value[T]) Get(c Scope) (T, error) {
 
 // Lookup returns the key's value and whether there is one.
 func (v Value[T]) Lookup(c Scope) (value T, ok bool, err error) {
-	p, err := v.cell.get(c)
+	p, err := v.cell.get(c.scope())
 	if p == nil {
 		return value, false, err
 	}
@@ -41,10 +39,10 @@ func (v Value[T]) Lookup(c Scope) (value T, ok bool, err error) {
 }
 
 // Set replaces the key's value.
-func (v Value[T]) Set(c Scope, value T) error { return v.cell.set(c, unsafe.Pointer(&value)) }
+func (v Value[T]) Set(c Scope, value T) error { return v.cell.set(c.scope(), unsafe.Pointer(&value)) }
 
 // Clear removes the key's value.
-func (v Value[T]) Clear(c Scope) error { return v.cell.clear(c) }
+func (v Value[T]) Clear(c Scope) error { return v.cell.clear(c.scope()) }
 
 type valueCell struct {
 	handle
@@ -53,15 +51,15 @@ type valueCell struct {
 
 //go:noinline
 func newValueCell(name string, value any, opts []StateOption) *valueCell {
-	return &valueCell{handle: newHandle(name, value, opts)}
+	return &valueCell{handle: declare(name, value, opts)}
 }
 
-// scopeOf also works for a zero handle, whose cell is nil.
-func (v *valueCell) scopeOf(c Scope) (*scope, error) {
+// usableIn also works for a zero handle, whose cell is nil.
+func (v *valueCell) usableIn(s *scope) error {
 	if v == nil {
-		return (*handle)(nil).scopeOf(c)
+		return errZeroHandle
 	}
-	return v.handle.scopeOf(c)
+	return v.handle.usableIn(s)
 }
 
 func (v *valueCell) bind(s *scope, b *state.Backend) (err error) {
@@ -80,26 +78,23 @@ func (v *valueCell) bind(s *scope, b *state.Backend) (err error) {
 }
 
 // get returns the key's value, or nil.
-func (v *valueCell) get(c Scope) (unsafe.Pointer, error) {
-	s, err := v.scopeOf(c)
-	if err != nil {
+func (v *valueCell) get(s *scope) (unsafe.Pointer, error) {
+	if err := v.usableIn(s); err != nil {
 		return nil, err
 	}
 	return v.load(s.entry, s.hash), nil
 }
 
-func (v *valueCell) set(c Scope, value unsafe.Pointer) error {
-	s, err := v.scopeOf(c)
-	if err != nil {
+func (v *valueCell) set(s *scope, value unsafe.Pointer) error {
+	if err := v.usableIn(s); err != nil {
 		return err
 	}
 	v.store(s.entry, s.hash, value)
 	return nil
 }
 
-func (v *valueCell) clear(c Scope) error {
-	s, err := v.scopeOf(c)
-	if err != nil {
+func (v *valueCell) clear(s *scope) error {
+	if err := v.usableIn(s); err != nil {
 		return err
 	}
 	if v.expiry == nil {

@@ -2,6 +2,7 @@ package dataflow
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
@@ -38,7 +39,7 @@ type versionHead struct {
 //
 //go:noinline
 func newVersions(m *processor, row any) *versions {
-	v := &versions{handle: newHandle("rows", row, []StateOption{withGroup("rows")})}
+	v := &versions{handle: newHandle("rows", row, withGroup("rows"))}
 	t := reflect.StructOf([]reflect.StructField{
 		{Name: "At", Type: reflect.TypeFor[operator.Timestamp]()},
 		{Name: "Exists", Type: reflect.TypeFor[bool]()},
@@ -46,7 +47,7 @@ func newVersions(m *processor, row any) *versions {
 	})
 	v.version, v.row, v.rowOffset = raw.TypeOf(t), raw.TypeOf(v.value), t.Field(2).Offset
 	v.scratch, v.none = v.version.New(), v.version.New()
-	m.handles = append(m.handles, v)
+	m.states = append(m.states, v)
 	m.handleTimers(v.sweep)
 	return v
 }
@@ -149,8 +150,9 @@ func (v *versions) promote() (last operator.Timestamp, remains bool) {
 }
 
 // sweep handles the timer of a key.
-func (v *versions) sweep() {
+func (v *versions) sweep(time.Time) error {
 	if last, remains := v.promote(); remains && !v.owner.ended {
 		v.owner.setEventTimer(last.Time())
 	}
+	return nil
 }
