@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -37,19 +38,19 @@ func AsOf[K comparable, T, V, U any](
 ) Stream[U] {
 	k.g.Need(name, "function", f)
 	pool := operator.NewPool[U]()
-	new := func() *processor {
+	new := func() *process.Operator {
 		m, c := newProcessor(nil, pool, k.hash)
-		rows := newVersions(m, (*V)(nil))
-		m.addInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error {
-			row, found := rows.current()
+		rows := process.NewVersions(m, (*V)(nil))
+		m.AddInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error {
+			row, found := rows.Current()
 			if u, ok := f(*(*T)(v), *(*V)(row), found); ok {
 				c.Emit(u)
 			}
 			return nil
 		})
-		m.addInput((*operator.Keyed[K, Update[K, V]])(nil), func(p unsafe.Pointer) error {
+		m.AddInput((*operator.Keyed[K, Update[K, V]])(nil), func(p unsafe.Pointer) error {
 			u := (*Update[K, V])(p)
-			rows.update(unsafe.Pointer(&u.After), u.Kind != Deleted)
+			rows.Update(unsafe.Pointer(&u.After), u.Kind != Deleted)
 			return nil
 		})
 		return m

@@ -1,6 +1,10 @@
 package dataflow
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+)
 
 // Attach pairs each record of the stream many with the record of its key in the stream
 // one, whenever they come. It is a regular join with a stream whose keys are unique. A
@@ -24,8 +28,8 @@ func Attach[K comparable, A, B, U any](
 ) Stream[U] {
 	one.g.Need(name, "function", f)
 	o := joinOptionsOf(opts)
-	o.state = append(o.state, withGroup("records"))
-	versioned := append([]StateOption{withVersions()}, o.state...)
+	o.state = append(o.state, process.WithGroup("records"))
+	versioned := append([]StateOption{process.WithVersions()}, o.state...)
 	return Connect(one, name, many, func() *attach[K, A, B, U] {
 		return &attach[K, A, B, U]{
 			NewValue[dated[A]]("one", versioned...), newJoinSide[B]("waiting", o.state), f,
@@ -35,13 +39,13 @@ func Attach[K comparable, A, B, U any](
 
 type attach[K comparable, A, B, U any] struct {
 	one     Value[dated[A]]
-	waiting joinSide
+	waiting process.JoinSide
 	f       func(K, A, B) U
 }
 
 // ProcessLeft stores the record of a key and pairs it with the waiting records.
 func (t *attach[K, A, B, U]) ProcessLeft(c *Context[K, U], a A) error {
-	one := dated[A]{a, c.s.at}
+	one := dated[A]{a, c.s.At}
 	if err := t.release(c, &one); err != nil {
 		return err
 	}
@@ -55,19 +59,19 @@ func (t *attach[K, A, B, U]) ProcessRight(c *Context[K, U], b B) error {
 		return err
 	}
 	if !ok {
-		return t.waiting.add(&c.s, unsafe.Pointer(&dated[B]{b, c.s.at}))
+		return t.waiting.Add(&c.s, unsafe.Pointer(&dated[B]{b, c.s.At}))
 	}
-	if a.At > c.s.at && t.waiting.byEventTime() {
+	if a.At > c.s.At && t.waiting.ByEventTime() {
 		// In the order of event time, b would have kept the waiting records until a came.
 		err = t.release(c, &a)
 	}
-	c.emit(t.f(c.key, a.V, b), max(c.s.at, a.At))
+	c.emit(t.f(c.key, a.V, b), max(c.s.At, a.At))
 	return err
 }
 
 // release pairs the waiting records with a.
 func (t *attach[K, A, B, U]) release(c *Context[K, U], a *dated[A]) error {
-	return t.waiting.take(&c.s, func(record unsafe.Pointer) {
+	return t.waiting.Take(&c.s, func(record unsafe.Pointer) {
 		b := (*dated[B])(record)
 		c.emit(t.f(c.key, a.V, b.V), max(a.At, b.At))
 	})

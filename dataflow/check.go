@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -47,7 +48,7 @@ func (g *Graph) checkAliases() {
 	owners := map[string]string{}
 	for _, s := range g.plan.Steps {
 		for _, alias := range s.Aliases {
-			err := checkName(alias)
+			err := process.CheckName(alias)
 			at, isStep := g.byName[alias]
 
 			switch owner, twice := owners[alias]; {

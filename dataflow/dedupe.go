@@ -1,6 +1,8 @@
 package dataflow
 
-import "time"
+import (
+	"time"
+)
 
 // Dedupe passes the first record of each key, and drops those that follow less than d of
 // event time after it. The next record after that passes and starts anew. Dropped records
@@ -35,7 +37,7 @@ func markSeen(seen Value[bool], c Scope) (isFirst bool, err error) {
 	case err != nil:
 		return false, err
 	case was:
-		c.scope().count("duplicates", 1)
+		c.scope().Count("duplicates", 1)
 		return false, nil
 	}
 	return true, seen.Set(c, true)

@@ -1,6 +1,10 @@
 package dataflow
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+)
 
 // Distinct holds a set of values for each key, and for each value the classes that it was
 // seen in, up to 64. It counts distinct values under several conditions at once. It is a
@@ -22,7 +26,7 @@ type Distinct[V comparable] struct{ seen MapState[V, uint64] }
 // NewDistinct makes a handle. The name identifies the state within its step. A [TTL]
 // applies to each value and counts from the last time that it was new in a class.
 func NewDistinct[V comparable](name string, opts ...StateOption) Distinct[V] {
-	opts = append(slices.Clip(opts), withProperty("values", "classes"))
+	opts = append(slices.Clip(opts), process.WithProperty("values", "classes"))
 	return Distinct[V]{NewMapState[V, uint64](name, opts...)}
 }
 

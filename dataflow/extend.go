@@ -2,14 +2,15 @@ package dataflow
 
 import (
 	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 func init() {
 	extend.Add = addExtension
-	extend.Property = func(name, value string) any { return StateOption(withProperty(name, value)) }
-	extend.Layout = func(layout string, isUsed bool) any { return StateOption(withLayout(layout, isUsed)) }
+	extend.Property = func(name, value string) any { return StateOption(process.WithProperty(name, value)) }
+	extend.Layout = func(layout string, isUsed bool) any { return StateOption(process.WithLayout(layout, isUsed)) }
 	extend.Parallelism = func(s any) int { return parallelismOf(s.(interface{ output() port }).output()) }
 	extend.Groups = func(g any) int { return g.(*Graph).plan.Groups }
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -111,7 +112,7 @@ func (f *Flow) check(g *Graph) {
 			g.errs = append(g.errs, &BuildError{At: f.at, Err: err})
 		}
 	}
-	if err := checkName(f.name); err != nil {
+	if err := process.CheckName(f.name); err != nil {
 		fail(fmt.Errorf("flow %q: %w", f.name, err))
 	}
 	if f.guarantee < ExactlyOnce || f.guarantee > BestEffort {

@@ -2,10 +2,9 @@ package dataflow
 
 import (
 	"errors"
-	"time"
-	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -27,7 +26,7 @@ func Fold[K comparable, T, A, R any](
 	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkState[R]("row")))
 	if usesEventTime(opts) {
 		pool := operator.NewPool[Update[K, R]]()
-		spec := &untypedSpec{in: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), out: pool}
+		spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
 		return Table[K, R]{Stream[Update[K, R]]{addTimedFold(k.port, name, spec, eraseAggregate(a), opts), pool}, k.hash}
 	}
 	s := step(k.port, name, "fold "+a.Name,
@@ -41,42 +40,7 @@ func Fold[K comparable, T, A, R any](
 // addTimedFold adds a Fold by event time.
 //
 //go:noinline
-func addTimedFold(in port, name string, spec *untypedSpec, a *untypedAggregate, opts []Option) port {
-	s := &plan.Step{Name: name, Kind: "fold " + a.name}
-	return addExpiring(in, s, spec, func() *processor { return newFold(spec, a) }, opts)
-}
-
-// fold is the processor of a Fold by event time. Its values are the accumulators.
-type fold struct {
-	rowWriter
-	agg *untypedAggregate
-}
-
-// newFold returns the operator of a Fold by event time. It stores its accumulators as [tablesteps.NewFold] does,
-// so that each can restore those of the other. That one takes neither InOrder nor Expire, but takes half the time.
-func newFold(spec *untypedSpec, a *untypedAggregate) *processor {
-	r := &fold{newRowWriter(spec, a.state(spec, "rows", kindProperty("fold"))), a}
-	return spec.newOperator(r, r.process, r.sweep)
-}
-
-func (r *fold) process(record unsafe.Pointer) error {
-	acc, created := r.values.Update(r.s.entry, r.s.hash)
-	if !created {
-		r.setResult(r.before, r.agg, acc)
-	}
-	r.agg.add(acc, record, created)
-	r.setResult(r.after, r.agg, acc)
-	r.write(!created, true)
-	r.times.extend()
-	return nil
-}
-
-// sweep deletes the row of the current key if it has expired.
-func (r *fold) sweep(time.Time) error {
-	if r.times.fire() {
-		r.setResult(r.before, r.agg, r.values.Get(r.s.entry, r.s.hash))
-		r.write(true, false)
-		r.values.Delete(r.s.entry, r.s.hash)
-	}
-	return nil
+func addTimedFold(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
+	s := &plan.Step{Name: name, Kind: "fold " + a.Name}
+	return addExpiring(in, s, spec, func() *process.Operator { return process.NewFold(spec, a) }, opts)
 }

@@ -4,9 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strings"
-	"unicode/utf8"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -19,7 +18,7 @@ type Graph struct {
 	dir    string                   // see Flow.In
 	built  bool                     // no more steps can be added
 
-	processors map[int]*processorStep // the steps of Process and Connect, by index
+	processors map[int]*process.Config // the steps of Process and Connect, by index
 }
 
 func newGraph(flow string, guarantee Guarantee) *Graph {
@@ -27,7 +26,7 @@ func newGraph(flow string, guarantee Guarantee) *Graph {
 		plan: &plan.Graph{
 			Flow: flow, Guarantee: guarantee.String(), ExactlyOnce: guarantee == ExactlyOnce,
 		},
-		byName: map[string]plan.Position{}, processors: map[int]*processorStep{},
+		byName: map[string]plan.Position{}, processors: map[int]*process.Config{},
 	}
 }
 
@@ -139,7 +138,7 @@ func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 
 	g.failIf(s.Name, checkHotKeys(s))
 	g.failIf(s.Name, checkSettings(s))
-	if err := checkName(s.Name); err != nil {
+	if err := process.CheckName(s.Name); err != nil {
 		g.errs = append(g.errs, &BuildError{s.Name, s.At, err})
 	} else if at, taken := g.byName[s.Name]; taken {
 		g.errs = append(g.errs, &BuildError{s.Name, s.At, fmt.Errorf(
@@ -154,20 +153,4 @@ func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 	g.byName[s.Name] = s.At
 	g.plan.Steps = append(g.plan.Steps, s)
 	return len(g.plan.Steps) - 1
-}
-
-// maxName limits the length of a step's name, which is part of every key of its state.
-const maxName = 120
-
-func checkName(name string) error {
-	switch {
-	case name == "":
-		return errors.New("the name is empty: checkpoints, " +
-			"metrics and errors identify a step by its name")
-	case len(name) > maxName:
-		return fmt.Errorf("the name is longer than %d bytes", maxName)
-	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' }):
-		return errors.New("the name has control characters or is not UTF-8")
-	}
-	return nil
 }

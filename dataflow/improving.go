@@ -1,5 +1,9 @@
 package dataflow
 
+import (
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+)
+
 // Improving lets a record pass if its score is greater than the scores of all earlier
 // records of its key. The last record that passed is therefore the best. Compare orders
 // scores as [cmp.Compare] does; of records with equal scores only the first passes. The
@@ -20,7 +24,7 @@ func Improving[K comparable, T, S any](
 	k.g.Need(name, "score function", score)
 	k.g.Need(name, "compare function", compare)
 	o := joinOptionsOf(opts)
-	o.state = append(o.state, withProperty("of", "the best record"), withProperty("order", "compare"))
+	o.state = append(o.state, process.WithProperty("of", "the best record"), process.WithProperty("order", "compare"))
 	return Process(k, name, func() *improving[K, T, S] {
 		return &improving[K, T, S]{NewValue[S]("best", o.state...), score, compare}
 	}, o.step...)

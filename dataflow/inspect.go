@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 )
 
 // optionalMethod describes an optional method of a processor.
@@ -39,7 +41,7 @@ func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) 
 		return false
 	}
 
-	expires, errs := checkHandles(first, second)
+	expires, errs := process.CheckHandles(first, second)
 	for _, m := range optional {
 		has, ok := reflect.TypeOf(first).MethodByName(m.name)
 		if ok && !has.Type.In(0).Implements(m.interfaceType) {

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -35,10 +36,10 @@ func JoinBy[K, F comparable, A, B, U any](
 	referring := groupRows(left, name, "left", func(_ K, a A) F { return foreign(a) }, true)
 	referred := keyedAt[F, Update[F, B]](right.byKey(name+"/right"), right.hash)
 	matches := Connect(referring, name+"/match", referred, func() *matchRows[K, F, A, B, U] {
-		group := withGroup("rows")
+		group := process.WithGroup("rows")
 		return &matchRows[K, F, A, B, U]{NewMapState[K, A]("left", group), NewValue[B]("right", group), f}
 	}, readsRows(nil, joinByMatchKind)...)
-	takesRows(matches.port, left.rowHash(), oneRow)
+	takesRows(matches.port, left.rowHash(), process.OneRow)
 
 	byKey := rekey(matches.port, name+"/key", func(pool *operator.KeyedPool[K, matched[K, F, U]]) operator.Operator {
 		return operator.KeyBy(pool, func(m matched[K, F, U]) K { return m.Key }, left.hash)
@@ -97,7 +98,7 @@ func (m *matchRows[K, F, A, B, U]) ProcessLeft(c *Context[F, matched[K, F, U]], 
 	if err != nil {
 		return err
 	}
-	countUnknown(&c.s, known, u.Kind)
+	process.CountUnknown(&c.s, known, u.Kind)
 	if u.Kind == Deleted || u.Kind == tablesteps.MovedOut {
 		c.Emit(matched[K, F, U]{u.Key, u.Kind, joinResult[F, U]{Foreign: c.key}})
 		return m.left.Delete(c, u.Key)
@@ -108,7 +109,7 @@ func (m *matchRows[K, F, A, B, U]) ProcessLeft(c *Context[F, matched[K, F, U]], 
 
 func (m *matchRows[K, F, A, B, U]) ProcessRight(c *Context[F, matched[K, F, U]], u Update[F, B]) (err error) {
 	_, known, _ := m.right.Lookup(c)
-	countUnknown(&c.s, known, u.Kind)
+	process.CountUnknown(&c.s, known, u.Kind)
 	if u.Kind == Deleted {
 		err = m.right.Clear(c)
 	} else {

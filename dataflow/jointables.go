@@ -1,6 +1,7 @@
 package dataflow
 
 import (
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -30,7 +31,7 @@ func JoinTables[K comparable, A, B, U any](
 		New: func() operator.Operator { return tablesteps.NewJoin(pool, f) },
 	}, []port{left.byKey(name + "/left"), right.byKey(name + "/right")}, readsRows(opts, joinTablesKind))
 	allowInOrder(port{g: g, step: at}, left.rowHash())
-	takesRows(port{g: g, step: at}, oneRow, oneRow)
+	takesRows(port{g: g, step: at}, process.OneRow, process.OneRow)
 	return Table[K, U]{Stream[Update[K, U]]{port{g: g, step: at}, pool}, left.hash}
 }
 

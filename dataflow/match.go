@@ -1,6 +1,10 @@
 package dataflow
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+)
 
 // Match pairs the records of two streams that have the same key, whenever they come. It
 // is the regular inner join of SQL. A pair has the later event time of its two records.
@@ -24,27 +28,27 @@ func Match[K comparable, L, R, U any](
 	left.g.Need(name, "function", f)
 	o := joinOptionsOf(append(opts[:len(opts):len(opts)], AnyOrder()))
 
-	o.state = append(o.state, withGroup("records"))
+	o.state = append(o.state, process.WithGroup("records"))
 	return Connect(left, name, right, func() *match[K, L, R, U] {
 		return &match[K, L, R, U]{newJoinSide[L]("left", o.state), newJoinSide[R]("right", o.state), f}
 	}, o.step...)
 }
 
 type match[K comparable, L, R, U any] struct {
-	left, right joinSide
+	left, right process.JoinSide
 	f           func(K, L, R) U
 }
 
 // ProcessLeft pairs l with the stored records of the right side.
 func (m *match[K, L, R, U]) ProcessLeft(c *Context[K, U], l L) error {
-	stored := dated[L]{l, c.s.at}
-	return m.left.match(&c.s, unsafe.Pointer(&stored), m.right, func(l, r unsafe.Pointer) { m.pair(c, l, r) })
+	stored := dated[L]{l, c.s.At}
+	return m.left.Match(&c.s, unsafe.Pointer(&stored), m.right, func(l, r unsafe.Pointer) { m.pair(c, l, r) })
 }
 
 // ProcessRight pairs r with the stored records of the left side.
 func (m *match[K, L, R, U]) ProcessRight(c *Context[K, U], r R) error {
-	stored := dated[R]{r, c.s.at}
-	return m.right.match(&c.s, unsafe.Pointer(&stored), m.left, func(r, l unsafe.Pointer) { m.pair(c, l, r) })
+	stored := dated[R]{r, c.s.At}
+	return m.right.Match(&c.s, unsafe.Pointer(&stored), m.left, func(r, l unsafe.Pointer) { m.pair(c, l, r) })
 }
 
 func (m *match[K, L, R, U]) pair(c *Context[K, U], left, right unsafe.Pointer) {

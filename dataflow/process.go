@@ -4,6 +4,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -99,10 +100,10 @@ func Process[K comparable, T, U any, P Processor[K, T, U]](
 		inspect(k.g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "process", ByEventTime: timed}, pool, func() *processor {
+	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "process", ByEventTime: timed}, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, k.hash)
-		m.addInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
+		m.AddInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
 		return m
 	}, []port{k.port}, opts), pool}
 }
@@ -119,37 +120,28 @@ func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 		inspect(g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "connect", ByEventTime: timed}, pool, func() *processor {
+	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "connect", ByEventTime: timed}, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, left.hash)
-		m.addInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
-		m.addInput((*operator.Keyed[K, B])(nil), func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
+		m.AddInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
+		m.AddInput((*operator.Keyed[K, B])(nil), func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
 		return m
 	}, []port{left.port, right.port}, opts), pool}
 }
 
-// A processorStep is what a step of [Process] or [Connect] has besides the user's processor.
-type processorStep struct {
-	held      []bool       // by input port: whether records wait for the watermark; see InOrder
-	outputs   []sideOutput // see OutputOf
-	rowHashes []rowHash    // by input port, if the step makes a table of others
-}
-
-func (p *processorStep) holds(port int) bool { return p.held != nil && p.held[port] }
-
 // addProcessor adds the step s, whose results are in batches of pool, and returns its output.
 //
 //go:noinline
-func addProcessor(s *plan.Step, pool operator.Shape, new func() *processor, ins []port, opts []Option) port {
-	g, p := ins[0].g, &processorStep{}
+func addProcessor(s *plan.Step, pool operator.Shape, new func() *process.Operator, ins []port, opts []Option) port {
+	g, p := ins[0].g, &process.Config{}
 	s.Outputs, s.NeedsOrder, s.Takes = []operator.Shape{pool}, true, []string{inOrder}
 	s.New = func() operator.Operator {
 		m := new()
-		m.configure(p)
+		m.Configure(p)
 		return m
 	}
 
 	at := g.add(s, ins, opts)
-	g.processors[at], p.held = p, g.applyInOrder(s)
+	g.processors[at], p.Held = p, g.applyInOrder(s)
 	return port{g: g, step: at}
 }

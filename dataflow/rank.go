@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -58,7 +59,7 @@ func rankState(g *Graph, name string, n int) []StateOption {
 	if n < 1 {
 		g.Fail(name, fmt.Errorf("the number of places is %d; want 1 or more", n))
 	}
-	return []StateOption{withGroup("ranking"), withProperty("number of places", strconv.Itoa(n))}
+	return []StateOption{process.WithGroup("ranking"), process.WithProperty("number of places", strconv.Itoa(n))}
 }
 
 // A rank keeps the rows of each group in a heap of numbered slots.
@@ -85,7 +86,7 @@ var errRankOrder = operator.Permanent(errors.New("the stored rows are not in the
 
 func (r *rank[K, G, V]) Open(*operator.Runtime) error { return r.changes.Init() }
 
-func (r *rank[K, G, V]) heap() (rows, slots *mapCell) { return r.rows.cell, r.slots.cell }
+func (r *rank[K, G, V]) heap() (rows, slots *process.MapCell) { return r.rows.cell, r.slots.cell }
 
 // Process applies an update. Errors of the handles are recorded in the scope.
 func (r *rank[K, G, V]) Process(c *Context[G, Update[Place[G], Entry[K, V]]], u Update[K, V]) error {
@@ -94,8 +95,8 @@ func (r *rank[K, G, V]) Process(c *Context[G, Update[Place[G], Entry[K, V]]], u 
 	if err != nil {
 		return err
 	}
-	countUnknown(&c.s, known, u.Kind)
-	if known && slot > 0 && r.precedes(r.at(c, slot), r.at(c, parentSlot(slot, r.n))) {
+	process.CountUnknown(&c.s, known, u.Kind)
+	if known && slot > 0 && r.precedes(r.at(c, slot), r.at(c, process.ParentSlot(slot, r.n))) {
 		return errRankOrder
 	}
 
@@ -121,8 +122,8 @@ func (r *rank[K, G, V]) remove(c *Context[G, Update[Place[G], Entry[K, V]]], key
 	if last < r.n {
 		c.Emit(Update[Place[G], Entry[K, V]]{Key: Place[G]{c.key, last + 1}, Kind: Deleted, Before: row})
 	}
-	c.s.fail(r.rows.Delete(c, last))
-	c.s.fail(r.slots.Delete(c, key))
+	c.s.Fail(r.rows.Delete(c, last))
+	c.s.Fail(r.slots.Delete(c, key))
 	if last == 0 {
 		return r.size.Clear(c)
 	}
@@ -134,7 +135,7 @@ func (r *rank[K, G, V]) remove(c *Context[G, Update[Place[G], Entry[K, V]]], key
 func (r *rank[K, G, V]) settle(c *Context[G, Update[Place[G], Entry[K, V]]], row Entry[K, V], from, hole, size int) {
 	start := hole
 	for hole > 0 {
-		slot := parentSlot(hole, r.n)
+		slot := process.ParentSlot(hole, r.n)
 		parent := r.at(c, slot)
 		if !r.precedes(row, parent) {
 			break
@@ -143,7 +144,7 @@ func (r *rank[K, G, V]) settle(c *Context[G, Update[Place[G], Entry[K, V]]], row
 		hole = slot
 	}
 	for hole >= start {
-		slot, end := childSlots(hole, r.n)
+		slot, end := process.ChildSlots(hole, r.n)
 		if slot >= size {
 			break
 		}
@@ -170,9 +171,9 @@ func (r *rank[K, G, V]) put(c *Context[G, Update[Place[G], Entry[K, V]]], row En
 			c.Emit(u)
 		}
 	}
-	c.s.fail(r.rows.Put(c, to, row))
+	c.s.Fail(r.rows.Put(c, to, row))
 	if from != to {
-		c.s.fail(r.slots.Put(c, row.Key, to))
+		c.s.Fail(r.slots.Put(c, row.Key, to))
 	}
 }
 
@@ -187,7 +188,7 @@ func (r *rank[K, G, V]) precedes(a, b Entry[K, V]) bool {
 		return order < 0
 	}
 	if r.compareKeys == nil {
-		r.compareKeys = r.slots.cell.keyOrder()
+		r.compareKeys = r.slots.cell.KeyOrder()
 	}
 	r.tied = [2]K{a.Key, b.Key}
 	return r.compareKeys(unsafe.Pointer(&r.tied[0]), unsafe.Pointer(&r.tied[1])) < 0

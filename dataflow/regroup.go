@@ -5,12 +5,11 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
-	"github.com/flyball-stream/flyball/dataflow/state"
-	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
 // Regroup makes a table by aggregating the rows of another one. The function by assigns
@@ -38,7 +37,7 @@ func Regroup[K, G comparable, V, A, R any](
 	if a.Subtract == nil {
 		g.failIf(name, checkState[V]("stored row"))
 		pool := operator.NewPool[Update[G, R]]()
-		spec := &untypedSpec{in: (*operator.Keyed[G, Update[K, V]])(nil), hash: raw.ByPointer(keyed.hash), out: pool}
+		spec := &process.Spec{In: (*operator.Keyed[G, Update[K, V]])(nil), Hash: raw.ByPointer(keyed.hash), Out: pool}
 		at := addStoredRegroup(keyed.port, name, spec, eraseMerging(a), opts)
 		takesRows(at, t.rowHash())
 		return Table[G, R]{Stream[Update[G, R]]{at, pool}, keyed.hash}
@@ -53,10 +52,10 @@ func Regroup[K, G comparable, V, A, R any](
 }
 
 // eraseMerging is eraseAggregate with Merge, if the aggregate has it.
-func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *untypedAggregate {
+func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *process.Aggregate {
 	erased := eraseAggregate(a)
 	if a.Merge != nil {
-		erased.merge = func(acc, other unsafe.Pointer, isFirst bool) {
+		erased.Merge = func(acc, other unsafe.Pointer, isFirst bool) {
 			if isFirst {
 				*(*A)(acc) = a.Zero()
 			}
@@ -69,77 +68,8 @@ func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *untypedAggregate {
 // addStoredRegroup adds the step of a Regroup whose aggregate has no Subtract.
 //
 //go:noinline
-func addStoredRegroup(in port, name string, spec *untypedSpec, a *untypedAggregate, opts []Option) port {
-	opts = readsRows(opts, "regroup "+a.name+" from stored rows")
-	new := func() *processor { return newRegroup(spec, a) }
-	return addProcessor(&plan.Step{Name: name}, spec.out, new, []port{in}, opts)
-}
-
-// regroup is the processor of a Regroup that stores rows. Its values are the accumulators of the groups.
-type regroup struct {
-	rowWriter
-	agg    *untypedAggregate
-	in     updateLayout
-	rows   *mapCell
-	blocks *rowBlocks // nil if the aggregate has no Merge
-}
-
-// newRegroup returns the operator of a Regroup whose aggregate has no Subtract.
-func newRegroup(spec *untypedSpec, a *untypedAggregate) *processor {
-	in := layoutOfUpdate(operator.ViewOf(spec.in).Value.Reflect())
-	r := &regroup{
-		rowWriter: newRowWriter(spec, a.state(spec, "groups", kindProperty("groups of stored rows"))),
-		agg:       a, in: in, rows: mapOf(handle{name: "groups/rows", value: in.row.Reflect()}, in.key.Reflect()),
-	}
-	return spec.newOperator(r, r.process, nil)
-}
-
-func (r *regroup) bind(s *scope, b *state.Backend) error {
-	if err := r.rowWriter.bind(s, b); err != nil {
-		return err
-	}
-	if r.agg.merge != nil {
-		r.blocks = newRowBlocks(b, r.rows, r.agg)
-	}
-	return r.rows.bind(s, b)
-}
-
-func (r *regroup) process(update unsafe.Pointer) (err error) {
-	s, key, row := r.s, update, unsafe.Add(update, r.in.after)
-	kind, known := *(*table.ChangeKind)(unsafe.Add(update, r.in.kind)), r.rows.get(s, key) != nil
-	countUnknown(s, known, kind)
-	if kind == table.Deleted {
-		err = r.rows.delete(s, key)
-	} else {
-		err = r.rows.put(s, key, row)
-	}
-	if err != nil || kind == table.Deleted && !known {
-		return err
-	}
-	if r.blocks != nil {
-		r.blocks.invalidate(s, key)
-	}
-
-	acc, created := r.values.Update(s.entry, s.hash)
-	if !created {
-		r.setResult(r.before, r.agg, acc)
-	}
-	has := !known && r.agg.commutative
-	if has {
-		r.agg.add(acc, row, created)
-	} else if has = r.blocks != nil && r.blocks.aggregate(s, acc); !has {
-		r.rows.each(s, course{}, func(_, row unsafe.Pointer) bool {
-			r.agg.add(acc, row, !has)
-			has = true
-			return true
-		})
-	}
-
-	if has {
-		r.setResult(r.after, r.agg, acc)
-	} else {
-		r.values.Delete(s.entry, s.hash)
-	}
-	r.write(!created, has)
-	return nil
+func addStoredRegroup(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
+	opts = readsRows(opts, "regroup "+a.Name+" from stored rows")
+	new := func() *process.Operator { return process.NewRegroup(spec, a) }
+	return addProcessor(&plan.Step{Name: name}, spec.Out, new, []port{in}, opts)
 }

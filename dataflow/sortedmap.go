@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 )
 
 // SortedMap is a [MapState] whose entries can be read from any map key on, in both directions.
@@ -20,7 +22,7 @@ import (
 type SortedMap[MK cmp.Ordered, MV any] struct {
 	_    [0]*MK
 	_    [0]*MV
-	cell *mapCell
+	cell *process.MapCell
 }
 
 // NewSortedMap makes a handle. The name identifies the state within its step. A [TTL] applies to
@@ -31,7 +33,7 @@ func NewSortedMap[MK cmp.Ordered, MV any](name string, opts ...StateOption) Sort
 
 // Get returns the value of k in the key's map and whether there is one.
 func (m SortedMap[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
-	p, err := m.cell.lookUp(c.scope(), unsafe.Pointer(&k))
+	p, err := m.cell.LookUp(c.scope(), unsafe.Pointer(&k))
 	if p == nil {
 		return v, false, err
 	}
@@ -40,46 +42,46 @@ func (m SortedMap[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
 
 // Put sets the value of k in the key's map.
 func (m SortedMap[MK, MV]) Put(c Scope, k MK, v MV) error {
-	return m.cell.put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
+	return m.cell.Put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
 // Delete removes k from the key's map.
 func (m SortedMap[MK, MV]) Delete(c Scope, k MK) error {
-	return m.cell.delete(c.scope(), unsafe.Pointer(&k))
+	return m.cell.Delete(c.scope(), unsafe.Pointer(&k))
 }
 
 // DeleteBefore removes the entries whose map keys are less than k.
 func (m SortedMap[MK, MV]) DeleteBefore(c Scope, k MK) error {
-	return m.cell.clear(c.scope(), course{unsafe.Pointer(&k), true})
+	return m.cell.Clear(c.scope(), process.Range{Start: unsafe.Pointer(&k), Backward: true})
 }
 
 // All returns the entries of the key's map in ascending order.
-func (m SortedMap[MK, MV]) All(c Scope) iter.Seq2[MK, MV] { return m.along(c, course{}) }
+func (m SortedMap[MK, MV]) All(c Scope) iter.Seq2[MK, MV] { return m.along(c, process.Range{}) }
 
 // Backward returns the entries of the key's map in descending order.
 func (m SortedMap[MK, MV]) Backward(c Scope) iter.Seq2[MK, MV] {
-	return m.along(c, course{backward: true})
+	return m.along(c, process.Range{Backward: true})
 }
 
 // From returns the entries whose map keys are k or greater, in ascending order.
 func (m SortedMap[MK, MV]) From(c Scope, k MK) iter.Seq2[MK, MV] {
-	return m.along(c, course{start: unsafe.Pointer(&k)})
+	return m.along(c, process.Range{Start: unsafe.Pointer(&k)})
 }
 
 // Before returns the entries whose map keys are less than k, in descending order.
 func (m SortedMap[MK, MV]) Before(c Scope, k MK) iter.Seq2[MK, MV] {
-	return m.along(c, course{unsafe.Pointer(&k), true})
+	return m.along(c, process.Range{Start: unsafe.Pointer(&k), Backward: true})
 }
 
-func (m SortedMap[MK, MV]) along(c Scope, r course) iter.Seq2[MK, MV] {
+func (m SortedMap[MK, MV]) along(c Scope, r process.Range) iter.Seq2[MK, MV] {
 	return func(yield func(MK, MV) bool) {
-		m.cell.each(c.scope(), r, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
+		m.cell.Each(c.scope(), r, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
 // Len returns the number of entries of the key's map. With a [TTL], its time grows with the
 // number of entries.
-func (m SortedMap[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c.scope()) }
+func (m SortedMap[MK, MV]) Len(c Scope) (int, error) { return m.cell.Len(c.scope()) }
 
 // Clear removes all entries of the key's map.
-func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.clear(c.scope(), course{}) }
+func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.Clear(c.scope(), process.Range{}) }

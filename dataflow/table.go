@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -120,16 +121,9 @@ func readsRows(opts []Option, kind string) []Option {
 	})
 }
 
-// takesRows tells the step of a port how to know the rows in each input; see [heldRows].
-func takesRows(p port, hashes ...rowHash) { p.g.processors[p.step].rowHashes = hashes }
+// takesRows tells the step of a port how to know the rows in each input, so that their
+// updates keep their order.
+func takesRows(p port, hashes ...process.RowHash) { p.g.processors[p.step].RowHashes = hashes }
 
-// rowHash returns the rowHash of the table's updates. Their first field is the key.
-func (t Table[K, V]) rowHash() rowHash { return raw.ByPointer(t.hash) }
-
-// countUnknown counts an update that changes or deletes a row that the step does not know.
-// The step treats it as an insertion, or ignores it.
-func countUnknown(s *scope, known bool, kind table.ChangeKind) {
-	if !known && kind != table.Inserted && kind != tablesteps.MovedIn {
-		s.count(tablesteps.UnknownRows, 1)
-	}
-}
+// RowHash returns the RowHash of the table's updates. Their first field is the key.
+func (t Table[K, V]) rowHash() process.RowHash { return raw.ByPointer(t.hash) }

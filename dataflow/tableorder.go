@@ -27,7 +27,7 @@ func (g *Graph) orderTables() {
 	for i, s := range g.plan.Steps {
 		p := g.processors[i]
 		for port, in := range s.Inputs {
-			if isAsOf := strings.HasPrefix(s.Kind, asOfKind) && port == 1; isAsOf || p != nil && p.holds(port) {
+			if isAsOf := strings.HasPrefix(s.Kind, asOfKind) && port == 1; isAsOf || p != nil && p.Holds(port) {
 				o.need(orderQuestion{in.From, isAsOf}, s)
 			}
 		}
@@ -53,7 +53,7 @@ func (o tableOrders) need(q orderQuestion, by *plan.Step) (result updateOrder) {
 	defer func() { o.known[q] = result }()
 
 	s, p := o.plan.Steps[q.step], o.processors[q.step]
-	isOfTables, isInOrder := p != nil && p.rowHashes != nil, p != nil && p.held != nil
+	isOfTables, isInOrder := p != nil && p.RowHashes != nil, p != nil && p.Held != nil
 	switch {
 	case !hasTimedSource(o.Graph, q.step):
 		return anyTime
@@ -110,7 +110,7 @@ func (o tableOrders) warnOrder(s, by *plan.Step) {
 	cause, remedy := "takes its input as it arrives", "give it the option dataflow.InOrder, or dataflow.AnyOrder if "+
 		"that is the order of event time"
 	switch p := o.processors[slices.Index(o.plan.Steps, s)]; {
-	case p != nil && p.rowHashes != nil: // sorted inputs are not in order once they meet
+	case p != nil && p.RowHashes != nil: // sorted inputs are not in order once they meet
 		remedy = "give the option dataflow.InOrder to it, and to the tables that it is made of"
 	case strings.HasPrefix(s.Kind, "latest "):
 		cause, remedy = "leaves out versions of rows", "use the table before it"
@@ -128,5 +128,5 @@ func (o tableOrders) warnOrder(s, by *plan.Step) {
 func (g *Graph) putInOrder(step int) {
 	s := g.plan.Steps[step]
 	InOrder()(s)
-	g.processors[step].held = g.applyInOrder(s)
+	g.processors[step].Held = g.applyInOrder(s)
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 )
 
 // A Ranked is a record with its rank among the records of its key.
@@ -38,7 +40,7 @@ func Top[K comparable, T any](
 	}
 	k.g.Need(name, "compare function", compare)
 	return Process(k, name, func() *top[K, T] {
-		best := NewValue[[]T]("best", withProperty("ranks", strconv.Itoa(n)), withProperty("order", "compare"))
+		best := NewValue[[]T]("best", process.WithProperty("ranks", strconv.Itoa(n)), process.WithProperty("order", "compare"))
 		return &top[K, T]{best, n, compare}
 	}, opts...)
 }
@@ -71,9 +73,9 @@ func (t *top[K, T]) Process(c *Context[K, Ranked[K, T]], v T) error {
 	copy(best[at+1:], best[at:])
 	best[at] = v
 
-	for i := at; i < len(best) && c.s.prepareEmit(); i++ {
+	for i := at; i < len(best) && c.s.PrepareEmit(); i++ {
 		// Records may be large, so each is copied only once, into the batch.
-		row := (*Ranked[K, T])(c.s.addRecord(c.s.at, unsafe.Sizeof(Ranked[K, T]{})))
+		row := (*Ranked[K, T])(c.s.AddRecord(c.s.At, unsafe.Sizeof(Ranked[K, T]{})))
 		row.Key, row.Rank = c.key, i+1
 		row.Value = best[i]
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -35,7 +36,7 @@ func WindowTable[K comparable, R any](
 		return operator.KeyBy(pool, Revision[K, R].ID, hash)
 	})
 	updates := Process(keyedAt[window.ID[K], Revision[K, R]](byID, hash), name, func() *windowRows[K, R] {
-		return &windowRows[K, R]{keep: keep, rows: NewValue[R]("rows", withProperty("rows", "of windows"))}
+		return &windowRows[K, R]{keep: keep, rows: NewValue[R]("rows", process.WithProperty("rows", "of windows"))}
 	}, windowTableOptions(opts, keep)...)
 	return Table[window.ID[K], R]{updates, hash}
 }
@@ -71,7 +72,7 @@ func (w *windowRows[K, R]) Process(c *Context[window.ID[K], Update[window.ID[K],
 	case due >= operator.MaxTimestamp-1: // the window never ends
 	case r.IsWithdrawn():
 		c.DeleteTimer(due.Time())
-	case due <= c.s.eventNow:
+	case due <= c.s.EventNow:
 		c.Count("late", 1)
 		return nil
 	default:
@@ -81,7 +82,7 @@ func (w *windowRows[K, R]) Process(c *Context[window.ID[K], Update[window.ID[K],
 }
 
 func (w *windowRows[K, R]) OnTimer(c *Context[window.ID[K], Update[window.ID[K], R]], _ time.Time) error {
-	if due := operator.Timestamp(c.key.End).Add(w.keep); due > c.s.at && !c.AtEnd() { // keep was shorter
+	if due := operator.Timestamp(c.key.End).Add(w.keep); due > c.s.At && !c.AtEnd() { // keep was shorter
 		if due < operator.MaxTimestamp-1 {
 			c.SetTimer(due.Time())
 		}

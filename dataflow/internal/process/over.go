@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"fmt"
@@ -9,41 +9,42 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	stored "github.com/flyball-stream/flyball/dataflow/internal/stored"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// A frame is the last rows of a key, or those of a span of time.
-type frame struct {
-	rows   int
-	span   time.Duration
-	byTime bool
+// A Frame is the last rows of a key, or those of a span of time.
+type Frame struct {
+	Rows   int
+	Span   time.Duration
+	ByTime bool
 }
 
 // String describes the frame. Stored state has the description.
-func (f frame) String() string {
-	if f.byTime {
-		return fmt.Sprintf("last %v", f.span)
+func (f Frame) String() string {
+	if f.ByTime {
+		return fmt.Sprintf("last %v", f.Span)
 	}
-	return fmt.Sprintf("last %d rows", f.rows)
+	return fmt.Sprintf("last %d rows", f.Rows)
 }
 
-// A frameSpec is the frame and the aggregate of [Over], without their types.
-type frameSpec struct {
-	frame
-	expire      time.Duration // see dataflow.Expire; 0 without it
-	aggregate   string
-	accumulator any // a nil pointer to one
-	zero        func(to unsafe.Pointer)
-	add         func(to, record unsafe.Pointer)
-	merge       func(to, from unsafe.Pointer)
-	subtract    func(to, from unsafe.Pointer) // may be nil
+// A FrameSpec is the frame and the aggregate of dataflow.Over, without their types.
+type FrameSpec struct {
+	Frame
+	Expire      time.Duration // see dataflow.Expire; 0 without it
+	Aggregate   string
+	Accumulator any // a nil pointer to one
+	Zero        func(to unsafe.Pointer)
+	Add         func(to, record unsafe.Pointer)
+	Merge       func(to, from unsafe.Pointer)
+	Subtract    func(to, from unsafe.Pointer) // may be nil
 }
 
 //go:noinline
-func (f *frameSpec) kind() string { return fmt.Sprintf("%s over the %v", f.aggregate, f.frame) }
+func (f *FrameSpec) Kind() string { return fmt.Sprintf("%s over the %v", f.Aggregate, f.Frame) }
 
-// frames is the state of [Over]: for each key, a queue with a slot for each record of its frame.
+// frames is the state of dataflow.Over: for each key, a queue with a slot for each record of its frame.
 //
 // It is the two-stacks queue that sliding windows use, in tables. The slots from First up to Back
 // have the aggregate from their record up to Back. Those from Back up to End have only their own
@@ -55,8 +56,8 @@ func (f *frameSpec) kind() string { return fmt.Sprintf("%s over the %v", f.aggre
 // of the frame. So if they are large, only each Stride-th slot before Back gets an aggregate, and
 // the others keep their own record. An aggregate with Subtract needs none: First stays at Back.
 type frames struct {
-	handle
-	*frameSpec
+	Handle
+	*FrameSpec
 	life time.Duration // how long a key stays after its last record; 0 is forever
 	emit func(record, accumulator unsafe.Pointer)
 
@@ -69,22 +70,17 @@ type frames struct {
 }
 
 // frameHead is stored for each key.
-type frameHead struct {
-	First, Back, End int64              // numbers of slots
-	Oldest, Latest   operator.Timestamp // of the first and the last slot
-	HasTimer         bool
-	Stride           int32 // 0 is 1
-}
+type frameHead = stored.FrameHead
 
-// install makes m the operator of Over. Its input has batches of the type of the nil pointer batch.
+// Install makes m the operator of Over. Its input has batches of the type of the nil pointer batch.
 //
 //go:noinline
-func (f *frameSpec) install(m *processor, batch operator.Batch, emit func(record, acc unsafe.Pointer)) {
-	mayStride := f.subtract == nil && (f.byTime || f.rows > fewSlots) &&
-		codec.HasReferences(reflect.TypeOf(f.accumulator).Elem())
-	q := &frames{frameSpec: f, life: f.expire, emit: emit, handle: newHandle("frames", f.accumulator,
-		withGroup("frames"), withProperty("aggregate", f.aggregate), withProperty("frame", f.frame.String()),
-		withLayout("with strides", mayStride),
+func (f *FrameSpec) Install(m *Operator, batch operator.Batch, emit func(record, acc unsafe.Pointer)) {
+	mayStride := f.Subtract == nil && (f.ByTime || f.Rows > fewSlots) &&
+		codec.HasReferences(reflect.TypeOf(f.Accumulator).Elem())
+	q := &frames{FrameSpec: f, life: f.Expire, emit: emit, Handle: NewHandle("frames", f.Accumulator,
+		WithGroup("frames"), WithProperty("aggregate", f.Aggregate), WithProperty("frame", f.Frame.String()),
+		WithLayout("with strides", mayStride),
 	)}
 	withAccumulator := func(name string, t reflect.Type) (*raw.Type, uintptr) {
 		both := reflect.StructOf([]reflect.StructField{{Name: name, Type: t}, {Name: "Accumulator", Type: q.value}})
@@ -98,14 +94,14 @@ func (f *frameSpec) install(m *processor, batch operator.Batch, emit func(record
 	}
 
 	m.states = append(m.states, q)
-	m.handleTimers(q.sweep)
-	m.addInput(batch, q.process)
-	if f.byTime {
-		q.life, m.inputs[0].afterPeers = max(f.span, f.span+1), q.afterPeers
+	m.HandleTimers(q.sweep)
+	m.AddInput(batch, q.process)
+	if f.ByTime {
+		q.life, m.inputs[0].afterPeers = max(f.Span, f.Span+1), q.afterPeers
 	}
 }
 
-func (q *frames) bind(s *scope, b *state.Backend) (err error) {
+func (q *frames) bind(s *Scope, b *state.Backend) (err error) {
 	q.owner = s
 	if q.heads, err = openKeyTable(s, b, q.valueTable("frames"), q.head.Reflect()); err != nil {
 		return err
@@ -127,32 +123,32 @@ func (q *frames) slotKey(n int64) (unsafe.Pointer, uint64) {
 // process adds a record to the frame of its key, unless it is late.
 func (q *frames) process(record unsafe.Pointer) error {
 	s := q.owner
-	if s.at < s.eventNow {
+	if s.At < s.EventNow {
 		return nil
 	}
 	p, created := q.heads.Update(s.entry, s.hash)
 	h, back := (*frameHead)(p), unsafe.Add(p, q.headAcc)
 	if created {
-		q.zero(back)
+		q.Zero(back)
 	}
 	for h.First < h.End && q.isOutside(h) {
 		q.pop(h, back)
 	}
 
 	slot, _ := q.slots.Update(q.slotKey(h.End))
-	*(*operator.Timestamp)(slot) = s.at
-	q.zero(unsafe.Add(slot, q.slotAcc))
-	q.add(unsafe.Add(slot, q.slotAcc), record)
-	q.add(back, record)
+	*(*operator.Timestamp)(slot) = s.At
+	q.Zero(unsafe.Add(slot, q.slotAcc))
+	q.Add(unsafe.Add(slot, q.slotAcc), record)
+	q.Add(back, record)
 	if h.First == h.End {
-		h.Oldest = s.at
+		h.Oldest = s.At
 	}
-	h.End, h.Latest = h.End+1, s.at
+	h.End, h.Latest = h.End+1, s.At
 
 	if !h.HasTimer {
 		q.setTimer(h)
 	}
-	if !q.byTime {
+	if !q.ByTime {
 		q.emit(record, q.aggregateOf(p))
 	}
 	return nil
@@ -166,27 +162,27 @@ func (q *frames) afterPeers(record unsafe.Pointer) error {
 
 // isOutside reports whether the first slot is outside the frame of the record in progress.
 func (q *frames) isOutside(h *frameHead) bool {
-	if q.byTime {
-		return h.Oldest < q.owner.at.Add(-q.span)
+	if q.ByTime {
+		return h.Oldest < q.owner.At.Add(-q.Span)
 	}
-	return h.End-h.First >= int64(q.rows)
+	return h.End-h.First >= int64(q.Rows)
 }
 
 // pop removes the first slot.
 func (q *frames) pop(h *frameHead, back unsafe.Pointer) {
 	switch {
 	case h.First < h.Back:
-	case q.subtract != nil:
-		q.subtract(back, q.accumulatorOf(h.First))
+	case q.Subtract != nil:
+		q.Subtract(back, q.accumulatorOf(h.First))
 		h.Back++
 	default:
 		h.Stride = q.strideFor(h.End-h.First, back)
 		q.unfold(h)
-		q.zero(back)
+		q.Zero(back)
 	}
 	q.slots.Delete(q.slotKey(h.First))
 	h.First++
-	if q.byTime && h.First < h.End {
+	if q.ByTime && h.First < h.End {
 		h.Oldest = *(*operator.Timestamp)(q.slots.Get(q.slotKey(h.First)))
 	}
 }
@@ -208,14 +204,6 @@ func (q *frames) strideFor(slots int64, all unsafe.Pointer) int32 {
 	return int32(min(int64(len(encoded)/slotBytes), slots, math.MaxInt32))
 }
 
-// nextAggregate returns the first slot from n on that has an aggregate, or Back.
-func (h *frameHead) nextAggregate(n int64) int64 {
-	if h.Stride <= 1 {
-		return n
-	}
-	return n + (h.Back-n)%int64(h.Stride)
-}
-
 // accumulatorOf returns the accumulator in a slot, for reading.
 func (q *frames) accumulatorOf(n int64) unsafe.Pointer {
 	return unsafe.Add(q.slots.Get(q.slotKey(n)), q.slotAcc)
@@ -231,10 +219,10 @@ func (q *frames) unfold(h *frameHead) {
 		}
 		slot, _ := q.slots.Update(q.slotKey(n))
 		if stride > 1 {
-			q.merge(unsafe.Add(slot, q.slotAcc), q.sum)
+			q.Merge(unsafe.Add(slot, q.slotAcc), q.sum)
 		}
 		if n+stride < h.End {
-			q.merge(unsafe.Add(slot, q.slotAcc), unsafe.Add(q.suffix, q.slotAcc))
+			q.Merge(unsafe.Add(slot, q.slotAcc), unsafe.Add(q.suffix, q.slotAcc))
 		}
 		q.slot.Copy(q.suffix, slot)
 	}
@@ -242,9 +230,9 @@ func (q *frames) unfold(h *frameHead) {
 
 // sumSlots merges the accumulators of the slots from one up to another into q.sum.
 func (q *frames) sumSlots(from, to int64) {
-	q.zero(q.sum)
+	q.Zero(q.sum)
 	for n := from; n < to; n++ {
-		q.merge(q.sum, q.accumulatorOf(n))
+		q.Merge(q.sum, q.accumulatorOf(n))
 	}
 }
 
@@ -254,8 +242,8 @@ func (q *frames) aggregateOf(head unsafe.Pointer) unsafe.Pointer {
 	if h.First == h.Back {
 		return back
 	}
-	q.sumSlots(h.First, min(h.nextAggregate(h.First)+1, h.Back))
-	q.merge(q.sum, back)
+	q.sumSlots(h.First, min(h.NextAggregate(h.First)+1, h.Back))
+	q.Merge(q.sum, back)
 	return q.sum
 }
 
@@ -263,19 +251,19 @@ func (q *frames) aggregateOf(head unsafe.Pointer) unsafe.Pointer {
 func (q *frames) setTimer(h *frameHead) {
 	end := h.Latest.Add(q.life)
 	if h.HasTimer = q.life > 0 && end < operator.MaxTimestamp-1; h.HasTimer {
-		q.owner.setEventTimer(end.Time())
+		q.owner.SetEventTimer(end.Time())
 	}
 }
 
 // sweep handles the timer of a key. It removes the frame, unless the key has had later records.
 func (q *frames) sweep(time.Time) error {
 	s := q.owner
-	if s.ended {
+	if s.Ended {
 		return nil
 	}
 	p, _ := q.heads.Update(s.entry, s.hash)
 	h := (*frameHead)(p)
-	if q.life == 0 || h.Latest.Add(q.life) > s.at {
+	if q.life == 0 || h.Latest.Add(q.life) > s.At {
 		q.setTimer(h)
 		return nil
 	}

@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"reflect"
@@ -180,12 +180,37 @@ func (e *entryKeys) Decode(src []byte, entry unsafe.Pointer) ([]byte, error) {
 	return e.sub.codec.Decode(rest, entry)
 }
 
-// openKeyTable opens a table with one entry for each key; see [scope.entry]. The processor of the
+// openKeyTable opens a table with one entry for each key; see [Scope.entry]. The processor of the
 // scope fetches entries into the CPU's caches before it processes the records of their keys.
-func openKeyTable(s *scope, b *state.Backend, t tableSpec, value reflect.Type) (*state.Table, error) {
+func openKeyTable(s *Scope, b *state.Backend, t tableSpec, value reflect.Type) (*state.Table, error) {
 	table, err := s.whole.open(b, t, value)
 	if err == nil {
 		s.keyTables = append(s.keyTables, table)
 	}
 	return table, err
+}
+
+// The functions of this file say how the tables of handles and timers are shown; see [state.Presenter].
+
+// present shows a table with these keys by the keys of the stream. Subkeys are the labels.
+func (e *entryKeys) present(p *state.Presenter) {
+	var typed unsafe.Pointer // the scratch of the key space belongs to the step
+	p.KeyOf = func(entry, _ unsafe.Pointer) unsafe.Pointer {
+		if typed == nil {
+			typed = e.stream.New()
+		}
+		_ = e.stream.restore(typed, e.streamKey(entry)) // erase or decode has made the key
+		return typed
+	}
+	if e.sub != nil {
+		p.Items = func(entry, value reflect.Value, yield func(state.Item)) {
+			yield(state.Item{Label: entry.Field(0), Value: value})
+		}
+		return
+	}
+	p.EntryOf = func(typed unsafe.Pointer) unsafe.Pointer {
+		k := new(key)
+		_, _ = e.stream.erase(k, typed, nil) // a key that cannot be encoded has no entry
+		return e.stream.field(k)
+	}
 }

@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"reflect"
@@ -10,7 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// versions is the state of the table in [AsOf]: for each key the row at the watermark, and the
+// Versions is the state of the table in dataflow.AsOf: for each key the row at the watermark, and the
 // versions that are ahead of the watermark.
 //
 // Invariant: the times of a key's coming versions rise. An update removes those that are not before
@@ -18,8 +18,8 @@ import (
 // order. So the table's order holds even if its event times go back.
 //
 // A key with coming versions has a timer, so that they are removed even if no record asks for them.
-type versions struct {
-	handle
+type Versions struct {
+	Handle
 	version   *raw.Type // a versionHead and a row
 	row       *raw.Type
 	rowOffset uintptr
@@ -35,11 +35,11 @@ type versionHead struct {
 	exists bool
 }
 
-// newVersions adds the state to a processor. Row is a nil pointer to a row.
+// NewVersions adds the state to a processor. Row is a nil pointer to a row.
 //
 //go:noinline
-func newVersions(m *processor, row any) *versions {
-	v := &versions{handle: newHandle("rows", row, withGroup("rows"))}
+func NewVersions(m *Operator, row any) *Versions {
+	v := &Versions{Handle: NewHandle("rows", row, WithGroup("rows"))}
 	t := reflect.StructOf([]reflect.StructField{
 		{Name: "At", Type: reflect.TypeFor[operator.Timestamp]()},
 		{Name: "Exists", Type: reflect.TypeFor[bool]()},
@@ -48,11 +48,11 @@ func newVersions(m *processor, row any) *versions {
 	v.version, v.row, v.rowOffset = raw.TypeOf(t), raw.TypeOf(v.value), t.Field(2).Offset
 	v.scratch, v.none = v.version.New(), v.version.New()
 	m.states = append(m.states, v)
-	m.handleTimers(v.sweep)
+	m.HandleTimers(v.sweep)
 	return v
 }
 
-func (v *versions) bind(s *scope, b *state.Backend) (err error) {
+func (v *Versions) bind(s *Scope, b *state.Backend) (err error) {
 	v.owner = s
 	rows, coming := v.valueTable("rows as of the watermark"), v.valueTable("coming rows")
 	rows.putOnly, coming.name = true, "rows/coming"
@@ -63,30 +63,30 @@ func (v *versions) bind(s *scope, b *state.Backend) (err error) {
 	return err
 }
 
-func (v *versions) timeOf(list raw.Slice, i int) operator.Timestamp {
+func (v *Versions) timeOf(list raw.Slice, i int) operator.Timestamp {
 	return (*versionHead)(v.version.At(list, i)).at
 }
 
-// current returns the row for the record in progress. If there is none, it returns a zero row and false.
-func (v *versions) current() (row unsafe.Pointer, found bool) {
+// Current returns the row for the record in progress. If there is none, it returns a zero row and false.
+func (v *Versions) Current() (row unsafe.Pointer, found bool) {
 	s := v.owner
 	v.promote()
 	p := v.rows.Get(s.entry, s.hash)
-	if p == nil || (*versionHead)(p).at > s.at {
+	if p == nil || (*versionHead)(p).at > s.At {
 		return unsafe.Add(v.none, v.rowOffset), false
 	}
 	return unsafe.Add(p, v.rowOffset), true
 }
 
-// update adds a version with the time of the call in progress.
-func (v *versions) update(row unsafe.Pointer, exists bool) {
+// Update adds a version with the time of the call in progress.
+func (v *Versions) Update(row unsafe.Pointer, exists bool) {
 	s := v.owner
-	*(*versionHead)(v.scratch) = versionHead{s.at, exists}
+	*(*versionHead)(v.scratch) = versionHead{s.At, exists}
 	v.row.Copy(unsafe.Add(v.scratch, v.rowOffset), row)
 
-	if watermark := s.keyWatermark(s.watermark); s.at <= watermark {
-		if s.at < watermark && s.at != operator.MinTimestamp {
-			s.count("late", 1)
+	if watermark := s.keyWatermark(s.watermark); s.At <= watermark {
+		if s.At < watermark && s.At != operator.MinTimestamp {
+			s.Count("late", 1)
 		}
 		v.coming.Delete(s.entry, s.hash)
 		v.store(v.scratch)
@@ -96,7 +96,7 @@ func (v *versions) update(row unsafe.Pointer, exists bool) {
 	p, created := v.coming.Update(s.entry, s.hash)
 	list := (*raw.Slice)(p)
 	n := list.Len
-	for n > 0 && v.timeOf(*list, n-1) >= s.at {
+	for n > 0 && v.timeOf(*list, n-1) >= s.At {
 		n--
 	}
 	if n < list.Len {
@@ -104,12 +104,12 @@ func (v *versions) update(row unsafe.Pointer, exists bool) {
 	}
 	v.version.Append(list, v.scratch)
 	if created {
-		s.setEventTimer(s.at.Time())
+		s.SetEventTimer(s.At.Time())
 	}
 }
 
 // store makes a version the row of the key.
-func (v *versions) store(version unsafe.Pointer) {
+func (v *Versions) store(version unsafe.Pointer) {
 	s := v.owner
 	if (*versionHead)(version).exists {
 		v.rows.Put(s.entry, s.hash, version)
@@ -120,7 +120,7 @@ func (v *versions) store(version unsafe.Pointer) {
 
 // promote applies the key's versions up to its watermark. It returns the time of the last version
 // that remains, if there is one.
-func (v *versions) promote() (last operator.Timestamp, remains bool) {
+func (v *Versions) promote() (last operator.Timestamp, remains bool) {
 	s := v.owner
 	list := (*raw.Slice)(v.coming.Get(s.entry, s.hash))
 	if list == nil {
@@ -150,9 +150,9 @@ func (v *versions) promote() (last operator.Timestamp, remains bool) {
 }
 
 // sweep handles the timer of a key.
-func (v *versions) sweep(time.Time) error {
-	if last, remains := v.promote(); remains && !v.owner.ended {
-		v.owner.setEventTimer(last.Time())
+func (v *Versions) sweep(time.Time) error {
+	if last, remains := v.promote(); remains && !v.owner.Ended {
+		v.owner.SetEventTimer(last.Time())
 	}
 	return nil
 }

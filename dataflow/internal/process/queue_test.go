@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"reflect"
@@ -12,7 +12,7 @@ import (
 )
 
 // opened returns a scope with timers and a backend.
-func opened(t *testing.T) (*scope, *state.Backend) {
+func opened(t *testing.T) (*Scope, *state.Backend) {
 	t.Helper()
 	hash, err := codec.HashFor[int]()
 	if err != nil {
@@ -23,7 +23,7 @@ func opened(t *testing.T) (*scope, *state.Backend) {
 		t.Fatal(err)
 	}
 	b := state.NewBackend(state.Config{Step: "step"})
-	s := &scope{step: "step", watermark: operator.MinTimestamp}
+	s := &Scope{step: "step", watermark: operator.MinTimestamp}
 	s.setKeys(k)
 	if err := s.eventClock.timers.open(s, b, "timers/event", false); err != nil {
 		t.Fatal(err)
@@ -54,12 +54,12 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 	})
 	t.Run("expiry", func(t *testing.T) {
 		s, b := opened(t)
-		v := &valueCell{handle: newHandle("v", (*int)(nil), withTTL(1, false))}
+		v := &ValueCell{Handle: NewHandle("v", (*int)(nil), WithTTL(1, false))}
 		if err := v.bind(s, b); err != nil {
 			t.Fatal(err)
 		}
 		for i := range operator.Timestamp(rounds) {
-			s.eventNow, s.previousWatermark = i, i-i%2 // every other write is a TTL ahead
+			s.EventNow, s.previousWatermark = i, i-i%2 // every other write is a TTL ahead
 			v.store(s.entry, s.hash, unsafe.Pointer(new(int)))
 			v.expiry.clear(s.entry, s.hash)
 		}
@@ -72,7 +72,7 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 		if err := m.Put(s, -1, 0); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := m.cell.len(s); err != nil { // builds the index
+		if _, err := m.cell.Len(s); err != nil { // builds the index
 			t.Fatal(err)
 		}
 		for i := range rounds {

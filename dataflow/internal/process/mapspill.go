@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"encoding/binary"
@@ -32,7 +32,7 @@ type spilledIndex struct {
 // nodeBytes is the size of a full node. A miss reads a page anyway, but a change copies its node.
 const nodeBytes = 1024
 
-func newSpilledIndex(m *mapCell) (x *spilledIndex, err error) {
+func newSpilledIndex(m *MapCell) (x *spilledIndex, err error) {
 	x = &spilledIndex{mapKeys: m.keys.sub, canonicalize: m.keyType.Canonicalize}
 	x.tree = keytree.Tree{Nodes: x, NodeBytes: nodeBytes}
 	if x.keys, err = numberedKeys[int64](m.keys.stream); err != nil {
@@ -82,10 +82,10 @@ func (x *spilledIndex) hide(k unsafe.Pointer) {
 }
 
 // each is [index.each].
-func (x *spilledIndex) each(of key, r course, fetch func(keys raw.Slice), f func(k unsafe.Pointer) bool) {
-	c := keytree.Cursor{Backward: r.backward, AtEnd: r.backward && r.start == nil}
-	if r.start != nil {
-		c.Key = x.encode(r.start)
+func (x *spilledIndex) each(of key, r Range, fetch func(keys raw.Slice), f func(k unsafe.Pointer) bool) {
+	c := keytree.Cursor{Backward: r.Backward, AtEnd: r.Backward && r.Start == nil}
+	if r.Start != nil {
+		c.Key = x.encode(r.Start)
 	}
 	var ahead []string
 	var keys raw.Slice

@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"slices"
@@ -8,18 +8,89 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/footprint"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
-// rowBlocks caches partial aggregates for the large groups of a [Regroup] that stores rows. A
+// regroup is the processor of a Regroup that stores rows. Its values are the accumulators of the groups.
+type regroup struct {
+	rowWriter
+	agg    *Aggregate
+	in     updateLayout
+	rows   *MapCell
+	blocks *rowBlocks // nil if the aggregate has no Merge
+}
+
+// NewRegroup returns the operator of a Regroup whose aggregate has no Subtract.
+func NewRegroup(spec *Spec, a *Aggregate) *Operator {
+	in := layoutOfUpdate(operator.ViewOf(spec.In).Value.Reflect())
+	r := &regroup{
+		rowWriter: newRowWriter(spec, a.state(spec, "groups", kindProperty("groups of stored rows"))),
+		agg:       a, in: in, rows: NewMapCell(Handle{name: "groups/rows", value: in.row.Reflect()}, in.key.Reflect()),
+	}
+	return spec.newOperator(r, r.process, nil)
+}
+
+func (r *regroup) bind(s *Scope, b *state.Backend) error {
+	if err := r.rowWriter.bind(s, b); err != nil {
+		return err
+	}
+	if r.agg.Merge != nil {
+		r.blocks = newRowBlocks(b, r.rows, r.agg)
+	}
+	return r.rows.bind(s, b)
+}
+
+func (r *regroup) process(update unsafe.Pointer) (err error) {
+	s, key, row := r.s, update, unsafe.Add(update, r.in.after)
+	kind, known := *(*table.ChangeKind)(unsafe.Add(update, r.in.kind)), r.rows.get(s, key) != nil
+	CountUnknown(s, known, kind)
+	if kind == table.Deleted {
+		err = r.rows.Delete(s, key)
+	} else {
+		err = r.rows.Put(s, key, row)
+	}
+	if err != nil || kind == table.Deleted && !known {
+		return err
+	}
+	if r.blocks != nil {
+		r.blocks.invalidate(s, key)
+	}
+
+	acc, created := r.values.Update(s.entry, s.hash)
+	if !created {
+		r.setResult(r.before, r.agg, acc)
+	}
+	has := !known && r.agg.Commutative
+	if has {
+		r.agg.Add(acc, row, created)
+	} else if has = r.blocks != nil && r.blocks.aggregate(s, acc); !has {
+		r.rows.Each(s, Range{}, func(_, row unsafe.Pointer) bool {
+			r.agg.Add(acc, row, !has)
+			has = true
+			return true
+		})
+	}
+
+	if has {
+		r.setResult(r.after, r.agg, acc)
+	} else {
+		r.values.Delete(s.entry, s.hash)
+	}
+	r.write(!created, has)
+	return nil
+}
+
+// rowBlocks caches partial aggregates for the large groups of a dataflow.Regroup that stores rows. A
 // group's rows are divided into blocks in the order of their keys, so that a change aggregates one
 // block again and merges the others.
 //
 // Invariant: a block begins at each key whose hash is a multiple of blockRows. So the blocks, and
 // with them the rounding of floats, depend only on the rows, and the cache may be dropped at any time.
 type rowBlocks struct {
-	rows   *mapCell
-	agg    *untypedAggregate
+	rows   *MapCell
+	agg    *Aggregate
 	acc    *raw.Type
 	sizer  *codec.Sizer // of accumulators; may be nil
 	groups map[key][]rowBlock
@@ -40,8 +111,8 @@ const (
 	fewRows = 4 * blockRows
 )
 
-func newRowBlocks(b *state.Backend, rows *mapCell, a *untypedAggregate) *rowBlocks {
-	x := &rowBlocks{rows: rows, agg: a, acc: raw.TypeOf(a.acc), sizer: codec.SizerOf(a.acc)}
+func newRowBlocks(b *state.Backend, rows *MapCell, a *Aggregate) *rowBlocks {
+	x := &rowBlocks{rows: rows, agg: a, acc: raw.TypeOf(a.Acc), sizer: codec.SizerOf(a.Acc)}
 	x.reset()
 	b.Derive(state.Derivation{
 		Remove: func([]int, func(uint64) bool) { x.reset() },
@@ -59,7 +130,7 @@ func newRowBlocks(b *state.Backend, rows *mapCell, a *untypedAggregate) *rowBloc
 func (x *rowBlocks) reset() { x.groups, x.bytes = map[key][]rowBlock{}, 0 }
 
 // invalidate notes that a row of the current group has changed, or was added or deleted.
-func (x *rowBlocks) invalidate(s *scope, rowKey unsafe.Pointer) {
+func (x *rowBlocks) invalidate(s *Scope, rowKey unsafe.Pointer) {
 	blocks := x.groups[s.key]
 	if blocks == nil {
 		return
@@ -77,7 +148,7 @@ func (x *rowBlocks) invalidate(s *scope, rowKey unsafe.Pointer) {
 
 // aggregate sets acc to the aggregate of the current group. It returns false, and does nothing,
 // if the group has few rows.
-func (x *rowBlocks) aggregate(s *scope, acc unsafe.Pointer) bool {
+func (x *rowBlocks) aggregate(s *Scope, acc unsafe.Pointer) bool {
 	blocks := x.groups[s.key]
 	if x.rows.keyIndex(s).count(s.key) <= fewRows {
 		for _, b := range blocks {
@@ -96,7 +167,7 @@ func (x *rowBlocks) aggregate(s *scope, acc unsafe.Pointer) bool {
 			x.groups[s.key.clone()] = blocks
 		}
 		if blocks[i].acc != nil {
-			x.agg.merge(acc, blocks[i].acc, isFirst)
+			x.agg.Merge(acc, blocks[i].acc, isFirst)
 			isFirst = false
 		}
 	}
@@ -104,10 +175,10 @@ func (x *rowBlocks) aggregate(s *scope, acc unsafe.Pointer) bool {
 }
 
 // rebuild replaces block i by new ones for the rows up to the next block.
-func (x *rowBlocks) rebuild(s *scope, blocks []rowBlock, i int) []rowBlock {
+func (x *rowBlocks) rebuild(s *Scope, blocks []rowBlock, i int) []rowBlock {
 	keys, compare := x.rows.keys.sub, x.rows.index.compare
 	fresh := []rowBlock{{first: blocks[i].first}}
-	x.rows.each(s, course{start: blocks[i].first}, func(k, row unsafe.Pointer) bool {
+	x.rows.Each(s, Range{Start: blocks[i].first}, func(k, row unsafe.Pointer) bool {
 		if i+1 < len(blocks) && compare(k, blocks[i+1].first) >= 0 {
 			return false
 		}
@@ -124,7 +195,7 @@ func (x *rowBlocks) rebuild(s *scope, blocks []rowBlock, i int) []rowBlock {
 		if isFirst {
 			b.acc = x.acc.New()
 		}
-		x.agg.add(b.acc, row, isFirst)
+		x.agg.Add(b.acc, row, isFirst)
 		return true
 	})
 

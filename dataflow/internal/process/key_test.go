@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"math"
@@ -20,7 +20,8 @@ type full struct {
 	blocks  []state.Block
 }
 
-func (f *full) Buffer(int) []byte   { return nil }
+func (f *full) Buffer(int) []byte { return nil }
+
 func (f *full) Block(b state.Block) { f.blocks = append(f.blocks, b) }
 
 func (f *full) Schema(name string) (s state.Schema, ok bool) {
@@ -73,7 +74,7 @@ type keyTables[K comparable] struct {
 func (k *keyTables[K]) open(from state.Restore) {
 	k.t.Helper()
 	k.b = state.NewBackend(state.Config{Step: "step", Restore: from})
-	s, value := &scope{}, reflect.TypeFor[int]()
+	s, value := &Scope{}, reflect.TypeFor[int]()
 	s.setKeys(k.keys)
 	var err error
 	if k.one, err = openKeyTable(s, k.b, tableSpec{name: "one"}, value); err != nil {

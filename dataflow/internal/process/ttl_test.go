@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"math/rand/v2"
@@ -16,7 +16,7 @@ func TestExpiryAsModelled(t *testing.T) {
 		for _, begin := range []operator.Timestamp{operator.MinTimestamp, -500, 1 << 60} {
 			rng := rand.New(rand.NewPCG(uint64(ttl), 3))
 			s, b := opened(t)
-			v := &valueCell{handle: newHandle("v", (*int)(nil), withTTL(ttl, false))}
+			v := &ValueCell{Handle: NewHandle("v", (*int)(nil), WithTTL(ttl, false))}
 			if err := v.bind(s, b); err != nil {
 				t.Fatal(err)
 			}
@@ -31,9 +31,9 @@ func TestExpiryAsModelled(t *testing.T) {
 					v.expiry.table.Delete(w, hash)
 					delete(until, i)
 				} else {
-					s.eventNow = now + operator.Timestamp(rng.IntN(5))
+					s.EventNow = now + operator.Timestamp(rng.IntN(5))
 					v.table.Put(w, hash, unsafe.Pointer(new(int)))
-					at := s.eventNow.Add(ttl)
+					at := s.EventNow.Add(ttl)
 					v.expiry.extend(w, hash, at)
 					if old, ok := until[i]; !ok || at > old {
 						until[i] = at

@@ -1,12 +1,39 @@
-package dataflow
+package process
 
 import (
 	"reflect"
 	"unsafe"
 
+	stored "github.com/flyball-stream/flyball/dataflow/internal/stored"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
+
+// clock holds the timers and the expiring state of one step, for either event time or
+// processing time.
+type clock struct {
+	timers   timers
+	handled  bool // whether the processor has a method for the timers
+	expiries []*expiry
+}
+
+// expire removes the entries that have expired at the time now.
+func (c *clock) expire(now operator.Timestamp) {
+	for _, e := range c.expiries {
+		if e.next() <= now {
+			e.expire(now)
+		}
+	}
+}
+
+// next returns the time of the next timer or expiry.
+func (c *clock) next() operator.Timestamp {
+	at := c.timers.next()
+	for _, e := range c.expiries {
+		at = min(at, e.next())
+	}
+	return at
+}
 
 // A timer is an item of the queue of timers: its time, its sequence number in the order of
 // setting, and its key with the hash.
@@ -21,10 +48,7 @@ type hold struct {
 
 // setting is the stored value of a timer: its sequence number and, for processing time,
 // the event time at which it was set. The key of the entry has the rest.
-type setting struct {
-	Seq  uint64
-	Held operator.Timestamp
-}
+type setting = stored.Setting
 
 // timers holds the timers of one clock: a table of those that are set, by key and time,
 // and queues whose items may be outdated.
@@ -44,7 +68,7 @@ type timers struct {
 	fired   int    // see fetch
 }
 
-func (t *timers) open(s *scope, b *state.Backend, name string, processingTime bool) (err error) {
+func (t *timers) open(s *Scope, b *state.Backend, name string, processingTime bool) (err error) {
 	spec := tableSpec{
 		name: name, group: name, meaning: append(kindProperty("timers"), clockProperty(processingTime)), due: t.due,
 	}
@@ -99,10 +123,10 @@ func (t *timers) nextSeq() uint64 {
 
 // set adds a timer for the current key. If there is one already, it only makes sure that
 // the timer holds the watermark back at the current event time or earlier.
-func (t *timers) set(s *scope, at operator.Timestamp, repeats int) {
+func (t *timers) set(s *Scope, at operator.Timestamp, repeats int) {
 	entry, hash := t.entry(&s.key, s.hash, int64(at))
 	old := (*setting)(t.table.Get(entry, hash))
-	if old != nil && (t.holds == nil || old.Held <= s.eventNow) {
+	if old != nil && (t.holds == nil || old.Held <= s.EventNow) {
 		return
 	}
 	value, created := t.table.Update(entry, hash)
@@ -121,15 +145,15 @@ func (t *timers) set(s *scope, at operator.Timestamp, repeats int) {
 	}
 	k := s.key.clone()
 	if t.holds != nil {
-		stored.Held = s.eventNow
-		t.holds.Push(state.Due{At: int64(s.eventNow), Order: due.Order, Hash: s.hash}, hold{k, due.At})
+		stored.Held = s.EventNow
+		t.holds.Push(state.Due{At: int64(s.EventNow), Order: due.Order, Hash: s.hash}, hold{k, due.At})
 	}
 	if created {
 		t.queue.Push(due, k)
 	}
 }
 
-func (t *timers) delete(s *scope, at operator.Timestamp) {
+func (t *timers) delete(s *Scope, at operator.Timestamp) {
 	if t.table == nil {
 		return
 	}
@@ -222,7 +246,7 @@ func (t *timers) takeRepeats(seq uint64) int {
 
 // fetch is called before each timer fires. Now and then it requests the entries of the next
 // timers and the state of their keys, if some of these may be on the disk.
-func (t *timers) fetch(s *scope, upto operator.Timestamp) {
+func (t *timers) fetch(s *Scope, upto operator.Timestamp) {
 	t.fired++
 	if t.fired%(state.LocateSize/2) != 0 || !t.table.HasEvicted() && !s.hasEvicted() {
 		return
@@ -235,4 +259,9 @@ func (t *timers) fetch(s *scope, upto operator.Timestamp) {
 	}
 	t.table.Fetch(entries[:n])
 	s.fetch(keys[:n])
+}
+
+// presentTimer shows a timer as its time.
+func presentTimer(entry, _ reflect.Value, yield func(state.Item)) {
+	yield(state.Item{At: new(entry.Field(0).Int())})
 }

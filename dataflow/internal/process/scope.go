@@ -1,8 +1,9 @@
-package dataflow
+package process
 
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 	"unsafe"
@@ -11,22 +12,22 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// scope is the part of a [Context] that does not depend on its types. Handles and timers
+// Scope is the part of a dataflow.Context that does not depend on its types. Handles and timers
 // use it.
-type scope struct {
+type Scope struct {
 	step      string
 	keys      *keySpace
 	whole     *entryKeys     // of keyTables
 	keyTables []*state.Table // tables with one entry for each key
-	count     func(name string, n int)
+	Count     func(name string, n int)
 
 	// The key and the time of the record or timer in progress.
 	key      key            // its memory is reused for the next record
 	typedKey unsafe.Pointer // the same in its own type
 	entry    unsafe.Pointer // its entry in keyTables, which points into key
 	hash     uint64
-	at       operator.Timestamp
-	eventNow operator.Timestamp // at, or the watermark if at is late; a TTL counts from it
+	At       operator.Timestamp
+	EventNow operator.Timestamp // at, or the watermark if at is late; a TTL counts from it
 
 	watermark         operator.Timestamp
 	groups            *operator.GroupTimes // key groups whose watermark is ahead
@@ -42,7 +43,7 @@ type scope struct {
 	stopped         func() error // see operator.Runtime
 	eventClock      clock
 	processingClock clock
-	ended           bool  // the input has ended and the remaining timers fire
+	Ended           bool  // the input has ended and the remaining timers fire
 	err             error // of a method that could not return it
 
 	to     operator.UntypedOutlet // collects the emitted records in batches for out
@@ -55,13 +56,13 @@ type scope struct {
 }
 
 // setKeys sets the keys of the stream.
-func (s *scope) setKeys(keys *keySpace) {
+func (s *Scope) setKeys(keys *keySpace) {
 	s.keys, s.whole, s.entry = keys, newEntryKeys(keys, nil), keys.field(&s.key)
 }
 
 // fetch brings the entries of the next records into the CPU's caches. The memory of many
 // entries is then loaded at the same time.
-func (s *scope) fetch(hashes []uint64) {
+func (s *Scope) fetch(hashes []uint64) {
 	for _, t := range s.keyTables {
 		if t.Len() > 0 {
 			t.Fetch(hashes)
@@ -70,39 +71,39 @@ func (s *scope) fetch(hashes []uint64) {
 }
 
 // hasEvicted reports whether the state of keys may be on the disk.
-func (s *scope) hasEvicted() bool { return slices.ContainsFunc(s.keyTables, (*state.Table).HasEvicted) }
+func (s *Scope) hasEvicted() bool { return slices.ContainsFunc(s.keyTables, (*state.Table).HasEvicted) }
 
 // keyWatermark returns the watermark of the current key. The task's watermark is given;
 // the key's group may be ahead of it after a restore.
-func (s *scope) keyWatermark(task operator.Timestamp) operator.Timestamp {
+func (s *Scope) keyWatermark(task operator.Timestamp) operator.Timestamp {
 	return s.groups.Watermark(s.hash, task)
 }
 
-// fail records an error that fails the call in progress. Only the first one is kept.
-func (s *scope) fail(err error) {
+// Fail records an error that fails the call in progress. Only the first one is kept.
+func (s *Scope) Fail(err error) {
 	if s.err == nil {
 		s.err = err
 	}
 }
 
-// The next three methods keep the code of package time out of each instance of [Context].
+// The next three methods keep the code of package time out of each instance of dataflow.Context.
 
 //go:noinline
-func (s *scope) eventTime() time.Time { return s.at.Time() }
+func (s *Scope) EventTime() time.Time { return s.At.Time() }
 
 //go:noinline
-func (s *scope) processingTime() time.Time { return s.now().Time() }
+func (s *Scope) ProcessingTime() time.Time { return s.now().Time() }
 
 //go:noinline
-func (s *scope) watermarkTime() time.Time { return s.keyWatermark(s.watermark).Time() }
+func (s *Scope) WatermarkTime() time.Time { return s.keyWatermark(s.watermark).Time() }
 
-// prepareEmit makes sure that batch has room for a record. It returns false if a batch could not
+// PrepareEmit makes sure that batch has room for a record. It returns false if a batch could not
 // be passed on.
-func (s *scope) prepareEmit() bool { return s.room > 0 || s.nextBatch() }
+func (s *Scope) PrepareEmit() bool { return s.room > 0 || s.nextBatch() }
 
-// addRecord adds a record of some size to the output after prepareEmit, and returns its address. The caller assigns
+// AddRecord adds a record of some size to the output after PrepareEmit, and returns its address. The caller assigns
 // the record. Append would copy it twice.
-func (s *scope) addRecord(at operator.Timestamp, size uintptr) unsafe.Pointer {
+func (s *Scope) AddRecord(at operator.Timestamp, size uintptr) unsafe.Pointer {
 	to := s.batch
 	s.room--
 	to.Times = append(to.Times, at)
@@ -111,7 +112,7 @@ func (s *scope) addRecord(at operator.Timestamp, size uintptr) unsafe.Pointer {
 }
 
 //go:noinline
-func (s *scope) nextBatch() bool {
+func (s *Scope) nextBatch() bool {
 	if s.outErr == nil {
 		s.batch, s.room, s.outErr = s.to.Next(s.out)
 	}
@@ -122,7 +123,7 @@ func (s *scope) nextBatch() bool {
 }
 
 // flush passes on the records emitted so far.
-func (s *scope) flush() error {
+func (s *Scope) flush() error {
 	if s.outErr != nil {
 		return s.outErr
 	}
@@ -136,31 +137,31 @@ func (s *scope) flush() error {
 	return s.to.Flush(s.out)
 }
 
-// setEventTimer implements [Context.SetTimer].
-func (s *scope) setEventTimer(at time.Time) {
-	if s.ended && s.at > s.finalWatermark {
-		s.count("timers dropped", 1)
+// SetEventTimer implements dataflow.Context.SetTimer.
+func (s *Scope) SetEventTimer(at time.Time) {
+	if s.Ended && s.At > s.finalWatermark {
+		s.Count("timers dropped", 1)
 		return
 	}
 	s.setTimer(&s.eventClock, "OnTimer", at)
 }
 
-// setProcessingTimer implements [Context.SetProcessingTimer].
-func (s *scope) setProcessingTimer(at time.Time) {
-	if s.ended {
-		s.count("timers dropped", 1)
+// SetProcessingTimer implements dataflow.Context.SetProcessingTimer.
+func (s *Scope) SetProcessingTimer(at time.Time) {
+	if s.Ended {
+		s.Count("timers dropped", 1)
 		return
 	}
 	s.setTimer(&s.processingClock, "OnProcessingTimer", at)
 }
 
-// deleteEventTimer implements [Context.DeleteTimer].
-func (s *scope) deleteEventTimer(at time.Time) {
+// DeleteEventTimer implements dataflow.Context.DeleteTimer.
+func (s *Scope) DeleteEventTimer(at time.Time) {
 	s.eventClock.timers.delete(s, operator.TimestampOf(at))
 }
 
-// deleteProcessingTimer implements [Context.DeleteProcessingTimer].
-func (s *scope) deleteProcessingTimer(at time.Time) {
+// DeleteProcessingTimer implements dataflow.Context.DeleteProcessingTimer.
+func (s *Scope) DeleteProcessingTimer(at time.Time) {
 	s.processingClock.timers.delete(s, operator.TimestampOf(at))
 }
 
@@ -175,14 +176,14 @@ var errTimerLoop = operator.Permanent(fmt.Errorf("timers have set one another %d
 
 // setTimer sets a timer of one clock. Method is the name of the processor's method that
 // handles its timers.
-func (s *scope) setTimer(k *clock, method string, at time.Time) {
+func (s *Scope) setTimer(k *clock, method string, at time.Time) {
 	t := operator.TimestampOf(at)
 	switch {
 	case !k.handled:
-		s.fail(fmt.Errorf("set timer: the processor has no method %s", method))
+		s.Fail(fmt.Errorf("set timer: the processor has no method %s", method))
 		return
 	case t >= operator.MaxTimestamp-1:
-		s.fail(fmt.Errorf("set timer for %v: %w", at, errTimeEnds))
+		s.Fail(fmt.Errorf("set timer for %v: %w", at, errTimeEnds))
 		return
 	}
 
@@ -193,8 +194,48 @@ func (s *scope) setTimer(k *clock, method string, at time.Time) {
 		repeats = s.repeats + 1
 	}
 	if repeats > maxRepeats {
-		s.fail(errTimerLoop)
+		s.Fail(errTimerLoop)
 		return
 	}
 	k.timers.set(s, t, repeats)
+}
+
+// A Output is an dataflow.Output of a step, without its type.
+type Output struct {
+	Name   string
+	Record any // a nil pointer to a record
+	Pool   operator.Shape
+	Port   int
+}
+
+func (o *Output) RecordType() reflect.Type { return reflect.TypeOf(o.Record).Elem() }
+
+// A sideOutlet collects the records that one subtask emits to an output.
+type sideOutlet struct {
+	Output
+	to operator.UntypedOutlet
+}
+
+func newSideOutlets(outputs []Output) (all []sideOutlet) {
+	for _, o := range outputs {
+		all = append(all, sideOutlet{o, operator.NewUntypedOutlet(o.Pool, o.Port)})
+	}
+	return all
+}
+
+// AddTo adds a record to an output, and returns the address to assign it to. It returns nil if the
+// call in progress fails.
+func (s *Scope) AddTo(name string, record any, at operator.Timestamp) (to unsafe.Pointer) {
+	if s.outErr != nil {
+		return nil
+	}
+	for i := range s.outputs {
+		if o := &s.outputs[i]; o.Name == name && o.Record == record {
+			to, s.outErr = o.to.Add(at, s.out)
+			return to
+		}
+	}
+	s.Fail(operator.Permanent(fmt.Errorf("output %q of %v has no stream; pass it to dataflow.OutputOf with the "+
+		"stream of step %q", name, reflect.TypeOf(record).Elem(), s.step)))
+	return nil
 }

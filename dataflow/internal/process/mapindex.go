@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 )
 
-// index lists the map keys that each key of the stream has in a [MapState] or [SortedMap]. It is
+// index lists the map keys that each key of the stream has in a dataflow.MapState or dataflow.SortedMap. It is
 // derived from the state's table, which can look up an entry but cannot list the entries of a key.
 type index struct {
 	sets    map[key]*keySet // by key of the stream
@@ -106,11 +106,11 @@ func (x *index) sort(s *keySet) {
 	}
 }
 
-// A place is a position in the leaves of a set: before the key with index i, or at the end of the leaf.
-type place struct{ leaf, i int }
+// A position is a position in the leaves of a set: before the key with index i, or at the end of the leaf.
+type position struct{ leaf, i int }
 
 // find returns the place of k among some leaves, which is before the first key that is not less.
-func (x *index) find(leaves []raw.Slice, k unsafe.Pointer) (at place, found bool) {
+func (x *index) find(leaves []raw.Slice, k unsafe.Pointer) (at position, found bool) {
 	t := x.mapKey
 	at.leaf = sort.Search(len(leaves)-1, func(n int) bool { return x.compare(t.At(leaves[n+1], 0), k) > 0 })
 	leaf := leaves[at.leaf]
@@ -148,7 +148,7 @@ func (x *index) insert(s *keySet, k unsafe.Pointer) {
 
 // purge removes the deleted keys between two places of the current key's set, so that the next
 // loop does not pass them again.
-func (x *index) purge(s *keySet, from, to place) {
+func (x *index) purge(s *keySet, from, to position) {
 	kept := from.leaf
 	for n := from.leaf; n <= to.leaf; n++ {
 		leaf := s.leaves[n]
@@ -252,3 +252,147 @@ var naturalOrders = map[reflect.Kind]func(a, b unsafe.Pointer) int{
 
 // compareAs compares two values whose underlying type is N.
 func compareAs[N cmp.Ordered](a, b unsafe.Pointer) int { return cmp.Compare(*(*N)(a), *(*N)(b)) }
+
+// A Range says where a loop over a map begins, and in which direction it goes.
+type Range struct {
+	// start is a map key, or nil for the end of the map. A loop forward includes it, a loop backward does not.
+	Start    unsafe.Pointer
+	Backward bool
+}
+
+// A loop reads the leaves that a set had when it began. They do not change while it runs.
+type loop struct {
+	leaves []raw.Slice // nil if the loop has ended
+	// hidden has the keys that were added since. Leaves hold deleted keys, so without it a loop would
+	// include an added entry or not, depending on the map's history, which a restore loses.
+	hidden map[position]bool
+}
+
+// isLooping reports whether a loop is in progress.
+func (x *index) isLooping() bool {
+	return len(x.loops) > 0 || x.spilled != nil && len(x.spilled.hidden) > 0
+}
+
+// hide makes the loops in progress skip a key that is being added to the current key's map.
+func (x *index) hide(k unsafe.Pointer) {
+	if x.spilled != nil {
+		x.spilled.hide(k)
+	}
+	for i := range x.loops {
+		l := &x.loops[i]
+		if l.leaves == nil {
+			continue
+		}
+		if at, found := x.find(l.leaves, k); found {
+			if l.hidden == nil {
+				l.hidden = map[position]bool{}
+			}
+			l.hidden[at] = true
+		}
+	}
+}
+
+// each calls f with the map keys of the current key along a course, until f returns false. It may
+// pass deleted keys, but none that are added meanwhile. Fetch, if not nil, gets the keys ahead of f,
+// the more at a time the further the loop has come.
+func (x *index) each(of key, r Range, fetch func(keys raw.Slice), f func(k unsafe.Pointer) bool) {
+	if x.spilled != nil {
+		x.spilled.each(of, r, fetch, f)
+		return
+	}
+	s := x.sets[of]
+	if s == nil {
+		return
+	}
+	x.sort(s)
+
+	leaves, depth := s.leaves, len(x.loops)
+	start := x.startOf(leaves, r)
+	at := start
+	x.loops = append(x.loops, loop{leaves: leaves})
+	defer func() {
+		if r.Backward {
+			start, at = at, start
+		}
+		x.endLoop(s, depth, start, at)
+	}()
+
+	for passed, fetched := 0, 0; ; passed++ {
+		next, ok := at.step(leaves, r.Backward)
+		if !ok {
+			return
+		}
+		leaf := leaves[next.leaf]
+		if fetch != nil && passed == fetched {
+			lo, hi := next.i, min(leaf.Len, next.i+1+passed)
+			if r.Backward {
+				lo, hi = max(0, next.i-passed), next.i+1
+			}
+			fetched += hi - lo
+			fetch(x.mapKey.Sub(leaf, lo, hi))
+		}
+		if hidden := x.loops[depth].hidden; hidden != nil && hidden[next] {
+			continue
+		}
+		if !f(x.mapKey.At(leaf, next.i)) {
+			return
+		}
+	}
+}
+
+// endLoop ends a loop that has passed the keys between two places. If it is the last one in
+// progress, it purges these. Loops of [iter.Pull] may end in any order.
+func (x *index) endLoop(s *keySet, depth int, from, to position) {
+	leaves := x.loops[depth].leaves
+	x.loops[depth] = loop{}
+	for n := len(x.loops); n > 0 && x.loops[n-1].leaves == nil; n-- {
+		x.loops = x.loops[:n-1]
+	}
+	if len(x.loops) > 0 || s.count == 0 || s.listed == s.count || from == to {
+		return
+	}
+
+	if &s.leaves[0] != &leaves[0] { // the set has got new leaves
+		first, _ := from.step(leaves, false)
+		last, _ := to.step(leaves, true)
+		from, _ = x.find(s.leaves, x.mapKey.At(leaves[first.leaf], first.i))
+		var found bool
+		if to, found = x.find(s.leaves, x.mapKey.At(leaves[last.leaf], last.i)); found {
+			to.i++
+		}
+	}
+	x.purge(s, from, to)
+}
+
+// startOf returns the place at which a course begins.
+func (x *index) startOf(leaves []raw.Slice, r Range) (at position) {
+	switch last := len(leaves) - 1; {
+	case r.Start != nil:
+		at, _ = x.find(leaves, r.Start)
+	case r.Backward:
+		at = position{last, leaves[last].Len}
+	}
+	return at
+}
+
+// step moves p over one key, and returns the place of that key. It returns false at the end of the leaves.
+func (p *position) step(leaves []raw.Slice, backward bool) (passed position, ok bool) {
+	if backward {
+		if p.i == 0 {
+			if p.leaf == 0 {
+				return passed, false
+			}
+			*p = position{p.leaf - 1, leaves[p.leaf-1].Len}
+		}
+		p.i--
+		return *p, true
+	}
+	if p.i == leaves[p.leaf].Len {
+		if p.leaf == len(leaves)-1 {
+			return passed, false
+		}
+		*p = position{p.leaf + 1, 0}
+	}
+	p.i++
+	return position{p.leaf, p.i - 1}, true
+}

@@ -1,4 +1,4 @@
-package dataflow
+package process
 
 import (
 	"fmt"
@@ -11,29 +11,32 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
 // A typedMap is the cell of a map with keys of type K and numbers as values.
-type typedMap[K comparable] struct{ cell *mapCell }
+type typedMap[K comparable] struct{ cell *MapCell }
 
 func newTypedMap[K comparable]() typedMap[K] {
-	return typedMap[K]{mapOf(newHandle("m", (*int)(nil)), reflect.TypeFor[K]())}
+	return typedMap[K]{NewMapCell(NewHandle("m", (*int)(nil)), reflect.TypeFor[K]())}
 }
 
-func (m typedMap[K]) Put(s *scope, k K, v int) error {
-	return m.cell.put(s, unsafe.Pointer(&k), unsafe.Pointer(&v))
+func (m typedMap[K]) Put(s *Scope, k K, v int) error {
+	return m.cell.Put(s, unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
-func (m typedMap[K]) Delete(s *scope, k K) error { return m.cell.delete(s, unsafe.Pointer(&k)) }
+func (m typedMap[K]) Delete(s *Scope, k K) error { return m.cell.Delete(s, unsafe.Pointer(&k)) }
 
-func (m typedMap[K]) All(s *scope) iter.Seq[K] {
+func (m typedMap[K]) All(s *Scope) iter.Seq[K] {
 	return func(yield func(K) bool) {
-		m.cell.each(s, course{}, func(k, _ unsafe.Pointer) bool { return yield(*(*K)(k)) })
+		m.cell.Each(s, Range{}, func(k, _ unsafe.Pointer) bool { return yield(*(*K)(k)) })
 	}
 }
 
 // openedMap returns a map and the scope in which to use it.
-func openedMap[K comparable](t *testing.T) (typedMap[K], *scope) {
+func openedMap[K comparable](t *testing.T) (typedMap[K], *Scope) {
 	t.Helper()
 	s, b := opened(t)
 	m := newTypedMap[K]()
@@ -58,7 +61,7 @@ func TestIndexAsModelled(t *testing.T) {
 }
 
 // spill gives an empty map a spilled index with small nodes.
-func spill(t *testing.T, m *mapCell, s *scope) {
+func spill(t *testing.T, m *MapCell, s *Scope) {
 	x, err := newSpilledIndex(m)
 	if err != nil {
 		t.Fatal(err)
@@ -89,15 +92,15 @@ func compareOrders[K comparable](t *testing.T, keys ...K) {
 		if i == 1 {
 			spill(t, m.cell, s)
 		}
-		courses := []course{{}, {backward: true}}
+		courses := []Range{{}, {Backward: true}}
 		for n := range keys {
 			if n%4 != 3 {
 				_ = m.Put(s, keys[n], n)
 			}
-			courses = append(courses, course{unsafe.Pointer(&keys[n]), false}, course{unsafe.Pointer(&keys[n]), true})
+			courses = append(courses, Range{unsafe.Pointer(&keys[n]), false}, Range{unsafe.Pointer(&keys[n]), true})
 		}
 		for n, r := range courses {
-			m.cell.each(s, r, func(k, v unsafe.Pointer) bool {
+			m.cell.Each(s, r, func(k, v unsafe.Pointer) bool {
 				lists[i] = append(lists[i], fmt.Sprintf("%d:%.9v=%d", n, fmt.Sprint(*(*K)(k)), *(*int)(v)))
 				return true
 			})
@@ -108,7 +111,7 @@ func compareOrders[K comparable](t *testing.T, keys ...K) {
 	}
 }
 
-func compareWithModel(t *testing.T, m typedMap[int], s *scope, rounds int) {
+func compareWithModel(t *testing.T, m typedMap[int], s *Scope, rounds int) {
 	rng, model := rand.New(rand.NewPCG(1, 2)), map[int]bool{}
 	change := func(k int, put bool) {
 		if put {
@@ -151,7 +154,7 @@ func compareWithModel(t *testing.T, m typedMap[int], s *scope, rounds int) {
 			change(rng.IntN(600), rng.IntN(10) < []int{9, 5, 1}[round/100%3])
 		}
 		loop(0)
-		if n, _ := m.cell.len(s); n != len(model) {
+		if n, _ := m.cell.Len(s); n != len(model) {
 			t.Fatalf("round %d: Len is %d, want %d", round, n, len(model))
 		}
 	}
@@ -191,4 +194,37 @@ func TestMapAsQueue(t *testing.T) {
 			t.Errorf("%d steps with 30 entries, and %d with 30,000", small, large)
 		}
 	}
+}
+
+// TestMapKeysAreOwned checks that a map state does not keep a whole line in memory
+// because a word of the line is a map key. This applies to the table and to the
+// index.
+func TestMapKeysAreOwned(t *testing.T) {
+	line := strings.Repeat("x", 1000)
+	word := line[10:15]
+	words := newTypedMap[string]()
+	m, s, b := words.cell, &Scope{}, state.NewBackend(state.Config{Step: "step"})
+	k, err := newKeySpace(reflect.TypeFor[string](), func(unsafe.Pointer) uint64 { return 1 })
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.setKeys(k)
+	s.key = key{text: "key"}
+	if err := m.bind(s, b); err != nil {
+		t.Fatal(err)
+	}
+	m.keyIndex(s)
+	if err := words.Put(s, word, 0); err != nil {
+		t.Fatal(err)
+	}
+	check := func(where, kept string) {
+		if kept != word || unsafe.StringData(kept) == unsafe.StringData(word) {
+			t.Errorf("the %s keeps %q with the memory of the line", where, kept)
+		}
+	}
+	m.table.Range(func(entry, _ unsafe.Pointer) bool {
+		check("table", *(*string)(entry))
+		return true
+	})
+	check("index", raw.Typed[string](m.index.sets[s.key].added)[0])
 }
