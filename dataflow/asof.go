@@ -80,7 +80,7 @@ func asOfStep(name string, table port, row any) *plan.Step {
 }
 
 // asOfOptions returns the options of the step. Records wait unless no update has an event time. Updates
-// never wait in the sorter, which would change their order; see versions.
+// never wait in the sorter, which would change their order; see [process.Versions].
 //
 //go:noinline
 func asOfOptions(table port, opts []Option) []Option {

@@ -27,7 +27,8 @@ func Fold[K comparable, T, A, R any](
 	if usesEventTime(opts) {
 		pool := operator.NewPool[Update[K, R]]()
 		spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
-		return Table[K, R]{Stream[Update[K, R]]{addTimedFold(k.port, name, spec, eraseAggregate(a), opts), pool}, k.hash}
+		at := addTimedFold(k.port, name, spec, eraseAggregate(a), opts)
+		return Table[K, R]{Stream[Update[K, R]]{at, pool}, k.hash}
 	}
 	s := step(k.port, name, "fold "+a.Name,
 		func(out *operator.Pool[Update[K, R]]) operator.Operator {

@@ -100,7 +100,8 @@ func Process[K comparable, T, U any, P Processor[K, T, U]](
 		inspect(k.g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "process", ByEventTime: timed}, pool, func() *process.Operator {
+	s := &plan.Step{Name: name, Kind: "process", ByEventTime: timed}
+	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, k.hash)
 		m.AddInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
@@ -120,7 +121,8 @@ func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 		inspect(g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "connect", ByEventTime: timed}, pool, func() *process.Operator {
+	s := &plan.Step{Name: name, Kind: "connect", ByEventTime: timed}
+	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, left.hash)
 		m.AddInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })

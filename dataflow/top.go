@@ -40,7 +40,8 @@ func Top[K comparable, T any](
 	}
 	k.g.Need(name, "compare function", compare)
 	return Process(k, name, func() *top[K, T] {
-		best := NewValue[[]T]("best", process.WithProperty("ranks", strconv.Itoa(n)), process.WithProperty("order", "compare"))
+		best := NewValue[[]T]("best",
+			process.WithProperty("ranks", strconv.Itoa(n)), process.WithProperty("order", "compare"))
 		return &top[K, T]{best, n, compare}
 	}, opts...)
 }

@@ -335,6 +335,7 @@ func holdsHandles(t reflect.Type, seen map[reflect.Type]bool) bool {
 // maxName limits the length of a step's name, which is part of every key of its state.
 const maxName = 120
 
+// CheckName returns an error unless name may be that of a flow, a step or a state.
 func CheckName(name string) error {
 	switch {
 	case name == "":

@@ -368,7 +368,7 @@ func OneRow(unsafe.Pointer) uint64 { return 0 }
 // heldRows keeps the updates of each row in their order while they wait in a [sorter].
 //
 // Invariant: the times of the held updates of a row never fall. An update with an earlier time than one before it takes
-// that time. Such updates come from late records, and from tables without dataflow.InOrder. Sorted by their own times they
+// that time. Such updates come from late records, and from tables without InOrder. Sorted by their own times they
 // would take back rows that were never added, and the tables behind them would stay wrong permanently.
 type heldRows struct {
 	hash  RowHash

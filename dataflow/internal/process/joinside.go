@@ -23,12 +23,14 @@ type JoinSide struct {
 //go:noinline
 func NewJoinSide(l *ListCell) JoinSide { return JoinSide{l, l.value.Field(1).Offset} }
 
+// ByEventTime reports whether the records expire in event time.
 func (j JoinSide) ByEventTime() bool { return j.cell.byEventTime() }
 
 func (j JoinSide) timeOf(record unsafe.Pointer) operator.Timestamp {
 	return *(*operator.Timestamp)(unsafe.Add(record, j.at))
 }
 
+// Add stores a record.
 func (j JoinSide) Add(s *Scope, record unsafe.Pointer) error {
 	return j.cell.Append(s, raw.One(record))
 }

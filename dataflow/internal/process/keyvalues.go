@@ -14,7 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/table"
 )
 
-// An Spec describes a processor that has one input and no type parameters.
+// A Spec describes a processor that has one input and no type parameters.
 type Spec struct {
 	In     operator.Batch // a nil pointer of the type of the input
 	Hash   func(key unsafe.Pointer) uint64

@@ -23,6 +23,7 @@ type untypedHead struct {
 	tail raw.Slice
 }
 
+// A ListCell holds a list for each key.
 type ListCell struct {
 	Handle
 	element   *raw.Type
@@ -86,6 +87,7 @@ func (l *ListCell) fetchChunks(hash uint64, n, full int) {
 	l.chunks.Fetch(hashes[:min(ahead, full-n)])
 }
 
+// Append adds values to the end of the key's list.
 func (l *ListCell) Append(s *Scope, values raw.Slice) error {
 	if err := l.usableIn(s); err != nil || values.Len == 0 {
 		return err
@@ -174,6 +176,7 @@ func (l *ListCell) currentChunks(s *Scope, f func(first int, chunk raw.Slice) bo
 	f(full*chunkLen, tail)
 }
 
+// Len returns the length of the key's list.
 func (l *ListCell) Len(s *Scope) (int, error) {
 	if err := l.usableIn(s); err != nil {
 		return 0, err
@@ -188,6 +191,7 @@ func (l *ListCell) Len(s *Scope) (int, error) {
 	return 0, nil
 }
 
+// Clear removes the key's list.
 func (l *ListCell) Clear(s *Scope) error {
 	if err := l.usableIn(s); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
+// A MapCell holds a map for each key.
 type MapCell struct {
 	Handle
 	mapKey  reflect.Type
@@ -107,6 +108,7 @@ func (m *MapCell) laterEntries() *state.Table {
 	return m.expiry.later.table
 }
 
+// LookUp returns the value of k in the key's map, or nil.
 func (m *MapCell) LookUp(s *Scope, k unsafe.Pointer) (unsafe.Pointer, error) {
 	if err := m.usableIn(s); err != nil {
 		return nil, err
@@ -114,6 +116,7 @@ func (m *MapCell) LookUp(s *Scope, k unsafe.Pointer) (unsafe.Pointer, error) {
 	return m.get(s, k), nil
 }
 
+// Put sets the value of k in the key's map.
 func (m *MapCell) Put(s *Scope, k, v unsafe.Pointer) error {
 	if err := m.usableIn(s); err != nil {
 		return err
@@ -144,6 +147,7 @@ func (m *MapCell) Put(s *Scope, k, v unsafe.Pointer) error {
 	return nil
 }
 
+// Delete removes k from the key's map.
 func (m *MapCell) Delete(s *Scope, k unsafe.Pointer) error {
 	if err := m.usableIn(s); err != nil {
 		return err
@@ -172,7 +176,7 @@ func (m *MapCell) remove(entry unsafe.Pointer, hash uint64) {
 	}
 }
 
-// Each calls f for the entries of the key's map, along a course, until f returns false.
+// Each calls f for the entries of the key's map, in a range, until f returns false.
 func (m *MapCell) Each(s *Scope, r Range, f func(k, v unsafe.Pointer) bool) {
 	if err := m.usableIn(s); err != nil {
 		s.Fail(err)
@@ -184,6 +188,7 @@ func (m *MapCell) Each(s *Scope, r Range, f func(k, v unsafe.Pointer) bool) {
 	})
 }
 
+// Len returns the number of entries of the key's map.
 func (m *MapCell) Len(s *Scope) (n int, err error) {
 	if err := m.usableIn(s); err != nil {
 		return 0, err
@@ -195,7 +200,7 @@ func (m *MapCell) Len(s *Scope) (n int, err error) {
 	return n, nil
 }
 
-// Clear deletes the entries along a course.
+// Clear deletes the entries in a range.
 func (m *MapCell) Clear(s *Scope, r Range) (err error) {
 	if err := m.usableIn(s); err != nil {
 		return err

@@ -109,7 +109,7 @@ func (x *index) sort(s *keySet) {
 // A position is a position in the leaves of a set: before the key with index i, or at the end of the leaf.
 type position struct{ leaf, i int }
 
-// find returns the place of k among some leaves, which is before the first key that is not less.
+// find returns the position of k among some leaves, which is before the first key that is not less.
 func (x *index) find(leaves []raw.Slice, k unsafe.Pointer) (at position, found bool) {
 	t := x.mapKey
 	at.leaf = sort.Search(len(leaves)-1, func(n int) bool { return x.compare(t.At(leaves[n+1], 0), k) > 0 })
@@ -146,7 +146,7 @@ func (x *index) insert(s *keySet, k unsafe.Pointer) {
 	}
 }
 
-// purge removes the deleted keys between two places of the current key's set, so that the next
+// purge removes the deleted keys between two positions of the current key's set, so that the next
 // loop does not pass them again.
 func (x *index) purge(s *keySet, from, to position) {
 	kept := from.leaf
@@ -292,7 +292,7 @@ func (x *index) hide(k unsafe.Pointer) {
 	}
 }
 
-// each calls f with the map keys of the current key along a course, until f returns false. It may
+// each calls f with the map keys of the current key in a range, until f returns false. It may
 // pass deleted keys, but none that are added meanwhile. Fetch, if not nil, gets the keys ahead of f,
 // the more at a time the further the loop has come.
 func (x *index) each(of key, r Range, fetch func(keys raw.Slice), f func(k unsafe.Pointer) bool) {
@@ -340,7 +340,7 @@ func (x *index) each(of key, r Range, fetch func(keys raw.Slice), f func(k unsaf
 	}
 }
 
-// endLoop ends a loop that has passed the keys between two places. If it is the last one in
+// endLoop ends a loop that has passed the keys between two positions. If it is the last one in
 // progress, it purges these. Loops of [iter.Pull] may end in any order.
 func (x *index) endLoop(s *keySet, depth int, from, to position) {
 	leaves := x.loops[depth].leaves
@@ -364,7 +364,7 @@ func (x *index) endLoop(s *keySet, depth int, from, to position) {
 	x.purge(s, from, to)
 }
 
-// startOf returns the place at which a course begins.
+// startOf returns the position at which a range begins.
 func (x *index) startOf(leaves []raw.Slice, r Range) (at position) {
 	switch last := len(leaves) - 1; {
 	case r.Start != nil:
@@ -375,7 +375,7 @@ func (x *index) startOf(leaves []raw.Slice, r Range) (at position) {
 	return at
 }
 
-// step moves p over one key, and returns the place of that key. It returns false at the end of the leaves.
+// step moves p over one key, and returns its position. It returns false at the end of the leaves.
 func (p *position) step(leaves []raw.Slice, backward bool) (passed position, ok bool) {
 	if backward {
 		if p.i == 0 {

@@ -92,14 +92,14 @@ func compareOrders[K comparable](t *testing.T, keys ...K) {
 		if i == 1 {
 			spill(t, m.cell, s)
 		}
-		courses := []Range{{}, {Backward: true}}
+		ranges := []Range{{}, {Backward: true}}
 		for n := range keys {
 			if n%4 != 3 {
 				_ = m.Put(s, keys[n], n)
 			}
-			courses = append(courses, Range{unsafe.Pointer(&keys[n]), false}, Range{unsafe.Pointer(&keys[n]), true})
+			ranges = append(ranges, Range{unsafe.Pointer(&keys[n]), false}, Range{unsafe.Pointer(&keys[n]), true})
 		}
-		for n, r := range courses {
+		for n, r := range ranges {
 			m.cell.Each(s, r, func(k, v unsafe.Pointer) bool {
 				lists[i] = append(lists[i], fmt.Sprintf("%d:%.9v=%d", n, fmt.Sprint(*(*K)(k)), *(*int)(v)))
 				return true

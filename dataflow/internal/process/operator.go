@@ -1,5 +1,5 @@
 // Package process runs processors: code that handles one record or timer of a key at a time, with state for each key.
-// Package dataflow wraps it in the types that users see. Nothing here has type parameters, so it is compiled once.
+// Package dataflow wraps it in the types that users see. Its API has no type parameters, so it is compiled once.
 //
 // An [Operator] runs the processor of one subtask, and describes each call in a [Scope]. The state is in cells, which
 // the handles of package dataflow point to: [ValueCell], [ListCell] and [MapCell].
@@ -20,11 +20,11 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// A Operator is the operator of dataflow.Process and dataflow.Connect: the context, the handles and the
-// clocks of a user's processor.
+// An Operator runs the processor of one subtask. It has the processor's state and timers, and passes records
+// to its functions one by one.
 type Operator struct {
-	s       *Scope // of the context
-	User    any
+	s       *Scope           // of the context
+	User    any              // the typed processor, or nil
 	inputs  []processorInput // by port
 	hash    func(key unsafe.Pointer) uint64
 	scratch []byte
@@ -118,6 +118,7 @@ func (m *Operator) OpenState(b *state.Backend) error {
 	return m.sorter.open(b, m.inputs)
 }
 
+// Open implements [operator.Opener].
 func (m *Operator) Open(rt *operator.Runtime) error {
 	s := m.s
 	s.step, s.now, s.watermark = rt.Step, rt.Now, rt.Watermark
@@ -374,11 +375,12 @@ func (m *Operator) Wake(now operator.Timestamp, out operator.Outbox) error {
 	return m.s.flush()
 }
 
-// A Config is what a step of dataflow.Process or dataflow.Connect has besides the user's processor.
+// A Config is what the flow declares for the step of a processor.
 type Config struct {
 	Held      []bool    // by input port: whether records wait for the watermark; see InOrder
 	Outputs   []Output  // see OutputOf
 	RowHashes []RowHash // by input port, if the step makes a table of others
 }
 
+// Holds reports whether the records of an input wait for the watermark.
 func (p *Config) Holds(port int) bool { return p.Held != nil && p.Held[port] }

@@ -41,6 +41,8 @@ type FrameSpec struct {
 	Subtract    func(to, from unsafe.Pointer) // may be nil
 }
 
+// Kind returns the kind of the step.
+//
 //go:noinline
 func (f *FrameSpec) Kind() string { return fmt.Sprintf("%s over the %v", f.Aggregate, f.Frame) }
 

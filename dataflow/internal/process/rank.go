@@ -7,7 +7,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
-// heapWidth is the number of children of a slot in the tree of a dataflow.rank. Most rows of a wide tree
+// heapWidth is the number of children of a slot in the tree of dataflow.Rank. Most rows of a wide tree
 // are leaves and stay leaves, so a change touches few entries. Stored state depends on it.
 const heapWidth = 8
 
@@ -28,7 +28,7 @@ func ChildSlots(slot, n int) (from, to int) {
 	return from, from + heapWidth
 }
 
-// A rankOperator is the processor of a dataflow.rank. It requests the entries that a batch needs before
+// A rankOperator is the processor of dataflow.Rank. It requests the entries that a batch needs before
 // it is processed, so that the waits for memory or for the disk overlap.
 type rankOperator struct {
 	*Operator

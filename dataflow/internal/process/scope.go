@@ -86,14 +86,19 @@ func (s *Scope) Fail(err error) {
 	}
 }
 
-// The next three methods keep the code of package time out of each instance of dataflow.Context.
-
+// EventTime returns the event time of the call. Like the next two methods, it is not inlined, to keep the code of
+// package time out of each instance of dataflow.Context.
+//
 //go:noinline
 func (s *Scope) EventTime() time.Time { return s.At.Time() }
 
+// ProcessingTime returns the processing time.
+//
 //go:noinline
 func (s *Scope) ProcessingTime() time.Time { return s.now().Time() }
 
+// WatermarkTime returns the watermark of the current key.
+//
 //go:noinline
 func (s *Scope) WatermarkTime() time.Time { return s.keyWatermark(s.watermark).Time() }
 
@@ -200,7 +205,7 @@ func (s *Scope) setTimer(k *clock, method string, at time.Time) {
 	k.timers.set(s, t, repeats)
 }
 
-// A Output is an dataflow.Output of a step, without its type.
+// An Output is a dataflow.Output of a step, without its type.
 type Output struct {
 	Name   string
 	Record any // a nil pointer to a record
@@ -208,6 +213,7 @@ type Output struct {
 	Port   int
 }
 
+// RecordType returns the type of the output's records.
 func (o *Output) RecordType() reflect.Type { return reflect.TypeOf(o.Record).Elem() }
 
 // A sideOutlet collects the records that one subtask emits to an output.

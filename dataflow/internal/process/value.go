@@ -7,6 +7,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
+// A ValueCell holds one value for each key.
 type ValueCell struct {
 	Handle
 	valueStore
@@ -43,6 +44,7 @@ func (v *ValueCell) Get(s *Scope) (unsafe.Pointer, error) {
 	return v.load(s.entry, s.hash), nil
 }
 
+// Set replaces the key's value.
 func (v *ValueCell) Set(s *Scope, value unsafe.Pointer) error {
 	if err := v.usableIn(s); err != nil {
 		return err
@@ -51,6 +53,7 @@ func (v *ValueCell) Set(s *Scope, value unsafe.Pointer) error {
 	return nil
 }
 
+// Clear removes the key's value.
 func (v *ValueCell) Clear(s *Scope) error {
 	if err := v.usableIn(s); err != nil {
 		return err
