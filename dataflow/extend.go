@@ -1,22 +1,23 @@
 package dataflow
 
 import (
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-func init() {
-	extend.Add = addExtension
-	extend.Property = func(name, value string) any { return StateOption(process.WithProperty(name, value)) }
-	extend.Layout = func(layout string, isUsed bool) any { return StateOption(process.WithLayout(layout, isUsed)) }
-	extend.Parallelism = func(s any) int { return parallelismOf(s.(interface{ output() port }).output()) }
-	extend.Groups = func(g any) int { return g.(*Graph).plan.Groups }
+type hiddenBuilder = process.HiddenBuilder
+
+// builder is the [process.Builder] of a graph.
+type builder struct{ g *Graph }
+
+func (b builder) Groups() int { return b.g.plan.Groups }
+
+func (builder) Parallelism(stream any) int {
+	return parallelismOf(stream.(interface{ output() port }).output())
 }
 
-// addExtension adds a step of another package; see [extend.Add].
-func addExtension(s extend.Step) func(port int) bool {
+func (b builder) Add(s process.Step) func(port int) bool {
 	var inputs []port
 	for _, from := range s.From {
 		inputs = append(inputs, from.(interface{ output() port }).output())
@@ -26,7 +27,7 @@ func addExtension(s extend.Step) func(port int) bool {
 		opts = append(opts, o)
 	}
 
-	g := inputs[0].g
+	g := b.g
 	s.KeyHash = s.Hash
 	at := g.add(s.Step, inputs, opts)
 	for i, to := range s.To {

@@ -12,6 +12,8 @@ import (
 // A Graph collects the steps of a flow while its build function runs. Only one goroutine
 // may use it, and only until the build function returns.
 type Graph struct {
+	hiddenBuilder
+
 	plan   *plan.Graph              // the steps that have been added
 	errs   []error                  // mistakes in them
 	byName map[string]plan.Position // line of each step, by name
@@ -22,12 +24,14 @@ type Graph struct {
 }
 
 func newGraph(flow string, guarantee Guarantee) *Graph {
-	return &Graph{
+	g := &Graph{
 		plan: &plan.Graph{
 			Flow: flow, Guarantee: guarantee.String(), ExactlyOnce: guarantee == ExactlyOnce,
 		},
 		byName: map[string]plan.Position{}, processors: map[int]*process.Config{},
 	}
+	g.hiddenBuilder = process.Hide(builder{g})
+	return g
 }
 
 // A BuildError is a mistake in a flow's definition, with its line in the user's code.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -26,7 +26,7 @@ func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T)
 		return
 	}
 	f := format.JSON[T]()
-	p, others := newPoster(s.Graph(), name, to, extend.Parallelism(s), opts)
+	p, others := newPoster(s.Graph(), name, to, process.BuilderOf(s.Graph()).Parallelism(s), opts)
 	if err := f.(format.Checker).CheckAppend(); err != nil {
 		s.Graph().Fail(name, err)
 	}

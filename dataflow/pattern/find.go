@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -47,8 +47,8 @@ func Find[K comparable, T any](
 func (p spec) meaning() []dataflow.StateOption {
 	hasTrails := slices.ContainsFunc(p.steps, func(s step) bool { return s.most > fewTakes })
 	return []dataflow.StateOption{
-		extend.Property("pattern", p.String()).(dataflow.StateOption),
-		extend.Layout("with trails", hasTrails).(dataflow.StateOption),
+		process.WithProperty("pattern", p.String()),
+		process.WithLayout("with trails", hasTrails),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/encode"
@@ -106,7 +106,7 @@ func keyOf(t reflect.Type, column string) (*schema.Key, error) {
 //go:noinline
 func keepingOrder(g *dataflow.Graph, input any, opts []dataflow.Option) []dataflow.Option {
 	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
-		parallelism := extend.Parallelism(input)
+		parallelism := process.BuilderOf(g).Parallelism(input)
 		if s.Parallelism != 0 && s.Parallelism != parallelism {
 			g.Fail(s.Name, errors.New("option Parallelism would mix up the updates of a key; give it to the step "+
 				"that makes the table"))

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -38,7 +38,7 @@ func Crossings[O, K ID, T, Q any](
 	var referred dataflow.Stream[version[O, T]]
 	tiles := &plan.Step{Kind: "crossings in tiles", ByEventTime: true, Grid: g.describe()}
 	tiles.New = func() operator.Operator { return newBorders(g, crossingPorts(tiles, g, objects, areas)) }
-	v.add("/tiles", extend.Step{
+	v.add("/tiles", process.Step{
 		Step: tiles, From: []any{objects.versions, areas.versions}, To: []any{&inTiles, &referred}, Hash: objects.hash,
 	})
 
@@ -49,14 +49,14 @@ func Crossings[O, K ID, T, Q any](
 		shelf := func(v version[O, T]) int32 { return g.shelf(objects.hash(v.Change.ID)) }
 		return operator.KeyBy(keyer.Outputs[0].(*operator.KeyedPool[int32, version[O, T]]), shelf, g.hash)
 	}
-	v.add("/referrals", extend.Step{Step: keyer, From: []any{referred}, To: []any{&byShelf}, Hash: g.hash})
+	v.add("/referrals", process.Step{Step: keyer, From: []any{referred}, To: []any{&byShelf}, Hash: g.hash})
 
 	large := &plan.Step{Kind: "crossings of large areas", ByEventTime: true}
 	large.New = func() operator.Operator {
 		g := g.ofShelves()
 		return newBorders(g, crossingPorts(large, g, objects, areas))
 	}
-	v.add("/large", extend.Step{
+	v.add("/large", process.Step{
 		Step: large, From: []any{byShelf, areas.large}, To: []any{&onShelves}, Hash: objects.hash,
 	})
 
@@ -67,7 +67,7 @@ func Crossings[O, K ID, T, Q any](
 		}
 		return newMerger(objects.grid, s, &s.parts)
 	}
-	v.add("", extend.Step{Step: step, From: []any{inTiles, onShelves}, To: []any{&crossings}})
+	v.add("", process.Step{Step: step, From: []any{inTiles, onShelves}, To: []any{&crossings}})
 	return crossings
 }
 

@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/spatial/internal/tree"
@@ -79,14 +79,14 @@ func Join[T, A any](
 	var referred dataflow.Keyed[int32, finding[T, A]]
 	split := &plan.Step{Kind: "key by shelf"}
 	split.New = func() operator.Operator { return splitFindings[T, A](split, g) }
-	v.add("/referrals", extend.Step{Step: split, From: []any{found}, To: []any{&referred, &inTiles}, Hash: g.hash})
+	v.add("/referrals", process.Step{Step: split, From: []any{found}, To: []any{&referred, &inTiles}, Hash: g.hash})
 
 	large := &plan.Step{Kind: "join large shapes", ByEventTime: spec.ByEventTime()}
 	large.New = func() operator.Operator {
 		s := &shelfJoin[T, A]{grid: g.ofShelves(), fields: fields, out: outlet[Pair[T, A]](large, 0)}
 		return newMerger(g, s, &s.parts)
 	}
-	v.add("/large", extend.Step{Step: large, From: []any{referred}, To: []any{&onShelves}})
+	v.add("/large", process.Step{Step: large, From: []any{referred}, To: []any{&onShelves}})
 	v.addResults(inTiles, onShelves, &results)
 
 	setLate(points.rest(), func(name string) dataflow.Stream[T] {
@@ -123,7 +123,7 @@ func toTiles[A any](v verb, g *grid, shapes Shapes[A], fields shapeFields) (keye
 			put(tile, outlined[A]{Shape: g.stub(tile, &whole.Shape)})
 		}
 	})
-	extend.Add(extend.Step{Step: step, From: []any{shapes.stream}, To: []any{&keyed}, Hash: g.hash})
+	v.builder().Add(process.Step{Step: step, From: []any{shapes.stream}, To: []any{&keyed}, Hash: g.hash})
 	return keyed
 }
 

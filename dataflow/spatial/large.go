@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -64,7 +64,7 @@ func (g *grid) stub(tile int32, shape *Shape) Shape {
 // addResults adds the step that unites the results of tiles and shelves. To points to its stream.
 func (v verb) addResults(tiles, shelves, to any) {
 	step := &plan.Step{Kind: "union", New: steps.Union}
-	v.add("/results", extend.Step{Step: step, From: []any{tiles, shelves}, To: []any{to}})
+	v.add("/results", process.Step{Step: step, From: []any{tiles, shelves}, To: []any{to}})
 }
 
 // shapeFields has the offsets of the fields of type Shape in a record. A record usually has the shape of its area, and

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -50,7 +50,7 @@ func Nearest[O, K ID, T, Q any](
 		}
 		return newShortlists(g, newResidents(g, &objects.standing), newResidents(g, &searches.standing), to, put)
 	}
-	v.add("/tiles", extend.Step{
+	v.add("/tiles", process.Step{
 		Step: tiles, From: []any{objects.versions, searches.versions}, To: []any{&parts}, Hash: searches.hash,
 	})
 
@@ -62,7 +62,7 @@ func Nearest[O, K ID, T, Q any](
 		}
 		return newMerger(objects.grid, r, &r.parts)
 	}
-	v.add("", extend.Step{Step: step, From: []any{parts}, To: []any{&results}})
+	v.add("", process.Step{Step: step, From: []any{parts}, To: []any{&results}})
 	return results
 }
 

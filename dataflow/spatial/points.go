@@ -2,7 +2,7 @@ package spatial
 
 import (
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -43,6 +43,6 @@ func byTile[T any](v verb, p Points[T]) (keyed dataflow.Keyed[int32, located[T]]
 		out := step.Outputs[0].(*operator.KeyedPool[int32, located[T]])
 		return operator.KeyBy(out, func(l located[T]) int32 { return p.grid.tile(l.Point) }, p.grid.hash)
 	}
-	extend.Add(extend.Step{Step: step, From: []any{p.stream}, To: []any{&keyed}, Hash: p.grid.hash})
+	v.builder().Add(process.Step{Step: step, From: []any{p.stream}, To: []any{&keyed}, Hash: p.grid.hash})
 	return keyed
 }

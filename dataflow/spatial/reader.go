@@ -5,7 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/codec"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -55,7 +55,7 @@ func addReader[T, U any](v verb, space Space, f any, r reading[T, U]) (input[T],
 // addReader is the part of the function addReader that does not depend on types.
 func (v verb) addReader(kind string, from any, to []any, newPorts func(*plan.Step) readerPorts) {
 	step := &plan.Step{Kind: kind, Spare: 1}
-	consumed := v.add("", extend.Step{Step: step, From: []any{from}, To: to})
+	consumed := v.add("", process.Step{Step: step, From: []any{from}, To: to})
 	step.New = func() operator.Operator { return &reader{ports: newPorts(step), keepsInvalid: consumed(1)} }
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -152,12 +152,12 @@ func newStanding[K ID, V any](v verb, space Space, f any, r reading[V, change[K,
 		out := keyer.Outputs[0].(*operator.KeyedPool[K, change[K, V]])
 		return operator.KeyBy(out, func(c change[K, V]) K { return c.ID }, s.hash)
 	}
-	v.add("/id", extend.Step{Step: keyer, From: []any{changes}, To: []any{&byID}, Hash: s.hash})
+	v.add("/id", process.Step{Step: keyer, From: []any{changes}, To: []any{&byID}, Hash: s.hash})
 
 	var late dataflow.Stream[V]
 	step := &plan.Step{Kind: "versions", ByEventTime: true, Spare: 2}
 	step.New = func() operator.Operator { return newHistorian[K, V](step, in.grid, s.hash) }
-	v.add("/versions", extend.Step{
+	v.add("/versions", process.Step{
 		Step: step, From: []any{byID}, To: []any{&s.versions, &late, &s.large}, Hash: in.grid.hash,
 	})
 	setLateStream(in.remainder, late)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/codec"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -17,14 +17,16 @@ type verb struct {
 	opts  []dataflow.Option
 }
 
+func (v verb) builder() process.Builder { return process.BuilderOf(v.graph) }
+
 // add adds a step that has the name of the verb with a suffix. The step gets the options of the verb, and aliases get
 // the suffix too.
-func (v verb) add(suffix string, s extend.Step) (consumed func(port int) bool) {
+func (v verb) add(suffix string, s process.Step) (consumed func(port int) bool) {
 	s.Name = v.name + suffix
 	for _, o := range v.opts {
 		s.Options = append(s.Options, o)
 	}
-	consumed = extend.Add(s)
+	consumed = v.builder().Add(s)
 	for i := range s.Aliases {
 		s.Aliases[i] += suffix
 	}
@@ -46,7 +48,7 @@ func (v verb) newGrid(space Space, f any, checkRecords func() error) *grid {
 	if err := checkRecords(); err != nil {
 		v.check(fmt.Errorf("record: %w", err))
 	}
-	return newGrid(space, extend.Groups(v.graph))
+	return newGrid(space, v.builder().Groups())
 }
 
 // checkGrids records a mistake unless both inputs of the verb have the same space.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -46,7 +46,7 @@ func Aggregate[T, A, R any](
 	hash := func(t Tile) uint64 { return g.hash(int32(t.Row*g.columns + t.Column)) }
 	step := &plan.Step{Name: name + "/points", Kind: "key by tile"}
 	step.New = spreader(step, hash, func(p *located[T], put func(Tile, T)) { put(g.tileAt(p.Point), p.Record) })
-	extend.Add(extend.Step{Step: step, From: []any{points.stream}, To: []any{&keyed}, Hash: hash})
+	v.builder().Add(process.Step{Step: step, From: []any{points.stream}, To: []any{&keyed}, Hash: hash})
 
 	windows := dataflow.Window(keyed, spec)
 	panes := dataflow.Aggregate(windows, name, a, append([]dataflow.Option{g.overTiles}, opts...)...)

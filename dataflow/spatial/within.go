@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/internal/extend"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -68,7 +68,7 @@ func match[K ID, T, Q, U any](
 
 	tiles := &plan.Step{Kind: kind, ByEventTime: true, Spare: 1, Grid: points.grid.describe()}
 	tiles.New = func() operator.Operator { return matchInTiles(tiles, areas, emit) }
-	v.add("", extend.Step{
+	v.add("", process.Step{
 		Step: tiles, From: []any{byTile(v, points), areas.versions}, To: []any{&inTiles, &referred, &late},
 		Hash: points.grid.hash,
 	})
@@ -76,7 +76,7 @@ func match[K ID, T, Q, U any](
 
 	large := &plan.Step{Kind: kind + " large areas", ByEventTime: true}
 	large.New = func() operator.Operator { return matchOnShelves(large, areas, emit) }
-	v.add("/large", extend.Step{Step: large, From: []any{referred, areas.large}, To: []any{&onShelves}})
+	v.add("/large", process.Step{Step: large, From: []any{referred, areas.large}, To: []any{&onShelves}})
 	v.addResults(inTiles, onShelves, &results)
 	return results
 }
