@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 )
 
 // A Copy has all rows of a table for one subtask. The rows lie side by side, so that a loop over a few rules is short.
@@ -168,34 +169,6 @@ func (c *Copy) sort() {
 	}
 	keys := reflect.SliceAt(c.key.Reflect(), c.keys.Data, c.keys.Len)
 	slices.SortFunc(c.order, func(a, b uint32) int {
-		return cmp.Or(compare(keys.Index(int(a)), keys.Index(int(b))), cmp.Compare(c.hashes[a], c.hashes[b]))
+		return cmp.Or(render.Compare(keys.Index(int(a)), keys.Index(int(b))), cmp.Compare(c.hashes[a], c.hashes[b]))
 	})
-}
-
-// compare orders keys, and structs and arrays by their parts.
-func compare(a, b reflect.Value) (order int) {
-	switch {
-	case a.CanInt():
-		return cmp.Compare(a.Int(), b.Int())
-	case a.CanUint():
-		return cmp.Compare(a.Uint(), b.Uint())
-	case a.CanFloat():
-		return cmp.Compare(a.Float(), b.Float())
-	case a.Kind() == reflect.String:
-		return cmp.Compare(a.String(), b.String())
-	case a.Kind() == reflect.Bool && a.Bool() != b.Bool():
-		if a.Bool() {
-			return 1
-		}
-		return -1
-	case a.Kind() == reflect.Struct:
-		for i := 0; i < a.NumField() && order == 0; i++ {
-			order = compare(a.Field(i), b.Field(i))
-		}
-	case a.Kind() == reflect.Array:
-		for i := 0; i < a.Len() && order == 0; i++ {
-			order = compare(a.Index(i), b.Index(i))
-		}
-	}
-	return order
 }
