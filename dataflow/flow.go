@@ -3,7 +3,10 @@ package dataflow
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"reflect"
+	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -134,4 +137,102 @@ func (g *Graph) recordPanic(v any) error {
 	}
 	g.errs = append(g.errs, buildErr)
 	return g.buildError()
+}
+
+// Goals are targets for a run. If any goal is set, the governor controls the number of
+// records in flight and the timing of checkpoints to meet it. The value 0 means no goal.
+type Goals struct {
+	// Latency is the time from reading a record until the last step has emitted its last
+	// result.
+	Latency time.Duration
+	// Recovery is the time from a failure until the lost work has been redone.
+	Recovery time.Duration
+	// Memory is the memory that the process may use, in bytes.
+	Memory int64
+	// Disk is the space that keyed state may use on a disk when Memory is used up, in
+	// bytes; in a cluster, on each node. It needs a memory goal. Without it, a flow stops
+	// when its state outgrows the memory.
+	Disk int64
+}
+
+// goals are the goals of a flow, with the line that set them.
+type goals struct {
+	Goals
+	at plan.Position
+}
+
+// check returns an error if a goal is negative.
+func (g *goals) check() error {
+	if g.Latency >= 0 && g.Recovery >= 0 && g.Memory >= 0 && g.Disk >= 0 {
+		return nil
+	}
+	return &BuildError{At: g.at, Err: fmt.Errorf("goals of latency %v, recovery %v, memory %d and disk %d: "+
+		"want 0 (no goal) or more", g.Latency, g.Recovery, g.Memory, g.Disk)}
+}
+
+// WithGoals returns a copy of the flow with other goals. They are the defaults of the
+// flags -latency, -recovery, -memory and -disk.
+//
+//	var Late = dataflow.Define("late", dataflow.ExactlyOnce, late).
+//		WithGoals(dataflow.Goals{Latency: 100 * time.Millisecond})
+func (f *Flow) WithGoals(g Goals) *Flow {
+	with := *f
+	with.goals = goals{g, caller()}
+	return &with
+}
+
+// Goals returns the flow's goals.
+func (f *Flow) Goals() Goals { return f.goals.Goals }
+
+// maxKeyGroups is the most key groups that stored state can number.
+const maxKeyGroups = 1 << 15
+
+// keyGroups is the number of key groups of a flow and the line that set it.
+type keyGroups struct {
+	n  int
+	at plan.Position
+}
+
+// WithKeyGroups returns the flow with n key groups, from 1 to 32,768. The default is 128.
+//
+// Each key belongs to one key group, and each group to one subtask. So no keyed step can have more subtasks than the
+// flow has key groups, and keyed state is saved, restored and moved between subtasks in whole groups. Choose more
+// groups if a step needs more than 128 subtasks, or if the flow will have more than about 4 million keys: a group
+// should have no more than 30,000. More groups than that cost memory, about 350 bytes each in every table of state,
+// and make the lists in checkpoints longer.
+//
+// Choose the number before the first run. It is fixed for the life of the flow's state: a flow with another number does
+// not resume from it.
+func (f *Flow) WithKeyGroups(n int) *Flow {
+	with := *f
+	with.groups = keyGroups{n, caller()}
+	return &with
+}
+
+// apply sets the number of key groups of a graph that has no steps yet.
+func (k keyGroups) apply(g *Graph) {
+	if k.n < 1 || k.n > maxKeyGroups {
+		err := fmt.Errorf("%d key groups: want 1 to %d", k.n, maxKeyGroups)
+		g.errs = append(g.errs, &BuildError{At: k.at, Err: err})
+	}
+	g.plan.Groups = k.n
+}
+
+// In returns a copy of the flow that resolves relative paths in its parameters from a
+// directory. The default is the working directory of each process.
+func (f *Flow) In(dir string) *Flow {
+	in := *f
+	in.dir = dir
+	return &in
+}
+
+// Path resolves a path for a connector. A relative path is resolved from the directory
+// set by [Flow.In], if any. Empty and absolute paths are returned unchanged, and so is
+// "-", which stands for standard input or output.
+func (g *Graph) Path(path string) string {
+	if g == nil || g.dir == "" || path == "" || path == "-" || filepath.IsAbs(path) {
+		return path
+	}
+	// filepath.Join would remove a trailing slash and change the meaning of "." for a sink.
+	return strings.TrimSuffix(g.dir, "/") + "/" + strings.TrimPrefix(path, "./")
 }

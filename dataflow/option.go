@@ -1,6 +1,13 @@
 package dataflow
 
-import "github.com/flyball-stream/flyball/dataflow/plan"
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
 
 // An Option adjusts one step.
 type Option func(*plan.Step)
@@ -26,3 +33,79 @@ func Alias(old string) Option {
 // records, or that the difference does not matter. It suppresses the warning about a
 // source or a change of parallelism that loses the order.
 func AnyOrder() Option { return func(s *plan.Step) { s.AnyOrder = true } }
+
+// A verbSetting is the value of an option that only some verbs take.
+type verbSetting struct {
+	value any
+	verbs string // that take it, for the error of another verb
+}
+
+// newSetting returns an option that only some verbs take. Name is that of the option's function.
+// The step of a verb refuses the option unless it has the name in its field Takes; see takes.
+func newSetting(name string, value any, verbs string) Option {
+	return func(s *plan.Step) {
+		if s.Settings == nil {
+			s.Settings = map[string]any{}
+		}
+		s.Settings[name] = verbSetting{value, verbs}
+	}
+}
+
+// settingOf returns the value of the last option of newSetting with a name, or nil if there is none.
+func settingOf(opts []Option, name string) any {
+	var s plan.Step
+	for _, o := range opts {
+		if o != nil {
+			o(&s)
+		}
+	}
+	found, _ := s.Settings[name].(verbSetting)
+	return found.value
+}
+
+// takes returns opts and an option that declares that the step's verb knows the named settings.
+func takes(opts []Option, names ...string) []Option {
+	return append(slices.Clip(opts), func(s *plan.Step) { s.Takes = append(s.Takes, names...) })
+}
+
+// ofKind returns opts and an option that sets the kind of the step, which plans show. It is for
+// verbs that are built on another one.
+func ofKind(opts []Option, kind string) []Option {
+	return append(slices.Clip(opts), func(s *plan.Step) { s.Kind = kind })
+}
+
+// checkSettings returns an error if a step has an option that its verb does not take.
+func checkSettings(s *plan.Step) error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
+		found, _ := s.Settings[name].(verbSetting)
+		if !slices.Contains(s.Takes, name) {
+			errs = append(errs, fmt.Errorf("option %s does not apply to a step of kind %q; it is for %s",
+				name, s.Kind, found.verbs))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// A JoinOption adjusts [Match], [Attach] or [Improving]. It is either an [Option] of the step
+// or the [TTL] or [ProcessingTTL] of the step's state.
+type JoinOption interface{ apply(*joinOptions) }
+
+type joinOptions struct {
+	step  []Option
+	state []StateOption
+}
+
+func (o Option) apply(to *joinOptions) { to.step = append(to.step, o) }
+
+func (o StateOption) apply(to *joinOptions) { to.state = append(to.state, o) }
+
+func joinOptionsOf(opts []JoinOption) (to joinOptions) {
+	for _, o := range opts {
+		if o == nil {
+			o = Option(nil) // the step reports it
+		}
+		o.apply(&to)
+	}
+	return to
+}

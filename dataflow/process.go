@@ -1,10 +1,14 @@
 package dataflow
 
 import (
+	"errors"
+	"fmt"
+	"reflect"
 	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -146,4 +150,70 @@ func addProcessor(s *plan.Step, pool operator.Shape, new func() *process.Operato
 	at := g.add(s, ins, opts)
 	g.processors[at], p.Held = p, g.applyInOrder(s)
 	return port{g: g, step: at}
+}
+
+// newProcessor returns the operator, without inputs, and the context of a user's processor that
+// inspect has accepted.
+func newProcessor[K comparable, U any](
+	user any, pool *operator.Pool[U], hash func(K) uint64,
+) (*process.Operator, *Context[K, U]) {
+	c := &Context[K, U]{}
+	m := process.New(&c.s, unsafe.Pointer(&c.key), raw.ByPointer(hash), pool, user)
+	if t, ok := user.(TimerProcessor[K, U]); ok {
+		m.HandleTimers(func(at time.Time) error { return t.OnTimer(c, at) })
+	}
+	if t, ok := user.(ProcessingTimerProcessor[K, U]); ok {
+		m.HandleProcessingTimers(func(at time.Time) error { return t.OnProcessingTimer(c, at) })
+	}
+	return m, c
+}
+
+// optionalMethod describes an optional method of a processor.
+type optionalMethod struct {
+	name          string
+	interfaceType reflect.Type // interface that a correct method satisfies
+}
+
+func timerMethods[K comparable, U any]() []optionalMethod {
+	return []optionalMethod{
+		{"OnTimer", reflect.TypeFor[TimerProcessor[K, U]]()},
+		{"OnProcessingTimer", reflect.TypeFor[ProcessingTimerProcessor[K, U]]()},
+		{"Open", reflect.TypeFor[ProcessorOpener]()},
+	}
+}
+
+// inspect creates two processors, as two subtasks would, and records mistakes in them:
+// state that could be lost or shared, and optional methods that have the wrong type and
+// would never be called. It reports whether the processors depend on event time, through
+// timers or state that expires.
+func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) (byEventTime bool) {
+	at := caller()
+	defer func() {
+		if v := recover(); v != nil {
+			where, p := describePanic(v)
+			g.errs = append(g.errs,
+				&BuildError{step, at, fmt.Errorf("create a processor, at %v: %w", where, p)})
+		}
+	}()
+	first, second := new(), new()
+	if isNil(first) || isNil(second) {
+		g.Fail(step, errors.New("the function that makes processors returned nil"))
+		return false
+	}
+
+	expires, errs := process.CheckHandles(first, second)
+	for _, m := range optional {
+		has, ok := reflect.TypeOf(first).MethodByName(m.name)
+		if ok && !has.Type.In(0).Implements(m.interfaceType) {
+			want, _ := m.interfaceType.MethodByName(m.name)
+			errs = append(errs, fmt.Errorf("method %s would never be called: it is not a %v",
+				m.name, want.Type))
+		}
+	}
+
+	for _, err := range errs {
+		g.Fail(step, err)
+	}
+	_, timers := reflect.TypeOf(first).MethodByName("OnTimer")
+	return timers || expires
 }

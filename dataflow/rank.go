@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A Place is a rank within a group. The first rank is 1.
@@ -192,4 +193,18 @@ func (r *rank[K, G, V]) precedes(a, b Entry[K, V]) bool {
 	}
 	r.tied = [2]K{a.Key, b.Key}
 	return r.compareKeys(unsafe.Pointer(&r.tied[0]), unsafe.Pointer(&r.tied[1])) < 0
+}
+
+// fetchingRanks returns the option that makes a rankOperator of the processor of a rank with n places.
+func fetchingRanks(n int) Option {
+	return func(s *plan.Step) {
+		newProcessor := s.New
+		s.New = func() operator.Operator {
+			m := newProcessor().(*process.Operator)
+			rows, slots := m.User.(interface {
+				heap() (rows, slots *process.MapCell)
+			}).heap()
+			return process.NewRankOperator(m, rows, slots, n)
+		}
+	}
 }

@@ -236,3 +236,106 @@ func applyReadOptions[T any](g *Graph, r *Reading[T], opts []ReadOption[T]) {
 		}
 	}
 }
+
+// A DeadLetter is a piece of input that cannot be read as a record, with its position and
+// the error. See [OnError].
+type DeadLetter = operator.DeadLetter
+
+// A Policy determines how the flow handles refused records and input.
+type Policy struct {
+	policy      plan.OnError
+	deadLetters *Stream[DeadLetter]
+}
+
+// The policies that need no stream.
+var (
+	// Fail ends the flow at the first refused piece. It is the default.
+	Fail = Policy{policy: plan.Fail}
+	// Drop skips refused pieces and counts them in the step's counter "dropped".
+	Drop = Policy{policy: plan.Drop}
+)
+
+// To sends refused input to a stream and counts it in the step's counter "refused".
+// Adding the source sets *letters, which can be used from then on. Checkpoints treat the
+// stream like all others. If no step consumes it, the policy is [Fail].
+func To(letters *Stream[DeadLetter]) Policy { return Policy{plan.Keep, letters} }
+
+// OnRefused sets the policy for records that the service behind a sink refuses, for
+// example because they are too large, and for those that it cannot encode.
+// [Fail] is the default. [Drop] counts the records in the step's counter
+// "dropped".
+func OnRefused(p Policy) Option {
+	return func(s *plan.Step) { s.OnRefused = p.policy }
+}
+
+// OnError sets the policy for input of a source that cannot be parsed, has no event time,
+// or has an event time further ahead than [MaxAhead] allows.
+func OnError[T any](p Policy) ReadOption[T] {
+	return func(r *Reading[T]) error {
+		if p.policy == plan.Keep && p.deadLetters == nil {
+			return errors.New("option OnError: the stream given to To is nil")
+		}
+		r.Step.Source.OnError, r.deadLetters = p.policy, p.deadLetters
+		return nil
+	}
+}
+
+// untypedSource adapts a [Source] to the engine, which does not know the type of the
+// records. untypedReader, untypedSink and untypedWriter do the same for the other
+// interfaces. Each embeds the connector's value by the methods that do not show the type.
+type untypedSource struct {
+	sourceMethods
+	open func(ctx context.Context, split operator.Split, offset []byte) (operator.Reader, error)
+}
+
+type sourceMethods interface {
+	Splits(ctx context.Context) ([]operator.Split, error)
+	Grows() bool
+	Replayable() bool
+}
+
+func eraseSource[T any](src Source[T], clock *operator.EventClock[T]) operator.Source {
+	return &untypedSource{src, func(ctx context.Context, split operator.Split, offset []byte) (operator.Reader, error) {
+		r, err := src.Open(ctx, split, offset)
+		if err != nil {
+			return nil, err
+		}
+		in := operator.NewIntake(*clock, originOf(r))
+		return &untypedReader{r, func(ctx context.Context, f *operator.Fetch) error {
+			in.Begin(f)
+			return r.Read(ctx, in)
+		}}, nil
+	}}
+}
+
+// originOf returns the method Origin of a reader, or nil.
+//
+//go:noinline
+func originOf(reader any) func() operator.Origin {
+	if o, ok := operator.As[interface{ Origin() operator.Origin }](reader); ok {
+		return o.Origin
+	}
+	return nil
+}
+
+// Unwrap returns the connector's own value.
+func (s *untypedSource) Unwrap() any { return s.sourceMethods }
+
+func (s *untypedSource) Open(ctx context.Context, split operator.Split, offset []byte) (operator.Reader, error) {
+	return s.open(ctx, split, offset)
+}
+
+type untypedReader struct {
+	readerMethods
+	read func(ctx context.Context, f *operator.Fetch) error
+}
+
+type readerMethods interface {
+	Offset() []byte
+	Close() error
+}
+
+// Unwrap returns the connector's own value.
+func (r *untypedReader) Unwrap() any { return r.readerMethods }
+
+func (r *untypedReader) Read(ctx context.Context, f *operator.Fetch) error { return r.read(ctx, f) }
