@@ -13,6 +13,7 @@ import (
 // A StateOption adjusts the state of one handle.
 type StateOption func(*handle)
 
+// handle is the name that the released API has for the argument of a [StateOption].
 type handle = process.Handle
 
 // TTL gives state a time to live: a key's state, or an entry of a [MapState], expires d of

@@ -190,8 +190,6 @@ func openKeyTable(s *Scope, b *state.Backend, t tableSpec, value reflect.Type) (
 	return table, err
 }
 
-// The functions of this file say how the tables of handles and timers are shown; see [state.Presenter].
-
 // present shows a table with these keys by the keys of the stream. Subkeys are the labels.
 func (e *entryKeys) present(p *state.Presenter) {
 	var typed unsafe.Pointer // the scratch of the key space belongs to the step
