@@ -2,14 +2,48 @@ package dataflow
 
 import (
 	"errors"
+	"reflect"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
+
+// An Entry is a key with a value.
+type Entry[K comparable, V any] = operator.Entry[K, V]
+
+// Rolling keeps one accumulator for each key and emits the key's new result for every
+// record. Accumulators stay for ever, unless the step has the option [Expire]. It also
+// takes [InOrder].
+func Rolling[K comparable, T, A, R any](
+	k Keyed[K, T], name string, a agg.Aggregate[T, A, R], opts ...Option,
+) Stream[Entry[K, R]] {
+	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator")))
+	if usesEventTime(opts) {
+		pool := operator.NewPool[Entry[K, R]]()
+		spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
+		return Stream[Entry[K, R]]{addTimedRolling(k.port, name, spec, eraseAggregate(a), opts), pool}
+	}
+	s := step(k.port, name, "rolling "+a.Name,
+		func(out *operator.Pool[Entry[K, R]]) operator.Operator {
+			return steps.Rolling(out, a)
+		}, opts)
+	markAggregation(s.port, a.Commutative)
+	return s
+}
+
+// addTimedRolling adds a Rolling by event time.
+//
+//go:noinline
+func addTimedRolling(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
+	s := &plan.Step{Name: name, Kind: "rolling " + a.Name}
+	return addExpiring(in, s, spec, func() *process.Operator { return process.NewRolling(spec, a) }, opts)
+}
 
 // Fold makes a table with the aggregate of all records of each key. The rows stay for
 // ever, unless the step has the option [Expire]. It also takes [InOrder].
@@ -26,8 +60,9 @@ func Fold[K comparable, T, A, R any](
 	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkState[R]("row")))
 	if usesEventTime(opts) {
 		pool := operator.NewPool[Update[K, R]]()
-		spec := &keeperSpec{name: name, batch: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), pool: pool}
-		return Table[K, R]{Stream[Update[K, R]]{addTimedFold(k.port, spec, eraseAggregate(a), opts), pool}, k.hash}
+		spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
+		at := addTimedFold(k.port, name, spec, eraseAggregate(a), opts)
+		return Table[K, R]{Stream[Update[K, R]]{at, pool}, k.hash}
 	}
 	s := step(k.port, name, "fold "+a.Name,
 		func(out *operator.Pool[Update[K, R]]) operator.Operator {
@@ -37,35 +72,23 @@ func Fold[K comparable, T, A, R any](
 	return Table[K, R]{s, k.hash}
 }
 
-// addTimedFold adds a Fold by event time. It stores its accumulators as [tablesteps.NewFold] does,
-// so that each can restore those of the other.
+// addTimedFold adds a Fold by event time.
 //
 //go:noinline
-func addTimedFold(in port, spec *keeperSpec, a *untypedAggregate, opts []Option) port {
-	spec.kind, spec.newRule = "fold "+a.name, func() keeperRule { return &foldRule{agg: a} }
-	return addKeeper(in, a.keep(spec, "rows", kindProperty("fold")), opts)
+func addTimedFold(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
+	s := &plan.Step{Name: name, Kind: "fold " + a.Name}
+	return addExpiring(in, s, spec, func() *process.Operator { return process.NewFold(spec, a) }, opts)
 }
 
-// foldRule is the [keeperRule] of Fold. Its values are the accumulators.
-type foldRule struct {
-	rowWriter
-	agg *untypedAggregate
-}
-
-func (r *foldRule) open(k *keeper, _ *state.Backend) error { return r.rowWriter.open(k) }
-
-func (r *foldRule) apply(record unsafe.Pointer) (bool, error) {
-	acc, created := r.values.Update(r.s.entry, r.s.hash)
-	if !created {
-		r.setResult(r.before, r.agg, acc)
+func eraseAggregate[T, A, R any](a agg.Aggregate[T, A, R]) *process.Aggregate {
+	return &process.Aggregate{
+		Name: a.Name, Acc: reflect.TypeOf((*A)(nil)).Elem(), Commutative: a.Commutative,
+		Add: func(acc, record unsafe.Pointer, isFirst bool) {
+			if isFirst {
+				*(*A)(acc) = a.Zero()
+			}
+			*(*A)(acc) = a.Add(*(*A)(acc), *(*T)(record))
+		},
+		Result: func(acc, to unsafe.Pointer) { *(*R)(to) = a.Result(*(*A)(acc)) },
 	}
-	r.agg.add(acc, record, created)
-	r.setResult(r.after, r.agg, acc)
-	r.write(!created, true)
-	return true, nil
-}
-
-func (r *foldRule) expire(acc unsafe.Pointer) {
-	r.setResult(r.before, r.agg, acc)
-	r.write(true, false)
 }

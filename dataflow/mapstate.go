@@ -1,13 +1,13 @@
 package dataflow
 
 import (
+	"cmp"
 	"iter"
 	"reflect"
+	"slices"
 	"unsafe"
 
-	"github.com/flyball-stream/flyball/dataflow/codec"
-	"github.com/flyball-stream/flyball/dataflow/internal/raw"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 )
 
 // MapState holds a map for each key. It is a handle: keep it in a field of a [Processor].
@@ -23,10 +23,8 @@ import (
 type MapState[MK comparable, MV any] struct {
 	_    [0]*MK
 	_    [0]*MV
-	cell *mapCell
+	cell *process.MapCell
 }
-
-func (MapState[MK, MV]) isHandle() {}
 
 // NewMapState makes a handle. The name identifies the state within its step. MK must be a
 // type that package codec can hash. A [TTL] applies to each entry separately.
@@ -36,7 +34,7 @@ func NewMapState[MK comparable, MV any](name string, opts ...StateOption) MapSta
 
 // Get returns the value of k in the key's map and whether there is one.
 func (m MapState[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
-	p, err := m.cell.lookUp(c, unsafe.Pointer(&k))
+	p, err := m.cell.LookUp(c.scope(), unsafe.Pointer(&k))
 	if p == nil {
 		return v, false, err
 	}
@@ -45,11 +43,13 @@ func (m MapState[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
 
 // Put sets the value of k in the key's map.
 func (m MapState[MK, MV]) Put(c Scope, k MK, v MV) error {
-	return m.cell.put(c, unsafe.Pointer(&k), unsafe.Pointer(&v))
+	return m.cell.Put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
 // Delete removes k from the key's map.
-func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, unsafe.Pointer(&k)) }
+func (m MapState[MK, MV]) Delete(c Scope, k MK) error {
+	return m.cell.Delete(c.scope(), unsafe.Pointer(&k))
+}
 
 // All returns the entries of the key's map. The order depends only on the map keys:
 // numbers and strings are in ascending order, with NaN before all numbers; other types
@@ -65,218 +65,138 @@ func (m MapState[MK, MV]) Delete(c Scope, k MK) error { return m.cell.delete(c, 
 // processor's call fails.
 func (m MapState[MK, MV]) All(c Scope) iter.Seq2[MK, MV] {
 	return func(yield func(MK, MV) bool) {
-		m.cell.each(c, course{}, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
+		m.cell.Each(c.scope(), process.Range{}, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
 // Len returns the number of entries of the key's map. With a [TTL], its time grows with
 // the number of entries.
-func (m MapState[MK, MV]) Len(c Scope) (int, error) { return m.cell.len(c) }
+func (m MapState[MK, MV]) Len(c Scope) (int, error) { return m.cell.Len(c.scope()) }
 
 // Clear removes all entries of the key's map.
-func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.clear(c, course{}) }
-
-type mapCell struct {
-	handle
-	mapKey  reflect.Type
-	keyType *codec.KeyType
-	hasher  *codec.Hasher
-	keys    *entryKeys // their subkeys are the map keys
-	backend *state.Backend
-	index   *index // nil until a method needs it
-	valueStore
-}
+func (m MapState[MK, MV]) Clear(c Scope) error { return m.cell.Clear(c.scope(), process.Range{}) }
 
 // newMapCell returns the cell of a map. Key and value are nil pointers to its types.
 //
 //go:noinline
-func newMapCell(name string, key, value any, opts []StateOption) *mapCell {
-	return &mapCell{handle: newHandle(name, value, opts), mapKey: reflect.TypeOf(key).Elem()}
+func newMapCell(name string, key, value any, opts []StateOption) *process.MapCell {
+	return process.NewMapCell(declare(name, value, opts), reflect.TypeOf(key).Elem())
 }
 
-// scopeOf also works for a zero handle, whose cell is nil.
-func (m *mapCell) scopeOf(c Scope) (*scope, error) {
-	if m == nil {
-		return (*handle)(nil).scopeOf(c)
-	}
-	return m.handle.scopeOf(c)
+// SortedMap is a [MapState] whose entries can be read from any map key on, in both directions.
+// It is a handle: keep it in a field of a [Processor]. To sort by time, use [time.Time.UnixNano]
+// as the map key. NaN is before all numbers.
+//
+// A loop costs a search, the entries that it reads, and those added since the last loop. Its body
+// may change the map: entries that it adds are not included, deleted ones are skipped, and changed
+// ones have their new values. If values contain slices, maps or pointers, do not change the data
+// that they share with the state. If the handle cannot be used, a sequence is empty and the
+// processor's call fails.
+//
+// Both types store the same state, so one may replace the other between runs.
+type SortedMap[MK cmp.Ordered, MV any] struct {
+	_    [0]*MK
+	_    [0]*MV
+	cell *process.MapCell
 }
 
-func (m *mapCell) check() error {
-	if _, err := codec.HasherOf(m.mapKey); err != nil {
-		return err
-	}
-	if _, err := codec.OfType(m.mapKey); err != nil {
-		return err
-	}
-	return m.handle.check()
+// NewSortedMap makes a handle. The name identifies the state within its step. A [TTL] applies to
+// each entry separately.
+func NewSortedMap[MK cmp.Ordered, MV any](name string, opts ...StateOption) SortedMap[MK, MV] {
+	return SortedMap[MK, MV]{cell: newMapCell(name, (*MK)(nil), (*MV)(nil), opts)}
 }
 
-func (m *mapCell) bind(s *scope, b *state.Backend) (err error) {
-	if err = m.setOwner(s); err != nil {
-		return err
+// Get returns the value of k in the key's map and whether there is one.
+func (m SortedMap[MK, MV]) Get(c Scope, k MK) (v MV, ok bool, err error) {
+	p, err := m.cell.LookUp(c.scope(), unsafe.Pointer(&k))
+	if p == nil {
+		return v, false, err
 	}
-	if m.hasher, err = codec.HasherOf(m.mapKey); err != nil {
-		return err
-	}
-	if m.keyType, err = codec.KeyTypeOf(m.mapKey); err != nil {
-		return err
-	}
-	sub, err := newSubkeys(m.mapKey, m.hasher.Hash)
-	if err != nil {
-		return err
-	}
-
-	m.backend, m.keys = b, newEntryKeys(s.keys, sub)
-	values := m.valueTable("map")
-	values.putOnly = true
-	if m.table, err = m.keys.open(b, values, m.value); err != nil {
-		return err
-	}
-	m.element = raw.TypeOf(m.value)
-	if m.expiry, err = openExpiry(&m.handle, b, m.keys, m); err != nil {
-		return err
-	}
-	m.expiry.present(m.table)
-	b.Derive(state.Derivation{Add: m.indexGroups, Remove: m.unindexGroups, Memory: m.indexMemory, Spill: m.spillIndex})
-	return nil
+	return *(*MV)(p), true, nil
 }
 
-// entry returns the table key and the hash of the entry for the map key k. The table key begins
-// with the canonical form of k, and is valid until the next call.
-func (m *mapCell) entry(s *scope, k unsafe.Pointer) (unsafe.Pointer, uint64) {
-	e := m.keys.of(&s.key, k)
-	m.keyType.Canonicalize(e)
-	return e, state.SubHash(s.hash, m.hasher.Hash(e))
+// Put sets the value of k in the key's map.
+func (m SortedMap[MK, MV]) Put(c Scope, k MK, v MV) error {
+	return m.cell.Put(c.scope(), unsafe.Pointer(&k), unsafe.Pointer(&v))
 }
 
-// get returns an entry's value, or nil if there is none or it has expired.
-func (m *mapCell) get(s *scope, k unsafe.Pointer) unsafe.Pointer {
-	e, hash := m.entry(s, k)
-	m.expiry.fetchOne(hash)
-	return m.load(e, hash)
+// Delete removes k from the key's map.
+func (m SortedMap[MK, MV]) Delete(c Scope, k MK) error {
+	return m.cell.Delete(c.scope(), unsafe.Pointer(&k))
 }
 
-// hasLater reports whether an entry has a life after its current one.
-func (m *mapCell) hasLater(entry unsafe.Pointer, hash uint64) bool {
-	return m.expiry != nil && m.expiry.later.of(entry, hash) != nil
+// DeleteBefore removes the entries whose map keys are less than k.
+func (m SortedMap[MK, MV]) DeleteBefore(c Scope, k MK) error {
+	return m.cell.Clear(c.scope(), process.Range{Start: unsafe.Pointer(&k), Backward: true})
 }
 
-// isListed reports whether the index must have an entry, which it must while the entry has any life.
-func (m *mapCell) isListed(entry unsafe.Pointer, hash uint64) bool {
-	return m.has(entry, hash) || m.hasLater(entry, hash)
+// All returns the entries of the key's map in ascending order.
+func (m SortedMap[MK, MV]) All(c Scope) iter.Seq2[MK, MV] { return m.along(c, process.Range{}) }
+
+// Backward returns the entries of the key's map in descending order.
+func (m SortedMap[MK, MV]) Backward(c Scope) iter.Seq2[MK, MV] {
+	return m.along(c, process.Range{Backward: true})
 }
 
-// laterEntries returns the table of later lives, or nil.
-func (m *mapCell) laterEntries() *state.Table {
-	if m.expiry == nil || m.expiry.later == nil {
-		return nil
-	}
-	return m.expiry.later.table
+// From returns the entries whose map keys are k or greater, in ascending order.
+func (m SortedMap[MK, MV]) From(c Scope, k MK) iter.Seq2[MK, MV] {
+	return m.along(c, process.Range{Start: unsafe.Pointer(&k)})
 }
 
-func (m *mapCell) lookUp(c Scope, k unsafe.Pointer) (unsafe.Pointer, error) {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		return nil, err
-	}
-	return m.get(s, k), nil
+// Before returns the entries whose map keys are less than k, in descending order.
+func (m SortedMap[MK, MV]) Before(c Scope, k MK) iter.Seq2[MK, MV] {
+	return m.along(c, process.Range{Start: unsafe.Pointer(&k), Backward: true})
 }
 
-func (m *mapCell) put(c Scope, k, v unsafe.Pointer) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		return err
-	}
-	e, hash := m.entry(s, k)
-	m.expiry.fetchOne(hash)
-	if m.index != nil && m.index.isLooping() && m.load(e, hash) == nil {
-		m.index.hide(e)
-	}
-	var isNew bool
-	if index := m.index; index == nil || m.expiry == nil {
-		isNew = m.store(e, hash, v)
-	} else {
-		isNew = !m.isListed(e, hash)
-		m.index = nil // the write may replace an expired life, and the entry stays listed
-		m.store(e, hash, v)
-		m.index = index
-	}
-	if isNew && m.index != nil {
-		if own := m.keys.sub.own; own != nil {
-			own(e) // k may share memory with a record
-		}
-		m.index.add(s.key, e)
-		if m.table.HasEvicted() && m.table.Len()%leafLen == 0 {
-			m.spillIndex()
-		}
-	}
-	return nil
-}
-
-func (m *mapCell) delete(c Scope, k unsafe.Pointer) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		return err
-	}
-	e, hash := m.entry(s, k)
-	if m.expiry == nil {
-		m.remove(e, hash)
-		return nil
-	}
-
-	index := m.index
-	wasListed := index != nil && m.isListed(e, hash)
-	m.index = nil // the entry may lose several lives, or keep some
-	m.expiry.clear(e, hash)
-	m.index = index
-	if wasListed && !m.isListed(e, hash) {
-		index.remove(s.key, e)
-	}
-	return nil
-}
-
-// remove removes the current life of an entry.
-func (m *mapCell) remove(entry unsafe.Pointer, hash uint64) {
-	if m.table.Delete(entry, hash) && m.index != nil && !m.hasLater(entry, hash) {
-		m.index.remove(m.keys.streamKey(entry), entry)
+func (m SortedMap[MK, MV]) along(c Scope, r process.Range) iter.Seq2[MK, MV] {
+	return func(yield func(MK, MV) bool) {
+		m.cell.Each(c.scope(), r, func(k, v unsafe.Pointer) bool { return yield(*(*MK)(k), *(*MV)(v)) })
 	}
 }
 
-// each calls f for the entries of the key's map, along a course, until f returns false.
-func (m *mapCell) each(c Scope, r course, f func(k, v unsafe.Pointer) bool) {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		c.scope().fail(err)
-		return
-	}
-	m.eachKey(s, r, func(k unsafe.Pointer) bool {
-		v := m.get(s, k)
-		return v == nil || f(k, v)
-	})
+// Len returns the number of entries of the key's map. With a [TTL], its time grows with the
+// number of entries.
+func (m SortedMap[MK, MV]) Len(c Scope) (int, error) { return m.cell.Len(c.scope()) }
+
+// Clear removes all entries of the key's map.
+func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.Clear(c.scope(), process.Range{}) }
+
+// Distinct holds a set of values for each key, and for each value the classes that it was
+// seen in, up to 64. It counts distinct values under several conditions at once. It is a
+// handle: keep it in a field of a [Processor].
+//
+//	// Visitors of a page: all of them, and those who have bought something.
+//	fresh, err := p.visitors.Add(c, visit.User, 1|buyer(visit)<<1)
+//	if err != nil {
+//		return err
+//	}
+//	counts.Visitors += int64(fresh & 1)
+//	counts.Buyers += int64(fresh >> 1 & 1)
+//
+// Each value is stored separately, so a checkpoint holds only the new values. V must be a
+// type that package codec can hash. To count distinct values in a window, aggregate with
+// agg.Distinct.
+type Distinct[V comparable] struct{ seen MapState[V, uint64] }
+
+// NewDistinct makes a handle. The name identifies the state within its step. A [TTL]
+// applies to each value and counts from the last time that it was new in a class.
+func NewDistinct[V comparable](name string, opts ...StateOption) Distinct[V] {
+	opts = append(slices.Clip(opts), process.WithProperty("values", "classes"))
+	return Distinct[V]{NewMapState[V, uint64](name, opts...)}
 }
 
-func (m *mapCell) len(c Scope) (n int, err error) {
-	s, err := m.scopeOf(c)
+// Add records that v was seen in the classes whose bits are set. It returns the bits of
+// the classes in which v was not seen before.
+func (d Distinct[V]) Add(c Scope, v V, classes uint64) (fresh uint64, err error) {
+	seen, _, err := d.seen.Get(c, v)
 	if err != nil {
 		return 0, err
 	}
-	if m.expiry == nil {
-		return m.keyIndex(s).count(s.key), nil
+	if fresh = classes &^ seen; fresh == 0 {
+		return 0, nil
 	}
-	m.each(c, course{}, func(_, _ unsafe.Pointer) bool { n++; return true })
-	return n, nil
+	return fresh, d.seen.Put(c, v, seen|fresh)
 }
 
-// clear deletes the entries along a course.
-func (m *mapCell) clear(c Scope, r course) error {
-	s, err := m.scopeOf(c)
-	if err != nil {
-		return err
-	}
-	m.eachKey(s, r, func(k unsafe.Pointer) bool {
-		err = m.delete(c, k)
-		return err == nil
-	})
-	return err
-}
+// Clear removes all values of the key. It needs the same index as [MapState.Clear].
+func (d Distinct[V]) Clear(c Scope) error { return d.seen.Clear(c) }

@@ -1,9 +1,14 @@
 package dataflow
 
 import (
+	"errors"
+	"fmt"
+	"reflect"
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -99,10 +104,11 @@ func Process[K comparable, T, U any, P Processor[K, T, U]](
 		inspect(k.g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "process", ByEventTime: timed}, pool, func() *processor {
+	s := &plan.Step{Name: name, Kind: "process", ByEventTime: timed}
+	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, k.hash)
-		m.addInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
+		m.AddInput((*operator.Keyed[K, T])(nil), func(v unsafe.Pointer) error { return p.Process(c, *(*T)(v)) })
 		return m
 	}, []port{k.port}, opts), pool}
 }
@@ -119,37 +125,95 @@ func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 		inspect(g, name, func() any { return new() }, timerMethods[K, U]()...)
 
 	pool := operator.NewPool[U]()
-	return Stream[U]{addProcessor(&plan.Step{Name: name, Kind: "connect", ByEventTime: timed}, pool, func() *processor {
+	s := &plan.Step{Name: name, Kind: "connect", ByEventTime: timed}
+	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, left.hash)
-		m.addInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
-		m.addInput((*operator.Keyed[K, B])(nil), func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
+		m.AddInput((*operator.Keyed[K, A])(nil), func(v unsafe.Pointer) error { return p.ProcessLeft(c, *(*A)(v)) })
+		m.AddInput((*operator.Keyed[K, B])(nil), func(v unsafe.Pointer) error { return p.ProcessRight(c, *(*B)(v)) })
 		return m
 	}, []port{left.port, right.port}, opts), pool}
 }
 
-// A processorStep is what a step of [Process] or [Connect] has besides the user's processor.
-type processorStep struct {
-	held      []bool       // by input port: whether records wait for the watermark; see InOrder
-	outputs   []sideOutput // see OutputOf
-	rowHashes []rowHash    // by input port, if the step makes a table of others
-}
-
-func (p *processorStep) holds(port int) bool { return p.held != nil && p.held[port] }
-
 // addProcessor adds the step s, whose results are in batches of pool, and returns its output.
 //
 //go:noinline
-func addProcessor(s *plan.Step, pool operator.Shape, new func() *processor, ins []port, opts []Option) port {
-	g, p := ins[0].g, &processorStep{}
+func addProcessor(s *plan.Step, pool operator.Shape, new func() *process.Operator, ins []port, opts []Option) port {
+	g, p := ins[0].g, &process.Config{}
 	s.Outputs, s.NeedsOrder, s.Takes = []operator.Shape{pool}, true, []string{inOrder}
 	s.New = func() operator.Operator {
 		m := new()
-		m.sorter, m.s.outputs = newSorter(p), newSideOutlets(p.outputs)
+		m.Configure(p)
 		return m
 	}
 
 	at := g.add(s, ins, opts)
-	g.processors[at], p.held = p, g.applyInOrder(s)
+	g.processors[at], p.Held = p, g.applyInOrder(s)
 	return port{g: g, step: at}
+}
+
+// newProcessor returns the operator, without inputs, and the context of a user's processor that
+// inspect has accepted.
+func newProcessor[K comparable, U any](
+	user any, pool *operator.Pool[U], hash func(K) uint64,
+) (*process.Operator, *Context[K, U]) {
+	c := &Context[K, U]{}
+	m := process.New(&c.s, unsafe.Pointer(&c.key), raw.ByPointer(hash), pool, user)
+	if t, ok := user.(TimerProcessor[K, U]); ok {
+		m.HandleTimers(func(at time.Time) error { return t.OnTimer(c, at) })
+	}
+	if t, ok := user.(ProcessingTimerProcessor[K, U]); ok {
+		m.HandleProcessingTimers(func(at time.Time) error { return t.OnProcessingTimer(c, at) })
+	}
+	return m, c
+}
+
+// optionalMethod describes an optional method of a processor.
+type optionalMethod struct {
+	name          string
+	interfaceType reflect.Type // interface that a correct method satisfies
+}
+
+func timerMethods[K comparable, U any]() []optionalMethod {
+	return []optionalMethod{
+		{"OnTimer", reflect.TypeFor[TimerProcessor[K, U]]()},
+		{"OnProcessingTimer", reflect.TypeFor[ProcessingTimerProcessor[K, U]]()},
+		{"Open", reflect.TypeFor[ProcessorOpener]()},
+	}
+}
+
+// inspect creates two processors, as two subtasks would, and records mistakes in them:
+// state that could be lost or shared, and optional methods that have the wrong type and
+// would never be called. It reports whether the processors depend on event time, through
+// timers or state that expires.
+func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) (byEventTime bool) {
+	at := caller()
+	defer func() {
+		if v := recover(); v != nil {
+			where, p := describePanic(v)
+			g.errs = append(g.errs,
+				&BuildError{step, at, fmt.Errorf("create a processor, at %v: %w", where, p)})
+		}
+	}()
+	first, second := new(), new()
+	if isNil(first) || isNil(second) {
+		g.Fail(step, errors.New("the function that makes processors returned nil"))
+		return false
+	}
+
+	expires, errs := process.CheckHandles(first, second)
+	for _, m := range optional {
+		has, ok := reflect.TypeOf(first).MethodByName(m.name)
+		if ok && !has.Type.In(0).Implements(m.interfaceType) {
+			want, _ := m.interfaceType.MethodByName(m.name)
+			errs = append(errs, fmt.Errorf("method %s would never be called: it is not a %v",
+				m.name, want.Type))
+		}
+	}
+
+	for _, err := range errs {
+		g.Fail(step, err)
+	}
+	_, timers := reflect.TypeOf(first).MethodByName("OnTimer")
+	return timers || expires
 }

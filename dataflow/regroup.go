@@ -5,10 +5,11 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	tablesteps "github.com/flyball-stream/flyball/dataflow/internal/steps/table"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Regroup makes a table by aggregating the rows of another one. The function by assigns
@@ -36,10 +37,8 @@ func Regroup[K, G comparable, V, A, R any](
 	if a.Subtract == nil {
 		g.failIf(name, checkState[V]("stored row"))
 		pool := operator.NewPool[Update[G, R]]()
-		spec := &keeperSpec{
-			name: name, batch: (*operator.Keyed[G, Update[K, V]])(nil), hash: raw.ByPointer(keyed.hash), pool: pool,
-		}
-		at := addStoredRegroup(keyed.port, spec, eraseMerging(a), opts)
+		spec := &process.Spec{In: (*operator.Keyed[G, Update[K, V]])(nil), Hash: raw.ByPointer(keyed.hash), Out: pool}
+		at := addStoredRegroup(keyed.port, name, spec, eraseMerging(a), opts)
 		takesRows(at, t.rowHash())
 		return Table[G, R]{Stream[Update[G, R]]{at, pool}, keyed.hash}
 	}
@@ -53,10 +52,10 @@ func Regroup[K, G comparable, V, A, R any](
 }
 
 // eraseMerging is eraseAggregate with Merge, if the aggregate has it.
-func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *untypedAggregate {
+func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *process.Aggregate {
 	erased := eraseAggregate(a)
 	if a.Merge != nil {
-		erased.merge = func(acc, other unsafe.Pointer, isFirst bool) {
+		erased.Merge = func(acc, other unsafe.Pointer, isFirst bool) {
 			if isFirst {
 				*(*A)(acc) = a.Zero()
 			}
@@ -69,71 +68,8 @@ func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *untypedAggregate {
 // addStoredRegroup adds the step of a Regroup whose aggregate has no Subtract.
 //
 //go:noinline
-func addStoredRegroup(in port, spec *keeperSpec, a *untypedAggregate, opts []Option) port {
-	spec.newRule = func() keeperRule { return &regroupRule{agg: a} }
-	a.keep(spec, "groups", kindProperty("groups of stored rows"))
-	return addProcessorOf(in, spec, nil, readsRows(opts, "regroup "+a.name+" from stored rows"))
+func addStoredRegroup(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
+	opts = readsRows(opts, "regroup "+a.Name+" from stored rows")
+	new := func() *process.Operator { return process.NewRegroup(spec, a) }
+	return addProcessor(&plan.Step{Name: name}, spec.Out, new, []port{in}, opts)
 }
-
-// regroupRule is the [keeperRule] of a Regroup that stores rows. Its values are the accumulators of
-// the groups.
-type regroupRule struct {
-	rowWriter
-	agg    *untypedAggregate
-	in     updateLayout
-	rows   *mapCell
-	blocks *rowBlocks // nil if the aggregate has no Merge
-}
-
-func (r *regroupRule) open(k *keeper, b *state.Backend) error {
-	if err := r.rowWriter.open(k); err != nil {
-		return err
-	}
-	r.in = layoutOfUpdate(operator.ViewOf(k.batch).Value.Reflect())
-	r.rows = &mapCell{handle: handle{name: "groups/rows", value: r.in.row.Reflect()}, mapKey: r.in.key.Reflect()}
-	if r.agg.merge != nil {
-		r.blocks = newRowBlocks(b, r.rows, r.agg)
-	}
-	return r.rows.bind(k.s, b)
-}
-
-func (r *regroupRule) apply(update unsafe.Pointer) (has bool, err error) {
-	s, key, row := r.s, update, unsafe.Add(update, r.in.after)
-	kind, known := *(*ChangeKind)(unsafe.Add(update, r.in.kind)), r.rows.get(s, key) != nil
-	countUnknown(s, known, kind)
-	if kind == Deleted {
-		err = r.rows.delete(r, key)
-	} else {
-		err = r.rows.put(r, key, row)
-	}
-	if err != nil || kind == Deleted && !known {
-		return false, err
-	}
-	if r.blocks != nil {
-		r.blocks.invalidate(s, key)
-	}
-
-	acc, created := r.values.Update(s.entry, s.hash)
-	if !created {
-		r.setResult(r.before, r.agg, acc)
-	}
-	if has = !known && r.agg.commutative; has {
-		r.agg.add(acc, row, created)
-	} else if has = r.blocks != nil && r.blocks.aggregate(r, acc); !has {
-		r.rows.each(r, course{}, func(_, row unsafe.Pointer) bool {
-			r.agg.add(acc, row, !has)
-			has = true
-			return true
-		})
-	}
-
-	if has {
-		r.setResult(r.after, r.agg, acc)
-	} else {
-		r.values.Delete(s.entry, s.hash)
-	}
-	r.write(!created, has)
-	return has, nil
-}
-
-func (r *regroupRule) expire(unsafe.Pointer) {} // Regroup does not take Expire

@@ -1,12 +1,12 @@
 package dataflow
 
 import (
-	"reflect"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Upsert makes a table from the last record of each key. The function f returns the new
@@ -20,11 +20,8 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 	k.g.Need(name, "function", f)
 	k.g.failIf(name, checkState[V]("row"))
 	pool := operator.NewPool[Update[K, V]]()
-	spec := &keeperSpec{
-		name: name, batch: (*operator.Keyed[K, T])(nil), hash: raw.ByPointer(k.hash), pool: pool,
-		value: reflect.TypeOf((*V)(nil)).Elem(),
-	}
-	at := addUpsert(k.port, spec, func(record, row unsafe.Pointer) (has bool) {
+	spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
+	at := addUpsert(k.port, name, spec, func(record, row unsafe.Pointer) (has bool) {
 		*(*V)(row), has = f(*(*T)(record))
 		return has
 	}, opts)
@@ -32,38 +29,7 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 }
 
 //go:noinline
-func addUpsert(in port, spec *keeperSpec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
-	spec.kind, spec.dropsOvertaken = "upsert", true
-	spec.table = tableSpec{name: "row", meaning: kindProperty("value"), putOnly: true}
-	spec.newRule = func() keeperRule { return &upsertRule{f: f} }
-	return addKeeper(in, spec, opts)
-}
-
-// upsertRule is the [keeperRule] of Upsert. Its values are the rows.
-type upsertRule struct {
-	rowWriter
-	f func(record, row unsafe.Pointer) bool
-}
-
-func (r *upsertRule) open(k *keeper, _ *state.Backend) error { return r.rowWriter.open(k) }
-
-func (r *upsertRule) apply(record unsafe.Pointer) (has bool, err error) {
-	s := r.s
-	stored := r.values.Get(s.entry, s.hash)
-	if stored != nil {
-		r.layout.row.Copy(r.before, stored)
-	}
-	switch has = r.f(record, r.after); {
-	case !r.write(stored != nil, has):
-	case has:
-		r.values.Put(s.entry, s.hash, r.after)
-	default:
-		r.values.Delete(s.entry, s.hash)
-	}
-	return has, nil
-}
-
-func (r *upsertRule) expire(row unsafe.Pointer) {
-	r.layout.row.Copy(r.before, row)
-	r.write(true, false)
+func addUpsert(in port, name string, spec *process.Spec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
+	s, byEventTime := &plan.Step{Name: name, Kind: "upsert"}, usesEventTime(opts)
+	return addExpiring(in, s, spec, func() *process.Operator { return process.NewUpsert(spec, f, byEventTime) }, opts)
 }
