@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/actors/wire"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -71,7 +72,7 @@ type Config struct {
 	StoreBytes int64
 	// Garbage describes the garbage collector of the process for [Job.Bound]. The job does not set the collector,
 	// which all jobs of the process share.
-	Garbage Garbage
+	Garbage memory.Garbage
 	// StopTimeout is the time for the final checkpoint after a stop. Default 20 s. After that [Job.Run] returns
 	// [ErrUnfinished].
 	StopTimeout time.Duration
@@ -163,7 +164,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.Window, governor.DefaultWindow)
 	setDefault(&c.ControlPeriod, 100*time.Millisecond)
 	setDefault(&c.Linger, 5*time.Millisecond)
-	setDefault(&c.StoreBytes, defaultStore(c.Goals))
+	setDefault(&c.StoreBytes, memory.StoreFor(c.Goals))
 	setDefault(&c.StopTimeout, 20*time.Second)
 	setDefault(&c.HaltTimeout, 30*time.Second)
 	c.Restart = c.Restart.withDefaults()
@@ -194,23 +195,6 @@ func setDefault[T comparable](field *T, value T) { *field = cmp.Or(*field, value
 func FixedWindows(w governor.Window) func(governor.Config) governor.Policy {
 	setDefault(&w, governor.DefaultWindow)
 	return func(governor.Config) governor.Policy { return governor.Fixed(w) }
-}
-
-const (
-	defaultStoreBytes = 64 << 20
-	minStoreBytes     = 16 << 20
-)
-
-// defaultStore returns the memory of the state store. With a disk, state has a use for all that the store leaves.
-func defaultStore(g governor.Goals) int64 {
-	share := g.Memory / 8
-	switch {
-	case g.Memory <= 0:
-		return defaultStoreBytes
-	case g.Disk > 0:
-		share /= 2
-	}
-	return max(minStoreBytes, min(defaultStoreBytes, share))
 }
 
 // isApart reports whether each host is on a separate machine.

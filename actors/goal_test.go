@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -31,6 +32,7 @@ func planOf(t *testing.T, parallelism int) *plan.Plan {
 // TestWindowsFitTheGoal tries memory goals of all sizes. Either the memory of the flow fits the goal, with a rest
 // for the collector and for state, or the error lists all parts that do not fit and a remedy.
 func TestWindowsFitTheGoal(t *testing.T) {
+	const process = memory.MinGoal - memory.MinStore
 	rng := rand.New(rand.NewPCG(1, 2))
 	refused := 0
 	for _, parallelism := range []int{1, 2, 8} {
@@ -38,7 +40,7 @@ func TestWindowsFitTheGoal(t *testing.T) {
 		var cfg Config
 		for range 500 {
 			cfg = Config{Window: governor.Window{Bytes: 1 + rng.IntN(4<<20), Batches: 64}}
-			cfg.Goals.Memory = MinMemory + rng.Int64N(1<<30)
+			cfg.Goals.Memory = memory.MinGoal + rng.Int64N(1<<30)
 			got, b, err := fitWindows(p, cfg.withDefaults())
 			if err != nil {
 				refused++
@@ -46,7 +48,7 @@ func TestWindowsFitTheGoal(t *testing.T) {
 				continue
 			}
 			live := b.InFlight + b.Buffers + b.Snapshot
-			if rest := b.Goal - live - b.Store - processBytes - b.State; rest < (live+b.State)/5 || b.State < 0 {
+			if rest := b.Goal - live - b.Store - process - b.State; rest < (live+b.State)/5 || b.State < 0 {
 				t.Fatalf("goal %d, parallelism %d: %+v leaves %d for the collector", b.Goal, parallelism, b, rest)
 			}
 			if got.Window.Bytes > cfg.Window.Bytes || got.Window.Bytes < 1 || b.Total != cfg.Goals.Memory {
@@ -77,22 +79,6 @@ func checkRefusal(t *testing.T, err error, goal int64, parallelism int) {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%v: there is nothing of %q", err, part)
 		}
-	}
-}
-
-// TestMemoryAllowed compares the memory that a process may use with several sizes of state.
-func TestMemoryAllowed(t *testing.T) {
-	b := Bound{Total: 100, Garbage: Garbage{Factor: 5, Share: 1000}}
-	for state, want := range map[int64]int64{0: 100, 10: 150, 180: 1000, 400: 1000, 450: 1000, 500: 1100} {
-		if got := b.Allowed(state); got != want {
-			t.Errorf("state %d: got %d, want %d", state, got, want)
-		}
-	}
-	if got := (&Bound{Total: 100}).Allowed(50); got != 200 {
-		t.Errorf("without garbage: got %d, want 200", got)
-	}
-	if got := (&Bound{Total: 100, Goal: 100}).Allowed(1000); got != 100 {
-		t.Errorf("with a goal: got %d, want 100", got)
 	}
 }
 

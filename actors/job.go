@@ -13,6 +13,8 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/changes"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
+	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -166,6 +168,19 @@ func fit(g *plan.Graph, cfg Config) (*plan.Plan, Config, Bound, error) {
 	}
 	cfg, bound, err := fitWindows(p, cfg)
 	return p, cfg, bound, err
+}
+
+// A Bound is the memory that a job may use.
+type Bound = memory.Bound
+
+// fitWindows returns the configuration with credit windows that fit the memory goal, and the bound of a plan.
+func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
+	fitted, bound, err := memory.Divide(p, memory.Config{
+		Goals: cfg.Goals, Window: cfg.Window, Store: cfg.StoreBytes, Garbage: cfg.Garbage,
+		Hosts: max(cfg.Hosts, 1+len(cfg.Others)), Readers: task.MaxReaders, Blocks: task.BufferBound(),
+	})
+	cfg.Window = fitted.Window
+	return cfg, bound, err
 }
 
 // checkPerHostSources checks that each host has a task for each source with separate input on each host.

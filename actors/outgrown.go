@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 )
@@ -23,7 +23,7 @@ func (j *Job) outgrownError(over *message.StateOverLimit) error {
 	bound := j.Bound()
 	cause := fmt.Sprintf("its keyed state takes %s%s and has outgrown the %s that a memory goal of %s leaves for it",
 		size(over.State), where, size(bound.State), size(bound.Goal))
-	remedy := task.MemoryRemedy(over.State)
+	remedy := memory.Remedy(over.State)
 	switch {
 	case over.Refusal != "":
 		cause, remedy = "the disk"+where+" takes no more of its keyed state", over.Refusal

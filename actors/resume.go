@@ -118,7 +118,7 @@ func (j *Job) prepareAttempt(
 	if err != nil {
 		return order, false, err
 	}
-	if err := l.bound.checkRestored(r, len(l.hosts)); err != nil {
+	if err := l.bound.CheckRestored(r, len(l.hosts)); err != nil {
 		return order, false, err
 	}
 	order.Restored, order.Declared, order.Kept = r.Manifest, r.Declared, numbersOf(store)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -27,11 +28,11 @@ func TestGoalWithoutRoomForState(t *testing.T) {
 		}
 		for _, disk := range []int64{0, 1 << 30} {
 			cfg := Config{Parallelism: 2}
-			cfg.Goals.Memory, cfg.Goals.Disk = MinMemory, disk
+			cfg.Goals.Memory, cfg.Goals.Disk = memory.MinGoal, disk
 			p, _, _, _ := fit(g, Config{Parallelism: 2}.withDefaults())
 			_, least, _ := fitWindows(p, cfg.withDefaults())
 
-			cfg.Goals.Memory = least.leastTotal()
+			cfg.Goals.Memory = least.LeastTotal()
 			_, _, err := BoundOf(g, cfg)
 			if (err != nil) != hasState || hasState && !strings.Contains(err.Error(), `the state of step "count"`) {
 				t.Errorf("state: %v, disk: %d: the error is %v", hasState, disk, err)

@@ -124,7 +124,7 @@ func goalFor(t *testing.T, cfg Config, build func(*dataflow.Graph), state int64)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return b.leastTotal() + state*4/3
+	return b.LeastTotal() + state*4/3
 }
 
 func (a *archive) run() *running { return runJob(a.t, a.cfg, a.build, withKeyGroups(8)) }

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/dustin/go-humanize"
+
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/spill"
 )
 
@@ -105,16 +108,16 @@ func (c *Config) checkMemory(m *mistakes) {
 	if int64(c.Window.Bytes) > maxSettingBytes {
 		m.add("a window of %d bytes is above %s", c.Window.Bytes, size(maxSettingBytes))
 	}
-	if c.StoreBytes != 0 && (c.StoreBytes < minStoreBytes || c.StoreBytes > maxSettingBytes) {
+	if c.StoreBytes != 0 && (c.StoreBytes < memory.MinStore || c.StoreBytes > maxSettingBytes) {
 		m.add("store memory of %d bytes is not between %s and %s",
-			c.StoreBytes, size(minStoreBytes), size(maxSettingBytes))
+			c.StoreBytes, size(memory.MinStore), size(maxSettingBytes))
 	}
 	if c.Goals.Memory < 0 {
 		m.add("a memory goal of %d bytes is negative", c.Goals.Memory)
 	}
-	if c.Goals.Memory > 0 && c.Goals.Memory < MinMemory {
+	if c.Goals.Memory > 0 && c.Goals.Memory < memory.MinGoal {
 		m.add("a memory goal of %d bytes is less than the %s that every process needs; set a higher goal (-memory)",
-			c.Goals.Memory, size(MinMemory))
+			c.Goals.Memory, size(memory.MinGoal))
 	}
 }
 
@@ -126,3 +129,5 @@ func (c *Config) checkDisk(m *mistakes) {
 		m.add("a disk goal needs a memory goal, which says when state goes to the disk; set one (-memory)")
 	}
 }
+
+func size(n int64) string { return humanize.IBytes(uint64(n)) }

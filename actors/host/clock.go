@@ -8,8 +8,8 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/meter"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -30,7 +30,7 @@ func (d *deployment) runClock(ctx context.Context) {
 	uptime := task.NewUptime(period)
 	sampler, sampled := newSampler(), (*topology)(nil)
 	workloads := sentWorkloads{}
-	var steering spill.Steering
+	var steering memory.Steering
 	for {
 		select {
 		case <-ctx.Done():

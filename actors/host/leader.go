@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -54,7 +55,7 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 		return nil, err
 	}
 	return connector.Start(ctx, connector.Config{
-		Graph: h.graph, Site: at, Buffers: connector.Buffers(p, settings.Goals.Memory),
+		Graph: h.graph, Site: at, Buffers: memory.ConnectorBuffers(p, settings.Goals.Memory),
 		Dir: h.Dir, Log: h.Log, Now: h.Clock.Wall,
 	})
 }

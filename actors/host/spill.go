@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
@@ -29,7 +30,7 @@ func (d *deployment) openSpill() error {
 			"dir", dir, "remedy", "choose a directory on a disk (-spill-dir)")
 	}
 
-	e.Spill = &task.Spill{File: file, Budget: spill.NewBudget(cmp.Or(h.EvictAt, e.StateLimit))}
+	e.Spill = &task.Spill{File: file, Budget: memory.NewBudget(cmp.Or(h.EvictAt, e.StateLimit))}
 	if m := d.order().Restored; m != nil {
 		e.RestoredMemory = m.Memory() / int64(len(d.order().CurrentHosts()))
 	}
@@ -58,13 +59,13 @@ func (d *deployment) countHeap(latest *snapshot.Manifest) {
 
 // steerSpill adapts the memory of the tables to the garbage collector: once in a control period, and at each beat
 // while the heap is full. State can grow by the whole goal within a period.
-func (d *deployment) steerSpill(s *spill.Steering, control bool) {
+func (d *deployment) steerSpill(s *memory.Steering, control bool) {
 	e := d.env
 	if e.Spill == nil {
 		return
 	}
 	c := e.Conditions
-	r := spill.Reading{Index: c.Index.Load()}
+	r := memory.Reading{Index: c.Index.Load()}
 	r.Live, r.Unused, r.Limit = meter.Heap()
 	if !control && !r.IsFull() {
 		return

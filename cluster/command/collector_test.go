@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/cluster/node"
 )
 
@@ -40,7 +41,7 @@ func TestRunsShareTheCollector(t *testing.T) {
 		if err := s.adjust(use); err != nil {
 			t.Fatal(err)
 		}
-		if want := int64(i+1)*use.Bound.Total - actors.OutsideHeap; *percent != gcPercent || *limit != want {
+		if want := int64(i+1)*use.Bound.Total - memory.OutsideHeap; *percent != gcPercent || *limit != want {
 			t.Errorf("%d runs: got %d percent and %d bytes, want %d and %d", i+1, *percent, *limit, gcPercent, want)
 		}
 	}

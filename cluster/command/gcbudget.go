@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/cluster/node"
 )
 
@@ -38,7 +38,7 @@ type gcSettings struct {
 // A gcBudget decides how much memory the garbage collector may use. It follows from the memory of the machine and from
 // the settings of the user.
 type gcBudget struct {
-	garbage   actors.Garbage // how much garbage there may be
+	garbage   memory.Garbage // how much garbage there may be
 	user      gcSettings     // settings of the user, which take precedence
 	percent   int64          // percentage to set; 0 to leave it unchanged
 	hardLimit int64          // greatest memory of the process; 0 for none
@@ -56,7 +56,7 @@ func newGCBudget(user gcSettings, m machine) gcBudget {
 		b.garbage.Share = int64(machineShare * float64(m.total))
 		b.garbage.Of = "a quarter of the machine's memory"
 	default:
-		b.percent, b.garbage = 0, actors.Garbage{}
+		b.percent, b.garbage = 0, memory.Garbage{}
 	}
 	if 0 < m.forJobs && m.forJobs < b.garbage.Share {
 		b.garbage.Share, b.garbage.Of = m.forJobs, "the memory of the node"
@@ -66,16 +66,16 @@ func newGCBudget(user gcSettings, m machine) gcBudget {
 	case user.percent < 0:
 		b.percent, b.garbage.Factor = 0, math.Inf(1)
 	case user.percent > 0:
-		b.percent, b.garbage = 0, actors.Garbage{Factor: 1 + float64(user.percent)/100}
+		b.percent, b.garbage = 0, memory.Garbage{Factor: 1 + float64(user.percent)/100}
 	}
 
 	switch user.limit {
 	case 0:
 	case math.MaxInt64: // without a limit, a higher percentage could take all memory
-		b.percent, b.hardLimit, b.garbage = 0, 0, actors.Garbage{}
+		b.percent, b.hardLimit, b.garbage = 0, 0, memory.Garbage{}
 	default:
 		b.hardLimit = 0
-		b.garbage = actors.Garbage{Factor: math.Inf(1), Share: user.limit, Of: "GOMEMLIMIT"}
+		b.garbage = memory.Garbage{Factor: math.Inf(1), Share: user.limit, Of: "GOMEMLIMIT"}
 	}
 	return b
 }
@@ -97,7 +97,7 @@ func (b gcBudget) settings(f memoryStats) gcSettings {
 
 	// The bound does not include memory of the flow's own functions. If the limit were too close to the live heap, the
 	// collector would run all the time.
-	outside := f.Bound.Store + actors.OutsideHeap
+	outside := f.Bound.Store + memory.OutsideHeap
 	limit := max(f.Bound.Allowed(f.State)-outside, 2*f.live+minSpare)
 	if f.room > 0 {
 		limit = min(limit, max(f.room, f.live+f.live/2+minSpare))
@@ -122,7 +122,7 @@ func (m machine) roomFor(used, available int64) int64 {
 }
 
 // minMemory returns the least memory in which a process with the given number of live bytes can run.
-func minMemory(live int64) int64 { return withSpare(live) + actors.OutsideHeap }
+func minMemory(live int64) int64 { return withSpare(live) + memory.OutsideHeap }
 
 // withSpare returns the live bytes and the least memory that the collector needs for them.
 func withSpare(live int64) int64 { return live + live/8 + minSpare }

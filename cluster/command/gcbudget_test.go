@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/cluster/node"
 )
 
@@ -16,21 +17,21 @@ func TestGCBudget(t *testing.T) {
 		user    gcSettings
 		machine machine
 		percent int64
-		garbage actors.Garbage
+		garbage memory.Garbage
 	}{
-		{gcSettings{}, machine{}, 0, actors.Garbage{}},
-		{gcSettings{}, machine{total: 400 * mib}, 400, actors.Garbage{Factor: 5, Share: 100 * mib}},
+		{gcSettings{}, machine{}, 0, memory.Garbage{}},
+		{gcSettings{}, machine{total: 400 * mib}, 400, memory.Garbage{Factor: 5, Share: 100 * mib}},
 		{gcSettings{}, machine{total: 4000 * mib, groupLimit: 400 * mib}, 400,
-			actors.Garbage{Factor: 5, Share: 300 * mib}},
+			memory.Garbage{Factor: 5, Share: 300 * mib}},
 		{gcSettings{}, machine{total: 4000 * mib, forJobs: 200 * mib}, 400,
-			actors.Garbage{Factor: 5, Share: 200 * mib}},
-		{gcSettings{percent: 50}, machine{total: 400 * mib}, 0, actors.Garbage{Factor: 1.5}},
-		{gcSettings{percent: 900}, machine{total: 400 * mib}, 0, actors.Garbage{Factor: 10}},
-		{gcSettings{percent: -1}, machine{total: 400 * mib}, 0, actors.Garbage{Factor: none, Share: 100 * mib}},
-		{gcSettings{limit: 200 * mib}, machine{total: 400 * mib}, 400, actors.Garbage{Factor: none, Share: 200 * mib}},
-		{gcSettings{-1, 1 << 30}, machine{}, 0, actors.Garbage{Factor: none, Share: 1 << 30}},
-		{gcSettings{100, 12345}, machine{}, 0, actors.Garbage{Factor: none, Share: 12345}},
-		{gcSettings{limit: math.MaxInt64}, machine{total: 400 * mib}, 0, actors.Garbage{}},
+			memory.Garbage{Factor: 5, Share: 200 * mib}},
+		{gcSettings{percent: 50}, machine{total: 400 * mib}, 0, memory.Garbage{Factor: 1.5}},
+		{gcSettings{percent: 900}, machine{total: 400 * mib}, 0, memory.Garbage{Factor: 10}},
+		{gcSettings{percent: -1}, machine{total: 400 * mib}, 0, memory.Garbage{Factor: none, Share: 100 * mib}},
+		{gcSettings{limit: 200 * mib}, machine{total: 400 * mib}, 400, memory.Garbage{Factor: none, Share: 200 * mib}},
+		{gcSettings{-1, 1 << 30}, machine{}, 0, memory.Garbage{Factor: none, Share: 1 << 30}},
+		{gcSettings{100, 12345}, machine{}, 0, memory.Garbage{Factor: none, Share: 12345}},
+		{gcSettings{limit: math.MaxInt64}, machine{total: 400 * mib}, 0, memory.Garbage{}},
 	}
 	for _, test := range tests {
 		b := newGCBudget(test.user, test.machine)
@@ -69,7 +70,7 @@ func TestMemoryStaysInBudget(t *testing.T) {
 // checkPeak compares the greatest memory of a process with what its jobs and its machine allow.
 func checkPeak(t *testing.T, m machine, f memoryStats, got gcSettings) {
 	t.Helper()
-	goal, outside := f.Bound.Goal, f.Bound.Store+actors.OutsideHeap
+	goal, outside := f.Bound.Goal, f.Bound.Store+memory.OutsideHeap
 	allowed := f.Bound.Total + 2*f.State
 	share := m.total / 4
 	if m.groupLimit > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/dustin/go-humanize"
 
-	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 )
@@ -19,8 +19,8 @@ type size int64
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (s *size) UnmarshalText(text []byte) error {
 	n, err := humanize.ParseBytes(string(text))
-	if err != nil || n > math.MaxInt64 || 0 < n && n < actors.MinMemory {
-		return fmt.Errorf("want a size with a unit, such as 512MiB, and at least %s", report.Bytes(actors.MinMemory))
+	if err != nil || n > math.MaxInt64 || 0 < n && n < memory.MinGoal {
+		return fmt.Errorf("want a size with a unit, such as 512MiB, and at least %s", report.Bytes(memory.MinGoal))
 	}
 	*s = size(n)
 	return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
@@ -148,7 +149,7 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, err error) {
 }
 
 // buildJob builds the flow of a job from the job's arguments, with the configuration that they ask for.
-func (a *app) buildJob(j *nodev1.Job, log *slog.Logger, garbage actors.Garbage) (*plan.Graph, actors.Config, error) {
+func (a *app) buildJob(j *nodev1.Job, log *slog.Logger, garbage memory.Garbage) (*plan.Graph, actors.Config, error) {
 	flow := a.findFlow(j.Flow)
 	if flow == nil {
 		return nil, actors.Config{}, fmt.Errorf("the nodes' program has no flow %q; %s", j.Flow, a.flowNames())

@@ -60,15 +60,15 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 	}
 
 	for _, step := range cfg.Graph.Steps {
-		if err := s.start(connectorOf(step), s.newSite(step)); err != nil {
+		if err := s.start(Of(step), s.newSite(step)); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
 }
 
-// connectorOf returns the source, sink or client of a step, or nil.
-func connectorOf(step *plan.Step) any {
+// Of returns the source, sink or client of a step, or nil.
+func Of(step *plan.Step) any {
 	if step.Client != nil {
 		return step.Client
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -275,7 +276,7 @@ func (e *Environment) ExpectState(bytes int64) error {
 		}
 		return fmt.Errorf("%s has %s of keyed state and would get about %s more, and its memory goal leaves %s for "+
 			"that; move fewer key groups there, or %s", e.Host, size(has), size(bytes), size(e.TableLimit),
-			MemoryRemedy(has+bytes))
+			memory.Remedy(has+bytes))
 	}
 
 	used, _ := e.Spill.File.Bytes()

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -10,13 +11,13 @@ import (
 // Spill is what the backends of a host share if their state may use a disk.
 type Spill struct {
 	File   *spill.File
-	Budget *spill.Budget
+	Budget *memory.Budget
 }
 
 // A backend has the state of a step, and its part of the host's memory.
 type backend struct {
-	state   *state.Backend // nil if the step has no state
-	account *spill.Account // nil if it has no disk
+	state   *state.Backend  // nil if the step has no state
+	account *memory.Account // nil if it has no disk
 }
 
 // newBackend returns an empty backend with the host's disk, if there is one. While keepsLittle reports true, the

@@ -6,9 +6,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -102,7 +102,7 @@ func (t *Task) checkSize(all stateSize) {
 	case e.Spill == nil && all.memory > e.StateLimit:
 		e.WarnOnce("the keyed state takes more memory than the goal leaves for it, so the process may exceed the goal",
 			"state", size(all.memory), "derived", size(all.pinned), "limit", size(e.StateLimit),
-			"remedy", MemoryRemedy(all.memory))
+			"remedy", memory.Remedy(all.memory))
 		return
 	default:
 		return
@@ -111,11 +111,6 @@ func (t *Task) checkSize(all stateSize) {
 		over.Host = e.Host
 		e.SendToLeader(over)
 	}
-}
-
-// MemoryRemedy returns the remedy for some bytes of state that do not fit a memory goal, in a job without a disk.
-func MemoryRemedy(state int64) string {
-	return "set a higher goal (-memory), or let the state use a disk, for example with " + spill.Example(state)
 }
 
 // measuredState is the result of the latest exact measurement of the keyed state. Between two measurements
@@ -203,7 +198,7 @@ func (t *Task) checkFarOver() error {
 	if all <= limit+limit/2 {
 		return nil
 	}
-	remedy := MemoryRemedy(all)
+	remedy := memory.Remedy(all)
 	if refusal := t.chain.writeError(); refusal != nil {
 		remedy = refusal.Error()
 	} else if e.Spill != nil {

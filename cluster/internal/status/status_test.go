@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -155,7 +156,7 @@ func TestNew(t *testing.T) {
 		Graph:    &plan.Graph{Steps: []*plan.Step{{Name: "in", At: plan.Position{File: "f.go", Line: 7}}}},
 		Vertices: []*plan.Vertex{in, out}, Edges: []*plan.Edge{{From: in, To: out, Partitioning: plan.Hash}},
 	}
-	bound := actors.Bound{Garbage: actors.Garbage{Factor: math.Inf(1)}}
+	bound := actors.Bound{Garbage: memory.Garbage{Factor: math.Inf(1)}}
 	m := sent(t, New(&nodev1.Job{Reason: s.Failure}, s, p, bound, time.Time{}))
 
 	hops, edge := m.Findings.Paths[0].Hops, m.Plan.Edges[0]

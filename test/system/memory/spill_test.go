@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/large"
@@ -114,6 +115,6 @@ func runUnwatched(w large.Work, dir string) error {
 		return err
 	}
 	defer job.Close()
-	debug.SetMemoryLimit(diskGoal - job.Bound().Store - actors.OutsideHeap)
+	debug.SetMemoryLimit(diskGoal - job.Bound().Store - memory.OutsideHeap)
 	return job.Run(context.Background())
 }

@@ -1,4 +1,4 @@
-package actors
+package memory
 
 import (
 	"fmt"
@@ -8,13 +8,13 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
-	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/governor"
 )
 
 // Bound is the memory that a job may use, in bytes. It contains the keyed state only if there is a memory goal. It
@@ -62,8 +62,10 @@ type Garbage struct {
 }
 
 const (
-	// MinMemory is the lowest memory goal that a process can meet with nothing in flight.
-	MinMemory = processBytes + minStoreBytes
+	// MinGoal is the lowest memory goal that a process can meet with nothing in flight.
+	MinGoal = processBytes + MinStore
+	// MinStore is the least memory of the state store, and defaultStore what it has without a memory goal.
+	MinStore, defaultStore = 16 << 20, 64 << 20
 	// processBytes is the memory of a Go process with the engine and without a flow.
 	processBytes = 48 << 20
 	// OutsideHeap is the part of processBytes that the Go runtime does not manage, such as the pages of the program.
@@ -72,9 +74,63 @@ const (
 	maxBytes = 1 << 60
 )
 
+// Config has the settings of a job that its bound depends on.
+type Config struct {
+	Goals   governor.Goals
+	Window  governor.Window // the largest credit window of a channel
+	Store   int64           // bytes of the state store
+	Garbage Garbage
+	Hosts   int   // that share the keyed state
+	Readers int   // that a source task has at the same time
+	Blocks  int64 // bytes of the buffers for encoded state that a keyed task keeps
+}
+
+// StoreFor returns the memory of the state store. With a disk, state has a use for all that the store leaves.
+func StoreFor(g governor.Goals) int64 {
+	share := g.Memory / 8
+	switch {
+	case g.Memory <= 0:
+		return defaultStore
+	case g.Disk > 0:
+		share /= 2
+	}
+	return max(MinStore, min(defaultStore, share))
+}
+
+// connectorShare is the fraction of a memory goal that connectors get, unless they need more to work at all.
+const connectorShare = 1.0 / 8
+
+// ConnectorBuffers returns the bytes that each [operator.Buffered] connector of a plan may hold on one host, by the
+// name of its step. Without a memory goal each gets its most. With one, all get the same fraction of what they want
+// beyond their least.
+func ConnectorBuffers(p *plan.Plan, goal int64) map[string]int64 {
+	type limits struct{ least, more int64 }
+	steps, all := map[string]limits{}, limits{}
+	for _, v := range p.Vertices {
+		for _, i := range v.Steps {
+			step := p.Graph.Steps[i]
+			if b, ok := operator.As[operator.Buffered](connector.Of(step)); ok {
+				least, most := b.Buffers(v.Parallelism)
+				l := limits{least, max(0, most-least)}
+				steps[step.Name], all = l, limits{all.least + l.least, all.more + l.more}
+			}
+		}
+	}
+
+	fraction := 1.0
+	if goal > 0 && all.more > 0 {
+		fraction = min(1, max(0, float64(goal)*connectorShare-float64(all.least))/float64(all.more))
+	}
+	bytes := make(map[string]int64, len(steps))
+	for name, l := range steps {
+		bytes[name] = l.least + int64(fraction*float64(l.more))
+	}
+	return bytes
+}
+
 // boundOf returns the bound without a memory goal.
 func boundOf(p *plan.Plan, cfg Config) Bound {
-	b := Bound{Store: cfg.StoreBytes, Garbage: cfg.Garbage}
+	b := Bound{Store: cfg.Store, Garbage: cfg.Garbage}
 	for _, e := range p.Edges {
 		b.Channels += e.Channels()
 	}
@@ -84,13 +140,13 @@ func boundOf(p *plan.Plan, cfg Config) Bound {
 		n := int64(v.Parallelism)
 		b.Buffers += n * int64(len(v.Steps)) * 2 * operator.BatchBytes
 		if p.Graph.Steps[v.Steps[0]].Source != nil {
-			b.Buffers += n * task.MaxReaders * 2 * operator.BatchBytes
+			b.Buffers += n * int64(cfg.Readers) * 2 * operator.BatchBytes
 		}
 		if slices.ContainsFunc(v.In, isKeyed) { // other tasks have no keyed state
-			b.Snapshot += n * task.BufferBound()
+			b.Snapshot += n * cfg.Blocks
 		}
 	}
-	for _, n := range connector.Buffers(p, cfg.Goals.Memory) {
+	for _, n := range ConnectorBuffers(p, cfg.Goals.Memory) {
 		b.Connectors += n
 	}
 	for _, v := range p.Vertices {
@@ -105,9 +161,10 @@ func boundOf(p *plan.Plan, cfg Config) Bound {
 
 func isKeyed(e *plan.Edge) bool { return e.Partitioning == plan.Hash }
 
-// fitWindows makes the windows fit the memory goal, if there is one. Half of the memory that remains with the smallest
-// windows is for keyed state. With a disk it is nearly all, because the memory then limits the number of keys.
-func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
+// Divide divides the memory goal among the parts of a plan, or refuses it. It returns cfg with a window that fits the
+// goal, if there is one. Half of the memory that remains with the smallest windows is for keyed state. With a disk it
+// is nearly all, because the memory then limits the number of keys.
+func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	goal := cfg.Goals.Memory
 	if goal <= 0 {
 		return cfg, boundOf(p, cfg), nil
@@ -118,33 +175,33 @@ func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	least := boundOf(p, narrow)
 	wanted := least.Connectors
 	least.Connectors = 0
-	if goal < least.leastTotal() {
+	if goal < least.LeastTotal() {
 		return narrow, least, least.goalError(goal, p, "cannot be met")
 	}
 	windowShare, stateIn := int64(2), withoutGarbage
 	if cfg.Goals.Disk > 0 { // evictions keep the state below its limit, and the collector has the difference too
-		windowShare, stateIn = 16, func(bytes int64) int64 { return spill.LimitFor(withoutGarbage(bytes)) }
+		windowShare, stateIn = 16, func(bytes int64) int64 { return LimitFor(withoutGarbage(bytes)) }
 	}
 	// widen returns the windows and the bound with some bytes for connectors.
 	widen := func(connectors int64) (Config, Bound) {
 		c, b := narrow, least
 		b.Connectors = connectors
 		if b.Channels > 0 {
-			more := withoutGarbage(goal-b.leastTotal()) / windowShare / int64(b.Channels)
+			more := withoutGarbage(goal-b.LeastTotal()) / windowShare / int64(b.Channels)
 			c.Window.Bytes = int(min(int64(cfg.Window.Bytes), int64(c.Window.Bytes)+more))
 		}
 		b = boundOf(p, c)
 		b.Connectors, b.Uncovered = connectors, wanted-connectors
-		b.State = stateIn(goal - b.leastTotal())
+		b.State = stateIn(goal - b.LeastTotal())
 		return c, b
 	}
 
 	// Connectors seldom fill their buffers, so these neither keep a flow from starting nor crowd out its state.
-	fitted, b := widen(min(wanted, goal/4, withoutGarbage(goal-least.leastTotal())/2))
+	fitted, b := widen(min(wanted, goal/4, withoutGarbage(goal-least.LeastTotal())/2))
 	_, alone := widen(0)
 	b.Runtime = processBytes + b.liveBytes()/meter.CollectorRoom
 	b.Goal, b.Total, b.Tables, b.Disk = goal, goal, max(alone.State, b.State), cfg.Goals.Disk
-	if step := stepWithoutRoom(p.Graph, &b, max(cfg.Hosts, 1+len(cfg.Others))); step != "" {
+	if step := stepWithoutRoom(p.Graph, &b, cfg.Hosts); step != "" {
 		return narrow, least, least.goalError(goal, p, fmt.Sprintf("leaves nothing for the state of step %q", step))
 	}
 	return fitted, b, nil
@@ -171,23 +228,23 @@ func stepWithoutRoom(g *plan.Graph, b *Bound, hosts int) string {
 	return ""
 }
 
-// checkRestored returns an error if the state of a checkpoint does not fit the memory goals of some hosts. With a disk
+// CheckRestored returns an error if the state of a checkpoint does not fit the memory goals of some hosts. With a disk
 // only the restore can tell, because entries take less space there.
-func (b *Bound) checkRestored(r *restore.Restored, hosts int) error {
+func (b *Bound) CheckRestored(r *restore.Restored, hosts int) error {
 	m := r.Manifest
 	if b.Goal == 0 || b.Disk > 0 || m == nil || r.Finished() || m.Memory()/int64(hosts) <= b.Tables {
 		return nil
 	}
 	return operator.Permanent(fmt.Errorf("restore checkpoint %d: its keyed state takes %s, more than the %s that "+
 		"a memory goal of %s leaves for it; %s",
-		m.ID, size(m.Memory()), size(b.Tables*int64(hosts)), size(b.Goal), task.MemoryRemedy(m.Memory())))
+		m.ID, size(m.Memory()), size(b.Tables*int64(hosts)), size(b.Goal), Remedy(m.Memory())))
 }
 
 // liveBytes returns the memory of the flow without its keyed state.
 func (b *Bound) liveBytes() int64 { return b.InFlight + b.Buffers + b.Connectors + b.Snapshot }
 
-// leastTotal returns the total with as little garbage as the collector can achieve.
-func (b *Bound) leastTotal() int64 {
+// LeastTotal returns the total with as little garbage as the collector can achieve.
+func (b *Bound) LeastTotal() int64 {
 	return processBytes + b.Store + b.liveBytes() + b.liveBytes()/meter.CollectorRoom
 }
 
@@ -203,7 +260,7 @@ func (b *Bound) goalError(goal int64, p *plan.Plan, fault string) error {
 	return fmt.Errorf("a memory goal of %s %s: before it has any keyed state the flow needs %s: "+
 		"the process %s, the store %s, in flight %s over %s, buffers %s, snapshots %s, and %s for the garbage "+
 		"collector; set a goal (-memory) above that, with room for the state%s",
-		size(goal), fault, size(b.leastTotal()), size(processBytes), size(b.Store), size(b.InFlight), b.channels(),
+		size(goal), fault, size(b.LeastTotal()), size(processBytes), size(b.Store), size(b.InFlight), b.channels(),
 		size(b.Buffers), size(b.Snapshot), size(garbage), other)
 }
 
@@ -269,3 +326,8 @@ func (b *Bound) Allowed(state int64) int64 {
 }
 
 func size(n int64) string { return humanize.IBytes(uint64(n)) }
+
+// Remedy returns the remedy for some bytes of state that do not fit a memory goal, in a job without a disk.
+func Remedy(state int64) string {
+	return "set a higher goal (-memory), or let the state use a disk, for example with " + spill.Example(state)
+}

@@ -1,0 +1,2 @@
+// Package memory keeps jobs to their memory goals.
+package memory
