@@ -70,9 +70,9 @@ type Config struct {
 	Tune Tuning
 	// StoreBytes is the memory that the state store may use. Default 64 MiB, or less with a small memory goal.
 	StoreBytes int64
-	// Garbage describes the garbage collector of the process for [Job.Bound]. The job does not set the collector,
-	// which all jobs of the process share.
-	Garbage memory.Garbage
+	// Memory is the controller of a program that leaves its garbage collector to its jobs. If it is nil, the job
+	// changes no setting of the collector, and its tables adapt to those that they find.
+	Memory *memory.Controller
 	// StopTimeout is the time for the final checkpoint after a stop. Default 20 s. After that [Job.Run] returns
 	// [ErrUnfinished].
 	StopTimeout time.Duration
@@ -215,16 +215,15 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Name:     c.Name, Dir: c.Dir, Retain: c.Retain, StoreBytes: c.StoreBytes, HaltTimeout: c.HaltTimeout,
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
-		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt,
+		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
 	}
 }
 
-// taskSettings returns the settings of tasks without a limit for their state.
+// taskSettings returns the settings of tasks without their bound.
 func (c Config) taskSettings() task.Settings {
 	return task.Settings{
 		Policy: c.Policy, Goals: c.Goals, Window: c.Window, ControlPeriod: c.ControlPeriod,
-		Linger: c.Linger, MicroBatches: c.MicroBatch != nil, StateLimit: task.NoLimit, TableLimit: task.NoLimit,
-		Log: c.Logger, Fault: c.fault,
+		Linger: c.Linger, MicroBatches: c.MicroBatch != nil, Log: c.Logger, Fault: c.fault,
 	}
 }
 
@@ -233,8 +232,6 @@ func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.S
 	c.Parallelism = cmp.Or(parallelism, c.Parallelism)
 	p, c, b, err := fit(g, c)
 	s := c.taskSettings()
-	if b.Goal > 0 {
-		s.StateLimit, s.TableLimit = b.State, b.Tables
-	}
+	s.Bound = b
 	return p, s, err
 }

@@ -35,5 +35,5 @@
 //
 // Package lead leads an attempt. Package actors/host runs its tasks on one node. Package task is one
 // subtask. Package actors/snapshot stores checkpoints, and package actors/spill the state that does not fit into
-// memory. Package cluster has the command line, HTTP and the cluster.
+// memory. Package actors/memory enforces the memory goal. Package cluster has the command line, HTTP and the cluster.
 package actors

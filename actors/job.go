@@ -176,7 +176,7 @@ type Bound = memory.Bound
 // fitWindows returns the configuration with credit windows that fit the memory goal, and the bound of a plan.
 func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	fitted, bound, err := memory.Divide(p, memory.Config{
-		Goals: cfg.Goals, Window: cfg.Window, Store: cfg.StoreBytes, Garbage: cfg.Garbage,
+		Goals: cfg.Goals, Window: cfg.Window, Store: cfg.StoreBytes, Garbage: cfg.Memory.Garbage(),
 		Hosts: max(cfg.Hosts, 1+len(cfg.Others)), Readers: task.MaxReaders, Blocks: task.BufferBound(),
 	})
 	cfg.Window = fitted.Window

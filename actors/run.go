@@ -204,3 +204,18 @@ func (j *Job) unfinishedError() error {
 	}
 	return err
 }
+
+// outgrownError returns the error of a run that ended because its keyed state had no more room, nil if over is nil.
+func (j *Job) outgrownError(over *message.StateOverLimit) error {
+	if over == nil {
+		return nil
+	}
+	bound := j.Bound()
+	cause, remedy := bound.Explain(over, j.Stats())
+	if j.temp != "" {
+		remedy += ", and keep the state in a directory (-state) to resume from there"
+	} else {
+		remedy = "its state is saved: " + remedy + ", and run again"
+	}
+	return fmt.Errorf("run flow %q: stopped because %s; %s", j.graph.Flow, cause, remedy)
+}

@@ -30,7 +30,6 @@ func (d *deployment) runClock(ctx context.Context) {
 	uptime := task.NewUptime(period)
 	sampler, sampled := newSampler(), (*topology)(nil)
 	workloads := sentWorkloads{}
-	var steering memory.Steering
 	for {
 		select {
 		case <-ctx.Done():
@@ -54,7 +53,6 @@ func (d *deployment) runClock(ctx context.Context) {
 		if flush {
 			flushed = now
 		}
-		d.steerSpill(&steering, control)
 		d.tickTasks(now, control, flush)
 
 		if control {
@@ -62,7 +60,7 @@ func (d *deployment) runClock(ctx context.Context) {
 			used = meter.CPUTime()
 			available := now.Sub(controlled).Seconds() * float64(runtime.GOMAXPROCS(0))
 			d.env.Conditions.CPUShare.Store(math.Float64bits((used - before).Seconds() / available))
-			d.env.Conditions.Memory.Store(meter.MemoryInUse())
+			d.env.Conditions.Memory.Store(memory.InUse())
 			controlled = now
 			if sampler.isDue() {
 				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used))

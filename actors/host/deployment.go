@@ -79,7 +79,6 @@ func (h *Host) newDeployment(order message.Deploy) (*deployment, error) {
 
 	d.env = d.newEnvironment(p, settings)
 	if err = d.openSpill(); err == nil {
-		d.countHeap(order.Restored)
 		err = d.makeTasks()
 	}
 	if err != nil {
@@ -137,7 +136,7 @@ func (d *deployment) newEnvironment(p *plan.Plan, settings task.Settings) *task.
 			Runs: snapshot.RunsOf(order.Restored), Elsewhere: d.readSegment,
 		},
 		Counters: d.connectors.Counters, Conditions: meter.NewConditions(), Taps: h.taps, Drops: d.connectors.Drops,
-		Loaded: task.NewLoaded(), Ctx: ctx, Start: make(chan struct{}),
+		Memory: d.newMemory(settings.Bound), Loaded: task.NewLoaded(), Ctx: ctx, Start: make(chan struct{}),
 	}
 }
 
@@ -181,6 +180,7 @@ func (d *deployment) startActors(tasks []*task.Task) error {
 func (d *deployment) start(m message.Start) {
 	d.storeRoster(*d.order(), m.Stores)
 	d.env.Go(func() { d.runClock(d.env.Ctx) })
+	d.env.Go(func() { d.host.Memory.Steer(d.env.Ctx, d.env.Memory, d, d.env.ControlPeriod) })
 	d.startListing(d.order().Restored, true)
 	close(d.env.Start)
 }

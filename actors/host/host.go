@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -29,7 +30,7 @@ type Config struct {
 	Name        string        // "" if it is the only host of the job
 	Dir         string        // the state directory
 	SpillDir    string        // for the spill file; "" for Dir
-	EvictAt     int64         // for tests: bytes of state at which tables evict; 0 for Settings.StateLimit
+	EvictAt     int64         // for tests: bytes of state at which tables evict; 0 for that of the bound
 	Retain      int           // complete checkpoints to keep
 	StoreBytes  int64         // memory of the state store
 	HaltTimeout time.Duration // for tasks to return from user code
@@ -39,6 +40,8 @@ type Config struct {
 	Job         uint64        // number of the job among the hosts
 	IsBalanced  bool          // the job balances itself, so its leader needs summaries of the workload
 
+	// Memory steers the memory of tables. It may be nil.
+	Memory *memory.Controller
 	// DiskFailed is as in [snapshot.Config].
 	DiskFailed func(error)
 	// LeaderPanicked is called if the actor of StartLeader panics. The actor has stopped then.

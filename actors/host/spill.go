@@ -2,13 +2,11 @@ package host
 
 import (
 	"cmp"
+	"time"
 
-	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/memory"
-	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
-	"github.com/flyball-stream/flyball/governor/estimate"
 )
 
 // openSpill gives the tasks a spill file, if the job has a goal for the disk.
@@ -29,69 +27,51 @@ func (d *deployment) openSpill() error {
 		h.warnOnce("the spill directory is in memory, so state that is evicted still takes memory of the machine",
 			"dir", dir, "remedy", "choose a directory on a disk (-spill-dir)")
 	}
-
-	e.Spill = &task.Spill{File: file, Budget: memory.NewBudget(cmp.Or(h.EvictAt, e.StateLimit))}
-	if m := d.order().Restored; m != nil {
-		e.RestoredMemory = m.Memory() / int64(len(d.order().CurrentHosts()))
-	}
+	e.Spill = file
 	return nil
+}
+
+// newMemory returns the account of the host's keyed state in an attempt.
+func (d *deployment) newMemory(b memory.Bound) *memory.State {
+	m, hosts, restored := d.order().Restored, len(d.order().CurrentHosts()), int64(0)
+	if m != nil && b.Disk > 0 {
+		restored = m.Memory() / int64(hosts)
+	}
+	s := memory.NewState(b, restored, d.host.EvictAt)
+	s.SetManifest(m, hosts)
+	return s
 }
 
 // CountHeap counts the memory that describes the segments of the latest checkpoint as state that cannot be evicted.
 func (h *Host) CountHeap(latest *snapshot.Manifest) {
 	if d := h.deployment(); d != nil {
-		d.countHeap(latest)
+		d.env.Memory.SetManifest(latest, len(d.order().CurrentHosts()))
 	}
 }
 
-func (d *deployment) countHeap(latest *snapshot.Manifest) {
-	if d.env.Goals.Memory <= 0 {
-		return
-	}
-	// Each host has the whole manifest, but most of the memory is for the segments in its own store.
-	bytes := latest.HeapBytes()
-	bytes = bytes/4 + bytes*3/4/int64(len(d.order().CurrentHosts()))
-	d.env.Conditions.StoreHeap.Store(bytes)
-	if s := d.env.Spill; s != nil {
-		s.Budget.Reserve(bytes)
-	}
-}
-
-// steerSpill adapts the memory of the tables to the garbage collector: once in a control period, and at each beat
-// while the heap is full. State can grow by the whole goal within a period.
-func (d *deployment) steerSpill(s *memory.Steering, control bool) {
-	e := d.env
-	if e.Spill == nil {
-		return
-	}
-	c := e.Conditions
-	r := memory.Reading{Index: c.Index.Load()}
-	r.Live, r.Unused, r.Limit = meter.Heap()
-	if !control && !r.IsFull() {
-		return
-	}
-	worked, collected := meter.CollectorTime()
-	r.Worked, r.Collected = estimate.FromSeconds(worked), estimate.FromSeconds(collected)
-	tasks := d.topology.Load().tasks
-	for _, t := range tasks {
+// DiskCounts implements [memory.Tables].
+func (d *deployment) DiskCounts() (evictions, misses int64, waited time.Duration) {
+	for _, t := range d.topology.Load().tasks {
 		if states := t.Meter.States.Load(); states != nil {
-			for _, st := range states.All {
-				r.Evictions, r.Misses, r.Waited = r.Evictions+st.Evictions, r.Misses+st.Misses, r.Waited+st.Waited
+			for _, s := range states.All {
+				evictions, misses, waited = evictions+s.Evictions, misses+s.Misses, waited+s.Waited
 			}
 		}
 	}
-	hasFallen := e.Spill.Budget.Steer(s, r, c.Pinned.Load()+c.StoreHeap.Load())
-	if hasFallen && r.IsFull() { // a table asks for its limit only after it has grown by a part of the old one
-		for _, t := range tasks {
-			t.Meter.Trim.Store(true)
-		}
+	return evictions, misses, waited
+}
+
+// Trim implements [memory.Tables].
+func (d *deployment) Trim() {
+	for _, t := range d.topology.Load().tasks {
+		t.Meter.Trim.Store(true)
 	}
 }
 
 // closeSpill deletes the spill file.
 func (d *deployment) closeSpill() {
 	if s := d.env.Spill; s != nil {
-		_ = s.File.Close() // nothing in it is needed
+		_ = s.Close() // nothing in it is needed
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -23,7 +24,7 @@ func (d *deployment) report() message.Report {
 	}
 	d.connectors.Report(&r)
 	if s := d.env.Spill; s != nil {
-		r.Spill.Used, r.Spill.Size = s.File.Bytes()
+		r.Spill.Used, r.Spill.Size = s.Bytes()
 	}
 
 	d.mu.Lock()
@@ -155,7 +156,7 @@ func (s *sampler) isDue() bool {
 // read takes a sample.
 func (s *sampler) read(now int64, used time.Duration) sample {
 	r := sample{at: now, used: used, tasks: map[message.TaskID]task.Totals{}}
-	r.memory = meter.MemoryInUse()
+	r.memory = memory.InUse()
 	r.worked, r.collected = meter.CollectorTime()
 	r.waited = meter.GoroutinesWaited() + time.Duration(meter.ThreadsWaited()).Seconds()
 	r.machineBusy, r.machineAll = meter.MachineTime()

@@ -8,9 +8,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
-	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/restore"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -73,6 +71,10 @@ const (
 	// maxBytes is more memory than any machine has.
 	maxBytes = 1 << 60
 )
+
+// gcRoom divides the live memory to get the additional memory that the garbage collector needs. With
+// less, it would run almost all the time.
+const gcRoom = 3
 
 // Config has the settings of a job that its bound depends on.
 type Config struct {
@@ -180,7 +182,7 @@ func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	}
 	windowShare, stateIn := int64(2), withoutGarbage
 	if cfg.Goals.Disk > 0 { // evictions keep the state below its limit, and the collector has the difference too
-		windowShare, stateIn = 16, func(bytes int64) int64 { return LimitFor(withoutGarbage(bytes)) }
+		windowShare, stateIn = 16, func(bytes int64) int64 { return limitFor(withoutGarbage(bytes)) }
 	}
 	// widen returns the windows and the bound with some bytes for connectors.
 	widen := func(connectors int64) (Config, Bound) {
@@ -199,7 +201,7 @@ func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	// Connectors seldom fill their buffers, so these neither keep a flow from starting nor crowd out its state.
 	fitted, b := widen(min(wanted, goal/4, withoutGarbage(goal-least.LeastTotal())/2))
 	_, alone := widen(0)
-	b.Runtime = processBytes + b.liveBytes()/meter.CollectorRoom
+	b.Runtime = processBytes + b.liveBytes()/gcRoom
 	b.Goal, b.Total, b.Tables, b.Disk = goal, goal, max(alone.State, b.State), cfg.Goals.Disk
 	if step := stepWithoutRoom(p.Graph, &b, cfg.Hosts); step != "" {
 		return narrow, least, least.goalError(goal, p, fmt.Sprintf("leaves nothing for the state of step %q", step))
@@ -237,7 +239,7 @@ func (b *Bound) CheckRestored(r *restore.Restored, hosts int) error {
 	}
 	return operator.Permanent(fmt.Errorf("restore checkpoint %d: its keyed state takes %s, more than the %s that "+
 		"a memory goal of %s leaves for it; %s",
-		m.ID, size(m.Memory()), size(b.Tables*int64(hosts)), size(b.Goal), Remedy(m.Memory())))
+		m.ID, size(m.Memory()), size(b.Tables*int64(hosts)), size(b.Goal), remedyFor(m.Memory())))
 }
 
 // liveBytes returns the memory of the flow without its keyed state.
@@ -245,15 +247,15 @@ func (b *Bound) liveBytes() int64 { return b.InFlight + b.Buffers + b.Connectors
 
 // LeastTotal returns the total with as little garbage as the collector can achieve.
 func (b *Bound) LeastTotal() int64 {
-	return processBytes + b.Store + b.liveBytes() + b.liveBytes()/meter.CollectorRoom
+	return processBytes + b.Store + b.liveBytes() + b.liveBytes()/gcRoom
 }
 
 // withoutGarbage returns the part of some memory that may be live.
-func withoutGarbage(bytes int64) int64 { return bytes - bytes/(meter.CollectorRoom+1) }
+func withoutGarbage(bytes int64) int64 { return bytes - bytes/(gcRoom+1) }
 
 // goalError returns the error of a memory goal that is too low. Fault is the predicate of its first sentence.
 func (b *Bound) goalError(goal int64, p *plan.Plan, fault string) error {
-	garbage, other := b.liveBytes()/meter.CollectorRoom, ""
+	garbage, other := b.liveBytes()/gcRoom, ""
 	if slices.ContainsFunc(p.Vertices, func(v *plan.Vertex) bool { return v.Parallelism > 1 }) {
 		other = ", or a lower parallelism (-parallelism)"
 	}
@@ -326,8 +328,3 @@ func (b *Bound) Allowed(state int64) int64 {
 }
 
 func size(n int64) string { return humanize.IBytes(uint64(n)) }
-
-// Remedy returns the remedy for some bytes of state that do not fit a memory goal, in a job without a disk.
-func Remedy(state int64) string {
-	return "set a higher goal (-memory), or let the state use a disk, for example with " + spill.Example(state)
-}

@@ -2,61 +2,61 @@ package memory
 
 import "sync/atomic"
 
-// A Budget divides the memory for keyed state among the backends of a host.
+// A budget divides the memory for keyed state among the backends of a host.
 //
 // While the backends together are below a target, each may grow. Above it, those with more than an equal share evict,
 // and the others may go on growing. But a backend evicts only when its task works, and that may wait for credit or
 // restore another step. So none grows once the sum has reached a ceiling, except up to a small part of its share.
-type Budget struct {
+type budget struct {
 	target, ceiling int64
 	total           atomic.Int64 // bytes of all accounts, and reserved ones
 	reserved        atomic.Int64
 	accounts        atomic.Int64
-	extra           atomic.Int64 // see SetIndex
-	unused          atomic.Int64 // see Steer
+	extra           atomic.Int64 // see setIndex
+	unused          atomic.Int64 // see steer
 }
 
-// NewBudget returns a budget that keeps the backends below a limit in bytes. The rest of the limit is for the errors of
+// newBudget returns a budget that keeps the backends below a limit in bytes. The rest of the limit is for the errors of
 // their estimates, and for the blocks of checkpoints.
-func NewBudget(limit int64) *Budget {
-	return &Budget{target: limit - limit/7, ceiling: limit - limit/14}
+func newBudget(limit int64) *budget {
+	return &budget{target: limit - limit/7, ceiling: limit - limit/14}
 }
 
-// LimitFor returns the limit of a budget whose backends evict down to some bytes.
-func LimitFor(target int64) int64 { return target + target/6 }
+// limitFor returns the limit of a budget whose backends evict down to some bytes.
+func limitFor(target int64) int64 { return target + target/6 }
 
-// Reserve sets the bytes of the limit that are not for backends.
-func (b *Budget) Reserve(bytes int64) { b.total.Add(bytes - b.reserved.Swap(bytes)) }
+// reserve sets the bytes of the limit that are not for backends.
+func (b *budget) reserve(bytes int64) { b.total.Add(bytes - b.reserved.Swap(bytes)) }
 
-// SetIndex sets the bytes that the indexes of all backends take, and returns those by which the limit is higher for it.
-// The limit leaves room for the garbage collector in proportion to its work, and it has none with an index.
-func (b *Budget) SetIndex(bytes int64) (extra int64) {
-	b.extra.Store(bytes / 4)
-	return bytes / 4
-}
+// setIndex sets the bytes that the indexes of all backends take.
+func (b *budget) setIndex(bytes int64) { b.extra.Store(extraFor(bytes)) }
 
-// Steer lets s decide how much of the budget the backends use, and reports whether that has fallen. Pinned are the
+// extraFor returns the bytes by which the limit of state is higher for the bytes of its indexes. The limit leaves room
+// for the garbage collector in proportion to its work, and it has none with an index.
+func extraFor(index int64) int64 { return index / 4 }
+
+// steer lets s decide how much of the budget the backends use, and reports whether that has fallen. Pinned are the
 // bytes that they cannot evict, with the reserved ones. It takes r.Entries from the accounts, which are more recent
 // than the stats of tasks. One goroutine at a time may call it.
-func (b *Budget) Steer(s *Steering, r Reading, pinned int64) (hasFallen bool) {
+func (b *budget) steer(s *steering, r reading, pinned int64) (hasFallen bool) {
 	r.Entries = max(0, b.total.Load()-pinned)
-	budget := max(1, b.target+b.extra.Load()-pinned)
-	unused := budget - s.Step(r, budget)
+	all := max(1, b.target+b.extra.Load()-pinned)
+	unused := all - s.step(r, all)
 	return unused > b.unused.Swap(unused)
 }
 
 // shift returns the bytes by which target and ceiling are higher at the moment.
-func (b *Budget) shift() int64 { return b.extra.Load() - b.unused.Load() }
+func (b *budget) shift() int64 { return b.extra.Load() - b.unused.Load() }
 
-// Open returns the account of a new backend.
-func (b *Budget) Open() *Account {
+// open returns the account of a new backend.
+func (b *budget) open() *Account {
 	b.accounts.Add(1)
 	return &Account{budget: b}
 }
 
-// An Account is the part of a [Budget] that one backend has. One goroutine at a time may use it.
+// An Account is the part of the memory for state that one backend has. One goroutine at a time may use it.
 type Account struct {
-	budget *Budget
+	budget *budget
 	has    int64
 }
 
@@ -65,12 +65,12 @@ func (a *Account) Limit(has int64) int64 {
 	b := a.budget
 	others := b.total.Add(has-a.has) - has - b.shift()
 	a.has = has
-	share := a.Share()
+	share := a.share()
 	return max(b.target-others, min(share, b.ceiling-others), share/8, 1)
 }
 
-// Share returns the bytes that each backend has if all have the same.
-func (a *Account) Share() int64 {
+// share returns the bytes that each backend has if all have the same.
+func (a *Account) share() int64 {
 	b := a.budget
 	return (b.target + b.shift() - b.reserved.Load()) / max(1, b.accounts.Load())
 }

@@ -12,8 +12,8 @@ func fill(a *Account) int64 {
 // TestBudgetIsShared lets one backend take all memory before the others have any.
 func TestBudgetIsShared(t *testing.T) {
 	const limit = 14_000
-	b := NewBudget(limit)
-	all := []*Account{b.Open(), b.Open(), b.Open(), b.Open()}
+	b := newBudget(limit)
+	all := []*Account{b.open(), b.open(), b.open(), b.open()}
 	if got := fill(all[0]); got != 12_000 {
 		t.Errorf("alone: got %d, want 12000", got)
 	}
@@ -38,12 +38,13 @@ func TestBudgetIsShared(t *testing.T) {
 	for _, a := range all[1:] {
 		a.Close()
 	}
-	b.Reserve(5000)
-	b.Reserve(2000)
+	b.reserve(5000)
+	b.reserve(2000)
 	if got := fill(all[0]); got != 10_000 {
 		t.Errorf("alone with a reserve: got %d, want 10000", got)
 	}
-	if extra := b.SetIndex(4000); extra != 1000 || fill(all[0]) != 11_000 {
-		t.Errorf("with an index: got %d, %d of them extra, want 11000 and 1000", all[0].has, extra)
+	b.setIndex(4000)
+	if got := fill(all[0]); got != 11_000 {
+		t.Errorf("with an index: got %d, want 11000", got)
 	}
 }

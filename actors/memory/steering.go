@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A Reading has stats of the process and of the backends of a host. Times and counts are totals.
-type Reading struct {
+// A reading has stats of the process and of the backends of a host. Times and counts are totals.
+type reading struct {
 	// Live is the heap at the end of the latest garbage collection, and Limit the runtime's memory limit, in bytes.
 	Live, Limit int64
 	Unused      int64 // bytes between the objects of the heap, at the moment
@@ -18,19 +18,19 @@ type Reading struct {
 	Waited            time.Duration // for both
 }
 
-// A Steering decides how much of their budget the entries of tables may use. It is pure. The zero value allows all.
+// A steering decides how much of their budget the entries of tables may use. It is pure. The zero value allows all.
 //
 // All is too much in two cases. The heap may have more than the tables know of, as when their entries have parts of
 // larger strings. And the collector may scan entries again and again that no record needs: with fewer of them it has
 // less work and more room, which is a gain until misses cost about as much.
-type Steering struct {
-	before Reading
+type steering struct {
+	before reading
 	most   int64 // bytes of entries; 0 for no limit
 	gaps   int64 // least Unused since before: fragmentation that no new object has filled
 }
 
-// Step returns the bytes that the entries may take, at most budget. It decides once for each collection.
-func (s *Steering) Step(now Reading, budget int64) (most int64) {
+// step returns the bytes that the entries may take, at most budget. It decides once for each collection.
+func (s *steering) step(now reading, budget int64) (most int64) {
 	if s.most == 0 || s.most > budget {
 		s.most = budget
 	}
@@ -62,13 +62,13 @@ func (s *Steering) Step(now Reading, budget int64) (most int64) {
 	return most
 }
 
-// IsFull reports whether the live heap leaves garbage too little room.
-func (r Reading) IsFull() bool { return r.spareBytes() < 0 }
+// isFull reports whether the live heap leaves garbage too little room.
+func (r reading) isFull() bool { return r.spareBytes() < 0 }
 
 // leastEntries returns the bytes that the entries keep in a full heap. Below a sixteenth of the budget, evictions
 // usually cost much and free little. But a short substring may keep a hundred times its size alive, so they go on if
 // the live heap is about to reach the limit.
-func (r Reading) leastEntries(budget int64) int64 {
+func (r reading) leastEntries(budget int64) int64 {
 	if r.Limit-r.Live < (r.Limit-r.Index)/5 {
 		return max(1, budget/1024)
 	}
@@ -76,7 +76,7 @@ func (r Reading) leastEntries(budget int64) int64 {
 }
 
 // spareBytes returns by how much the live heap may grow before garbage has too little room. An index needs none.
-func (r Reading) spareBytes() int64 {
+func (r reading) spareBytes() int64 {
 	limit := r.Limit - r.Index
 	return r.Limit - r.Live - limit/5 - min(limit/8, 32<<20)
 }

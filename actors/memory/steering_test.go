@@ -25,8 +25,8 @@ func TestSteering(t *testing.T) {
 		{"pointers that no record needs", 1, 0.5, 0, limit, 12 * mib, 35 * mib},
 		{"pointers that records need", 1, 0.5, 70 * mib, limit, 50 * mib, 80 * mib},
 	} {
-		var s Steering
-		r := Reading{Limit: c.limit, Entries: budget}
+		var s steering
+		r := reading{Limit: c.limit, Entries: budget}
 		if c.name == "fragments" {
 			r.Unused = 60 * mib
 		}
@@ -37,8 +37,8 @@ func TestSteering(t *testing.T) {
 			r.Worked, r.Collected = r.Worked+time.Second, r.Collected+time.Duration(share*1e9)
 			r.Misses, r.Evictions = r.Misses+misses, r.Evictions+misses+1000
 			r.Waited += time.Duration(misses+1000) * 20 * time.Microsecond
-			r.Entries = s.Step(r, budget)
-			if again := s.Step(r, budget); again != r.Entries {
+			r.Entries = s.step(r, budget)
+			if again := s.step(r, budget); again != r.Entries {
 				t.Fatalf("%s: %d bytes, and %d without another collection", c.name, r.Entries, again)
 			}
 			if i > 20 && (r.Entries < c.least || r.Entries > c.most) {

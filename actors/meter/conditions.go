@@ -8,27 +8,22 @@ import (
 // Conditions describe the process and the job to the tasks of an attempt on one host. Times are monotonic and
 // in nanoseconds.
 type Conditions struct {
-	Now       atomic.Int64  // at the latest beat of the clock; reading it is cheaper than reading the clock
-	Next      atomic.Int64  // when the next checkpoint will begin; negative if none is planned
-	Interval  atomic.Int64  // planned between two checkpoints; 0 if there are none
-	Injected  atomic.Uint64 // latest checkpoint whose barriers have been sent to the sources
-	Memory    atomic.Int64  // bytes that the process uses
-	CPUShare  atomic.Uint64 // share of the process's CPUs in use in the last control period, as float64 bits
-	State     atomic.Int64  // bytes of the keyed state of all tasks in memory
-	Tables    atomic.Int64  // the part of State that is in tables
-	Pinned    atomic.Int64  // the part of State that cannot be evicted
-	Index     atomic.Int64  // the part of Pinned that finds evicted entries
-	StoreHeap atomic.Int64  // bytes of memory that describe the segments of the latest checkpoint
-	Unsaved   atomic.Int64  // bytes of encoded state that no durable checkpoint has yet
-	Outgrown  atomic.Bool   // the state has no more room, so sources stop reading
-	Hurries   atomic.Bool   // a stop or a drain waits, so checkpoints are not paced
-	Full      atomic.Bool   // sources wait for the next barrier because a sink is full
-	Stops     atomic.Bool   // the next checkpoint is the final one, so sources stop reading
-	Writing   stopwatch     // time in which a checkpoint was being written
-	Up        atomic.Int64  // time for which the process has run, without pauses
-	Resumed   atomic.Int64  // value of Up at the end of the latest pause
-	Knobs     Knobs
-	Costs     Costs
+	Now      atomic.Int64  // at the latest beat of the clock; reading it is cheaper than reading the clock
+	Next     atomic.Int64  // when the next checkpoint will begin; negative if none is planned
+	Interval atomic.Int64  // planned between two checkpoints; 0 if there are none
+	Injected atomic.Uint64 // latest checkpoint whose barriers have been sent to the sources
+	Memory   atomic.Int64  // bytes that the process uses
+	CPUShare atomic.Uint64 // share of the process's CPUs in use in the last control period, as float64 bits
+	Unsaved  atomic.Int64  // bytes of encoded state that no durable checkpoint has yet
+	Outgrown atomic.Bool   // the state has no more room, so sources stop reading
+	Hurries  atomic.Bool   // a stop or a drain waits, so checkpoints are not paced
+	Full     atomic.Bool   // sources wait for the next barrier because a sink is full
+	Stops    atomic.Bool   // the next checkpoint is the final one, so sources stop reading
+	Writing  stopwatch     // time in which a checkpoint was being written
+	Up       atomic.Int64  // time for which the process has run, without pauses
+	Resumed  atomic.Int64  // value of Up at the end of the latest pause
+	Knobs    Knobs
+	Costs    Costs
 }
 
 // NewConditions returns the conditions at the start of an attempt.

@@ -97,7 +97,7 @@ func TestJobsSpillWhereTheNodeSays(t *testing.T) {
 	o.Env, o.Stderr = func(string) string { return "" }, io.Discard
 	a := &app{Options: o.withDefaults(), out: newConsole(io.Discard)}
 	defer a.out.close()
-	c, err := a.nodeConfig(&nodeFlags{Name: "a", Data: t.TempDir(), SpillDir: dir})
+	c, _, err := a.nodeConfig(&nodeFlags{Name: "a", Data: t.TempDir(), SpillDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 
@@ -50,31 +49,12 @@ func (s *diskSize) UnmarshalText(text []byte) error {
 // String returns "" for 0.
 func (s diskSize) String() string { return size(s).String() }
 
-// A machine describes the memory that is available to the process, in bytes. Zero means unknown, or no limit.
-type machine struct {
-	total      int64 // memory of the machine
-	groupLimit int64 // limit of the process's control group; at most total
-	forJobs    int64 // memory that the user leaves to the jobs of a node
-}
-
 // thisMachine reads the memory of the machine and the limit of the control group.
-func thisMachine() machine {
+func thisMachine() memory.Machine {
 	total, _ := memlimit.FromSystem()
 	group, err := memlimit.FromCgroup()
 	if err != nil || total > 0 && group > total {
 		group = 0
 	}
-	return machine{total: int64(total), groupLimit: int64(group)}
-}
-
-// available returns the greatest amount of memory that the process can have.
-func (m machine) available() int64 { return cmp.Or(m.groupLimit, m.total) }
-
-// checkMemory returns an error if a memory goal is greater than the available memory.
-func checkMemory(goal int64, m machine) error {
-	if most := m.available(); goal > 0 && most > 0 && goal > most {
-		return fmt.Errorf("-memory %s: want at most %s, the memory of the machine or of the process's control group",
-			report.Bytes(goal), report.Bytes(most))
-	}
-	return nil
+	return memory.Machine{Total: int64(total), GroupLimit: int64(group)}
 }

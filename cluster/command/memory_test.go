@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
 )
 
@@ -13,7 +14,7 @@ const mib = 1 << 20
 // TestThisMachine reads the memory of the machine that runs the test. Only Linux reports it.
 func TestThisMachine(t *testing.T) {
 	m := thisMachine()
-	if runtime.GOOS == "linux" && m.total < 64*mib || m.groupLimit > m.total || m.available() > m.total {
+	if runtime.GOOS == "linux" && m.Total < 64*mib || m.GroupLimit > m.Total || m.Available() > m.Total {
 		t.Errorf("got %+v", m)
 	}
 }
@@ -28,7 +29,7 @@ func TestMemoryFlag(t *testing.T) {
 	for text, want := range tests {
 		o := Options{
 			Flows:   []*dataflow.Flow{copyFlow("copy")},
-			machine: func() machine { return machine{total: 4 << 30, groupLimit: 2 << 30} },
+			machine: func() memory.Machine { return memory.Machine{Total: 4 << 30, GroupLimit: 2 << 30} },
 		}
 		args := ""
 		if text != "" {
@@ -48,7 +49,7 @@ func TestMemoryFlag(t *testing.T) {
 func TestWarningOfBoundAboveMachine(t *testing.T) {
 	for total, warns := range map[int64]bool{1 << 19: true, 1 << 30: false, 0: false} {
 		o := Options{
-			Flows: []*dataflow.Flow{copyFlow("copy")}, machine: func() machine { return machine{total: total} },
+			Flows: []*dataflow.Flow{copyFlow("copy")}, machine: func() memory.Machine { return memory.Machine{Total: total} },
 		}
 		got := try(t, &fakeJob{}, o, "")
 		if got.code != ExitOK || strings.Contains(got.stderr, "warning: the memory bound") != warns {

@@ -60,11 +60,11 @@ func (a *app) nodeCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			cfg, err := a.nodeConfig(f)
+			cfg, controller, err := a.nodeConfig(f)
 			if err != nil {
 				return err
 			}
-			return a.runNode(ctx, cfg, f.DrainTimeout)
+			return a.runNode(ctx, cfg, controller, f.DrainTimeout)
 		},
 	}
 }
@@ -104,19 +104,19 @@ func (f *nodeFlags) normalize() (err error) {
 	return err
 }
 
-// nodeConfig returns the configuration that the flags ask for.
-func (a *app) nodeConfig(f *nodeFlags) (c node.Config, err error) {
+// nodeConfig returns the configuration that the flags ask for, and the controller of all its jobs' memory.
+func (a *app) nodeConfig(f *nodeFlags) (c node.Config, controller *memory.Controller, err error) {
 	m := a.machine()
-	if err := cmp.Or(f.check(), f.normalize(), checkMemory(int64(f.Memory), m)); err != nil {
-		return c, &usageError{err}
+	if err := cmp.Or(f.check(), f.normalize(), m.CheckGoal(int64(f.Memory))); err != nil {
+		return c, nil, &usageError{err}
 	}
 	guard, err := newGuard(f.Token, access.Limits{ViewToken: f.ViewToken, Inspect: f.Inspect, ReadOnly: f.ReadOnly})
 	if err != nil {
-		return c, err
+		return c, nil, err
 	}
 	warning, err := f.checkDir()
 	if err != nil {
-		return c, err
+		return c, nil, err
 	}
 	for _, w := range []string{warning, goVersionWarning(runtime.Version())} {
 		if w != "" {
@@ -125,31 +125,31 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, err error) {
 	}
 	if f.Name == "" {
 		if f.Name, err = os.Hostname(); err != nil {
-			return c, usagef("node: set a name (-name): %v", err)
+			return c, nil, usagef("node: set a name (-name): %v", err)
 		}
 	}
 
 	c = node.Config{
 		Cluster: f.ClusterConfig, Dir: f.Data, SpillDir: f.SpillDir, Token: guard.Token, Hosts: f.AllowHost,
 		ViewToken: guard.ViewToken, Inspect: guard.Inspect, ReadOnly: guard.ReadOnly,
-		Memory: cmp.Or(int64(f.Memory), m.available()), Log: newLogger(a.out, f.LogLevel, f.LogFormat),
+		Memory: cmp.Or(int64(f.Memory), m.Available()), Log: newLogger(a.out, f.LogLevel, f.LogFormat),
 		Link: link.Config{Name: f.Name, Address: f.Listen, Cluster: f.Cluster, Insecure: f.Insecure},
 	}
 	if f.CA != "" || f.Cert != "" || f.Key != "" {
 		c.Link.TLS = &link.Files{Certificate: f.Cert, Key: f.Key, Authorities: f.CA}
 	}
-	m.forJobs = c.Memory
-	garbage := newGCBudget(processCollector.userSettings(a.Env), m).garbage
+	m.ForJobs = c.Memory
+	controller = memory.NewController(m, a.Env)
 	c.BuildFlow = func(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
-		g, cfg, err := a.buildJob(j, log, garbage)
-		cfg.SpillDir = f.SpillDir
+		g, cfg, err := a.buildJob(j, log)
+		cfg.SpillDir, cfg.Memory = f.SpillDir, controller
 		return g, cfg, err
 	}
-	return c, nil
+	return c, controller, nil
 }
 
 // buildJob builds the flow of a job from the job's arguments, with the configuration that they ask for.
-func (a *app) buildJob(j *nodev1.Job, log *slog.Logger, garbage memory.Garbage) (*plan.Graph, actors.Config, error) {
+func (a *app) buildJob(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
 	flow := a.findFlow(j.Flow)
 	if flow == nil {
 		return nil, actors.Config{}, fmt.Errorf("the nodes' program has no flow %q; %s", j.Flow, a.flowNames())
@@ -163,7 +163,7 @@ func (a *app) buildJob(j *nodev1.Job, log *slog.Logger, garbage memory.Garbage) 
 	}
 	g, err := i.build(j.Directory)
 	cfg := i.config()
-	cfg.Garbage, cfg.Logger, cfg.Faults = garbage, log, a.faults
+	cfg.Logger, cfg.Faults = log, a.faults
 	if err == nil {
 		cfg.Bucket, err = a.bucket(&i.settings)
 	}
@@ -171,7 +171,9 @@ func (a *app) buildJob(j *nodev1.Job, log *slog.Logger, garbage memory.Garbage) 
 }
 
 // runNode runs a node until it is interrupted. Then the node has some time to hand its work to others.
-func (a *app) runNode(ctx context.Context, c node.Config, drainTimeout time.Duration) error {
+func (a *app) runNode(
+	ctx context.Context, c node.Config, controller *memory.Controller, drainTimeout time.Duration,
+) error {
 	n, err := node.New(c)
 	if err != nil {
 		return err
@@ -184,18 +186,10 @@ func (a *app) runNode(ctx context.Context, c node.Config, drainTimeout time.Dura
 	interrupts, unsubscribe := a.subscribeInterrupts()
 	defer unsubscribe()
 
-	// The garbage collector is adjusted to all jobs together.
-	m := a.machine()
-	m.forJobs = c.Memory
-	collector := processCollector.join(newGCBudget(processCollector.userSettings(a.Env), m), m)
-	defer collector.leave()
-	warned := false
-	defer every(2*watchPeriod, func() {
-		if uses := n.Uses(); len(uses) > 0 && collector.adjust(uses...) != nil && !warned {
-			c.Log.Warn("the functions of jobs keep more memory than the goals of these allow; set higher ones")
-			warned = true
-		}
+	defer controller.Start(func(error) {
+		c.Log.Warn("the functions of jobs keep more memory than the goals of these allow; set higher ones")
 	})()
+	defer every(2*watchPeriod, func() { controller.Report(n.Uses()...) })()
 
 	select {
 	case <-ctx.Done():

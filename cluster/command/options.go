@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -52,7 +53,7 @@ type Options struct {
 	signals bool                                          // signals of the process are interrupts if Interrupts is nil
 	engine  func(*plan.Graph, actors.Config) (job, error) // creates the job; default actors.New
 	now     func() time.Time                              // default the wall clock
-	machine func() machine                                // available memory; default thisMachine
+	machine func() memory.Machine                         // available memory; default thisMachine
 
 	keyboard func() io.Reader // for answers to questions, nil without a terminal
 	faults   func(string)     // see WithFaults

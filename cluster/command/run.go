@@ -14,13 +14,13 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/journal"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
-	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -78,17 +78,15 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	cfg, m := a.config(), a.machine()
-	if err := checkMemory(cfg.Goals.Memory, m); err != nil {
+	if err := m.CheckGoal(cfg.Goals.Memory); err != nil {
 		return &usageError{err}
 	}
 
-	r := &runner{
-		app: a, plan: p, gcBudget: newGCBudget(processCollector.userSettings(a.Env), m), over: make(chan struct{}),
-	}
+	r := &runner{app: a, plan: p, memory: memory.NewController(m, a.Env), over: make(chan struct{})}
 	if r.guard, err = a.serverGuard(); err != nil {
 		return err
 	}
-	cfg.Garbage, cfg.Faults = r.gcBudget.garbage, a.faults
+	cfg.Memory, cfg.Faults = r.memory, a.faults
 	cfg.Logger = r.jobLogger()
 	if cfg.Bucket, err = a.bucket(&a.settings); err != nil {
 		return &usageError{err}
@@ -119,7 +117,7 @@ type runner struct {
 	*app
 	plan     *plan.Plan
 	job      job
-	gcBudget gcBudget
+	memory   *memory.Controller
 	picture  *pictureFile
 	copies   *actors.Bucket               // nil without -copies-url
 	guard    access.Guard                 // of -http
@@ -207,7 +205,7 @@ func (r *runner) printStart() {
 		r.say("the tuner tries other settings while the flow runs; -http or -log-level info shows its steps")
 	}
 
-	bound, available := r.job.Bound(), r.machine().available()
+	bound, available := r.job.Bound(), r.machine().Available()
 	if verbose {
 		r.say("%v", bound)
 	} else {
@@ -253,11 +251,16 @@ func (r *runner) runJob() error {
 // watchPeriod is the time between two looks at the stats of a running job.
 const watchPeriod = 100 * time.Millisecond
 
-// watch passes the job's stats to the picture, the garbage collector and the progress line, periodically
+// watch passes the job's stats to the picture, the controller of memory and the progress line, periodically
 // and once more when stop is called.
 func (r *runner) watch() (stop func()) {
-	collector := processCollector.join(r.gcBudget, r.machine())
-	collector.start(node.Use{Bound: r.job.Bound()})
+	stopController := r.memory.Start(func(err error) {
+		if r.running.Err() == nil {
+			r.memoryShort = err
+			r.requestStop("the memory goal is exceeded: stopping with a final checkpoint")
+		}
+	})
+	r.memory.Expect(r.job.Bound())
 	pace := report.NewPace(r.now())
 	look := func() {
 		s := r.job.Stats()
@@ -268,12 +271,10 @@ func (r *runner) watch() (stop func()) {
 			trend.Add(s, now)
 			r.trend.Store(trend)
 		}
-		if t := s.Total(); t.Opened { // before that, the size of the state is unknown
-			err := collector.adjust(node.Use{Bound: r.job.Bound(), State: t.StateBytes})
-			if err != nil && r.running.Err() == nil {
-				r.memoryShort = err
-				r.requestStop("the memory goal is exceeded: stopping with a final checkpoint")
-			}
+		if t := s.Total(); t.Opened {
+			r.memory.Report(memory.Use{Bound: r.job.Bound(), State: t.StateBytes})
+		} else { // the size of the state is unknown
+			r.memory.Report()
 		}
 		if !r.settings.Quiet {
 			r.out.show(report.Line(pace.Observe(s, r.now()), r.out.width()-1))
@@ -281,14 +282,10 @@ func (r *runner) watch() (stop func()) {
 	}
 
 	look()
-	var isUrgent func() bool
-	if b := r.job.Bound(); b.Goal > 0 && b.Disk == 0 { // memory that no table counts may grow fast
-		isUrgent = func() bool { return r.running.Err() == nil && collector.isOverGoal() }
-	}
-	stopLooking := everyOrSooner(watchPeriod, isUrgent, look)
+	stopLooking := every(watchPeriod, look)
 	return func() {
 		stopLooking()
-		collector.leave()
+		stopController()
 		r.out.show("")
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
@@ -192,10 +193,10 @@ func (j *job) checkReady() error {
 }
 
 // memoryUse returns the memory that the job may use here. It reports false if the job does not run here.
-func (j *job) memoryUse() (Use, bool) {
+func (j *job) memoryUse() (memory.Use, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	u := Use{Bound: j.bound}
+	u := memory.Use{Bound: j.bound}
 	switch {
 	case j.epoch != nil:
 		u.State = j.epoch.flow.LocalTotal().StateBytes

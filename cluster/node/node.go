@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
@@ -325,14 +326,8 @@ func (n *Node) Err() error {
 		context.Cause(n.disk.failed), n.Dir)
 }
 
-// Use is the memory that one job may use on this node, and the size of its keyed state here.
-type Use struct {
-	Bound actors.Bound
-	State int64 // bytes
-}
-
 // Uses returns the memory use of all jobs that run here.
-func (n *Node) Uses() (all []Use) {
+func (n *Node) Uses() (all []memory.Use) {
 	for _, j := range n.allJobs() {
 		if u, ok := j.memoryUse(); ok {
 			all = append(all, u)

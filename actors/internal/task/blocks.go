@@ -149,7 +149,7 @@ func (q *blockQueue) remove() (b queuedBlock, resume, ok bool, err error) {
 // blockSink returns the [state.Sink] for the captured state of a step.
 func (c *checkpoints) blockSink(step string) state.Sink {
 	sink := blockSink{step, c}
-	if c.task.env.limitsState() {
+	if c.task.env.Memory.IsLimited() {
 		return limitedBlockSink{sink}
 	}
 	return sink
@@ -203,13 +203,9 @@ func (s limitedBlockSink) Block(b state.Block) {
 	t.Meter.Encode.Add(t.env.Clock.Mono() - began)
 }
 
-// blockLimit returns the bytes that the blocks in the queue may take. Unfinished blocks may take as much again.
-// Together the tasks get the part of the state limit that the state does not use. Each task gets at least the
-// memory of its full buffers.
+// blockLimit returns the bytes that the blocks in the queue may take.
 func (c *checkpoints) blockLimit() int {
-	env := c.task.env
-	spare := (env.StateLimit - env.Conditions.State.Load()) / int64(c.task.allTasks())
-	return int(max(maxBufferBytes(fullBuffer), spare)) / 2
+	return c.task.env.Memory.BlockLimit(c.task.allTasks(), maxBufferBytes(fullBuffer))
 }
 
 // The kinds of buffers: for a block that stays small, for a full block with its last entry, and for one of a large key

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -108,7 +109,7 @@ func TestTaskWaitsForBlockLimit(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				q, stop := newBlockQueue(), make(chan struct{})
 				task := &Task{
-					env:   &Environment{Clock: env.NewClock(), Conditions: meter.NewConditions()},
+					env:   &Environment{Clock: env.NewClock(), Memory: memory.NewState(memory.Bound{Goal: 1}, 0, 0)},
 					Meter: meter.New(), stop: stop,
 					assignment: &plan.Assignment{Vertices: []plan.Members{{Tasks: make([]plan.Task, 1)}}},
 				}

@@ -121,7 +121,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	t.recordState()
 	p := &part{
 		id: b.Checkpoint, queue: newBlockQueue(), splits: splits, isStateless: b.Extent == message.Nothing,
-		capturedAt: began, memory: t.size.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
+		capturedAt: began, memory: t.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
 	p.readers = t.source.acknowledgements()
@@ -129,7 +129,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
 	}
-	if !t.env.limitsState() {
+	if !t.env.Memory.IsLimited() {
 		c.buffers.resize(p.cost.Dirty)
 	}
 	t.regulator.revise(&p.cost)

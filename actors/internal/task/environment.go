@@ -3,16 +3,17 @@ package task
 import (
 	"context"
 	"log/slog"
-	"math"
 	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 )
@@ -25,18 +26,10 @@ type Settings struct {
 	ControlPeriod time.Duration   // between two decisions of the policy
 	Linger        time.Duration   // for which a batch may wait for more records
 	MicroBatches  bool            // sources read one micro-batch at a time
-	StateLimit    int64           // bytes for the keyed state of all tasks, or NoLimit
-	// TableLimit is the size of all tables at which a job without a disk stops, or NoLimit. It is at least StateLimit.
-	TableLimit int64
-	Log        *slog.Logger
-	Fault      func(point string) // called at each fault point
+	Bound         memory.Bound
+	Log           *slog.Logger
+	Fault         func(point string) // called at each fault point
 }
-
-// NoLimit is the StateLimit of a job without a memory goal.
-const NoLimit = math.MaxInt64
-
-// limitsState reports whether the job has a limit for keyed state.
-func (s *Settings) limitsState() bool { return s.StateLimit != NoLimit }
 
 // An Environment is shared by the tasks of an attempt on one host.
 type Environment struct {
@@ -62,10 +55,8 @@ type Environment struct {
 	Ctx          context.Context // ends with the attempt
 	Start        chan struct{}   // closed when the tasks may start
 
-	Spill *Spill // nil if state stays in memory
-	// RestoredMemory is the memory that the host's part of the restored state would take without a disk. It is 0
-	// without Spill.
-	RestoredMemory int64
+	Memory *memory.State
+	Spill  *spill.File // nil if state stays in memory
 	// WarnOnce logs a warning, unless some attempt on the host has logged it.
 	WarnOnce func(message string, args ...any)
 

@@ -6,11 +6,9 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -266,26 +264,11 @@ func (e *Environment) ExpectState(bytes int64) error {
 	defer l.lock()()
 	l.drop()
 
-	has := e.Conditions.Tables.Load()
-	if bytes == 0 || !e.limitsState() {
-		return nil
+	onDisk := int64(0)
+	if e.Spill != nil {
+		onDisk, _ = e.Spill.Bytes()
 	}
-	if e.Spill == nil {
-		if has+bytes <= e.TableLimit {
-			return nil
-		}
-		return fmt.Errorf("%s has %s of keyed state and would get about %s more, and its memory goal leaves %s for "+
-			"that; move fewer key groups there, or %s", e.Host, size(has), size(bytes), size(e.TableLimit),
-			memory.Remedy(has+bytes))
-	}
-
-	used, _ := e.Spill.File.Bytes()
-	if has += used; has+bytes-e.StateLimit <= e.Goals.Disk {
-		return nil
-	}
-	return fmt.Errorf("%s has %s of keyed state and would get about %s more, and may use %s of its disk for that; "+
-		"move fewer key groups there, or set a higher limit, such as %s", e.Host, size(has), size(bytes),
-		size(e.Goals.Disk), spill.Example(has+bytes))
+	return e.Memory.CheckMove(e.Host, onDisk, bytes)
 }
 
 // LoadState adds the segments that a checkpoint has of the key groups of some steps. Tasks go on meanwhile. The

@@ -142,7 +142,7 @@ func (t *Task) open(s *stage) error {
 func (t *Task) openOperator(s *stage, cfg state.Config) error {
 	e := t.env
 	cfg.Step = s.step.Name
-	s.backend = e.newBackend(cfg, t.restoresMuch)
+	s.backend = e.newBackend(cfg, t.isRestoring)
 	err := s.open(&operator.Runtime{
 		Step: s.step.Name, Subtask: t.subtask, Parallelism: t.parallelism(),
 		State: s.state, Watermark: s.watermark, Groups: s.groups, Now: e.Clock.Now,

@@ -3,16 +3,9 @@ package task
 import (
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
-
-// Spill is what the backends of a host share if their state may use a disk.
-type Spill struct {
-	File   *spill.File
-	Budget *memory.Budget
-}
 
 // A backend has the state of a step, and its part of the host's memory.
 type backend struct {
@@ -20,22 +13,15 @@ type backend struct {
 	account *memory.Account // nil if it has no disk
 }
 
-// newBackend returns an empty backend with the host's disk, if there is one. While keepsLittle reports true, the
-// backend keeps only a part of its share in memory. KeepsLittle may be nil.
-func (e *Environment) newBackend(cfg state.Config, keepsLittle func() bool) backend {
+// newBackend returns an empty backend with the host's disk, if there is one. IsRestoring may be nil.
+func (e *Environment) newBackend(cfg state.Config, isRestoring func() bool) backend {
 	cfg.Groups, cfg.Now = e.KeyGroups, e.Clock.Mono
 	if e.Spill == nil {
 		return backend{state: state.NewBackend(cfg)}
 	}
-	account := e.Spill.Budget.Open()
-	cfg.Disk = e.Spill.File
-	cfg.Limit = func(has int64) int64 {
-		limit := account.Limit(has)
-		if keepsLittle != nil && keepsLittle() {
-			return max(1, min(limit, account.Share()/4))
-		}
-		return limit
-	}
+	account := e.Memory.Open()
+	cfg.Disk = e.Spill
+	cfg.Limit = func(has int64) int64 { return e.Memory.LimitOf(account, has, isRestoring != nil && isRestoring()) }
 	return backend{state.NewBackend(cfg), account}
 }
 
@@ -48,11 +34,8 @@ func (b *backend) release() {
 	*b = backend{}
 }
 
-// restoresMuch reports whether the task is restoring state that takes over half of the memory. Its tables then leave
-// room for what the operators derive from them, because they cannot evict while an operator scans them.
-func (t *Task) restoresMuch() bool {
-	return !t.isOpen && t.assignment.Version == 1 && t.env.RestoredMemory > t.env.StateLimit/2
-}
+// isRestoring reports whether the task is opening its steps at the start of an attempt.
+func (t *Task) isRestoring() bool { return !t.isOpen && t.assignment.Version == 1 }
 
 // trimState lets the steps evict the entries that are above their limits. No operator may be at work.
 func (t *Task) trimState() error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -64,9 +65,10 @@ type Task struct {
 	served      served
 	questions   questions
 	regulator   *regulator
-	measured    measuredState
-	size        stateSize // as last published
-	unsaved     int64     // its part of [meter.Conditions.Unsaved]
+	gauge       memory.Gauge
+	size        memory.Size // as last published
+	withoutDisk int64       // what its tables would take if no entry were evicted
+	unsaved     int64       // its part of [meter.Conditions.Unsaved]
 	estimator   estimator
 	isOpen      bool // all steps are open
 	hasFailed   bool // the attempt is over

@@ -99,7 +99,7 @@ func (t *Task) estimateWorkload() {
 	}
 	e.began = now
 	busy := time.Duration(update(&e.worked, t.workTime(now)))
-	estimate := e.tracker.EndRound(workload.Round{Length: length, Busy: busy, State: t.size.withoutDisk})
+	estimate := e.tracker.EndRound(workload.Round{Length: length, Busy: busy, State: t.withoutDisk})
 
 	e.published.Estimate = estimate
 	if estimate.Rounds%statsRounds == 1 {

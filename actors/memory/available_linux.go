@@ -1,4 +1,4 @@
-package command
+package memory
 
 import "github.com/prometheus/procfs"
 
