@@ -1,4 +1,4 @@
-package actors
+package inspect
 
 import (
 	"cmp"
@@ -37,13 +37,13 @@ const defaultPage, maxPage = 50, 500
 // State returns a reader of the job's present state. While the job starts, restarts or moves a key, a read waits until
 // its context or the run ends.
 func (x Inspector) State() StateReader {
-	return StateReader{x.Steps(), x.job.graph.Groups, x.readState}
+	return StateReader{x.Steps(), x.job.Graph.Groups, x.readState}
 }
 
 func (x Inspector) readState(ctx context.Context, q message.ReadState) (a message.KeyState, err error) {
 	var failure error
-	err = x.job.await(ctx, func() (isAnswered bool, obstacle string) {
-		a, failure = x.job.host.FindState(ctx, q)
+	err = x.await(ctx, func() (isAnswered bool, obstacle string) {
+		a, failure = x.job.Host.FindState(ctx, q)
 		if errors.Is(failure, message.ErrAbsent) || failure != nil && ctx.Err() != nil {
 			a, failure = message.KeyState{}, nil // the attempt will end, or the request has
 		}

@@ -1,4 +1,4 @@
-package actors
+package inspect
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ type Row struct {
 	JSON       []byte // nil if the key has no row
 }
 
-// Errors of [Job.ReadRow].
+// Errors of [Inspector.ReadRow].
 var (
 	// ErrNoTable says that the flow serves no table of a name.
 	ErrNoTable = errors.New("no table")
@@ -33,11 +33,11 @@ var (
 const rowPause = 20 * time.Millisecond
 
 // ReadRow returns the committed row of a key in a table that the flow serves. While the job starts, restarts or moves
-// the key, it waits until ctx or the run ends. Any goroutine may call it.
-func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err error) {
-	step := j.graph.Step(table)
+// the key, it waits until ctx or the run ends.
+func (x Inspector) ReadRow(ctx context.Context, table, key string) (row Row, err error) {
+	step := x.job.Graph.Step(table)
 	if step == nil || step.Served == nil {
-		return row, fmt.Errorf("%w %q: flow %q serves %s", ErrNoTable, table, j.graph.Flow, j.describeServed())
+		return row, fmt.Errorf("%w %q: flow %q serves %s", ErrNoTable, table, x.job.Graph.Flow, x.describeServed())
 	}
 	q := message.ReadRow{Step: table}
 	err = operator.Call(func() (err error) {
@@ -49,8 +49,8 @@ func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err erro
 	}
 
 	var answer message.Row
-	err = j.await(ctx, func() (bool, string) {
-		answer, _ = j.host.FindRow(ctx, q) // an error is that of a host that cannot be reached, so the attempt will end
+	err = x.await(ctx, func() (bool, string) {
+		answer, _ = x.job.Host.FindRow(ctx, q) // an error is that of a host that cannot be reached, so the attempt will end
 		return answer.IsAnswered, ""
 	})
 	row.Checkpoint = answer.Checkpoint
@@ -67,11 +67,11 @@ func (j *Job) ReadRow(ctx context.Context, table, key string) (row Row, err erro
 }
 
 // await repeats a request until the owner of its key answers. Ask may say what has kept the owner from answering.
-func (j *Job) await(ctx context.Context, ask func() (isAnswered bool, obstacle string)) error {
+func (x Inspector) await(ctx context.Context, ask func() (isAnswered bool, obstacle string)) error {
 	why := "the flow starts, restarts or moves the key"
 	for ; ctx.Err() == nil; env.Wait(ctx, rowPause) {
-		if j.hasEnded() {
-			return fmt.Errorf("%w: flow %q %w", ErrNoAnswer, j.graph.Flow, ErrNotRunning)
+		if ended := x.job.Ended(); ended != nil {
+			return fmt.Errorf("%w: %w", ErrNoAnswer, ended)
 		}
 		isAnswered, obstacle := ask()
 		if isAnswered {
@@ -82,18 +82,8 @@ func (j *Job) await(ctx context.Context, ask func() (isAnswered bool, obstacle s
 	return fmt.Errorf("%w: %s; ask again", ErrNoAnswer, why)
 }
 
-// hasEnded reports whether Run has returned.
-func (j *Job) hasEnded() bool {
-	select {
-	case <-j.ended:
-		return true
-	default:
-		return false
-	}
-}
-
-func (j *Job) describeServed() string {
-	if names := j.graph.ServedTables(); len(names) > 0 {
+func (x Inspector) describeServed() string {
+	if names := x.job.Graph.ServedTables(); len(names) > 0 {
 		return strings.Join(names, ", ")
 	}
 	return "none; add dataflow.Serve to it"
