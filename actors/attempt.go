@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
@@ -52,7 +53,14 @@ func newAttempt(j *Job, order message.Deploy, p *plan.Plan) *attempt {
 	a.current.Store(&order.Hosts)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.restarting, a.requestRestart = context.WithCancel(context.Background())
-	a.checkpoints = checkpoints{attempt: a, uploads: newUploader(a), copying: make(chan struct{}, 1)}
+	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1)}
+	a.checkpoints.uploads = j.bucket.NewUploader(bucket.Attempt{
+		Ctx: a.ctx, Generation: order.Generation, Began: a.began, Go: a.goroutines.Go,
+		NotifySources: a.checkpoints.notifySources,
+		End: func(err error) {
+			a.end(lead.Outcome{Err: err, Kind: message.KindOf(err, message.State), Retriable: true})
+		},
+	})
 	return a
 }
 
@@ -98,7 +106,7 @@ func (a *attempt) finish(stop context.Context, o lead.Outcome) lead.Outcome {
 	err := a.halt(o.Err == nil && !o.Reassigns || stop.Err() != nil)
 	if err == nil {
 		if o.Err != nil && !a.isHandedOver.Load() {
-			a.checkpoints.uploads.leaveProgress()
+			a.checkpoints.uploads.LeaveProgress()
 		}
 		return o
 	}
@@ -219,7 +227,7 @@ func (a *attempt) awaitFinalCheckpoint() lead.Outcome {
 	timeout, cancel := context.WithTimeout(a.job.canceled, a.job.cfg.StopTimeout)
 	defer cancel()
 	if a.job.canceled.Err() == nil {
-		a.checkpoints.uploads.stop()
+		a.checkpoints.uploads.Stop()
 		a.sendLeader(lead.Stop{})
 	}
 	select {

@@ -86,19 +86,19 @@ type buckets struct {
 	counts dataflow.MapState[int64, int64]
 }
 
-const bucket = 1000 // milliseconds
+const bucketMillis = 1000
 
 func newBuckets() *buckets { return &buckets{dataflow.NewMapState[int64, int64]("counts")} }
 
 func (b *buckets) Process(c *dataflow.Context[int, pane], e ev) error {
-	at := e.At / bucket * bucket
+	at := e.At / bucketMillis * bucketMillis
 	n, _, err := b.counts.Get(c, at)
-	c.SetTimer(time.UnixMilli(at + bucket))
+	c.SetTimer(time.UnixMilli(at + bucketMillis))
 	return errors.Join(err, b.counts.Put(c, at, n+1))
 }
 
 func (b *buckets) OnTimer(c *dataflow.Context[int, pane], at time.Time) error {
-	start := at.UnixMilli() - bucket
+	start := at.UnixMilli() - bucketMillis
 	n, ok, err := b.counts.Get(c, start)
 	if !ok {
 		return errors.Join(err, fmt.Errorf("a timer at %v without a count", at))

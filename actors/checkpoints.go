@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
@@ -17,7 +18,7 @@ import (
 type checkpoints struct {
 	*attempt
 	ownStores map[string]string // the hosts by the identities of their own state directories
-	uploads   *uploader         // nil without a bucket
+	uploads   *bucket.Uploader  // nil without a bucket
 
 	savepointsShared bool     // all hosts have the manifests of the savepoints
 	scattered        []uint64 // savepoints of which only replicas have a part
@@ -29,7 +30,7 @@ type checkpoints struct {
 // confirms the checkpoint. A bucket gets the segments before all that, and the manifest after it.
 func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint64, err error) {
 	err = c.save(m, isAwaited)
-	return c.uploads.uncopied(), err
+	return c.uploads.Uncopied(), err
 }
 
 func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
@@ -37,7 +38,7 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.shareSavepoints(); err != nil {
 		return err
 	}
-	if err := c.uploads.prepare(m, isAwaited); err != nil {
+	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
 		return err
 	}
 	if _, err := c.askHosts(c.ctx, c.otherHosts(), message.SaveManifest{Manifest: m}); err != nil {
@@ -50,15 +51,15 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.job.confirmDurable(c.ctx, m.ID, c.currentHosts()); err != nil {
 		return err
 	}
-	return c.uploads.publish(m)
+	return c.uploads.Publish(m)
 }
 
 // settle records that the last checkpoint of the attempt is committed, for a run that lacks the files in which sinks
 // note their commits: one from the bucket, or under another leader. Consumers may have taken the output by then.
 func (c *checkpoints) settle() {
-	ctx, cancel := context.WithTimeout(c.job.canceled, lastWords)
+	ctx, cancel := c.job.lastWords()
 	defer cancel()
-	if err := errors.Join(c.settleOnHosts(ctx), c.uploads.settle(ctx)); err != nil {
+	if err := errors.Join(c.settleOnHosts(ctx), c.uploads.Settle(ctx)); err != nil {
 		c.job.warnOfUnsettled(err)
 	}
 }
@@ -77,8 +78,11 @@ func (c *checkpoints) settleOnHosts(ctx context.Context) error {
 	return errors.Join(c.replaceManifest(ctx, m), store.Replace(c.order.Generation, m))
 }
 
-// lastWords is the time for the requests that follow the end of an attempt. A stop has some seconds beyond its timeout.
-const lastWords = 5 * time.Second
+// lastWords returns the context for the requests that follow the end of an attempt. A stop has some seconds beyond its
+// timeout.
+func (j *Job) lastWords() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(j.canceled, 5*time.Second)
+}
 
 func (j *Job) warnOfUnsettled(err error) {
 	j.cfg.Logger.Warn("could not record that the last checkpoint is committed, so a run on another machine commits "+
@@ -104,6 +108,16 @@ func (j *Job) latestDurable() uint64 {
 		return 0
 	}
 	return max(j.cfg.Epoch.Durable, j.durable.Load())
+}
+
+// loadDurable returns the manifest of the latest checkpoint that the cluster has confirmed, nil for none.
+func (j *Job) loadDurable() (m *snapshot.Manifest, err error) {
+	if id := j.latestDurable(); id > 0 {
+		if m, err = j.host.Store.Load(id); err != nil {
+			err = fmt.Errorf("resume from checkpoint %d: host %q: %w: %w", id, j.host.Name, errBehind, err)
+		}
+	}
+	return m, err
 }
 
 // shareSavepoints gives all hosts the manifests of the savepoints before the first checkpoint of the attempt. With
@@ -169,15 +183,15 @@ func (c *checkpoints) isUnreadable(id uint64, err error) bool {
 // savepoints.
 func (c *checkpoints) Collect(ctx context.Context) error {
 	store := c.job.host.Store
-	err := store.Collect(ctx, c.uploads.reading()...)
+	err := store.Collect(ctx, c.uploads.Reading()...)
 	_, others := c.askHosts(ctx, c.otherHosts(), message.Retain{Checkpoints: numbersOf(store)})
-	c.uploads.freeSpace(ctx)
+	c.uploads.FreeSpace(ctx)
 	return errors.Join(err, others, c.copySavepoints(ctx))
 }
 
 // NotifySources tells the sources on all hosts that a checkpoint is durable, unless the bucket lacks it.
 func (c *checkpoints) NotifySources(ctx context.Context, checkpoint uint64) error {
-	if c.uploads.isBehind() {
+	if c.uploads.IsBehind() {
 		return nil
 	}
 	return c.notifySources(ctx, checkpoint)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -130,6 +131,9 @@ type Config struct {
 	// expiry is the longest time between checkpoints that the sinks allow, 0 for any.
 	expiry time.Duration
 }
+
+// A Bucket is a place for checkpoints from which a job resumes when its state directories are gone.
+type Bucket = bucket.Config
 
 // MicroBatch makes a job work in batches, as Spark Streaming does. The job forms a batch in each Interval, of the
 // records that the sources have, but at most as many as the policy allows. It processes one batch after the other.

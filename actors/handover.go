@@ -97,7 +97,7 @@ func (h *hold) handOver(to Successor, restarted string) error {
 	if err := h.vacate(self, to.Name); err != nil { // there may be a new savepoint
 		return err
 	}
-	h.checkpoints.uploads.pause()
+	h.checkpoints.uploads.Pause()
 	state, err := h.resign()
 	if err != nil {
 		return err
@@ -157,6 +157,7 @@ func TakeOver(h *host.Host, g *plan.Graph, cfg Config) (j *Job, note []byte, err
 	}
 
 	j.host, j.started = h, true
+	j.bucket = newTier(j)
 	j.taken = &takenAttempt{offer, g}
 	j.durable.Store(offer.Leader.Durable)
 	j.stats.restore(offer.Counts, slices.Index(offer.Order.Hosts, h.Name))
@@ -195,7 +196,7 @@ func (a *attempt) continueLeader(t *takenAttempt) (err error) {
 		return err
 	}
 	a.job.tuning.load(latest, true)
-	a.checkpoints.uploads.continueFrom(latest)
+	a.checkpoints.uploads.ContinueFrom(latest)
 	cfg := a.leaderConfig(0, false)
 	cfg.Deploy.Restored = latest
 	if a.stopLeader, err = own.StartLeader(&a.order, lead.Continue(cfg, t.Leader).Receive); err != nil {

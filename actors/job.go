@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/changes"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
@@ -31,7 +32,7 @@ type Job struct {
 	temp   string     // the state directory, if Close must remove it
 	stats  *jobStats
 	tuning *tuning
-	bucket *bucketTier // nil if there is none
+	bucket *bucket.Tier // nil if there is none
 
 	draining context.Context // ends when Drain is called
 	drain    context.CancelFunc
@@ -86,6 +87,7 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 	if j.host, err = host.New(g, hostConfig); err != nil {
 		return nil, errors.Join(err, others.Close(), j.removeTemp())
 	}
+	j.bucket = newTier(j)
 	if err := others.Open(g, j.cfg); err != nil {
 		return nil, errors.Join(err, j.Close())
 	}
@@ -108,11 +110,23 @@ func (j *Job) compile(cfg Config) error {
 		return err
 	}
 	j.cfg = cfg
-	j.bucket = newBucketTier(j)
 	j.layout.Store(&layout{
 		hosts: append([]string{cfg.Name}, cfg.Others...), parallelism: cfg.Parallelism, plan: p, bound: bound,
 	})
 	return nil
+}
+
+// newTier returns the use that a job with a host makes of its bucket, nil if it has none.
+func newTier(j *Job) *bucket.Tier {
+	of := bucket.Job{
+		Graph: j.graph, Host: j.host, Dir: j.cfg.Dir, Retain: j.cfg.Retain, Resumes: j.cfg.Resumes,
+		Expiry: j.cfg.expiry, Log: j.cfg.Logger, Locate: j.locateState, LastWords: j.lastWords,
+		Downloading: j.cfg.Events.Downloading, Waiting: j.stats.setWaiting, Starting: j.stats.setStarting,
+	}
+	if j.cfg.Epoch != nil {
+		of.StateID, of.Confirmed = j.cfg.Epoch.StateID, j.loadDurable
+	}
+	return bucket.New(j.cfg.Bucket, of)
 }
 
 // NewHost returns a host for the tasks that a job on another node places on this one. The graph must be built from
@@ -218,7 +232,7 @@ func (j *Job) Stats() stats.Job {
 	}
 	s := j.stats.Snapshot(j.host.Clock.Wall(), time.Duration(j.host.Clock.Mono()))
 	s.Tuning = j.tuning.Status()
-	j.bucket.addStats(&s)
+	j.bucket.AddStats(&s)
 	return s
 }
 

@@ -153,11 +153,11 @@ type firstOfBucket struct {
 }
 
 func newFirstOfBucket() *firstOfBucket {
-	return &firstOfBucket{dataflow.NewMapState[int64, bool]("seen", dataflow.TTL(3*bucket*time.Millisecond))}
+	return &firstOfBucket{dataflow.NewMapState[int64, bool]("seen", dataflow.TTL(3*bucketMillis*time.Millisecond))}
 }
 
 func (f *firstOfBucket) Process(c *dataflow.Context[int, flatRow], e ev) error {
-	start := e.At / bucket * bucket
+	start := e.At / bucketMillis * bucketMillis
 	_, seen, err := f.seen.Get(c, start)
 	if !seen {
 		c.Emit(flatRow{Key: int64(e.Key), Start: start})

@@ -33,7 +33,9 @@ func (j *Job) recoverSinks(stop context.Context, r *restore.Restored, recovery r
 // endAtRecovery ends an attempt that runs no task, because the flow is finished or its sinks have failed to recover.
 func (j *Job) endAtRecovery(err error) {
 	j.stats.addCounters(j.host.ConnectorReport().Counters)
-	j.bucket.settleRecovery(err)
+	if err := j.bucket.SettleRecovery(err); err != nil {
+		j.warnOfUnsettled(err)
+	}
 }
 
 // showWaits shows what a connector waits for until ctx ends. No task runs yet that would report it.

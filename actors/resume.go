@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -58,6 +59,30 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 		err = errors.Join(err, store.Close())
 	}
 	return r, err
+}
+
+// resumeFromBucket returns the checkpoint that a run would download, or nil if it would resume from its state
+// directory. The store is nil if that does not exist.
+func resumeFromBucket(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, error) {
+	if cfg.Bucket == nil {
+		return nil, nil
+	}
+	job := bucket.Job{Graph: g, Dir: cfg.Dir, Log: cfg.Logger}
+	m, downloads, err := bucket.Preview(cfg.Bucket, job, store, cfg.From)
+	if err != nil || !downloads {
+		return nil, err
+	}
+	restored, err := restore.New(m, nil, g, cfg.DropState)
+	if err != nil {
+		return nil, err
+	}
+	return &Resumption{Manifest: restored.Manifest, Left: restored.Left, Bucket: cfg.Bucket.URL}, nil
+}
+
+// SurveyBucket returns the identity of the state in a job's bucket, "" if it is empty, and the lowest number that an
+// epoch needs to take the bucket over.
+func SurveyBucket(ctx context.Context, flow string, cfg Config) (stateID string, epoch uint64, err error) {
+	return bucket.Identify(ctx, cfg.Bucket, flow, cfg.withDefaults().Logger)
 }
 
 func resumeFrom(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, error) {
@@ -126,7 +151,7 @@ func (j *Job) prepareAttempt(
 	if err := j.confirmRestored(ctx, m); err != nil {
 		return order, false, err
 	}
-	if err := j.bucket.publishLatest(stop, m, skipped); err != nil {
+	if err := j.bucket.PublishLatest(stop, m, skipped); err != nil {
 		return order, false, err
 	}
 	if err := j.host.Connect(ctx, &order); err != nil {
@@ -153,7 +178,11 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skip
 	if epoch != nil {
 		g = snapshot.Generation(epoch.Number)<<32 + snapshot.Generation(order.Attempt)
 	}
-	if g, err = j.bucket.survey(stop, g); err != nil {
+	from := j.cfg.From
+	if j.started {
+		from = 0
+	}
+	if g, err = j.bucket.Survey(stop, g, from); err != nil {
 		return false, err
 	}
 	j.cfg.fault(env.BeforeBegin)
@@ -165,7 +194,7 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skip
 	if err := j.deleteUnconfirmed(); err != nil {
 		return false, err
 	}
-	skipped, err = j.bucket.claim(stop, order.Generation)
+	skipped, err = j.bucket.Claim(stop, order.Generation)
 	order.State = store.ID() // it may be the bucket's now
 	if epoch != nil {
 		order.State = epoch.StateID
@@ -184,7 +213,7 @@ func (j *Job) reportRestored(r *restore.Restored) {
 		return
 	}
 	j.started = true
-	warnOfBucket(&j.cfg, m)
+	bucket.WarnIfLeft(j.cfg.Bucket, m, j.cfg.Logger)
 	for _, refusal := range r.Left {
 		j.cfg.Logger.Warn("discarded saved state", "what", refusal)
 	}

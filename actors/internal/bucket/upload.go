@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
-	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
@@ -36,13 +35,13 @@ import (
 // through.
 //
 // When the last checkpoint of an attempt is committed, the bucket gets it once more, without its transactions; see
-// [checkpoints.settle].
+// [Uploader.Settle].
 
-// An uploader copies the checkpoints of an attempt to the bucket. The methods that [checkpoints] calls do nothing for
-// nil. Saves do not overlap, and none overlaps [uploader.pause].
-type uploader struct {
-	*bucketTier
-	attempt *attempt
+// An Uploader copies the checkpoints of an attempt to the bucket. Its exported methods do nothing for nil. Saves do
+// not overlap, and none overlaps [Uploader.Pause].
+type Uploader struct {
+	tier    *Tier
+	attempt Attempt
 	writer  atomic.Pointer[remote.Writer] // nil until the first save of an attempt that was taken over
 
 	latest    *snapshot.Manifest // the last durable checkpoint, nil for none
@@ -62,56 +61,67 @@ type backgroundUpload struct {
 	done   chan struct{}
 }
 
-func newUploader(a *attempt) *uploader {
-	t := a.job.bucket
+// An Attempt is what an [Uploader] needs of an attempt.
+type Attempt struct {
+	Ctx        context.Context // ends when the outcome is known
+	Generation snapshot.Generation
+	Began      time.Time
+	Go         func(func()) // runs a function in a goroutine that the attempt waits for
+	End        func(error)  // ends the attempt with a failure after which another may follow
+	// NotifySources tells the sources on all hosts that a checkpoint is durable.
+	NotifySources func(ctx context.Context, checkpoint uint64) error
+}
+
+// NewUploader returns the uploader of an attempt.
+func (t *Tier) NewUploader(a Attempt) *Uploader {
 	if t == nil {
 		return nil
 	}
-	u := &uploader{bucketTier: t, attempt: a, latest: t.head.Recovered(), latestAt: a.began}
+	u := &Uploader{tier: t, attempt: a, latest: t.head.Recovered(), latestAt: a.Began}
 	u.writer.Store(t.writer)
 	u.setCovered(time.Time{})
 	return u
 }
 
-// continueFrom says that the attempt was taken over at a checkpoint.
-func (u *uploader) continueFrom(m *snapshot.Manifest) {
+// ContinueFrom says that the attempt was taken over at a checkpoint.
+func (u *Uploader) ContinueFrom(m *snapshot.Manifest) {
 	if u != nil {
 		u.latest, u.latestAt = m, m.Created
 	}
 }
 
-// stop makes all further checkpoints go through, so that the next run repeats nothing.
-func (u *uploader) stop() {
+// Stop makes all further checkpoints go through, so that the next run repeats nothing.
+func (u *Uploader) Stop() {
 	if u != nil {
 		u.isStopping.Store(true)
 	}
 }
 
-// prepare is the first stage of a save.
-func (u *uploader) prepare(m *snapshot.Manifest, isAwaited bool) error {
+// Prepare is the first stage of a save. Hosts has the hosts by the identities of their state directories.
+func (u *Uploader) Prepare(m *snapshot.Manifest, isAwaited bool, hosts map[string]string) error {
 	if u == nil {
 		return nil
 	}
 	a := u.attempt
-	m.Bucket = u.URL()
-	u.reader.setHosts(a.checkpoints.ownStores)
+	m.Bucket = u.tier.cfg.URL
+	u.tier.reader.setHosts(hosts)
 
 	// The transactions of this checkpoint are at most expiry old, which is half of their time.
-	ctx, cancel := context.WithCancel(a.ctx)
-	if expiry := a.job.cfg.expiry; expiry > 0 {
+	ctx, cancel := context.WithCancel(a.Ctx)
+	if expiry := u.tier.job.Expiry; expiry > 0 {
 		cancel()
-		ctx, cancel = context.WithTimeoutCause(a.ctx, expiry/2, operator.Unavailable(errExpiring))
+		ctx, cancel = context.WithTimeoutCause(a.Ctx, expiry/2, operator.Unavailable(errExpiring))
 	}
 	defer cancel()
 
-	done := u.wait()
+	done := u.tier.wait()
 	err := u.decide(ctx, m, isAwaited)
 	if err == nil && u.isThrough {
 		err = u.writer.Load().Prepare(ctx, m)
 	}
 	u.waitedNow = done()
 	if errors.Is(err, errExpiring) || isOwnershipLost(err) {
-		u.end(err)
+		u.attempt.End(err)
 	}
 	return err
 }
@@ -123,18 +133,13 @@ func isOwnershipLost(err error) bool {
 	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished)
 }
 
-// end ends the attempt.
-func (u *uploader) end(err error) {
-	u.attempt.end(lead.Outcome{Err: err, Kind: message.KindOf(err, message.State), Retriable: true})
-}
-
 // decide sets isThrough. It waits for the background upload if it must.
-func (u *uploader) decide(ctx context.Context, m *snapshot.Manifest, isAwaited bool) error {
+func (u *Uploader) decide(ctx context.Context, m *snapshot.Manifest, isAwaited bool) error {
 	w, err := u.ensureWriter(ctx)
 	if err != nil {
 		return err
 	}
-	lag, isLast := u.job.cfg.Bucket.Lag, m.Final || u.isStopping.Load()
+	lag, isLast := u.tier.cfg.Lag, m.Final || u.isStopping.Load()
 	mustBeExact := lag == 0 || m.Kind == snapshot.Savepoint || isLast || isAwaited
 	if mustBeExact {
 		err = u.awaitBackground(ctx)
@@ -166,11 +171,11 @@ func (u *uploader) decide(ctx context.Context, m *snapshot.Manifest, isAwaited b
 }
 
 // ensureWriter returns the writer of the attempt.
-func (u *uploader) ensureWriter(ctx context.Context) (w *remote.Writer, err error) {
+func (u *Uploader) ensureWriter(ctx context.Context) (w *remote.Writer, err error) {
 	if w = u.writer.Load(); w != nil {
 		return w, nil
 	}
-	if w, err = u.Continue(ctx, u.writerConfig(u.attempt.order.Generation)); err != nil {
+	if w, err = u.tier.remote.Continue(ctx, u.tier.writerConfig(u.attempt.Generation)); err != nil {
 		return nil, err
 	}
 	if w.IsBehind() { // by how much, only the leader before knew
@@ -184,7 +189,7 @@ func (u *uploader) ensureWriter(ctx context.Context) (w *remote.Writer, err erro
 
 // uploadLatest lets the bucket catch up with the last durable checkpoint, unless an upload is under way. It waits only
 // if the head is not marked as behind yet.
-func (u *uploader) uploadLatest(ctx context.Context, w *remote.Writer) error {
+func (u *Uploader) uploadLatest(ctx context.Context, w *remote.Writer) error {
 	if !u.isIdle() {
 		return nil
 	}
@@ -200,34 +205,34 @@ func (u *uploader) uploadLatest(ctx context.Context, w *remote.Writer) error {
 	}
 
 	a := u.attempt
-	ctx, cancel := context.WithCancel(a.ctx)
+	ctx, cancel := context.WithCancel(a.Ctx)
 	b := &backgroundUpload{cancel, make(chan struct{})}
 	u.background = b
 	u.spared.Store(m.ID)
-	u.mu.Lock()
-	if u.covered.IsZero() { // only savepoints differ
-		u.covered = at
+	u.tier.mu.Lock()
+	if u.tier.covered.IsZero() { // only savepoints differ
+		u.tier.covered = at
 	}
-	u.mu.Unlock()
-	a.goroutines.Go(func() {
+	u.tier.mu.Unlock()
+	a.Go(func() {
 		defer close(b.done)
 		defer cancel()
 		defer u.spared.Store(0)
 		switch err := w.PublishBehind(ctx, m); {
 		case err == nil:
 			u.setCovered(at)
-			_ = a.checkpoints.notifySources(ctx, m.ID) // the next checkpoint covers it
+			_ = a.NotifySources(ctx, m.ID) // the next checkpoint covers it
 		case isOwnershipLost(err):
-			u.end(err)
+			u.attempt.End(err)
 		case ctx.Err() == nil:
-			a.job.cfg.Logger.Warn("a checkpoint has not reached the bucket; the next one covers it", "err", err)
+			u.tier.job.Log.Warn("a checkpoint has not reached the bucket; the next one covers it", "err", err)
 		}
 	})
 	return nil
 }
 
 // isIdle reports whether no background upload uses the writer.
-func (u *uploader) isIdle() bool {
+func (u *Uploader) isIdle() bool {
 	if b := u.background; b != nil {
 		select {
 		case <-b.done:
@@ -238,7 +243,7 @@ func (u *uploader) isIdle() bool {
 	return u.background == nil
 }
 
-func (u *uploader) awaitBackground(ctx context.Context) error {
+func (u *Uploader) awaitBackground(ctx context.Context) error {
 	if u.isIdle() {
 		return nil
 	}
@@ -246,96 +251,96 @@ func (u *uploader) awaitBackground(ctx context.Context) error {
 	case <-u.background.done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for %s: %w", u.URL(), context.Cause(ctx))
+		return fmt.Errorf("wait for %s: %w", u.tier.cfg.URL, context.Cause(ctx))
 	}
 }
 
-// pause ends the background upload, so that another host may continue as the writer.
-func (u *uploader) pause() {
+// Pause ends the background upload, so that another host may continue as the writer.
+func (u *Uploader) Pause() {
 	if u != nil && !u.isIdle() {
 		u.background.cancel()
 		<-u.background.done
 	}
 }
 
-// publish is the third stage of a save.
-func (u *uploader) publish(m *snapshot.Manifest) error {
+// Publish is the third stage of a save.
+func (u *Uploader) Publish(m *snapshot.Manifest) error {
 	if u == nil {
 		return nil
 	}
 	if u.isThrough {
-		done := u.wait()
-		err := u.writer.Load().Publish(u.attempt.ctx, m)
+		done := u.tier.wait()
+		err := u.writer.Load().Publish(u.attempt.Ctx, m)
 		u.waitedNow += done()
 		if err != nil {
-			u.end(err)
+			u.attempt.End(err)
 			return err
 		}
 		u.setCovered(time.Time{})
 	}
 
 	u.latest, u.latestAt = m, m.Created
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.waited = u.waitedNow
-	u.isLacking.Store(!u.covered.IsZero())
+	u.tier.mu.Lock()
+	defer u.tier.mu.Unlock()
+	u.tier.waited = u.waitedNow
+	u.isLacking.Store(!u.tier.covered.IsZero())
 	return nil
 }
 
-// settle tells the bucket that the last checkpoint of the attempt is committed.
-func (u *uploader) settle(ctx context.Context) error {
+// Settle tells the bucket that the last checkpoint of the attempt is committed.
+func (u *Uploader) Settle(ctx context.Context) error {
 	if u == nil {
 		return nil
 	}
-	return u.markCommitted(ctx, u.writer.Load(), u.latest)
+	return u.tier.markCommitted(ctx, u.writer.Load(), u.latest)
 }
 
-// leaveProgress tells the bucket how far sinks had come with a commit. The attempt has failed, and is halted.
-func (u *uploader) leaveProgress() {
+// LeaveProgress tells the bucket how far sinks had come with a commit. The attempt has failed, and is halted.
+func (u *Uploader) LeaveProgress() {
 	if u != nil && u.writer.Load() != nil {
-		u.saveProgress(u.writer.Load(), u.latest)
+		u.tier.saveProgress(u.writer.Load(), u.latest)
 	}
 }
 
-func (u *uploader) setCovered(at time.Time) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.covered = at
+func (u *Uploader) setCovered(at time.Time) {
+	u.tier.mu.Lock()
+	defer u.tier.mu.Unlock()
+	u.tier.covered = at
 }
 
 // behind returns the time whose output a run from the bucket would repeat once a checkpoint is committed.
-func (u *uploader) behind(m *snapshot.Manifest) time.Duration {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return m.Created.Sub(u.covered)
+func (u *Uploader) behind(m *snapshot.Manifest) time.Duration {
+	u.tier.mu.Lock()
+	defer u.tier.mu.Unlock()
+	return m.Created.Sub(u.tier.covered)
 }
 
-// isBehind reports whether the bucket lacks the last durable checkpoint.
-func (u *uploader) isBehind() bool { return u != nil && u.isLacking.Load() }
+// IsBehind reports whether the bucket lacks the last durable checkpoint.
+func (u *Uploader) IsBehind() bool { return u != nil && u.isLacking.Load() }
 
-// uncopied returns the first checkpoint that the bucket lacks, or 0 unless it is behind.
-func (u *uploader) uncopied() uint64 {
-	if !u.isBehind() {
+// Uncopied returns the first checkpoint that the bucket lacks, or 0 unless it is behind.
+func (u *Uploader) Uncopied() uint64 {
+	if !u.IsBehind() {
 		return 0
 	}
-	return u.Status().Checkpoint + 1
+	return u.tier.remote.Status().Checkpoint + 1
 }
 
-// reading returns the checkpoints that must stay on the hosts for the bucket.
-func (u *uploader) reading() []uint64 {
+// Reading returns the checkpoints that must stay on the hosts for the bucket.
+func (u *Uploader) Reading() []uint64 {
 	if u == nil {
 		return nil
 	}
 	return []uint64{u.spared.Load()}
 }
 
-// freeSpace deletes old checkpoints in the bucket.
-func (u *uploader) freeSpace(ctx context.Context) {
+// FreeSpace deletes old checkpoints in the bucket.
+func (u *Uploader) FreeSpace(ctx context.Context) {
 	if u == nil {
 		return
 	}
 	if w := u.writer.Load(); w != nil {
-		u.collect(ctx, w)
+		u.tier.collect(ctx, w)
 	}
 }
 
@@ -354,7 +359,7 @@ func (r *segmentReader) setHosts(hosts map[string]string) {
 }
 
 func (r *segmentReader) read(ctx context.Context, m *snapshot.Manifest, ref snapshot.Ref) ([]byte, error) {
-	own := r.job.host
+	own := r.job.Host
 	if ref.Store == own.Store.ID() {
 		return own.Store.Read(ref, nil)
 	}
@@ -362,7 +367,7 @@ func (r *segmentReader) read(ctx context.Context, m *snapshot.Manifest, ref snap
 	name, ok := r.hosts[ref.Store]
 	r.mu.Unlock()
 	if !ok { // before the attempt runs, or if only a replica has the segment
-		hosts, err := r.job.locateState(ctx, m)
+		hosts, err := r.job.Locate(ctx, m)
 		if operator.IsPermanent(err) { // a part of a savepoint may be lost for good
 			err = snapshot.Damage{Checkpoint: m.ID, Path: "store " + ref.Store, Err: err}
 		}
