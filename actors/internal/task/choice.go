@@ -77,8 +77,8 @@ func (s *source) survey() survey {
 // limit allows to read it, so its batch is emitted or the split gets a reader. If the leader has the lowest
 // split, the source asks for it before it pauses.
 func (s *source) choose() action {
-	s.isPaused = false
-	if s.hasEnded || s.isHalted {
+	s.pause = unpaused
+	if s.life != reading {
 		return action{}
 	}
 	if s.awaitsUnits() {
@@ -103,11 +103,11 @@ func (s *source) choose() action {
 	if n := s.splitsToRequest(v, isBlocked); n > 0 {
 		return action{kind: requestSplits, count: n}
 	}
-	if !isReady || s.spec.EventTime && (s.requested || s.closing > 0) {
+	if !isReady || s.spec.EventTime && (s.supply.stage == requested || s.closing > 0) {
 		return action{} // the lowest split or its batch is on its way
 	}
-	s.isPaused = isBlocked
 	if isBlocked {
+		s.pause = atLimit
 		return action{}
 	}
 	return action{kind: emitBatch, split: v.next}
@@ -142,15 +142,15 @@ func (s *source) readLimit() operator.Timestamp {
 	case !s.isAligned():
 		return operator.MaxTimestamp
 	case !s.spec.Source.Grows():
-		return s.limit
+		return s.drift.limit
 	}
-	return min(s.limit, s.position().Add(s.spec.Drift))
+	return min(s.drift.limit, s.position().Add(s.spec.Drift))
 }
 
 // position returns the event time at which the source reads, so that others do not read far ahead of it. It
 // is MaxTimestamp while the source has nothing to read.
 func (s *source) position() operator.Timestamp {
-	if s.hasEnded {
+	if s.life.hasEnded() {
 		return operator.MaxTimestamp
 	}
 	if s.spec.Source.Grows() {
@@ -160,7 +160,7 @@ func (s *source) position() operator.Timestamp {
 	lowest := s.survey().lowest
 	switch {
 	case lowest == nil:
-		return s.unassigned
+		return s.supply.unassigned
 	case lowest.isStalled:
 		return operator.MaxTimestamp // all other splits wait for this one
 	}
@@ -172,7 +172,7 @@ func (s *source) position() operator.Timestamp {
 // would pause without it. Without event time the source requests splits while its readers are slower than the
 // task.
 func (s *source) splitsToRequest(v survey, isBlocked bool) int {
-	if s.requested || s.unassigned == operator.MaxTimestamp || !s.isListed {
+	if s.supply.stage != listed || s.supply.unassigned == operator.MaxTimestamp {
 		return 0
 	}
 	if len(s.splits) == 0 {
@@ -190,9 +190,9 @@ func (s *source) splitsToRequest(v survey, isBlocked bool) int {
 	// far behind that it may take the place of another one. An unknown start of the unassigned splits is MinTimestamp.
 	hasFreeReader := v.readers < MaxReaders
 	switch {
-	case hasFreeReader && (s.unassigned == operator.MinTimestamp || lowest > s.unassigned),
-		s.canReopen() && isBlocked && lowest > s.unassigned,
-		s.canReopen() && lowest > s.unassigned.Add(s.spec.Drift):
+	case hasFreeReader && (s.supply.unassigned == operator.MinTimestamp || lowest > s.supply.unassigned),
+		s.canReopen() && isBlocked && lowest > s.supply.unassigned,
+		s.canReopen() && lowest > s.supply.unassigned.Add(s.spec.Drift):
 		return 1
 	}
 	return 0
@@ -229,15 +229,15 @@ func (s *source) reportProgress(isTick bool) {
 // newReport returns a report if the position has changed enough to matter to others, or if the source has
 // paused. A tick also reports small changes.
 func (s *source) newReport(isTick bool) (m message.EventTimeReached, ok bool) {
-	if !s.isAligned() || !s.isListed {
+	if !s.isAligned() || s.supply.stage == unlisted {
 		return m, false
 	}
-	at := s.position()
-	hasMoved := at < s.reported || at > s.reported.Add(s.spec.Drift/4) ||
-		at != s.reported && (isTick || at == operator.MaxTimestamp)
-	if !hasMoved && (!s.isPaused || s.reportedPaused) {
+	d, at, isPaused := &s.drift, s.position(), s.pause == atLimit
+	hasMoved := at < d.reported || at > d.reported.Add(s.spec.Drift/4) ||
+		at != d.reported && (isTick || at == operator.MaxTimestamp)
+	if !hasMoved && (!isPaused || d.isPauseReported) {
 		return m, false
 	}
-	s.reported, s.reportedPaused = at, s.reportedPaused || s.isPaused
-	return message.EventTimeReached{Task: s.taskID, SplitsReceived: s.splitsReceived, At: at, AtLimit: s.isPaused}, true
+	d.reported, d.isPauseReported = at, d.isPauseReported || isPaused
+	return message.EventTimeReached{Task: s.taskID, SplitsReceived: s.supply.received, At: at, AtLimit: isPaused}, true
 }

@@ -63,8 +63,9 @@ func (s *simulation) addSource(step *plan.Step, tasks int) {
 	for range tasks {
 		id := message.TaskID{Number: len(s.tasks)}
 		s.tasks = append(s.tasks, &simulatedTask{source: &source{
-			taskID: id, spec: step.Source, unassigned: operator.MinTimestamp,
-			limit: operator.MinTimestamp, reported: operator.MinTimestamp, lastTime: operator.MinTimestamp,
+			taskID: id, spec: step.Source, supply: supply{unassigned: operator.MinTimestamp},
+			drift: drift{limit: operator.MinTimestamp, reported: operator.MinTimestamp},
+			time:  sourceTime{lastTime: operator.MinTimestamp},
 		}})
 		ids = append(ids, id)
 	}
@@ -135,7 +136,7 @@ func (t *simulatedTask) deliver() {
 	case message.Assign:
 		t.source.addSplits(m)
 	case message.Limit:
-		t.source.limit, t.source.reportedPaused = m.At, false
+		t.source.drift.limit, t.source.drift.isPauseReported = m.At, false
 	}
 	t.mailbox = t.mailbox[1:]
 }
@@ -173,14 +174,16 @@ func (s *simulation) proceed(t *simulatedTask) error {
 			a.split.reader, a.split.ready, a.split.isStalled = nil, nil, false
 			t.source.closing++
 		case requestSplits:
-			t.source.requested = true
+			t.source.supply.stage = requested
 			s.toLeader = append(s.toLeader, message.SplitsRequested{Task: t.source.taskID, Splits: a.count})
 		case emitBatch:
 			if err := s.emit(t, a.split); err != nil {
 				return err
 			}
 		default:
-			t.source.hasEnded = len(t.source.splits) == 0 && t.source.unassigned == operator.MaxTimestamp
+			if len(t.source.splits) == 0 && t.source.supply.unassigned == operator.MaxTimestamp {
+				t.source.life = ended
+			}
 			if m, ok := t.source.newReport(false); ok {
 				s.toLeader = append(s.toLeader, m)
 			}
@@ -217,7 +220,7 @@ func (s *simulation) emit(t *simulatedTask, split *openSplit) error {
 
 func (s *simulation) hasEnded() bool {
 	for _, t := range s.tasks {
-		if !t.source.hasEnded {
+		if t.source.life != ended {
 			return false
 		}
 	}

@@ -22,7 +22,7 @@ func newFollowing(task message.TaskID) following {
 // follow takes the watermarks of the other sources.
 func (s *source) follow(m message.Follow) error {
 	s.following.Follow = m
-	if s.hasEnded {
+	if s.life.hasEnded() {
 		return nil
 	}
 	return s.advance()
@@ -31,11 +31,11 @@ func (s *source) follow(m message.Follow) error {
 // shareTime ends each message to a source. It reports the watermark, and lets the edges of an idle source follow
 // other sources. While a step of the chain holds records back, they wait.
 func (s *source) shareTime() error {
-	if !s.spec.EventTime || s.hasEnded {
+	if !s.spec.EventTime || s.life.hasEnded() {
 		return nil
 	}
-	s.reportWatermark(s.isIdle)
-	if !s.isIdle || s.isHeld || s.isHalted || s.chain.holdsRecords() {
+	s.reportWatermark(s.time.isIdle)
+	if !s.time.isIdle || s.supply.isHeld || s.life.isHalted() || s.chain.holdsRecords() {
 		return nil
 	}
 	for i, at := range s.following.Edges {
@@ -49,12 +49,14 @@ func (s *source) shareTime() error {
 // reportWatermark tells the leader of a change that it may need.
 func (s *source) reportWatermark(isIdle bool) {
 	f := &s.following
-	m := message.WatermarkReached{Task: s.taskID, SplitsReceived: s.splitsReceived, At: s.watermark, Idle: isIdle}
+	m := message.WatermarkReached{
+		Task: s.taskID, SplitsReceived: s.supply.received, At: s.time.watermark, Idle: isIdle,
+	}
 	if m == f.reported || !f.isAsked && !m.Idle && !f.reported.Idle {
 		return
 	}
 	if m.Idle != f.reported.Idle {
-		s.meter.Silent.Store(m.Idle && !s.hasEnded)
+		s.meter.Silent.Store(m.Idle && !s.life.hasEnded())
 	}
 	f.reported, f.isAsked = m, false
 	s.env.SendToLeader(m)
@@ -67,7 +69,7 @@ func (t *Task) ownTime() operator.Timestamp {
 	switch {
 	case !t.mayFollow:
 	case t.source != nil:
-		own = t.source.watermark
+		own = t.source.time.watermark
 	default:
 		for _, in := range t.inputs {
 			if !in.joins && !in.time.isReference && !in.time.hasEnded() {

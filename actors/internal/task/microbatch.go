@@ -50,7 +50,7 @@ func (s *source) mayEmit() bool {
 		}
 	} else if s.env.Conditions.Injected.Load() > s.captured {
 		return false // the message with a barrier waits in the mailbox and must not wait for more records
-	} else if s.isYielding || s.env.Conditions.Stops.Load() {
+	} else if s.slice.isYielding || s.env.Conditions.Stops.Load() {
 		return false
 	}
 	return s.rate.MayRead(s.env.Clock.Now())
@@ -66,7 +66,7 @@ func (s *source) startBatch(m message.Release) error {
 	b := &s.microBatch
 	b.isOpen, b.number, b.read = true, m.Batch, 0
 	b.left = min(b.left, 0) + m.Records
-	b.endsWithBarrier = m.Checkpoint && !s.isHalted
+	b.endsWithBarrier = m.Checkpoint && !s.life.isHalted()
 	b.deadline = s.env.Clock.Now().Add(s.env.Linger)
 	return s.proceed()
 }
@@ -78,7 +78,7 @@ func (s *source) endBatch() error {
 	if !b.isOpen {
 		return nil
 	}
-	isFull := b.left <= 0 || s.hasEnded || s.isHalted
+	isFull := b.left <= 0 || s.life != reading
 	if !isFull && (s.env.Clock.Now() < b.deadline || s.expectsRecords(s.env.Clock.Mono())) {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (s *source) endBatch() error {
 // expectsRecords reports whether a reader may deliver records soon. A reader that has had no CPU has
 // not shown that its input is empty. Only a long read or an empty batch shows that.
 func (s *source) expectsRecords(now int64) bool {
-	if s.requested || s.closing > 0 {
+	if s.supply.stage == requested || s.closing > 0 {
 		return true
 	}
 	for _, split := range s.splits {

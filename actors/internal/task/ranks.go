@@ -79,8 +79,8 @@ func (s *source) chooseRanked() action {
 		return action{}
 	}
 	split := s.splits[i]
-	s.isPaused = split.time.watermark() > s.readLimit()
-	if s.isPaused {
+	if split.time.watermark() > s.readLimit() {
+		s.pause = atLimit
 		return action{}
 	}
 	return action{kind: emitBatch, split: split}

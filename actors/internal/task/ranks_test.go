@@ -23,8 +23,9 @@ func TestRanksMatchSearch(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		s := &source{
-			spec:       &plan.SourceSpec{Source: growing{}, EventTime: seed%3 > 0, Drift: time.Hour},
-			unassigned: operator.MaxTimestamp, limit: operator.MaxTimestamp, mayGrow: true,
+			spec:   &plan.SourceSpec{Source: growing{}, EventTime: seed%3 > 0, Drift: time.Hour},
+			supply: supply{unassigned: operator.MaxTimestamp, mayGrow: true},
+			drift:  drift{limit: operator.MaxTimestamp},
 		}
 		var ready []*openSplit // in the order of arrival
 		remove := func(split *openSplit) {

@@ -106,7 +106,7 @@ func reopenCost(in operator.Reader) int64 {
 func (s *source) startReader(split *openSplit) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &reader{requests: make(chan *fetched, 1), cancel: cancel, isSampled: len(s.splits) <= MaxReaders}
-	r.isLoading, r.unneeded = s.isPreloading && s.spec.Preload, make(chan struct{})
+	r.isLoading, r.unneeded = s.supply.isPreloading && s.spec.Preload, make(chan struct{})
 	split.reader, split.lastActive = r, s.env.Conditions.Up.Load()
 	r.requests <- &fetched{split: split, reader: r, maxRecords: s.batchSize()}
 	from := split.Split

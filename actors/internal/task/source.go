@@ -43,41 +43,101 @@ type source struct {
 	cut           cut
 	acknowledgers []*acknowledger // that have emitted a batch, and have not been told their last offset
 
-	isListed       bool               // the leader has sent its first Assign, which may have no splits
-	splitsReceived int                // splits that the task has received so far
-	requested      bool               // the source has asked for splits, and the leader has not answered
-	unassigned     operator.Timestamp // lowest watermark of the splits that no task has; MaxTimestamp if there are none
-	mayGrow        bool               // the source may find more splits
-	hasEnded       bool               // the end of the input has been announced
-	isHalted       bool               // the barrier of the final checkpoint has passed: emit nothing more
-	isHeld         bool               // splits move between tasks: announce no event time, and do not end
-	isPreloading   bool               // see [message.Assign]
+	life   life
+	pause  pause
+	supply supply
 
+	time      sourceTime
+	following following
+	drift     drift
+
+	rate           meter.RateMeter
+	microBatch     microBatch
+	slice          timeSlice
+	emittedBatches int64  // in the current control period
+	captured       uint64 // latest checkpoint whose barrier the source has sent
+}
+
+// life says what a source still emits. It only advances:
+//
+//	reading → ended → done    the input ends or is drained, and the final checkpoint follows
+//	reading → halted          the final checkpoint comes first, or the task leaves the attempt
+type life int
+
+const (
+	reading life = iota // records, watermarks and barriers
+	ended               // only barriers: the end of the input has been announced
+	halted              // nothing, not even the end of the input, because another run or task reads on
+	done                // nothing: it has ended and halted
+)
+
+func (l life) hasEnded() bool { return l == ended || l == done }
+func (l life) isHalted() bool { return l == halted || l == done }
+
+// halt returns the life behind the source's last barrier.
+func (l life) halt() life {
+	if l.hasEnded() {
+		return done
+	}
+	return halted
+}
+
+// pause says why a batch that is ready waits. Each call of proceed starts unpaused, and may end in one of the others.
+type pause int
+
+const (
+	unpaused  pause = iota // none waits, or for a reason that is neither measured nor reported
+	atLimit                // its event time is beyond the limit of the drift
+	throttled              // for the rate, the next micro-batch or a full sink
+)
+
+// supply is what a source knows of the splits that the leader may give it.
+type supply struct {
+	stage        supplyStage
+	received     int                // splits that the task has received so far
+	unassigned   operator.Timestamp // lowest watermark of the splits that no task has; MaxTimestamp if there are none
+	listed       operator.Timestamp // see [message.Assign]
+	mayGrow      bool               // the source may find more splits
+	isHeld       bool               // splits move between tasks: announce no event time, and do not end
+	isPreloading bool               // see [message.Assign]
+}
+
+// isOver reports whether no more splits will come.
+func (s *supply) isOver() bool {
+	return s.unassigned == operator.MaxTimestamp && !s.mayGrow && !s.isHeld
+}
+
+// supplyStage says whose turn it is, the leader's or the source's:
+//
+//	unlisted → listed     the first Assign, which may have no splits
+//	listed → requested    the source asks for splits
+//	requested → listed    an Assign with splits, or one that says that the leader has none
+type supplyStage int
+
+const (
+	unlisted  supplyStage = iota // the source neither asks nor reports its position
+	listed                       // it may ask
+	requested                    // it waits for the answer
+)
+
+// sourceTime is the event time of a source.
+type sourceTime struct {
 	watermark operator.Timestamp // as announced to the chain
 	lastTime  operator.Timestamp // latest event time of the finished splits
 	endedAt   operator.Timestamp // highest watermark of a split that has ended while more may come
 	isIdle    bool               // no split has records at the moment
-	following following
-	listed    operator.Timestamp // see [message.Assign]
+}
 
-	// Event time is aligned across the sources of a job: none runs far ahead of the others.
-	limit          operator.Timestamp // event time up to which the source may read
-	isPaused       bool               // by the limit
-	reported       operator.Timestamp // event time in the latest report to the leader
-	reportedPaused bool               // the leader knows that the source is paused
-
-	rate           meter.RateMeter
-	microBatch     microBatch
-	isThrottled    bool   // records wait for the rate or the next micro-batch
-	emittedBatches int64  // in the current control period
-	captured       uint64 // latest checkpoint whose barrier the source has sent
-
-	timeSlice  time.Duration // for which the chain has processed records since the source last yielded
-	isYielding bool          // the source emits nothing until its resume message arrives
+// drift aligns event time across the sources of a job: none runs far ahead of the others.
+type drift struct {
+	limit           operator.Timestamp // event time up to which the source may read
+	reported        operator.Timestamp // event time in the latest report to the leader
+	isPauseReported bool               // the leader knows that the source is at this limit
 }
 
 // newSource returns the source of a task. It continues with the watermark of the checkpoint.
 func newSource(t *Task) *source {
+	const never = operator.MinTimestamp
 	step := t.chain.head().step
 	lifetime, endLifetime := context.WithCancel(context.Background())
 	ctx, cancel := context.WithCancel(lifetime)
@@ -85,10 +145,10 @@ func newSource(t *Task) *source {
 		env: t.env, taskID: t.ID, step: step, spec: step.Source, meter: t.Meter,
 		chain: &t.chain, checkpoints: &t.checkpoints, ctx: ctx, cancel: cancel,
 		lifetime: lifetime, endLifetime: endLifetime, cut: cut{deadline: operator.MaxTimestamp},
-		mayGrow: step.Source.Source.Grows(), unassigned: operator.MinTimestamp,
-		watermark: t.env.Restored.Watermark(step.Name), lastTime: operator.MinTimestamp,
-		limit: operator.MinTimestamp, reported: operator.MinTimestamp, endedAt: operator.MinTimestamp,
-		rate: meter.NewRateMeter(), following: newFollowing(t.ID),
+		supply: supply{mayGrow: step.Source.Source.Grows(), unassigned: never},
+		time:   sourceTime{watermark: t.env.Restored.Watermark(step.Name), lastTime: never, endedAt: never},
+		drift:  drift{limit: never, reported: never},
+		rate:   meter.NewRateMeter(), following: newFollowing(t.ID),
 		microBatch: microBatch{isEnabled: t.env.MicroBatches, deadline: operator.MaxTimestamp},
 	}
 }
@@ -96,7 +156,7 @@ func newSource(t *Task) *source {
 // assign adds splits from the leader.
 func (s *source) assign(m message.Assign) error {
 	s.addSplits(m)
-	if err := s.proceed(); err != nil || s.hasEnded {
+	if err := s.proceed(); err != nil || s.life.hasEnded() {
 		return err
 	}
 	if err := s.advance(); err != nil || !m.Resumes { // without splits the source is idle
@@ -107,13 +167,13 @@ func (s *source) assign(m message.Assign) error {
 
 func (s *source) addSplits(m message.Assign) {
 	if m.LastFinished != operator.MinTimestamp { // a watermark, which is behind the latest record
-		s.lastTime = max(s.lastTime, m.LastFinished.Add(s.spec.Disorder))
+		s.time.lastTime = max(s.time.lastTime, m.LastFinished.Add(s.spec.Disorder))
 	}
 	for _, split := range m.Splits {
-		s.requested = false
-		s.splitsReceived++
-		s.reported = operator.MinTimestamp // the leader ignores reports from before the assignment
-		if s.hasEnded {                    // by drain
+		s.supply.stage = listed
+		s.supply.received++
+		s.drift.reported = operator.MinTimestamp // the leader ignores reports from before the assignment
+		if s.life.hasEnded() {                   // by drain
 			s.finished = append(s.finished, split)
 			continue
 		}
@@ -123,13 +183,15 @@ func (s *source) addSplits(m message.Assign) {
 		s.splits = append(s.splits, o)
 		s.rank(o)
 	}
-	if s.isPreloading != m.Preloading {
-		s.isPreloading = m.Preloading
+	if s.supply.isPreloading != m.Preloading {
+		s.supply.isPreloading = m.Preloading
 		s.meter.Preloading.Store(m.Preloading)
 	}
-	s.listed = max(s.listed, m.Listed)
-	s.isListed, s.unassigned, s.isHeld = true, m.Unassigned, s.isHeld && !m.Resumes
-	s.requested = s.requested && s.unassigned < operator.MaxTimestamp // without splits the leader drops requests
+	s.supply.listed = max(s.supply.listed, m.Listed)
+	s.supply.unassigned, s.supply.isHeld = m.Unassigned, s.supply.isHeld && !m.Resumes
+	if s.supply.stage == unlisted || m.Unassigned == operator.MaxTimestamp { // without splits the leader drops requests
+		s.supply.stage = listed
+	}
 }
 
 // forget removes finished splits that checkpoints no longer need.
@@ -137,7 +199,7 @@ func (s *source) forget(m message.SplitsGone) { s.finished = message.Without(s.f
 
 // proceed does everything that is possible until the next message. It ends the stream when no splits are left.
 func (s *source) proceed() error {
-	s.isThrottled = false
+	s.pause = unpaused
 	for more := true; more; {
 		var err error
 		if more, err = s.makeCut(); !more && err == nil {
@@ -151,8 +213,7 @@ func (s *source) proceed() error {
 		return err
 	}
 
-	noneLeft := len(s.splits) == 0 && s.unassigned == operator.MaxTimestamp && !s.mayGrow && !s.isHeld
-	if noneLeft && !s.hasEnded && !s.isHalted {
+	if len(s.splits) == 0 && s.supply.isOver() && s.life == reading {
 		if err := s.finish(); err != nil {
 			return err
 		}
@@ -170,11 +231,13 @@ func (s *source) do(a action) (more bool, err error) {
 	case closeReader:
 		s.closeReader(a.split)
 	case requestSplits:
-		s.requested = true
+		s.supply.stage = requested
 		s.env.SendToLeader(message.SplitsRequested{Task: s.taskID, Splits: a.count})
 	case emitBatch:
 		if !s.mayEmit() {
-			s.isThrottled = s.hasThrottle()
+			if s.hasThrottle() {
+				s.pause = throttled
+			}
 			return false, nil
 		}
 		return true, s.emit(a.split)
@@ -186,7 +249,7 @@ func (s *source) do(a action) (more bool, err error) {
 
 // receive takes a batch from a reader.
 func (s *source) receive(f *fetched) error {
-	if s.hasEnded { // by drain
+	if s.life.hasEnded() { // by drain
 		return nil
 	}
 	if f.split.reader != f.reader { // it was told to close before the batch arrived
@@ -366,7 +429,7 @@ func (s *source) emitRefused(
 	}
 
 	s.env.Counters.Add(step, "refused", int64(n))
-	at := max(split.time.latest, s.watermark)
+	at := max(split.time.latest, s.time.watermark)
 	if at == operator.MinTimestamp && len(records) > 0 {
 		at = records[0]
 	}
@@ -386,9 +449,9 @@ func (s *source) emitRefused(
 // finishSplit removes a split that has been read to its end.
 func (s *source) finishSplit(split *openSplit) {
 	split.Done, split.Watermark = true, split.time.watermark()
-	s.lastTime = max(s.lastTime, split.time.latest)
-	if s.mayGrow {
-		s.endedAt = max(s.endedAt, split.Watermark)
+	s.time.lastTime = max(s.time.lastTime, split.time.latest)
+	if s.supply.mayGrow {
+		s.time.endedAt = max(s.time.endedAt, split.Watermark)
 	}
 	s.finished = append(s.finished, split.Split)
 	s.removeSplit(split)
@@ -408,12 +471,12 @@ func (s *source) removeSplit(split *openSplit) {
 // other back: the task announces their highest watermark, or follows the other tasks if these are further. Splits
 // that have ended count as idle.
 func (s *source) advance() error {
-	if !s.spec.EventTime || s.isHeld || s.isHalted || s.awaitsPreload() {
+	if !s.spec.EventTime || s.supply.isHeld || s.life.isHalted() || s.awaitsPreload() {
 		return nil
 	}
 	s.advanceWithoutSplits()
-	low, highest := s.unassigned, s.endedAt
-	isActive := s.unassigned < operator.MaxTimestamp
+	low, highest := s.supply.unassigned, s.time.endedAt
+	isActive := s.supply.unassigned < operator.MaxTimestamp
 
 	// A source that grows may have thousands of splits. Its ranks find the lowest active one without a search.
 	splits := s.splits
@@ -428,35 +491,35 @@ func (s *source) advance() error {
 			low, isActive = min(low, at), true
 		}
 	}
-	s.isIdle = !isActive && (len(s.splits) > 0 || s.mayGrow)
+	s.time.isIdle = !isActive && (len(s.splits) > 0 || s.supply.mayGrow)
 	if !isActive {
 		low = highest
 	}
 	low = s.upToListing(low)
-	if s.isIdle {
+	if s.time.isIdle {
 		low = max(low, s.following.At)
 	}
-	s.meter.Watermark.Store(int64(max(low, s.watermark))) // a move has reset it, and may have left no split
-	if low <= s.watermark {
+	s.meter.Watermark.Store(int64(max(low, s.time.watermark))) // a move has reset it, and may have left no split
+	if low <= s.time.watermark {
 		return nil
 	}
-	s.watermark = low
+	s.time.watermark = low
 	return s.chain.head().advance(low)
 }
 
 // finish ends the stream. Before that it advances the watermark to the latest record.
 func (s *source) finish() error {
-	s.hasEnded = true
-	if s.spec.EventTime && s.lastTime > s.watermark {
-		s.watermark = s.lastTime
-		if err := s.chain.head().advance(s.watermark); err != nil {
+	s.life = ended
+	if s.spec.EventTime && s.time.lastTime > s.time.watermark {
+		s.time.watermark = s.time.lastTime
+		if err := s.chain.head().advance(s.time.watermark); err != nil {
 			return err
 		}
 	}
 	if s.spec.EventTime {
 		s.reportWatermark(true)
 	}
-	s.watermark, s.isIdle = operator.MaxTimestamp, false
+	s.time.watermark, s.time.isIdle = operator.MaxTimestamp, false
 	return s.chain.finish()
 }
 
@@ -473,16 +536,17 @@ func (s *source) endSplits() {
 		split.endEmitting()
 		split.Watermark = split.time.watermark()
 		if split.Offset != nil {
-			s.lastTime = max(s.lastTime, split.time.latest)
+			s.time.lastTime = max(s.time.lastTime, split.time.latest)
 		}
 		s.finished = append(s.finished, split.Split)
 	}
-	s.splits, s.ranks, s.unassigned, s.mayGrow = nil, ranks{}, operator.MaxTimestamp, false
+	s.splits, s.ranks = nil, ranks{}
+	s.supply.unassigned, s.supply.mayGrow = operator.MaxTimestamp, false
 }
 
 // tick finds splits that have become idle, and continues with records that have waited for time to pass.
 func (s *source) tick() error {
-	if s.updateSilence() && s.spec.EventTime && !s.hasEnded {
+	if s.updateSilence() && s.spec.EventTime && !s.life.hasEnded() {
 		if err := s.advance(); err != nil {
 			return err
 		}
@@ -495,11 +559,11 @@ func (s *source) tick() error {
 }
 
 // awaitsPreload reports whether the source must not emit before other sources are preloaded.
-func (s *source) awaitsPreload() bool { return s.isPreloading && !s.spec.Preload }
+func (s *source) awaitsPreload() bool { return s.supply.isPreloading && !s.spec.Preload }
 
 // setLimit sets the event time up to which the source may read.
 func (s *source) setLimit(limit operator.Timestamp) error {
-	s.limit, s.reportedPaused = limit, false
+	s.drift.limit, s.drift.isPauseReported = limit, false
 	return s.proceed()
 }
 
@@ -521,7 +585,10 @@ func (s *source) inject(m message.Inject) error {
 
 // startCheckpoint captures the offsets of the emitted records, and sends the barrier behind these records.
 func (s *source) startCheckpoint(m message.Inject) error {
-	s.isHalted, s.captured = s.isHalted || m.Final, m.Checkpoint
+	s.captured = m.Checkpoint
+	if m.Final {
+		s.life = s.life.halt()
+	}
 	return s.chain.task.passBarrier(m.Barrier, s.offsets())
 }
 
@@ -543,16 +610,16 @@ func (s *source) close() { s.endLifetime() }
 // measurePauses measures for how long the event time of others, or the rate, holds the source back.
 func (s *source) measurePauses() {
 	now := int64(-1)
-	for _, pause := range [...]struct {
+	for _, p := range [...]struct {
 		time *meter.Span
 		isOn bool
-	}{{&s.meter.PausedByDrift, s.isPaused}, {&s.meter.Limited, s.isThrottled}} {
-		if _, wasOn := pause.time.Began.Since(); wasOn == pause.isOn {
+	}{{&s.meter.PausedByDrift, s.pause == atLimit}, {&s.meter.Limited, s.pause == throttled}} {
+		if _, wasOn := p.time.Began.Since(); wasOn == p.isOn {
 			continue
 		}
 		if now < 0 { // read the clock only after a change
 			now = s.env.Clock.Mono()
 		}
-		pause.time.SetActive(pause.isOn, now)
+		p.time.SetActive(p.isOn, now)
 	}
 }

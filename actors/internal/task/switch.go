@@ -81,7 +81,7 @@ func (t *Task) prepare(next NextAssignment) error {
 		t.inputs[in.Number].joins = true
 	}
 	if t.source != nil {
-		t.source.isHeld = next.HoldsSource
+		t.source.supply.isHeld = next.HoldsSource
 	}
 	leaving, _ := t.changeOfGroups(next.Assignment, t.Vertex.ID)
 	for _, s := range t.chain.stages {
@@ -203,7 +203,7 @@ func (t *Task) adopt() error {
 // announceAgain announces the event time of the task to the next tasks. It may be earlier than before, because the task
 // may have got records that were held back elsewhere.
 func (t *Task) announceAgain() error {
-	if t.move.hasLeft || t.chain.hasEnded || t.source != nil && t.source.isHeld {
+	if t.move.hasLeft || t.chain.hasEnded || t.source != nil && t.source.supply.isHeld {
 		return nil
 	}
 	for _, o := range t.chain.outboxes {
@@ -247,7 +247,7 @@ func (t *Task) prepareToJoin() error {
 		}
 	}
 	if t.source != nil {
-		t.source.isHeld = true
+		t.source.supply.isHeld = true
 	}
 	t.env.SendToLeader(message.AssignmentPrepared{Task: t.ID, Version: t.assignment.Version})
 	return nil
@@ -358,7 +358,7 @@ func (t *Task) returnSplits(count int) {
 	s := t.source
 	var returned []message.Split
 	if t.move.hasLeft {
-		count, s.isHalted = len(s.splits), true
+		count, s.life = len(s.splits), s.life.halt()
 		returned, s.finished = s.finished, nil
 	}
 	for _, split := range slices.Clone(s.splits[len(s.splits)-min(count, len(s.splits)):]) {
@@ -370,8 +370,8 @@ func (t *Task) returnSplits(count int) {
 		returned = append(returned, split.Split)
 	}
 
-	if !s.hasEnded {
-		s.watermark, s.isIdle = operator.MinTimestamp, false
+	if !s.life.hasEnded() {
+		s.time.watermark, s.time.isIdle = operator.MinTimestamp, false
 		t.forgetEventTime()
 	}
 	s.env.SendToLeader(message.SplitsReturned{Task: s.taskID, Splits: returned})
