@@ -40,6 +40,14 @@ func (r *Restored) GroupWatermarks(step string, groups []int) (operator.Timestam
 }
 
 // allGroupWatermarks returns the watermark that each key group of a step had reached.
+//
+// To keep manifests small, a task records only what differs from the simpler account. So three accounts are laid over
+// each other, each more exact than the one before:
+//
+//  1. Each subtask had an even range of the groups, all at its watermark.
+//  2. Groups has the exceptions: groups that have moved to the task, or were ahead in its first step.
+//  3. StepGroups has all groups for each step, if some were ahead. Behind a step that holds records back, these need
+//     not be the same groups as in the first step.
 func (r *Restored) allGroupWatermarks(step string) []operator.Timestamp {
 	old, reached := r.subtasks(step), map[int]operator.Timestamp{}
 	for _, t := range old {
@@ -47,7 +55,6 @@ func (r *Restored) allGroupWatermarks(step string) []operator.Timestamp {
 		reached[t.Subtask] = operator.Timestamp(at)
 	}
 
-	// The old subtasks had even ranges of the key groups, unless they list their groups.
 	all := slices.Repeat([]operator.Timestamp{operator.MinTimestamp}, r.Manifest.KeyGroups)
 	if len(old) > 0 {
 		for g, owner := range plan.EvenOwners(len(old), len(all)) {
