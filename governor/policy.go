@@ -92,3 +92,43 @@ func (f Fixed) Step(obs *Observation, d *Decision) {
 		d.Grants = append(d.Grants, Grant{Window: Window(f)})
 	}
 }
+
+// Goals are the targets set by the user. 0 means no goal.
+type Goals struct {
+	// Latency is the time from reading a record until the last step has emitted its
+	// last result.
+	Latency time.Duration
+	// Recovery is the time from a failure until the lost work has been redone and, with
+	// live input, the backlog has been processed.
+	Recovery time.Duration
+	// Memory is the memory that the process may use, in bytes, including state.
+	Memory int64
+	// Disk is the space that keyed state may use on the disk of each host when Memory is
+	// used up, in bytes. It needs a memory goal.
+	Disk int64
+}
+
+// Hops returns, for each vertex of a graph, the number of vertices on the longest path
+// through it, without sources. If each vertex gets the latency goal divided by this
+// number, no path exceeds the goal.
+//
+// Inputs lists the vertices that each vertex reads from. They must have lower indexes.
+// A source has no inputs. The result for a source without readers is 0.
+func Hops(inputs [][]int) []int {
+	from := make([]int, len(inputs)) // length of the longest path to the vertex
+	for v, in := range inputs {
+		for _, u := range in {
+			from[v] = max(from[v], from[u]+1)
+		}
+	}
+
+	hops := make([]int, len(inputs))
+	to := make([]int, len(inputs)) // length of the longest path from the vertex
+	for v := len(inputs) - 1; v >= 0; v-- {
+		hops[v] = from[v] + to[v]
+		for _, u := range inputs[v] {
+			to[u] = max(to[u], to[v]+1)
+		}
+	}
+	return hops
+}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/governor/estimate"
 )
 
 // Calls shows the calls of a task's steps to other goroutines, also while a call does not return.
@@ -62,4 +64,50 @@ func (m *Meter) Backlog(now int64, batches int) stats.Backlog {
 		b.Calling = max(0, time.Duration(now)-time.Duration(call>>callBits)*time.Millisecond)
 	}
 	return b
+}
+
+// Costs has the latest model of the calls of each step on a host. A task that joins starts with it, because a slow step
+// takes seconds to learn it. Any goroutine may call the methods, and the zero value is ready to use.
+type Costs struct {
+	mu     sync.Mutex
+	byStep map[string]estimate.Calls
+}
+
+// Store records the model of a step.
+func (c *Costs) Store(step string, calls estimate.Calls) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byStep == nil {
+		c.byStep = map[string]estimate.Calls{}
+	}
+	c.byStep[step] = calls
+}
+
+// Load returns the latest model of a step, or an empty one.
+func (c *Costs) Load(step string) estimate.Calls {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.byStep[step]
+}
+
+// A Service shows how one step of a task waits for the service that it calls.
+type Service struct {
+	Awaited                      Span // its part of [Meter.Awaiting]
+	concurrency, latency, silent atomic.Int64
+}
+
+// SetLoad records the load of the step.
+func (s *Service) SetLoad(l operator.CallLoad) {
+	s.concurrency.Store(int64(l.Concurrency))
+	s.latency.Store(int64(l.Latency))
+	s.silent.Store(int64(l.Silent))
+}
+
+// Read returns the load of the step, without its name and its waits.
+func (s *Service) Read() stats.Calling {
+	c := stats.Calling{Concurrency: int(s.concurrency.Load()), Latency: time.Duration(s.latency.Load())}
+	if _, waits := s.Awaited.Began.Since(); waits {
+		c.Silent = time.Duration(s.silent.Load())
+	}
+	return c
 }

@@ -1,11 +1,14 @@
 package meter
 
 import (
+	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/governor/workload"
 )
 
 // A Meter has the counts of one task. Only the task and its goroutines write them, with the exceptions below.
@@ -126,4 +129,62 @@ func (s *Span) SetActive(on bool, now int64) {
 	case wasOn && !on:
 		s.End(now - began)
 	}
+}
+
+// Counters are the named counters of the steps. All subtasks of a step share them.
+type Counters struct {
+	mu     sync.Mutex
+	counts map[stats.CounterKey]int64
+}
+
+// NewCounters returns empty counters.
+func NewCounters() *Counters { return &Counters{counts: map[stats.CounterKey]int64{}} }
+
+// Add adds n to a counter of a step.
+func (c *Counters) Add(step, name string, n int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.counts[stats.CounterKey{Step: step, Name: name}] += n
+}
+
+// Snapshot returns a copy of the counts.
+func (c *Counters) Snapshot() map[stats.CounterKey]int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.counts)
+}
+
+// Timing has the counts of a [stats.Timing].
+type Timing struct {
+	Records, Stayed, Sent, Held, FullBatches, ShortBatches atomic.Int64
+}
+
+// Read returns the counts.
+func (t *Timing) Read() stats.Timing {
+	return stats.Timing{
+		Records: t.Records.Load(), Stayed: t.Stayed.Load(), Sent: t.Sent.Load(), Held: t.Held.Load(),
+		FullBatches: t.FullBatches.Load(), ShortBatches: t.ShortBatches.Load(),
+	}
+}
+
+// Knobs are the settings that the job's tuner has chosen for the tasks. They are 0 while it is off.
+type Knobs struct{ linger atomic.Int64 }
+
+// Set sets the knobs.
+func (k *Knobs) Set(linger time.Duration) { k.linger.Store(int64(linger)) }
+
+// AreSet reports whether the tuner is on.
+func (k *Knobs) AreSet() bool { return k.linger.Load() > 0 }
+
+// Linger returns the time for which a batch waits to fill.
+func (k *Knobs) Linger() time.Duration { return time.Duration(k.linger.Load()) }
+
+// Workload is the latest estimate of a task with keys. It never changes.
+type Workload struct {
+	// Estimate is nil in the first round after key groups have moved.
+	Estimate *workload.Estimate
+	Owners   uint32 // hash of the owners of all key groups during the measurement
+	Index    int    // of the task in its vertex
+	// Stats are for people. They are renewed less often, because they travel to the leader.
+	Stats *stats.Workload
 }

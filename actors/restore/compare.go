@@ -295,3 +295,112 @@ func (c *comparison) isEndless(step string) bool {
 	s := c.graph.Step(step)
 	return s != nil && s.Source != nil && operator.IsEndless(s.Source.Source)
 }
+
+// An Error says why a flow cannot resume from a checkpoint: it lists the contents that the flow cannot take over.
+type Error struct {
+	Checkpoint uint64
+	Refusals   []Refusal
+}
+
+// A Refusal says why a flow cannot take over the contents of a step. The flow discards them if its configuration has
+// DropState.
+type Refusal struct {
+	Step  string
+	State string // "" if the refusal is not about a state
+	Err   error
+}
+
+// Error names the step and the state.
+func (r Refusal) Error() string {
+	if r.State == "" {
+		return fmt.Sprintf("step %q: %v", r.Step, r.Err)
+	}
+	return fmt.Sprintf("step %q: state %q: %v", r.Step, r.State, r.Err)
+}
+
+// Unwrap returns the cause.
+func (r Refusal) Unwrap() error { return r.Err }
+
+// Error lists all refusals.
+func (e *Error) Error() string {
+	if len(e.Refusals) == 1 {
+		return fmt.Sprintf("restore checkpoint %d: %v", e.Checkpoint, e.Refusals[0])
+	}
+	text := fmt.Sprintf("restore checkpoint %d: the flow cannot resume from it:", e.Checkpoint)
+	for _, r := range e.Refusals {
+		text += "\n  " + r.Error()
+	}
+	return text
+}
+
+// Unwrap returns the refusals.
+func (e *Error) Unwrap() []error {
+	errs := make([]error, len(e.Refusals))
+	for i, r := range e.Refusals {
+		errs[i] = r
+	}
+	return errs
+}
+
+// nameReserved adds to the refusal of a source's positions what its service keeps for them.
+func (c *comparison) nameReserved() {
+	named := map[string]bool{}
+	for i, r := range c.refusals {
+		if named[r.Step] || !c.refused[content{step: r.Step, kind: positions}] {
+			continue
+		}
+		named[r.Step] = true
+		var reserved []string
+		for _, s := range c.manifest.SplitsOf(r.Step) {
+			if s.Reserved != "" && !slices.Contains(reserved, s.Reserved) {
+				reserved = append(reserved, s.Reserved)
+			}
+		}
+		if len(reserved) > 0 {
+			c.refusals[i].Err = fmt.Errorf("%w; without the step's position nothing releases %s", r.Err,
+				strings.Join(reserved, ", nor "))
+		}
+	}
+}
+
+// refuseMissedRows refuses new steps that need all rows of a table that has some already. A table is a stream of
+// updates, so such a step would never hear of the rows that do not change again.
+func (c *comparison) refuseMissedRows() {
+	for _, s := range c.graph.Steps {
+		if !s.NeedsRows || c.hasRun(s) {
+			continue
+		}
+		if from := c.rowsBefore(s); from != nil {
+			c.refuse(Refusal{Step: s.Name, Err: fmt.Errorf("the step is new, and would get only those rows of step %q "+
+				"that change from now on; to give it all rows, run the flow from the beginning with new state",
+				from.Name)})
+		}
+	}
+}
+
+// hasRun reports whether a step has taken part in the checkpoint, under any of its names.
+func (c *comparison) hasRun(s *plan.Step) bool {
+	return len(c.contents[s.Name]) > 0 || slices.ContainsFunc(c.manifest.Tasks, func(t snapshot.TaskSnapshot) bool {
+		return slices.ContainsFunc(t.Steps, func(name string) bool {
+			return name == s.Name || slices.Contains(s.Aliases, name)
+		})
+	})
+}
+
+// rowsBefore returns a step that has emitted rows of the tables that s reads, or nil. The rows come from the nearest
+// steps with state, or from sources. Latest has state, but only passes rows on.
+func (c *comparison) rowsBefore(s *plan.Step) *plan.Step {
+	for _, in := range s.Inputs {
+		from := c.graph.Steps[in.From]
+		if slices.ContainsFunc(c.contents[from.Name], func(x content) bool { return !c.refused[x] }) {
+			return from
+		}
+		if len(c.declared[from.Name]) > 0 && !strings.HasPrefix(from.Kind, "latest ") {
+			continue
+		}
+		if from = c.rowsBefore(from); from != nil {
+			return from
+		}
+	}
+	return nil
+}

@@ -1,3 +1,10 @@
+// Package spill lets keyed state use a disk when its memory is used up. Package actors/memory decides when that is.
+//
+// A [File] is the [state.Disk] of one attempt on one host. It is scratch: it has no name, is never synced, and ends
+// with the attempt. Checkpoints do not refer to it.
+//
+//	file, err := spill.Create(spill.Config{Dir: "state", Limit: 10 << 30, Now: clock.Mono})
+//	b := state.NewBackend(state.Config{Step: "count", Disk: file, Limit: limit})
 package spill
 
 import (
@@ -6,6 +13,8 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -281,3 +290,50 @@ func Example(bytes int64) string {
 }
 
 func size(n int64) string { return humanize.IBytes(uint64(n)) }
+
+// Uncache writes the file to its device and removes it from the page cache, as far as the system allows that. It is for
+// measurements.
+func (f *File) Uncache() error {
+	if err := f.file.Sync(); err != nil {
+		return fmt.Errorf("spill file in %s: %w", f.cfg.Dir, withoutPath(err))
+	}
+	Uncache(f.file)
+	return nil
+}
+
+// FreeBytes returns the bytes that a process may still write to the file system of a directory, or the most there can
+// be if that is unknown.
+func FreeBytes(dir string) int64 { return freeBytes(dir) }
+
+const (
+	// slowRead is more than a read from the page cache takes, and less than one from a device.
+	slowRead = 15 * time.Microsecond
+	// announcements is the number of reads that are announced after slow ones.
+	announcements = 1 << 14
+)
+
+// A readAhead decides whether reads are announced to the kernel. That lets a device read many pages at a time, but adds
+// a third to the cost of a page that is cached.
+//
+// An announced read is fast in both cases, so only the others can tell. Two slow reads in a row start the
+// announcements, and they end after a fixed number. One slow read is not enough: its thread may have lost the CPU.
+type readAhead struct {
+	wasSlow atomic.Bool
+	left    atomic.Int64 // announcements
+}
+
+// observe records that a read of n bytes has taken some nanoseconds.
+func (r *readAhead) observe(n int, took int64) {
+	if n > 2*state.PageBytes {
+		return
+	}
+	switch isSlow, wasSlow := took > int64(slowRead), r.wasSlow.Load(); {
+	case isSlow != wasSlow:
+		r.wasSlow.Store(isSlow)
+	case isSlow:
+		r.left.Store(announcements)
+	}
+}
+
+// isUseful reports whether the next read should be announced.
+func (r *readAhead) isUseful() bool { return r.left.Load() > 0 && r.left.Add(-1) >= 0 }

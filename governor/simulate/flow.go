@@ -1,9 +1,14 @@
 package simulate
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // Flow is a simulated flow, a graph of stages.
@@ -127,5 +132,91 @@ func (f Flow) validate() error {
 			return fmt.Errorf("simulate: the load of stage %d is negative", i)
 		}
 	}
+	return nil
+}
+
+// Cost is the time of a checkpoint.
+type Cost struct {
+	Mean time.Duration
+	// Deviation is the standard deviation of a normal distribution, relative to the
+	// mean.
+	Deviation float64
+	// Burst is the probability that a checkpoint takes BurstBy times as long, for
+	// example because the store compacts.
+	Burst, BurstBy float64
+	// Grows adds this share of the mean for each second of the run.
+	Grows float64
+	// StepAt is the time from which on the cost is multiplied by StepBy; 0 means never.
+	StepAt time.Duration
+	StepBy float64
+}
+
+// sampler draws random costs. The number of bytes is proportional to the mean, so a
+// model can learn it.
+type sampler struct {
+	Cost
+	r *rand.Rand
+}
+
+func (c Cost) sampler(r *rand.Rand) sampler { return sampler{c, r} }
+
+// bytes returns the changed bytes and all bytes at a time: 100 MB for each second of
+// the mean cost, and ten times as many in total.
+func (s sampler) bytes(now time.Duration) (dirty, state int64) {
+	mean := s.Mean.Seconds() * (1 + s.Grows*now.Seconds())
+	if s.StepAt > 0 && now >= s.StepAt {
+		mean *= s.StepBy
+	}
+	dirty = int64(mean * 100e6)
+	return dirty, 10 * dirty
+}
+
+// sample returns a random cost of a checkpoint with the given number of changed bytes.
+func (s sampler) sample(dirty int64) time.Duration {
+	mean := float64(dirty) / 100e6
+	c := mean * (1 + s.Deviation*s.r.NormFloat64())
+	if s.Burst > 0 && s.r.Float64() < s.Burst {
+		c *= s.BurstBy
+	}
+	return time.Duration(max(c, min(0.05, mean)) * float64(time.Second))
+}
+
+// Duration is a time. In JSON it is a string such as "10ms".
+type Duration time.Duration
+
+// UnmarshalJSON parses a Go duration.
+func (d *Duration) UnmarshalJSON(b []byte) error {
+	var s string
+	if err := json.Unmarshal(b, &s); err != nil {
+		return fmt.Errorf("got %s, want a duration in quotes, such as \"10ms\"", b)
+	}
+	v, err := time.ParseDuration(s)
+	if err != nil || v < 0 {
+		return fmt.Errorf("got %q, want a duration, such as \"10ms\"", s)
+	}
+	*d = Duration(v)
+	return nil
+}
+
+// Size is a number of bytes. In JSON it is a number, or a string with a unit such as
+// "2GB".
+type Size int64
+
+// UnmarshalJSON parses a number, or a string with a unit.
+func (z *Size) UnmarshalJSON(b []byte) error {
+	var n int64
+	if json.Unmarshal(b, &n) == nil && n >= 0 {
+		*z = Size(n)
+		return nil
+	}
+	var s string
+	if err := json.Unmarshal(b, &s); err != nil {
+		return fmt.Errorf("got %s, want a size, such as 1000 or \"2GB\"", b)
+	}
+	v, err := humanize.ParseBytes(s)
+	if err != nil || v > math.MaxInt64 {
+		return fmt.Errorf("got %q, want a size, such as \"2GB\"", s)
+	}
+	*z = Size(v)
 	return nil
 }

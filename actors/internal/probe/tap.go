@@ -1,3 +1,7 @@
+// Package probe collects samples of the records of a host's tasks: those that pass a tap, and those that are dropped.
+//
+// Tasks turn a record into text while they own its batch, so nothing here refers to a record. They wait for no reader,
+// and the time and memory that they spend are bounded, however many records pass and however many people look.
 package probe
 
 import (
@@ -203,4 +207,23 @@ func keepLatest[T any](list []T, x T, most int) []T {
 		list = slices.Delete(list, 0, 1)
 	}
 	return append(list, x)
+}
+
+// An Allowance limits how often something happens. Each use postpones the next by its cost, and unused time is saved
+// for up to a second. Times are monotonic, in nanoseconds. Goroutines that share an allowance may each exceed it by one
+// use. The zero value has saved a second.
+type Allowance struct {
+	spent atomic.Int64 // the time at which all uses will be paid for
+}
+
+// Permits reports whether something is left.
+func (a *Allowance) Permits(now int64) bool { return a.spent.Load() < now+int64(time.Second) }
+
+// Use records a use.
+func (a *Allowance) Use(now int64, cost time.Duration) {
+	for {
+		if spent := a.spent.Load(); a.spent.CompareAndSwap(spent, max(spent, now)+int64(cost)) {
+			return
+		}
+	}
 }
