@@ -72,7 +72,7 @@ type Config struct {
 	// StoreBytes is the memory that the state store may use. Default 64 MiB, or less with a small memory goal.
 	StoreBytes int64
 	// Memory is the controller of a program that leaves its garbage collector to its jobs. If it is nil, the job
-	// changes no setting of the collector, and its tables adapt to those that they find.
+	// changes no setting of the GC, and its tables adapt to those that they find.
 	Memory *memory.Controller
 	// StopTimeout is the time for the final checkpoint after a stop. Default 20 s. After that [Job.Run] returns
 	// [ErrUnfinished].

@@ -157,7 +157,7 @@ func (s *sampler) isDue() bool {
 func (s *sampler) read(now int64, used time.Duration) sample {
 	r := sample{at: now, used: used, tasks: map[message.TaskID]task.Totals{}}
 	r.memory = memory.InUse()
-	r.worked, r.collected = meter.CollectorTime()
+	r.worked, r.collected = meter.GCTime()
 	r.waited = meter.GoroutinesWaited() + time.Duration(meter.ThreadsWaited()).Seconds()
 	r.machineBusy, r.machineAll = meter.MachineTime()
 	for _, t := range s.tasks {

@@ -245,7 +245,7 @@ func (b *Bound) CheckRestored(r *restore.Restored, hosts int) error {
 // liveBytes returns the memory of the flow without its keyed state.
 func (b *Bound) liveBytes() int64 { return b.InFlight + b.Buffers + b.Connectors + b.Snapshot }
 
-// LeastTotal returns the total with as little garbage as the collector can achieve.
+// LeastTotal returns the total with as little garbage as the GC can achieve.
 func (b *Bound) LeastTotal() int64 {
 	return processBytes + b.Store + b.liveBytes() + b.liveBytes()/gcRoom
 }

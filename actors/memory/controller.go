@@ -101,7 +101,7 @@ func (c *Controller) Expect(b Bound) {
 	}
 }
 
-// Report adapts the collector to the current memory use of the jobs. No uses mean that it is unknown at the moment.
+// Report adapts the GC to the current memory use of the jobs. No uses mean that it is unknown at the moment.
 // Call it some times a second. It may take as long as a collection.
 func (c *Controller) Report(uses ...Use) {
 	c.mu.Lock()
@@ -170,7 +170,7 @@ func (x *steered) step(now time.Time) {
 	} else if !r.isFull() {
 		return
 	}
-	worked, collected := meter.CollectorTime()
+	worked, collected := meter.GCTime()
 	r.Worked, r.Collected = estimate.FromSeconds(worked), estimate.FromSeconds(collected)
 	r.Evictions, r.Misses, r.Waited = x.DiskCounts()
 	hasFallen := s.budget.steer(&x.steering, r, s.pinned.Load()+s.manifest.Load())
@@ -179,7 +179,7 @@ func (x *steered) step(now time.Time) {
 	}
 }
 
-// enforce adjusts the collector, and reports the first time that this is not enough.
+// enforce adjusts the GC, and reports the first time that this is not enough.
 func (c *Controller) enforce(uses []Use) {
 	if len(uses) == 0 {
 		return
@@ -193,7 +193,7 @@ func (c *Controller) enforce(uses []Use) {
 	}
 }
 
-// adjust sets the collector for the jobs of all controllers. It returns an error if the process cannot keep to their
+// adjust sets the GC for the jobs of all controllers. It returns an error if the process cannot keep to their
 // memory goals.
 func (c *Controller) adjust(uses ...Use) error {
 	g := c.gc

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// fakeCollector returns a collector whose settings are variables.
+// fakeCollector returns a GC whose settings are variables.
 func fakeCollector() (c *sharedGC, percent, limit *int64) {
 	percent, limit = new(int64), new(int64)
 	*percent, *limit = 100, math.MaxInt64 // Go's defaults
@@ -25,7 +25,7 @@ func fakeCollector() (c *sharedGC, percent, limit *int64) {
 
 func noEnv(string) string { return "" }
 
-// joined returns a controller that has a part in a collector, and no loop.
+// joined returns a controller that has a part in a GC, and no loop.
 func joined(g *sharedGC, m Machine) *Controller {
 	c := g.newController(m, noEnv)
 	g.join(c)
@@ -214,7 +214,7 @@ func (c *countedTables) DiskCounts() (_, _ int64, _ time.Duration) {
 }
 
 // TestTablesAreSteeredEachPeriod steers tables with the controller of a program, and without one. Steering alone leaves
-// the collector as it is.
+// the GC as it is.
 func TestTablesAreSteeredEachPeriod(t *testing.T) {
 	for _, hasController := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 const (
 	// gcPercent lets the heap grow to five times its live size between collections if there is memory for that. A
 	// greater value would save little, because the time for collections is inversely proportional to it. With less
-	// memory, the limit makes the collector run earlier. That costs less than a lower percentage with the same peak,
+	// memory, the limit makes the GC run earlier. That costs less than a lower percentage with the same peak,
 	// because the limit leaves all memory that the live heap does not need to garbage.
 	gcPercent = 400
 
@@ -107,7 +107,7 @@ func newGCPolicy(user gcSettings, m Machine) gcPolicy {
 	return b
 }
 
-// memoryStats are the sizes in bytes that the limit of the collector depends on.
+// memoryStats are the sizes in bytes that the limit of the GC depends on.
 type memoryStats struct {
 	Use        // bound of all jobs, and the keyed state that counts in addition to it
 	live int64 // heap that was live at the last collection, and stacks
@@ -151,7 +151,7 @@ func (m Machine) roomFor(used, available int64) int64 {
 // minMemory returns the least memory in which a process with the given number of live bytes can run.
 func minMemory(live int64) int64 { return withSpare(live) + OutsideHeap }
 
-// withSpare returns the live bytes and the least memory that the collector needs for them.
+// withSpare returns the live bytes and the least memory that the GC needs for them.
 func withSpare(live int64) int64 { return live + live/8 + minSpare }
 
 // sumOfUses returns the memory bound of several jobs in one process, and the keyed state that counts in addition to it,

@@ -41,7 +41,7 @@ func TestGCBudget(t *testing.T) {
 	}
 }
 
-// TestMemoryStaysInBudget draws machines, jobs and heaps. The heap grows until the collector runs. The process must not
+// TestMemoryStaysInBudget draws machines, jobs and heaps. The heap grows until the GC runs. The process must not
 // have more memory than the jobs' bounds, their goals and the machine allow, unless its live memory needs more.
 func TestMemoryStaysInBudget(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -70,7 +70,7 @@ func (g *sharedGC) userSettings(env func(string) string) (user gcSettings) {
 	return user
 }
 
-// A gcSetting is one setting of Go's collector. If other code changes it, this package no longer does.
+// A gcSetting is one setting of Go's GC. If other code changes it, this package no longer does.
 type gcSetting struct {
 	read    func() int64
 	set     func(int64)
@@ -127,8 +127,8 @@ func readMetric(name string) int64 {
 }
 
 // InUse returns the bytes that the process needs: the memory of the runtime without free memory, and
-// without garbage beyond the needs of the collector. The amount of other garbage only shows how much memory
-// the collector may use.
+// without garbage beyond the needs of the GC. The amount of other garbage only shows how much memory
+// the GC may use.
 func InUse() int64 {
 	s := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},

@@ -10,7 +10,7 @@ type reading struct {
 	// Live is the heap at the end of the latest garbage collection, and Limit the runtime's memory limit, in bytes.
 	Live, Limit int64
 	Unused      int64 // bytes between the objects of the heap, at the moment
-	// Worked is the CPU time of the process, and Collected the collector's part, at the end of that collection.
+	// Worked is the CPU time of the process, and Collected the GC's part, at the end of that collection.
 	Worked, Collected time.Duration
 
 	Entries, Index    int64 // bytes of memory
@@ -21,7 +21,7 @@ type reading struct {
 // A steering decides how much of their budget the entries of tables may use. It is pure. The zero value allows all.
 //
 // All is too much in two cases. The heap may have more than the tables know of, as when their entries have parts of
-// larger strings. And the collector may scan entries again and again that no record needs: with fewer of them it has
+// larger strings. And the GC may scan entries again and again that no record needs: with fewer of them it has
 // less work and more room, which is a gain until misses cost about as much.
 type steering struct {
 	before reading

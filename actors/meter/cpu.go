@@ -119,9 +119,9 @@ func GoroutinesWaited() (sum float64) {
 	return sum
 }
 
-// CollectorTime returns the CPU time of the process and the garbage collector's part of it, in seconds,
-// at the end of the latest collection. Work of the collector on idle CPUs does not count.
-func CollectorTime() (worked, collected float64) {
+// GCTime returns the CPU time of the process and the garbage collector's part of it, in seconds,
+// at the end of the latest collection. Work of the GC on idle CPUs does not count.
+func GCTime() (worked, collected float64) {
 	s := []metrics.Sample{
 		{Name: "/cpu/classes/total:cpu-seconds"}, {Name: "/cpu/classes/idle:cpu-seconds"},
 		{Name: "/cpu/classes/gc/total:cpu-seconds"}, {Name: "/cpu/classes/gc/mark/idle:cpu-seconds"},

@@ -8,8 +8,8 @@ import (
 // An agenda has the work that the tuner has left for the present input.
 type agenda struct {
 	isUrgent bool    // the job has just fallen behind
-	reliefs  int     // ways left to give a job more room; see relieve
-	retry    backoff // until a job that stays behind gets all reliefs again
+	scaleUps int     // ways left to give a job more room; see scaleUp
+	retry    backoff // until a job that stays behind gets all scale-ups again
 	recall   bool    // try the settings that were learnt at this rate
 	size     bool    // choose the parallelism by true rates
 	rounds   int     // of the search that may gain nothing before it ends
@@ -41,7 +41,7 @@ const (
 // reconsider puts everything on the agenda again that depends on the input.
 func (t *Tuner) reconsider() {
 	a := &t.agenda
-	a.reliefs, a.recall, a.size, a.rounds, a.neighbors = reliefs, true, true, 1, []float64{1, -1}
+	a.scaleUps, a.recall, a.size, a.rounds, a.neighbors = scaleUps, true, true, 1, []float64{1, -1}
 	a.pause, a.until = 0, time.Time{}
 	t.search.iteration = min(t.search.iteration, 2*roundPairs)
 }
@@ -56,8 +56,8 @@ func (t *Tuner) decide() {
 	a := &t.agenda
 	wasUrgent := a.isUrgent
 	a.isUrgent = wasUrgent && t.baseline.Behind
-	if !t.baseline.needsRelief() {
-		a.reliefs, a.retry, a.widened = reliefs, backoff{}, [Knobs]bool{}
+	if !t.baseline.needsScaleUp() {
+		a.scaleUps, a.retry, a.widened = scaleUps, backoff{}, [Knobs]bool{}
 	}
 	if !t.baseline.Behind && math.Abs(math.Log(t.baseline.Rate/a.probedAt)) > math.Log(reprobeFactor) {
 		a.probes, a.probedAt = [Knobs]probe{}, t.baseline.Rate
@@ -72,7 +72,7 @@ func (t *Tuner) decide() {
 	case t.IsDeferring():
 		a.isUrgent = false
 		t.observe()
-	case t.relieve() || t.recall() || t.size():
+	case t.scaleUp() || t.recall() || t.size():
 	case wasUrgent: // the baseline is too short for finer comparisons
 		t.observe()
 	case t.baseline.Behind && t.widen():
@@ -173,7 +173,7 @@ func (t *Tuner) rest() {
 		t.counts.Changes++
 		t.reconsider()
 	case !t.now.At.Before(a.until):
-		a.reliefs, a.rounds, a.neighbors, a.until = reliefs, 1, []float64{1, -1}, time.Time{}
+		a.scaleUps, a.rounds, a.neighbors, a.until = scaleUps, 1, []float64{1, -1}, time.Time{}
 	}
 	t.observe()
 }

@@ -17,7 +17,7 @@ import (
 // of the same settings. These give the [spread] against which the gain is judged.
 //
 // Most candidates are worse, and take only A B. A job that is behind loses time with each return to A, so A B B is
-// enough for a relief that makes it much faster.
+// enough for a scale-up that makes it much faster.
 type comparison struct {
 	candidate Settings
 	why       Reason
@@ -35,7 +35,7 @@ const (
 	minGain = 0.02 // of the score, for a step
 	// certainty is the number of standard errors by which a gain must exceed 0, if the spread is well known.
 	certainty = 2.75
-	// decisiveGain is the least gain of a relief that is accepted without a return to the accepted settings.
+	// decisiveGain is the least gain of a scale-up that is accepted without a return to the accepted settings.
 	decisiveGain = 0.3
 	// maxTailLoss is the logarithm of the factor by which a step may raise the cost of the slowest records.
 	maxTailLoss = 0.2

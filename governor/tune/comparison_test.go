@@ -87,9 +87,9 @@ func TestNoCircles(t *testing.T) {
 	}
 	// Holds of 20, 40, 80, 160 and 240 minutes allow five circles.
 	steps := tuner.memory.Steps
-	reliefs := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return s.Reason != ByBacklog })
-	if len(reliefs) < 2 || len(reliefs) > 5 || len(steps) == maxSteps {
-		t.Errorf("%d reliefs in 96 slow spells: %v", len(reliefs), steps)
+	scaleUps := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return s.Reason != ByBacklog })
+	if len(scaleUps) < 2 || len(scaleUps) > 5 || len(steps) == maxSteps {
+		t.Errorf("%d scaleUps in 96 slow spells: %v", len(scaleUps), steps)
 	}
 }
 

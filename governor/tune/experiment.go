@@ -179,8 +179,8 @@ func (t *Tuner) note(r result) {
 		t.counts.Trials++
 		return
 	}
-	if r.Behind && !t.baseline.Behind { // reliefs that have not helped against full queues may help now
-		t.agenda.reliefs = reliefs
+	if r.Behind && !t.baseline.Behind { // scale-ups that have not helped against full queues may help now
+		t.agenda.scaleUps = scaleUps
 	}
 	t.baseline = r
 }

@@ -99,8 +99,8 @@ func (t *Tuner) advise() string {
 	if learnt, ok := t.memory.recall(t.baseline.Rate); ok {
 		candidate, why = t.allowed(learnt), ByMemory
 	}
-	if t.baseline.needsRelief() {
-		candidate, why = t.nextRelief(), ByBacklog
+	if t.baseline.needsScaleUp() {
+		candidate, why = t.nextScaleUp(), ByBacklog
 	}
 
 	if candidate == accepted {

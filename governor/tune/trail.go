@@ -10,8 +10,8 @@ import (
 // circles.
 //
 // Sound comparisons alone do not: a job that is behind is judged by its speed, and otherwise by its cost. Tight
-// settings cost less until the machine slows down, a relief widens them, and they cost less again. So the tuner
-// returns to settings only after a hold, which doubles with each such circle. A relief is never barred.
+// settings cost less until the machine slows down, a scale-up widens them, and they cost less again. So the tuner
+// returns to settings only after a hold, which doubles with each such circle. A scale-up is never barred.
 type trail struct {
 	rate float64 // of the input
 	left []departure
@@ -44,7 +44,7 @@ func (t *trail) add(s Step, window time.Duration) {
 		t.hold = min(2*t.hold, longestHold*window)
 	}
 
-	// After a relief, settings that were left for their cost may be the best again.
+	// After a scale-up, settings that were left for their cost may be the best again.
 	t.left = slices.DeleteFunc(t.left, func(d departure) bool {
 		return s.At.After(d.until) || s.Reason == ByBacklog && d.Reason != ByBacklog
 	})
@@ -59,7 +59,7 @@ func (t *trail) bars(candidate, accepted Settings, now time.Time) bool {
 	})
 }
 
-// isTooTight reports whether settings lack all the room that a relief has added.
+// isTooTight reports whether settings lack all the room that a scale-up has added.
 func (d *departure) isTooTight(s Settings) bool {
 	return s[Parallelism] <= d.From[Parallelism] && (d.To[Parallelism] > d.From[Parallelism] ||
 		s[Linger] <= d.From[Linger] && s[MicroBatch] <= d.From[MicroBatch])

@@ -2,19 +2,19 @@ package tune
 
 import "slices"
 
-// reliefs is the number of ways to relieve a job; see nextRelief.
-const reliefs = 3
+// scaleUps is the number of ways to scale a job up; see nextScaleUp.
+const scaleUps = 3
 
 const (
 	firstRetry, longestRetry = 8, 300 // in windows
-	// maxLingerRise is the factor by which all reliefs together may raise the linger time. It adds to the latency of
+	// maxLingerRise is the factor by which all scale-ups together may raise the linger time. It adds to the latency of
 	// each record once the job has caught up.
 	maxLingerRise = 4
 )
 
-// needsRelief reports whether a job is behind, or keeps up only with full queues. Queues fill if batches are small
+// needsScaleUp reports whether a job is behind, or keeps up only with full queues. Queues fill if batches are small
 // and have a fixed cost.
-func (r *result) needsRelief() bool {
+func (r *result) needsScaleUp() bool {
 	return r.Behind || r.isSaturated() || r.Load >= fullLoad && r.lag > calmShare
 }
 
@@ -23,9 +23,9 @@ func (r *result) needsRelief() bool {
 // it from one that grows or drains.
 func (r *result) isSaturated() bool { return !r.Behind && !r.isUrgent && r.Load >= 0.98 }
 
-// relieve gives a job that needs relief more room, for as long as that helps. Noise may hide that it does, so a job
-// that stays behind gets the reliefs again after a wait.
-func (t *Tuner) relieve() bool {
+// scaleUp gives a job that needs it more room, for as long as that helps. Noise may hide that it does, so a job
+// that stays behind gets the scale-ups again after a wait.
+func (t *Tuner) scaleUp() bool {
 	a, b := &t.agenda, &t.baseline
 	if b.Behind && b.lag > behindShare || b.isSaturated() { // growing queues give only an estimate
 		a.fullRate = max(a.fullRate, b.Rate/t.memory.Accepted[Parallelism])
@@ -35,16 +35,16 @@ func (t *Tuner) relieve() bool {
 		a.recall, a.size = true, true
 		switch {
 		case v.accepted: // the detector may miss the new rate, because it ignores a job for which input waits
-			a.rounds, a.neighbors, a.reliefs, a.retry = 1, []float64{1, -1}, reliefs, backoff{}
+			a.rounds, a.neighbors, a.scaleUps, a.retry = 1, []float64{1, -1}, scaleUps, backoff{}
 		case !a.isUrgent: // an urgent measurement may have been too short
-			t.dropRelief()
+			t.dropScaleUp()
 		}
 	}
-	if b.Behind && a.reliefs == 0 && !a.retry.lasts(t.now.At) {
-		a.reliefs, a.widened = reliefs, [Knobs]bool{}
+	if b.Behind && a.scaleUps == 0 && !a.retry.lasts(t.now.At) {
+		a.scaleUps, a.widened = scaleUps, [Knobs]bool{}
 	}
-	for ; b.needsRelief() && a.reliefs > 0; t.dropRelief() {
-		if t.try(t.nextRelief(), ByBacklog, done) {
+	for ; b.needsScaleUp() && a.scaleUps > 0; t.dropScaleUp() {
+		if t.try(t.nextScaleUp(), ByBacklog, done) {
 			return true
 		}
 	}
@@ -52,33 +52,33 @@ func (t *Tuner) relieve() bool {
 	return false
 }
 
-// dropRelief gives up the present way to relieve the job.
-func (t *Tuner) dropRelief() {
+// dropScaleUp gives up the present way to scale the job up.
+func (t *Tuner) dropScaleUp() {
 	a := &t.agenda
-	a.reliefs--
-	if a.reliefs == 0 {
+	a.scaleUps--
+	if a.scaleUps == 0 {
 		a.retry.begin(t.now.At, firstRetry*t.cfg.Window, longestRetry*t.cfg.Window)
 	}
 }
 
-// nextRelief returns the settings of the next way to relieve the job. The rate of the input of a job that is behind is
+// nextScaleUp returns the settings of the next way to scale the job up. The rate of the input of a job that is behind is
 // unknown, so its parallelism doubles; the last way is a step that is large enough to show in any noise. A job that
 // keeps up first gets larger batches, which need no move.
-func (t *Tuner) nextRelief() Settings {
-	factors := [reliefs]float64{2, 1, 4}
+func (t *Tuner) nextScaleUp() Settings {
+	factors := [scaleUps]float64{2, 1, 4}
 	if !t.baseline.Behind {
-		factors = [reliefs]float64{1, 2, 0}
+		factors = [scaleUps]float64{1, 2, 0}
 	}
-	way := reliefs - t.agenda.reliefs
-	next := t.relieved(factors[way])
-	if factors[way] == 0 || slices.ContainsFunc(factors[:way], func(f float64) bool { return t.relieved(f) == next }) {
+	way := scaleUps - t.agenda.scaleUps
+	next := t.scaledUp(factors[way])
+	if factors[way] == 0 || slices.ContainsFunc(factors[:way], func(f float64) bool { return t.scaledUp(f) == next }) {
 		return t.memory.Accepted
 	}
 	return next
 }
 
-// relieved returns settings with larger batches, and with the tasks multiplied by a factor.
-func (t *Tuner) relieved(factor float64) Settings {
+// scaledUp returns settings with larger batches, and with the tasks multiplied by a factor.
+func (t *Tuner) scaledUp(factor float64) Settings {
 	s := t.memory.Accepted
 	s[MicroBatch] *= max(1.5, factor-1)
 
@@ -93,7 +93,7 @@ func (t *Tuner) relieved(factor float64) Settings {
 	return t.possible(s.With(Linger, max(s[Linger], linger)))
 }
 
-// chosenLinger returns the latest linger time that has not come from a relief.
+// chosenLinger returns the latest linger time that has not come from a scale-up.
 func (t *Tuner) chosenLinger() float64 {
 	for _, s := range slices.Backward(t.memory.Steps) {
 		if s.Reason != ByBacklog && s.From[Linger] != s.To[Linger] {
