@@ -170,8 +170,8 @@ func TestRunawayGetsNoTimeToEvict(t *testing.T) {
 	runtime.KeepAlive(cache)
 }
 
-// TestOverrunIsNoticedAtOnce lets the heap exceed the goal between two reports. Only a job without a disk whose state is
-// known is stopped before the next one.
+// TestOverrunIsNoticedAtOnce lets the heap exceed the goal between two reports. Only a job without a disk whose state
+// is known is stopped before the next one.
 func TestOverrunIsNoticedAtOnce(t *testing.T) {
 	for _, test := range []struct {
 		disk    int64

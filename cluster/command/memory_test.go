@@ -49,7 +49,8 @@ func TestMemoryFlag(t *testing.T) {
 func TestWarningOfBoundAboveMachine(t *testing.T) {
 	for total, warns := range map[int64]bool{1 << 19: true, 1 << 30: false, 0: false} {
 		o := Options{
-			Flows: []*dataflow.Flow{copyFlow("copy")}, machine: func() memory.Machine { return memory.Machine{Total: total} },
+			Flows:   []*dataflow.Flow{copyFlow("copy")},
+			machine: func() memory.Machine { return memory.Machine{Total: total} },
 		}
 		got := try(t, &fakeJob{}, o, "")
 		if got.code != ExitOK || strings.Contains(got.stderr, "warning: the memory bound") != warns {

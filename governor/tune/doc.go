@@ -40,8 +40,8 @@
 //
 // A trial ends with the first sample that comes near a goal or shows the job unstable; the latency goal is for the
 // p99. A comparison is discarded if the rate has moved by 15 %, or if something else has acted on the job. Only a
-// scale-up undoes a recent step at the same rate. Knobs stay in their ranges. The same configuration and samples give the
-// same settings.
+// scale-up undoes a recent step at the same rate. Knobs stay in their ranges. The same configuration and samples give
+// the same settings.
 //
 // Programs do not import this package; it belongs to the engine.
 package tune

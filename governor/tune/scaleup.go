@@ -61,8 +61,8 @@ func (t *Tuner) dropScaleUp() {
 	}
 }
 
-// nextScaleUp returns the settings of the next way to scale the job up. The rate of the input of a job that is behind is
-// unknown, so its parallelism doubles; the last way is a step that is large enough to show in any noise. A job that
+// nextScaleUp returns the settings of the next way to scale the job up. The rate of the input of a job that is behind
+// is unknown, so its parallelism doubles; the last way is a step that is large enough to show in any noise. A job that
 // keeps up first gets larger batches, which need no move.
 func (t *Tuner) nextScaleUp() Settings {
 	factors := [scaleUps]float64{2, 1, 4}

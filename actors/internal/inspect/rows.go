@@ -50,7 +50,8 @@ func (x Inspector) ReadRow(ctx context.Context, table, key string) (row Row, err
 
 	var answer message.Row
 	err = x.await(ctx, func() (bool, string) {
-		answer, _ = x.job.Host.FindRow(ctx, q) // an error is that of a host that cannot be reached, so the attempt will end
+		// An error is that of a host that cannot be reached, so the attempt will end.
+		answer, _ = x.job.Host.FindRow(ctx, q)
 		return answer.IsAnswered, ""
 	})
 	row.Checkpoint = answer.Checkpoint
