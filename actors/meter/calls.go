@@ -13,7 +13,7 @@ import (
 // Calls shows the calls of a task's steps to other goroutines, also while a call does not return.
 type Calls struct {
 	Behind atomic.Int64 // records of the current batch that wait behind the current call
-	Unsent atomic.Int64 // records in the outbox that waits for credit
+	Unsent atomic.Int64 // records in the output buffer that waits for credit
 	Batch  atomic.Int64 // records in the latest batch that the task has received
 
 	current atomic.Int64 // the call that is under way, as Swap takes it

@@ -16,11 +16,11 @@ import (
 )
 
 // A chain has the steps of a task and its outputs. A record passes from the head to the last step, and
-// through an outbox to other tasks.
+// through an output buffer to other tasks.
 type chain struct {
 	task     *Task
 	stages   []*stage // the head first
-	outboxes []*outbox
+	outputs  []*outputBuffer
 	hasEnded bool // finish has run
 }
 
@@ -31,11 +31,11 @@ func (c *chain) head() *stage { return c.stages[0] }
 // defines the two sides.
 func (c *chain) orderConsumers() {
 	firstEdge := map[consumer]int{}
-	for i, o := range c.outboxes {
+	for i, o := range c.outputs {
 		firstEdge[o] = i
 	}
 	for _, s := range slices.Backward(c.stages) {
-		firstEdge[s] = len(c.outboxes)
+		firstEdge[s] = len(c.outputs)
 		for _, consumers := range s.outputs {
 			slices.SortStableFunc(consumers, func(a, b consumer) int { return cmp.Compare(firstEdge[a], firstEdge[b]) })
 			if len(consumers) > 0 {
@@ -64,7 +64,7 @@ func (c *chain) recordWatermark() {
 
 // flush sends the records that wait for a full batch, on the channels that have credit.
 func (c *chain) flush() error {
-	for _, o := range c.outboxes {
+	for _, o := range c.outputs {
 		if err := o.flushWithCredit(); err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (c *chain) flush() error {
 
 // hasUnsent reports whether records or watermarks wait for a flush.
 func (c *chain) hasUnsent() bool {
-	for _, o := range c.outboxes {
+	for _, o := range c.outputs {
 		if o.hasUnsent {
 			return true
 		}
@@ -84,7 +84,7 @@ func (c *chain) hasUnsent() bool {
 
 // sendMark sends a mark to all next tasks, behind all records.
 func (c *chain) sendMark(m channel.Mark) error {
-	for _, o := range c.outboxes {
+	for _, o := range c.outputs {
 		if err := o.sendMark(m); err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func (c *chain) finish() error {
 	return nil
 }
 
-// A consumer receives the output of a step. It is the next step of the chain or an outbox.
+// A consumer receives the output of a step. It is the next step of the chain or an output buffer.
 type consumer interface {
 	receive(b operator.Batch) error
 	advance(watermark operator.Timestamp) error

@@ -10,27 +10,28 @@ import (
 )
 
 // Keys spread records unevenly over short times. A sender that waited for the first channel without credit would let
-// the receivers of the others run dry. So records wait in the outbox for their own channel, and the sender waits only
-// when too many do in all, and then for any of their channels.
+// the receivers of the others run dry. So records wait in the output buffer for their own channel, and the sender waits
+// only when too many do in all, and then for any of their channels.
 
 const (
-	// waitingRecords is the number of records that may wait in an outbox, and for each channel beyond a full batch.
+	// waitingRecords is the number of records that may wait in an output buffer, and for each channel beyond a full
+	// batch.
 	waitingRecords = 4
 	// slowWait is the wait for credit from which on a receiver counts as slow.
 	slowWait = 2 * time.Millisecond
 )
 
 // waiting returns the number of records that wait for a channel.
-func (o *outbox) waiting(i int) int {
+func (o *outputBuffer) waiting(i int) int {
 	if o.buffers[i] == nil {
 		return 0
 	}
 	return o.buffers[i].Len()
 }
 
-// hasRoom reports whether the outbox may take more records. A receiver that grants a single batch has other senders to
-// keep it busy, and a barrier would wait for the records that all of them hold.
-func (o *outbox) hasRoom() bool {
+// hasRoom reports whether the output buffer may take more records. A receiver that grants a single batch has other
+// senders to keep it busy, and a barrier would wait for the records that all of them hold.
+func (o *outputBuffer) hasRoom() bool {
 	room := waitingRecords
 	for i, c := range o.channels {
 		room -= o.waiting(i)
@@ -44,7 +45,7 @@ func (o *outbox) hasRoom() bool {
 // limitInput limits the records that a source reads at a time, while the receivers grant small batches: to half a
 // batch of output for each channel, and at least a whole one, without which no receiver would try a larger call. The
 // source learns that they are slow only when it waits for credit, and by then it must not hold minutes of their work.
-func (o *outbox) limitInput(records int) int {
+func (o *outputBuffer) limitInput(records int) int {
 	granted := 0
 	for _, c := range o.channels {
 		granted += c.MaxRecords()
@@ -59,7 +60,7 @@ func (o *outbox) limitInput(records int) int {
 
 // leastToFlush returns the records that are worth a credit of a channel after the linger time. A slow receiver that has
 // work gets its last credit back only after a call, so that one is kept for a full batch.
-func (o *outbox) leastToFlush(c *channel.Out) int {
+func (o *outputBuffer) leastToFlush(c *channel.Out) int {
 	if o.isSlow && c.InFlight().Batches > 0 && c.Limit.Load().Batches-c.Sent.Load().Batches == 1 {
 		return c.MaxRecords()
 	}
@@ -67,7 +68,7 @@ func (o *outbox) leastToFlush(c *channel.Out) int {
 }
 
 // sendFull sends a buffer that can take no more. While it waits for a slow receiver, it goes on with the others.
-func (o *outbox) sendFull(i int) error {
+func (o *outputBuffer) sendFull(i int) error {
 	for c := o.channels[i]; len(o.joined) == 0 && o.isSlow && !c.HasCredit(); {
 		o.starved = append(o.starved[:0], c)
 		for j, other := range o.channels {
@@ -91,7 +92,7 @@ func (o *outbox) sendFull(i int) error {
 
 // sendUntil sends full batches on the channels that have credit, and waits for more until isDone returns true. If
 // isDone is nil, it sends all records.
-func (o *outbox) sendUntil(isDone func() bool) error {
+func (o *outputBuffer) sendUntil(isDone func() bool) error {
 	for hasWaited := false; ; hasWaited = true {
 		o.starved = o.starved[:0]
 		for i, c := range o.channels {
@@ -117,7 +118,7 @@ func (o *outbox) sendUntil(isDone func() bool) error {
 }
 
 // sendWithCredit sends batches of at least some records from the buffer of a channel, as long as that has credit.
-func (o *outbox) sendWithCredit(i, least int) error {
+func (o *outputBuffer) sendWithCredit(i, least int) error {
 	c, b, n, from := o.channels[i], o.buffers[i], o.waiting(i), 0
 	for n-from >= least && c.HasCredit() {
 		if from == 0 && n <= c.MaxRecords() {
@@ -156,7 +157,7 @@ type earlierMark struct {
 
 // advanceEarlier sends the earlier watermark of a channel if the records that were just sent were the last before it.
 // The latest watermark then takes its place.
-func (o *outbox) advanceEarlier(i, sent int) {
+func (o *outputBuffer) advanceEarlier(i, sent int) {
 	e, c := &o.earlier[i], o.channels[i]
 	e.behind -= sent
 	if e.Kind != channel.NoMark && e.behind <= 0 && c.MaySendWatermark() {
@@ -170,7 +171,7 @@ func (o *outbox) advanceEarlier(i, sent int) {
 
 // awaitCredit waits until one of some channels has credit. Meanwhile the task encodes state for a checkpoint, if there
 // is one.
-func (o *outbox) awaitCredit(channels []*channel.Out) error {
+func (o *outputBuffer) awaitCredit(channels []*channel.Out) error {
 	t := o.task
 	began, encoded := t.env.Clock.Mono(), t.Meter.Encode.Load()
 	t.Meter.Blocked.Begin(began)

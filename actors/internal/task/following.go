@@ -39,7 +39,7 @@ func (s *source) shareTime() error {
 		return nil
 	}
 	for i, at := range s.following.Edges {
-		if err := s.chain.outboxes[i].advance(at); err != nil {
+		if err := s.chain.outputs[i].advance(at); err != nil {
 			return err
 		}
 	}
@@ -85,7 +85,7 @@ func (t *Task) announceOwnTime() error {
 	if !t.mayFollow || t.gathered.batch != nil {
 		return nil
 	}
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		if err := o.advance(o.watermark); err != nil {
 			return err
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// An outbox sends the output of a step to the tasks at the other end of an edge. It collects records into
+// An outputBuffer sends the output of a step to the tasks at the other end of an edge. It collects records into
 // batches of a full size.
-type outbox struct {
+type outputBuffer struct {
 	task      *Task
 	edge      *plan.Edge
 	channels  []*channel.Out   // in the order of the receiving subtasks; only one for a forward edge
@@ -21,8 +21,8 @@ type outbox struct {
 	pending   []channel.Mark   // watermark to be sent behind the buffer, by channel
 	earlier   []earlierMark    // by channel
 
-	// joined are the other outboxes of the task that lead to the same join. Their channels are in the same order.
-	joined []*outbox
+	// joined are the other output buffers of the task that lead to the same join. Their channels are in the same order.
+	joined []*outputBuffer
 
 	watermark, own operator.Timestamp // as announced
 	route          []uint16           // channel of each key group, for an edge with keys
@@ -36,14 +36,14 @@ type outbox struct {
 	held           heldRecords
 }
 
-func newOutbox(t *Task, e *plan.Edge, channels []*channel.Out) *outbox {
-	o := &outbox{task: t, edge: e, watermark: operator.MinTimestamp, own: operator.MinTimestamp}
+func newOutputBuffer(t *Task, e *plan.Edge, channels []*channel.Out) *outputBuffer {
+	o := &outputBuffer{task: t, edge: e, watermark: operator.MinTimestamp, own: operator.MinTimestamp}
 	o.setChannels(channels)
 	return o
 }
 
 // setChannels sets the channels and, for an edge with keys, the routes of the current assignment. No records may wait.
-func (o *outbox) setChannels(channels []*channel.Out) {
+func (o *outputBuffer) setChannels(channels []*channel.Out) {
 	o.channels, o.receivers, o.lastChannel = channels, make([]int, len(channels)), 0
 	if o.task.wake == nil {
 		o.task.wake = make(chan struct{}, 1)
@@ -61,14 +61,14 @@ func (o *outbox) setChannels(channels []*channel.Out) {
 	}
 }
 
-// connectJoined finds the outboxes that lead to one join, such as Connect. A join whose result does not depend on the
-// order of its records, such as one of windows, has no use for the small batches that flushJoined sends.
-func connectJoined(outboxes []*outbox, steps []*plan.Step) {
-	for _, o := range outboxes {
+// connectJoined finds the output buffers that lead to one join, such as Connect. A join whose result does not depend on
+// the order of its records, such as one of windows, has no use for the small batches that flushJoined sends.
+func connectJoined(outputs []*outputBuffer, steps []*plan.Step) {
+	for _, o := range outputs {
 		if o.edge.Partitioning != plan.Hash || !steps[o.edge.To.Steps[0]].NeedsOrder {
 			continue
 		}
-		for _, other := range outboxes {
+		for _, other := range outputs {
 			if other != o && other.edge.To == o.edge.To && other.edge.Partitioning == plan.Hash {
 				o.joined = append(o.joined, other)
 			}
@@ -77,7 +77,7 @@ func connectJoined(outboxes []*outbox, steps []*plan.Step) {
 }
 
 // receive distributes the records of a batch to the channels.
-func (o *outbox) receive(b operator.Batch) error {
+func (o *outputBuffer) receive(b operator.Batch) error {
 	o.task.Meter.RecordsOut.Add(int64(b.Len()))
 	o.emitted += int64(b.Len())
 	o.received += int64(b.Len())
@@ -100,7 +100,7 @@ func (o *outbox) receive(b operator.Batch) error {
 
 // deal gives a batch to the next channel of a rebalancing edge. If that takes less at a time, the channels take turns
 // with its parts. These are equal, because a small last part might always go to the same channels.
-func (o *outbox) deal(b operator.Batch) error {
+func (o *outputBuffer) deal(b operator.Batch) error {
 	for from := 0; from < b.Len(); {
 		o.lastChannel = (o.lastChannel + 1) % len(o.channels)
 		most := o.channels[o.lastChannel].MaxRecords()
@@ -120,7 +120,7 @@ func (o *outbox) deal(b operator.Batch) error {
 
 // add adds a batch to the buffer of a channel. It sends the batch without a copy if no records wait before it
 // and it has at least half as many records as the channel takes at once, but not more.
-func (o *outbox) add(i int, b operator.Batch) error {
+func (o *outputBuffer) add(i int, b operator.Batch) error {
 	maxRecords := o.channels[i].MaxRecords()
 	if n := b.Len(); o.buffers[i] == nil && n >= maxRecords/2 && n <= maxRecords {
 		if bytes := b.Bytes(); bytes <= operator.BatchBytes {
@@ -150,7 +150,7 @@ func (o *outbox) add(i int, b operator.Batch) error {
 }
 
 // addByKey adds each record to the buffer of the channel for its key group.
-func (o *outbox) addByKey(b operator.Batch) error {
+func (o *outputBuffer) addByKey(b operator.Batch) error {
 	o.hasUnsent = true
 	for from := 0; from < b.Len(); {
 		for i := range o.buffers {
@@ -184,7 +184,7 @@ func (o *outbox) addByKey(b operator.Batch) error {
 
 // advance announces a watermark to the next tasks, unless they have a later one from an idle time. Behind records that
 // wait in a buffer, the announcement also waits. A later one replaces it, so watermarks do not make batches smaller.
-func (o *outbox) advance(watermark operator.Timestamp) error {
+func (o *outputBuffer) advance(watermark operator.Timestamp) error {
 	m := channel.Mark{Kind: channel.WatermarkMark, At: max(watermark, o.watermark)}
 	m.Own = min(m.At, o.task.ownTime())
 	if m.At == o.watermark && m.Own <= o.own {
@@ -203,9 +203,9 @@ func (o *outbox) advance(watermark operator.Timestamp) error {
 	return nil
 }
 
-// sendMark sends a mark on all channels, behind all records and watermarks. It fails unless the outbox has sent as many
-// records as it has received, so that no checkpoint makes a loss permanent.
-func (o *outbox) sendMark(m channel.Mark) error {
+// sendMark sends a mark on all channels, behind all records and watermarks. It fails unless the output buffer has sent
+// as many records as it has received, so that no checkpoint makes a loss permanent.
+func (o *outputBuffer) sendMark(m channel.Mark) error {
 	if err := o.sendUntil(nil); err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func (o *outbox) sendMark(m channel.Mark) error {
 // flushWithCredit sends the records for which there is credit, and the watermarks behind them as far as the receivers
 // have processed earlier ones. The other buffers go on filling. To wait for their credit would keep batches small just
 // when a receiver is too slow for small batches.
-func (o *outbox) flushWithCredit() error {
+func (o *outputBuffer) flushWithCredit() error {
 	o.hasUnsent = false
 	for i, c := range o.channels {
 		if err := o.sendWithCredit(i, o.leastToFlush(c)); err != nil {
@@ -244,22 +244,22 @@ func (o *outbox) flushWithCredit() error {
 	return nil
 }
 
-// flushFull sends a full buffer, behind the records that other outboxes hold for the same join.
-func (o *outbox) flushFull(i int) error {
+// flushFull sends a full buffer, behind the records that other output buffers hold for the same join.
+func (o *outputBuffer) flushFull(i int) error {
 	if err := o.flushJoined(i); err != nil {
 		return err
 	}
 	return o.flushChannel(i)
 }
 
-// flushJoined sends the records that other outboxes to the same join hold for the receiver of channel i. The edge with
-// the most records fills its buffers first. Without flushJoined, its records would overtake earlier records on the
+// flushJoined sends the records that other output buffers to the same join hold for the receiver of channel i. The edge
+// with the most records fills its buffers first. Without flushJoined, its records would overtake earlier records on the
 // other edges, and the join would store them until their partners arrive.
 //
 // The task may wait for credit on several channels in turn, but only for one at a time, and never between two barriers
-// of one checkpoint: sendMark has emptied the buffers of an outbox when it sends the barrier. So the receiver accepts
+// of one checkpoint: sendMark has emptied an output buffer when it sends the barrier. So the receiver accepts
 // the records for which the task needs credit.
-func (o *outbox) flushJoined(i int) error {
+func (o *outputBuffer) flushJoined(i int) error {
 	for _, other := range o.joined {
 		if b := other.buffers[i]; b == nil || b.Len() == 0 {
 			continue
@@ -273,7 +273,7 @@ func (o *outbox) flushJoined(i int) error {
 
 // flushChannel sends the records that wait for a channel, and the watermark behind them if the receiver has processed
 // earlier ones.
-func (o *outbox) flushChannel(i int) error {
+func (o *outputBuffer) flushChannel(i int) error {
 	if b := o.buffers[i]; b != nil {
 		o.buffers[i] = nil
 		if err := o.sendBuffer(i, b, 0); err != nil {
@@ -287,7 +287,7 @@ func (o *outbox) flushChannel(i int) error {
 }
 
 // sendPending sends the watermark that waits for a channel, if there is one.
-func (o *outbox) sendPending(i int) {
+func (o *outputBuffer) sendPending(i int) {
 	m := o.pending[i]
 	if m.Kind == channel.NoMark {
 		return
@@ -298,7 +298,7 @@ func (o *outbox) sendPending(i int) {
 
 // sendBuffer sends the records of a buffer from an index on. It splits the buffer if the receiver has granted smaller
 // batches in the meantime. An empty buffer, which addByKey may leave, is not sent.
-func (o *outbox) sendBuffer(i int, b operator.Batch, from int) error {
+func (o *outputBuffer) sendBuffer(i int, b operator.Batch, from int) error {
 	n, maxRecords := b.Len(), o.channels[i].MaxRecords()
 	if from == 0 && 0 < n && n <= maxRecords {
 		return o.send(i, b, b.Bytes())
@@ -315,7 +315,7 @@ func (o *outbox) sendBuffer(i int, b operator.Batch, from int) error {
 }
 
 // send sends a batch as soon as there is credit for its bytes.
-func (o *outbox) send(i int, b operator.Batch, bytes int) error {
+func (o *outputBuffer) send(i int, b operator.Batch, bytes int) error {
 	c := o.channels[i]
 	for !c.ReserveCredit(bytes) {
 		if err := o.awaitCredit(o.channels[i : i+1]); err != nil {

@@ -20,7 +20,7 @@ func TestWatermarksInFlightAreLimited(t *testing.T) {
 	var sent marks
 	out, in := channel.New(0, governor.DefaultWindow)
 	in.Mailbox = &sent
-	o := newTestOutbox(out)
+	o := newTestOutputBuffer(out)
 	expect := func(n int, last operator.Timestamp) {
 		t.Helper()
 		if len(sent) != n || sent[n-1].At != last {
@@ -57,8 +57,8 @@ func TestWatermarksInFlightAreLimited(t *testing.T) {
 	expect(2, 1)
 }
 
-func newTestOutbox(out *channel.Out) *outbox {
-	return &outbox{
+func newTestOutputBuffer(out *channel.Out) *outputBuffer {
+	return &outputBuffer{
 		task:     &Task{env: &Environment{}, Meter: meter.New()},
 		channels: []*channel.Out{out}, buffers: make([]operator.Batch, 1), pending: make([]channel.Mark, 1),
 		earlier: make([]earlierMark, 1), watermark: operator.MinTimestamp,

@@ -50,14 +50,14 @@ func newRegulator(t *Task, hops int) *regulator {
 		Goals: t.env.Goals, Window: t.env.Window, Batch: operator.BatchSize, Hops: max(1, hops),
 		Task: t.ID.Number, Channels: t.env.Channels, Period: t.env.ControlPeriod,
 	})}
-	r.observation.Outputs = make([]governor.Output, len(t.chain.outboxes))
+	r.observation.Outputs = make([]governor.Output, len(t.chain.outputs))
 	r.resizeOutputs()
 	return r
 }
 
 // resizeOutputs follows a change of the output channels.
 func (r *regulator) resizeOutputs() {
-	for i, o := range r.task.chain.outboxes {
+	for i, o := range r.task.chain.outputs {
 		r.observation.Outputs[i].Channels = make([]governor.OutputChannel, len(o.channels))
 	}
 }
@@ -146,9 +146,9 @@ func (r *regulator) observeChannels() {
 		o.Channels = append(o.Channels, c)
 		o.Batches += c.Batches
 	}
-	for i, outbox := range t.chain.outboxes {
-		o.Outputs[i].Records = reset(&outbox.emitted)
-		for j, c := range outbox.channels {
+	for i, out := range t.chain.outputs {
+		o.Outputs[i].Records = reset(&out.emitted)
+		for j, c := range out.channels {
 			o.Outputs[i].Channels[j] = governor.OutputChannel{
 				Records: reset(&c.Records), Rate: math.Float64frombits(c.Rate.Load()),
 			}

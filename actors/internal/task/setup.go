@@ -47,13 +47,13 @@ func (t *Task) Wire(outputs map[*plan.Edge][]*channel.Out, hops int) {
 		t.chain.stages = append(t.chain.stages, s)
 	}
 	for _, e := range t.Vertex.Out {
-		o := newOutbox(t, e, outputs[e])
-		t.chain.outboxes = append(t.chain.outboxes, o)
+		o := newOutputBuffer(t, e, outputs[e])
+		t.chain.outputs = append(t.chain.outputs, o)
 		from := stages[e.Step]
 		from.outputs[e.Port] = append(from.outputs[e.Port], o)
 	}
 	t.chain.orderConsumers()
-	connectJoined(t.chain.outboxes, steps)
+	connectJoined(t.chain.outputs, steps)
 
 	head := t.chain.head()
 	t.merger.watermark = head.watermark

@@ -354,7 +354,7 @@ func (s *source) emit(split *openSplit) error {
 // batchSize returns the records that a reader should fetch at a time. A barrier waits while the chain processes them.
 func (s *source) batchSize() int {
 	size := s.chain.task.intake.Size(&s.chain.head().calls)
-	for _, o := range s.chain.outboxes {
+	for _, o := range s.chain.outputs {
 		size = o.limitInput(size)
 	}
 	return size

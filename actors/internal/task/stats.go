@@ -23,7 +23,7 @@ func (t *Task) Stats() stats.Task {
 		s.Preloading = t.chain.stages[0].step.Source.Preload
 		s.AwaitsPreload = !s.Preloading
 	}
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		s.Edges = append(s.Edges, o.edge.ID)
 	}
 	wiring := t.wiring.Load()
@@ -105,7 +105,7 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 		cpu: m.CPU.Read(), readers: m.Readers.Read(), Records: m.RecordsIn.Load(),
 		written: m.Written.Load(), Steps: append([]int64(nil), steps...),
 	}
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		s.sent = append(s.sent, o.sent.Load())
 	}
 	if states := m.States.Load(); states != nil {

@@ -152,7 +152,7 @@ func (t *Task) changeOfGroups(next *plan.Assignment, keyed int) (leaving map[mes
 
 // continueOutputs replaces the output channels, and sends the barrier on the new ones.
 func (t *Task) continueOutputs(outputs map[*plan.Edge][]*channel.Out, b message.Barrier) {
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		for _, c := range outputs[o.edge] {
 			if slices.Contains(o.channels, c) {
 				continue
@@ -206,7 +206,7 @@ func (t *Task) announceAgain() error {
 	if t.move.hasLeft || t.chain.hasEnded || t.source != nil && t.source.supply.isHeld {
 		return nil
 	}
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		o.watermark = operator.MinTimestamp
 	}
 	for _, s := range t.chain.stages {
@@ -229,7 +229,7 @@ func (t *Task) publishWiring() {
 	for _, in := range t.inputs {
 		w.inputs = append(w.inputs, in.In)
 	}
-	for _, o := range t.chain.outboxes {
+	for _, o := range t.chain.outputs {
 		w.outputs = append(w.outputs, o.channels)
 	}
 	t.wiring.Store(w)

@@ -27,20 +27,20 @@ func (s *source) countFull(f *fetched) {
 	}
 }
 
-// heldRecords are the records that an outbox has received and not sent.
+// heldRecords are the records that an output buffer has received and not sent.
 type heldRecords struct {
 	n     int64
 	since int64 // when n changed, monotonic; 0 if that was not timed
 }
 
-func (o *outbox) timeReceived(records int) {
+func (o *outputBuffer) timeReceived(records int) {
 	if o.edge.Partitioning == plan.Broadcast {
 		records *= len(o.channels)
 	}
 	o.hold(int64(records))
 }
 
-func (o *outbox) timeSent(records int) {
+func (o *outputBuffer) timeSent(records int) {
 	o.hold(-int64(records))
 	if o.held.since != 0 {
 		o.task.Meter.Timing.Sent.Add(int64(records))
@@ -48,7 +48,7 @@ func (o *outbox) timeSent(records int) {
 }
 
 // hold changes the number of held records. Their waits add up to the integral of that number over time.
-func (o *outbox) hold(more int64) {
+func (o *outputBuffer) hold(more int64) {
 	h, now := &o.held, int64(0)
 	if o.task.env.Conditions.Knobs.AreSet() {
 		now = o.task.env.Clock.Mono()
