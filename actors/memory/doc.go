@@ -11,5 +11,5 @@
 // others are pure.
 //
 // The garbage collector belongs to the program. Its settings change only while a controller from [NewController] runs,
-// as one does for the command line. The user's GOGC and GOMEMLIMIT take precedence, except over a lower goal.
+// as one does for the command line. The user's GOGC stays, and so does GOMEMLIMIT unless the goal is lower.
 package memory

@@ -117,7 +117,7 @@ func liveBytes() int64 {
 
 // runtimeBytes returns the memory that counts for the memory limit.
 func runtimeBytes() int64 {
-	return readMetric("/memory/classes/Total:bytes") - readMetric("/memory/classes/heap/released:bytes")
+	return readMetric("/memory/classes/total:bytes") - readMetric("/memory/classes/heap/released:bytes")
 }
 
 func readMetric(name string) int64 {

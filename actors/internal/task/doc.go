@@ -18,7 +18,7 @@
 // durable. In timeslice.go a busy source yields to the messages of a checkpoint.
 //
 // Key groups, splits and tasks move at a barrier, in switch.go. [Loaded] has the key groups that are about to come
-// from other hosts.
+// from other hosts. In state.go a task reports the size of its state to package actors/memory, which enforces the goal.
 //
 // A host creates the tasks, connects their channels and passes them messages:
 //
