@@ -89,7 +89,7 @@ func TestNoCircles(t *testing.T) {
 	steps := tuner.memory.Steps
 	scaleUps := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return s.Reason != ByBacklog })
 	if len(scaleUps) < 2 || len(scaleUps) > 5 || len(steps) == maxSteps {
-		t.Errorf("%d scaleUps in 96 slow spells: %v", len(scaleUps), steps)
+		t.Errorf("%d scale-ups in 96 slow spells: %v", len(scaleUps), steps)
 	}
 }
 
