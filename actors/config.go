@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/actors/wire"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -69,9 +71,9 @@ type Config struct {
 	Tune Tuning
 	// StoreBytes is the memory that the state store may use. Default 64 MiB, or less with a small memory goal.
 	StoreBytes int64
-	// Garbage describes the garbage collector of the process for [Job.Bound]. The job does not set the collector,
-	// which all jobs of the process share.
-	Garbage Garbage
+	// Memory is the controller of a program that leaves its garbage collector to its jobs. If it is nil, the job
+	// changes no setting of the GC, and its tables adapt to those that they find.
+	Memory *memory.Controller
 	// StopTimeout is the time for the final checkpoint after a stop. Default 20 s. After that [Job.Run] returns
 	// [ErrUnfinished].
 	StopTimeout time.Duration
@@ -130,6 +132,9 @@ type Config struct {
 	expiry time.Duration
 }
 
+// A Bucket is a place for checkpoints from which a job resumes when its state directories are gone.
+type Bucket = bucket.Config
+
 // MicroBatch makes a job work in batches, as Spark Streaming does. The job forms a batch in each Interval, of the
 // records that the sources have, but at most as many as the policy allows. It processes one batch after the other.
 type MicroBatch struct {
@@ -163,7 +168,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.Window, governor.DefaultWindow)
 	setDefault(&c.ControlPeriod, 100*time.Millisecond)
 	setDefault(&c.Linger, 5*time.Millisecond)
-	setDefault(&c.StoreBytes, defaultStore(c.Goals))
+	setDefault(&c.StoreBytes, memory.StoreFor(c.Goals))
 	setDefault(&c.StopTimeout, 20*time.Second)
 	setDefault(&c.HaltTimeout, 30*time.Second)
 	c.Restart = c.Restart.withDefaults()
@@ -196,23 +201,6 @@ func FixedWindows(w governor.Window) func(governor.Config) governor.Policy {
 	return func(governor.Config) governor.Policy { return governor.Fixed(w) }
 }
 
-const (
-	defaultStoreBytes = 64 << 20
-	minStoreBytes     = 16 << 20
-)
-
-// defaultStore returns the memory of the state store. With a disk, state has a use for all that the store leaves.
-func defaultStore(g governor.Goals) int64 {
-	share := g.Memory / 8
-	switch {
-	case g.Memory <= 0:
-		return defaultStoreBytes
-	case g.Disk > 0:
-		share /= 2
-	}
-	return max(minStoreBytes, min(defaultStoreBytes, share))
-}
-
 // isApart reports whether each host is on a separate machine.
 func (c Config) isApart() bool { return len(c.Others) > 0 && (c.Hosts <= 1 || c.apart) }
 
@@ -231,16 +219,15 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Name:     c.Name, Dir: c.Dir, Retain: c.Retain, StoreBytes: c.StoreBytes, HaltTimeout: c.HaltTimeout,
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
-		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt,
+		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
 	}
 }
 
-// taskSettings returns the settings of tasks without a limit for their state.
+// taskSettings returns the settings of tasks without their bound.
 func (c Config) taskSettings() task.Settings {
 	return task.Settings{
 		Policy: c.Policy, Goals: c.Goals, Window: c.Window, ControlPeriod: c.ControlPeriod,
-		Linger: c.Linger, MicroBatches: c.MicroBatch != nil, StateLimit: task.NoLimit, TableLimit: task.NoLimit,
-		Log: c.Logger, Fault: c.fault,
+		Linger: c.Linger, MicroBatches: c.MicroBatch != nil, Log: c.Logger, Fault: c.fault,
 	}
 }
 
@@ -249,8 +236,6 @@ func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.S
 	c.Parallelism = cmp.Or(parallelism, c.Parallelism)
 	p, c, b, err := fit(g, c)
 	s := c.taskSettings()
-	if b.Goal > 0 {
-		s.StateLimit, s.TableLimit = b.State, b.Tables
-	}
+	s.Bound = b
 	return p, s, err
 }

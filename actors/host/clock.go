@@ -8,8 +8,8 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/internal/task"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/meter"
-	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -30,7 +30,6 @@ func (d *deployment) runClock(ctx context.Context) {
 	uptime := task.NewUptime(period)
 	sampler, sampled := newSampler(), (*topology)(nil)
 	workloads := sentWorkloads{}
-	var steering spill.Steering
 	for {
 		select {
 		case <-ctx.Done():
@@ -54,7 +53,6 @@ func (d *deployment) runClock(ctx context.Context) {
 		if flush {
 			flushed = now
 		}
-		d.steerSpill(&steering, control)
 		d.tickTasks(now, control, flush)
 
 		if control {
@@ -62,7 +60,7 @@ func (d *deployment) runClock(ctx context.Context) {
 			used = meter.CPUTime()
 			available := now.Sub(controlled).Seconds() * float64(runtime.GOMAXPROCS(0))
 			d.env.Conditions.CPUShare.Store(math.Float64bits((used - before).Seconds() / available))
-			d.env.Conditions.Memory.Store(meter.MemoryInUse())
+			d.env.Conditions.Memory.Store(memory.InUse())
 			controlled = now
 			if sampler.isDue() {
 				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used))

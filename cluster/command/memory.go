@@ -1,14 +1,13 @@
 package command
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/dustin/go-humanize"
 
-	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 )
@@ -19,8 +18,8 @@ type size int64
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (s *size) UnmarshalText(text []byte) error {
 	n, err := humanize.ParseBytes(string(text))
-	if err != nil || n > math.MaxInt64 || 0 < n && n < actors.MinMemory {
-		return fmt.Errorf("want a size with a unit, such as 512MiB, and at least %s", report.Bytes(actors.MinMemory))
+	if err != nil || n > math.MaxInt64 || 0 < n && n < memory.MinGoal {
+		return fmt.Errorf("want a size with a unit, such as 512MiB, and at least %s", report.Bytes(memory.MinGoal))
 	}
 	*s = size(n)
 	return nil
@@ -50,31 +49,12 @@ func (s *diskSize) UnmarshalText(text []byte) error {
 // String returns "" for 0.
 func (s diskSize) String() string { return size(s).String() }
 
-// A machine describes the memory that is available to the process, in bytes. Zero means unknown, or no limit.
-type machine struct {
-	total      int64 // memory of the machine
-	groupLimit int64 // limit of the process's control group; at most total
-	forJobs    int64 // memory that the user leaves to the jobs of a node
-}
-
 // thisMachine reads the memory of the machine and the limit of the control group.
-func thisMachine() machine {
+func thisMachine() memory.Machine {
 	total, _ := memlimit.FromSystem()
 	group, err := memlimit.FromCgroup()
 	if err != nil || total > 0 && group > total {
 		group = 0
 	}
-	return machine{total: int64(total), groupLimit: int64(group)}
-}
-
-// available returns the greatest amount of memory that the process can have.
-func (m machine) available() int64 { return cmp.Or(m.groupLimit, m.total) }
-
-// checkMemory returns an error if a memory goal is greater than the available memory.
-func checkMemory(goal int64, m machine) error {
-	if most := m.available(); goal > 0 && most > 0 && goal > most {
-		return fmt.Errorf("-memory %s: want at most %s, the memory of the machine or of the process's control group",
-			report.Bytes(goal), report.Bytes(most))
-	}
-	return nil
+	return memory.Machine{Total: int64(total), GroupLimit: int64(group)}
 }
