@@ -60,7 +60,7 @@ func (t *Table) checkCall(hash uint64) {
 	if t.groups[number] == nil {
 		t.failf("key group %d belongs to another subtask", number)
 	}
-	t.checkRows(&t.groups[number].rows)
+	t.checkDeleted(&t.groups[number].rows)
 
 	r := t.retired.Ptr()
 	for r.credit += checkedPerCall; r.credit > 0 && r.added > 0; r.turns++ {
@@ -74,19 +74,23 @@ func (t *Table) checkCall(hash uint64) {
 // checkAll checks all watched memory.
 func (t *Table) checkAll() {
 	for _, g := range t.owned {
-		t.checkRows(&g.rows)
+		t.checkDeleted(&g.rows)
+		t.checkCaptured(&g.rows)
 	}
 	for i := range t.retired.Ptr().slabs {
 		t.checkRetired(&t.retired.Ptr().slabs[i])
 	}
 }
 
-func (t *Table) checkRows(r *rows) {
-	c := r.checks.Ptr()
-	if w := c.deleted; w.next > 0 && r.sum(w.next-1) != w.sum {
+func (t *Table) checkDeleted(r *rows) {
+	if w := r.checks.Get().deleted; w.next > 0 && r.sum(w.next-1) != w.sum {
 		t.failf("a stale pointer has written to a deleted entry")
 	}
-	if w := c.captured; w.next > 0 && r.hasEntry(w.next-1) && r.meta(w.next-1).changed == w.epoch &&
+}
+
+// checkCaptured is not called for a deletion, before which a caller may take the value of Get apart.
+func (t *Table) checkCaptured(r *rows) {
+	if w := r.checks.Get().captured; w.next > 0 && r.hasEntry(w.next-1) && r.meta(w.next-1).changed == w.epoch &&
 		r.sum(w.next-1) != w.sum {
 		t.failf("a stale pointer has written to an entry after a capture")
 	}
@@ -123,7 +127,7 @@ func (t *Table) holdDeleted(r *rows, pos int) {
 
 // releaseDeleted frees the position that holdDeleted has kept.
 func (t *Table) releaseDeleted(r *rows) {
-	t.checkRows(r)
+	t.checkDeleted(r)
 	if c := r.checks.Ptr(); c.deleted.next > 0 {
 		pos := c.deleted.next - 1
 		clear(raw.Bytes(r.entry(pos), r.entrySize))

@@ -223,6 +223,9 @@ func (t *Table) markAdded(g *group, pos int) {
 // markChanged records that the entry at pos is about to change. If a capture still needs the entry, it is encoded
 // first.
 func (t *Table) markChanged(g *group, pos int) {
+	if invariants.Enabled {
+		t.checkCaptured(&g.rows)
+	}
 	if g.frozen {
 		t.copyOnWrite(g, pos)
 	}
