@@ -41,7 +41,8 @@ func (f flat) table(i int) flat { return f.follow(f.Pos + f.field(i)) }
 
 func (f flat) string(i int) string {
 	if at := f.field(i); at > 0 {
-		return string(f.ByteVector(f.Pos + at))
+		start := f.Vector(at) // ByteVector would take a string that is cut off for an empty one
+		return string(f.Bytes[start : start+flatbuffers.UOffsetT(f.VectorLen(at))])
 	}
 	return ""
 }
