@@ -1,5 +1,7 @@
 package agg
 
+import "errors"
+
 // Of1 returns an aggregate whose result is f of the result of a.
 func Of1[T, A, R1, R any](a Aggregate[T, A, R1], f func(R1) R) Aggregate[T, A, R] {
 	return withFunction(Aggregate[T, A, R]{
@@ -89,4 +91,49 @@ func On[T, V, A, R any](f func(T) V, a Aggregate[V, A, R]) Aggregate[T, A, R] {
 		Add:  func(acc A, v T) A { return a.Add(acc, f(v)) },
 		Name: a.Name, mistake: a.Validate(),
 	}, f)
+}
+
+// Partial returns an aggregate that combines accumulators of a and computes the
+// result of a. Use it after dataflow.Combine. It requires the Merge function of a.
+func Partial[T, A, R any](a Aggregate[T, A, R]) Aggregate[A, A, R] {
+	return Aggregate[A, A, R]{
+		New: a.New, Add: a.Merge, Merge: a.Merge, Subtract: a.Subtract,
+		Commutative: a.Commutative, Result: a.Result, Name: a.Name, mistake: a.mistake,
+	}
+}
+
+// Pair holds the accumulators or the results of the two aggregates of a [Tuple].
+type Pair[A, B any] struct {
+	First  A
+	Second B
+}
+
+// Tuple returns an aggregate that computes two aggregates in one step. Nest it for
+// more.
+func Tuple[T, A, B, R, S any](
+	a Aggregate[T, A, R], b Aggregate[T, B, S],
+) Aggregate[T, Pair[A, B], Pair[R, S]] {
+	both := func(f func(x, y A) A, g func(x, y B) B) func(x, y Pair[A, B]) Pair[A, B] {
+		if f == nil || g == nil {
+			return nil
+		}
+		return func(x, y Pair[A, B]) Pair[A, B] {
+			return Pair[A, B]{f(x.First, y.First), g(x.Second, y.Second)}
+		}
+	}
+
+	return Aggregate[T, Pair[A, B], Pair[R, S]]{
+		New: func() Pair[A, B] { return Pair[A, B]{a.Zero(), b.Zero()} },
+		Add: func(p Pair[A, B], v T) Pair[A, B] {
+			return Pair[A, B]{a.Add(p.First, v), b.Add(p.Second, v)}
+		},
+		Merge:    both(a.Merge, b.Merge),
+		Subtract: both(a.Subtract, b.Subtract),
+		Result: func(p Pair[A, B]) Pair[R, S] {
+			return Pair[R, S]{a.Result(p.First), b.Result(p.Second)}
+		},
+		Commutative: a.Commutative && b.Commutative,
+		Name:        a.Name + " and " + b.Name,
+		mistake:     errors.Join(a.Validate(), b.Validate()),
+	}
 }

@@ -1,3 +1,11 @@
+// Package steps has the operators behind the verbs of package dataflow that need neither windows nor tables. The
+// packages window and table below it have the others.
+//
+//   - [Map], [Filter], [FlatMap], [FilterMap], [TryMap], [Branch], [Union] and [Lookup] have no state.
+//   - [Rolling] and [Latest] keep one entry for each key, which they reach through an [Updater].
+//
+// Package operator has the contract that they implement. It also has KeyBy and KeepKey, which size the batches of a
+// pool.
 package steps
 
 import (
@@ -78,4 +86,36 @@ func (m *flatMapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (
 		}
 	}
 	return nil
+}
+
+// Filter returns an operator that keeps the records for which keep returns true.
+func Filter[T any](keep func(T) bool) operator.Operator { return &filter[T]{keep} }
+
+type filter[T any] struct{ keep func(T) bool }
+
+func (f *filter[T]) Process(_ int, b operator.Batch, out operator.Outbox) error {
+	r := b.(*operator.Records[T])
+	n, err := f.compact(r)
+	if err != nil {
+		return err
+	}
+	operator.Truncate(r, n)
+	if n == 0 {
+		r.Release()
+		return nil
+	}
+	return out.Emit(0, r)
+}
+
+// compact moves the records to keep to the beginning of the batch and returns their number.
+func (f *filter[T]) compact(r *operator.Records[T]) (n int, err error) {
+	i := 0
+	defer operator.Guard(&err, &i, r.Values)
+	for ; i < len(r.Values); i++ {
+		if f.keep(r.Values[i]) {
+			r.Values[n], r.Times[n] = r.Values[i], r.Times[i]
+			n++
+		}
+	}
+	return n, nil
 }
