@@ -120,7 +120,7 @@ func (g *Graph) warnKeyedCopies() {
 	}
 }
 
-// checkResources records sinks that write to the same place, and sources that read the
+// checkResources records sinks that write to the same location, and sources that read the
 // output of a sink of the same flow.
 func (g *Graph) checkResources() {
 	writers := map[string]*plan.Step{}
@@ -144,7 +144,7 @@ func (g *Graph) checkResources() {
 	}
 }
 
-// checkReaders records the sources that read the place that a sink writes to.
+// checkReaders records the sources that read the location that a sink writes to.
 func (g *Graph) checkReaders(sink *plan.Step, to string) {
 	for _, s := range g.plan.Steps {
 		if s.Source == nil || s.Source.Source == nil {

@@ -41,7 +41,7 @@ func (r Release) check() error {
 	return nil
 }
 
-// String returns "at barrier", "at end", or a text such as "every 1s".
+// String returns "at barrier", "at end", or a string such as "every 1s".
 func (r Release) String() string {
 	if r.timed {
 		return fmt.Sprintf("every %v", r.delay)

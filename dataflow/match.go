@@ -128,7 +128,7 @@ func (t *attach[K, A, B, U]) release(c *Context[K, U], a *dated[A]) error {
 	})
 }
 
-// dated is a stored record with its event time.
+// dated is a stored record with its event time. Stored state has its name and package.
 type dated[T any] struct {
 	V  T
 	At operator.Timestamp

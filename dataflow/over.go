@@ -22,7 +22,7 @@ func LastRows(n int) Frame { return Frame{process.Frame{Rows: n}} }
 // included, as SQL's RANGE d PRECEDING. Records of the same time have the same frame.
 func LastTime(d time.Duration) Frame { return Frame{process.Frame{Span: d, ByTime: true}} }
 
-// String returns a text such as "last 10 rows" or "last 1h0m0s".
+// String returns a string such as "last 10 rows" or "last 1h0m0s".
 func (f Frame) String() string { return f.of.String() }
 
 // Over emits f(v, r) for each record v, where r is the aggregate of the record's frame. It

@@ -129,7 +129,7 @@ func (l List[T]) Len(c Scope) (int, error) { return l.cell.Len(c.scope()) }
 func (l List[T]) Clear(c Scope) error { return l.cell.Clear(c.scope()) }
 
 // head is the main entry of a list. It holds the last elements and the number of full
-// chunks before them. The chunks are in a table of their own and never change.
+// chunks before them. The chunks are in a table of their own and never change. Stored state has its name and package.
 type head[T any] struct {
 	Full int
 	Tail []T

@@ -45,7 +45,7 @@ type Emitter[T, U any] interface {
 	WriteEmit(ctx context.Context, b *operator.Records[T], emit func(U, operator.Timestamp) error) error
 }
 
-// Through adds a sink whose writers emit records, such as the places of the records that they
+// Through adds a sink whose writers emit records, such as the locations of the records that they
 // have stored. Each writer that the sink opens must be an [Emitter]. The stream need not be
 // used.
 //

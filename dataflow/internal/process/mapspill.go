@@ -90,17 +90,17 @@ func (x *spilledIndex) each(of key, r Range, fetch func(keys raw.Slice), f func(
 	var ahead []string
 	var keys raw.Slice
 	var hidden map[string]bool
-	texts := x.spare
+	encoded := x.spare
 	x.spare, x.hidden = nil, append(x.hidden, &hidden)
 	defer func() { // loops of iter.Pull may end in any order
-		clear(texts)
-		x.spare, x.hidden = texts, slices.DeleteFunc(x.hidden, func(h *map[string]bool) bool { return h == &hidden })
+		clear(encoded)
+		x.spare, x.hidden = encoded, slices.DeleteFunc(x.hidden, func(h *map[string]bool) bool { return h == &hidden })
 	}()
 
 	for n := 1; ; n = min(2*n, leafLen) { // a loop that soon ends fetches little
 		if len(ahead) == 0 {
-			texts = x.treeOf(of).Next(&c, texts[:0])
-			if ahead = texts; len(ahead) == 0 {
+			encoded = x.treeOf(of).Next(&c, encoded[:0])
+			if ahead = encoded; len(ahead) == 0 {
 				return
 			}
 		}

@@ -91,13 +91,13 @@ func (t *timers) open(s *Scope, b *state.Backend, name string, processingTime bo
 	return nil
 }
 
-// due returns the place of an entry in the queue.
+// due returns the position of an entry in the queue.
 func (t *timers) due(entry, set unsafe.Pointer) state.Due {
 	hash := t.keys.stream.hash(t.keys.streamKey(entry))
 	return state.Due{At: *(*int64)(entry), Order: (*setting)(set).Seq, Hash: hash}
 }
 
-// heldAt returns the place of an entry among the holds.
+// heldAt returns the position of an entry among the holds.
 func (t *timers) heldAt(entry, set unsafe.Pointer) state.Due {
 	due := t.due(entry, set)
 	due.At = int64((*setting)(set).Held)

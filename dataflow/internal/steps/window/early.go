@@ -130,7 +130,7 @@ func (r *reviser) newIndex(due func(key, value unsafe.Pointer) state.Due) *state
 	})
 }
 
-// dueAt returns a function for the place of a mark in an index.
+// dueAt returns a function for the position of a mark in an index.
 func (r *reviser) dueAt(at func(*mark) operator.Timestamp) func(key, value unsafe.Pointer) state.Due {
 	return func(key, value unsafe.Pointer) state.Due {
 		m := (*mark)(value)

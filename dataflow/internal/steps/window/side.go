@@ -39,14 +39,15 @@ func (s *side) open(b *state.Backend, name string, k *keys, spec layout) error {
 	}, state.Presenter{Items: presentRecord})
 }
 
+// put stores the record that value points at, as a stamped record under its key and number.
 func (s *side) put(a arrival, value unsafe.Pointer) {
 	v, _ := s.table.update(a.key, a.hash, a.number)
 	*(*operator.Timestamp)(v) = a.at
 	s.in.Value.Copy(s.table.lastField(v), value)
 }
 
-// gather returns copies of records. The result is a new slice if newSlice is true, because the user's function may keep
-// it. Otherwise it is valid until reset.
+// gather returns copies of the numbered records of the stream's key that key points at. The result is a new slice if
+// newSlice is true, because the user's function may keep it. Otherwise it is valid until reset.
 func (s *side) gather(key unsafe.Pointer, hash uint64, numbers []uint64, newSlice bool) raw.Slice {
 	if newSlice {
 		s.scratch = s.in.Value.Make(len(numbers))
