@@ -1,10 +1,13 @@
 package command
 
 import (
+	"context"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 )
 
@@ -48,5 +51,21 @@ func (a *app) showProgress(activity string, c *counter) (done func()) {
 	return func() {
 		stop()
 		a.out.show("")
+	}
+}
+
+// every calls f once per period until stop is called, and a last time then.
+func every(period time.Duration, f func()) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var calls sync.WaitGroup
+	calls.Go(func() {
+		for env.Wait(ctx, period); ctx.Err() == nil; env.Wait(ctx, period) {
+			f()
+		}
+	})
+	return func() {
+		cancel()
+		calls.Wait()
+		f()
 	}
 }

@@ -1,9 +1,11 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -363,4 +365,28 @@ func (l *Loaded) take(step string, groups []int, checkpoint uint64) (*state.Deta
 		err = loaded.state.Trim()
 	}
 	return d, err
+}
+
+// The limits for segments that are read at the same time. Each read from another host takes a round trip, and a move
+// may have thousands of small segments.
+const (
+	maxReads     = 64
+	maxReadBytes = 1 << 20
+)
+
+// readAhead reads the first segments of a list at the same time, at least one, and returns their data in order.
+func readAhead(refs []snapshot.Ref, read func(ref snapshot.Ref, buf []byte) ([]byte, error)) ([][]byte, error) {
+	n, bytes := 1, int(refs[0].Bytes)
+	for n < min(len(refs), maxReads) && bytes+int(refs[n].Bytes) <= maxReadBytes {
+		bytes += int(refs[n].Bytes)
+		n++
+	}
+
+	data, errs := make([][]byte, n), make([]error, n)
+	var reads sync.WaitGroup
+	for i := range n {
+		reads.Go(func() { data[i], errs[i] = read(refs[i], nil) })
+	}
+	reads.Wait()
+	return data, cmp.Or(errs...)
 }

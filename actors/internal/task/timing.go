@@ -1,6 +1,8 @@
 package task
 
 import (
+	"time"
+
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -57,4 +59,62 @@ func (o *outputBuffer) hold(more int64) {
 		o.task.Meter.Timing.Held.Add(h.n * (now - h.since))
 	}
 	h.n, h.since = h.n+more, now
+}
+
+// An idleTime measures for how long no records have waited for a task. All times are monotonic nanoseconds.
+type idleTime struct {
+	since   int64 // when the task ended a message without waiting records, or 0
+	sum     int64 // up to since
+	spell   int64 // the part of sum since records last waited
+	longest int64 // spell of the control period
+}
+
+// at returns the idle time up to now.
+func (i *idleTime) at(now int64) int64 {
+	if i.since == 0 {
+		return i.sum
+	}
+	return i.sum + now - i.since
+}
+
+// pause is called at the beginning of a message. A tick does not end a spell.
+func (i *idleTime) pause(now int64, hasRecords bool) {
+	more := i.at(now) - i.sum
+	i.since, i.sum, i.spell = 0, i.sum+more, i.spell+more
+	i.longest = max(i.longest, i.spell)
+	if hasRecords {
+		i.spell = 0
+	}
+}
+
+// An Uptime measures for how long a process has run, without the pauses in which the process was stopped or
+// its machine slept. Silence of a split is measured in uptime, because no record can arrive in a pause.
+type Uptime struct {
+	maxGap    time.Duration // a longer gap between two beats is a pause
+	hasBegun  bool
+	mono      time.Duration // at the latest beat
+	wall      time.Duration // at the latest beat
+	up        time.Duration
+	resumedAt time.Duration // uptime at the end of the latest pause
+}
+
+// NewUptime returns an Uptime for a clock with the given interval between beats.
+func NewUptime(interval time.Duration) *Uptime {
+	return &Uptime{maxGap: max(time.Second, 10*interval)}
+}
+
+// Beat records a beat by a monotonic clock and by the wall clock, which goes on while the machine sleeps. It
+// returns the uptime, and the uptime at the end of the latest pause.
+func (u *Uptime) Beat(mono, wall time.Duration) (up, resumedAt time.Duration) {
+	gap := mono - u.mono
+	switch {
+	case !u.hasBegun:
+		u.hasBegun = true
+	case max(gap, wall-u.wall) > u.maxGap:
+		u.resumedAt = u.up
+	default:
+		u.up += max(0, gap)
+	}
+	u.mono, u.wall = mono, wall
+	return u.up, u.resumedAt
 }
