@@ -17,8 +17,8 @@ importers = $(shell go list -e -tags system -f '{{.ImportPath}} {{range $(1)}}{{
 
 # RACED are the packages that `race` tests: the engine, whatever else shares memory, and flows that use both.
 RACED = ./actors/... ./cluster/... $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... \
-	./dataflow/internal/raw ./dataflow/internal/steps/... ./dataflow/state/... ./dataflow/transfer/... \
-	./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
+	./dataflow/codec/... ./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... \
+	./dataflow/state/... ./dataflow/transfer/... ./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
 
 # LONG are the packages whose tests run more cases with the flag -long.
 LONG = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(field),test\/kit\/long,./...)))
@@ -75,7 +75,7 @@ LEVEL = go run ./test/kit/level -record "$(RECORD)"
 TEST := -count=1 -timeout 20m -parallel 4
 # When the address of a server changes, hashicorp/raft reads its unchanged ID without the lock, so that package is left
 # out. By default a process waits a second at its end.
-RACE := -race -gcflags=github.com/hashicorp/raft=-race=false
+RACE := -race -tags invariants -gcflags=github.com/hashicorp/raft=-race=false
 export GORACE ?= atexit_sleep_ms=0
 
 test: ## Run the quick tests
@@ -96,7 +96,7 @@ connectors: ## Test the connectors on real servers; needs Java, Maven, micromamb
 		'go test -C test/measure -tags servers $(TEST) ./...' \
 		then 'go test -tags servers $(TEST) ./...'
 
-race: ## Run the short tests of packages that share memory under the race detector
+race: ## Run the short tests of packages that share memory under the race detector, with checked invariants
 	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)'
 
 lint: $(WEB_TOOLS) ## Check format, vet, staticcheck, schemas, generated code, the console, workflows, other platforms and the house rules
@@ -145,9 +145,12 @@ data: ## Recut the sample of flights from IN=flights-3m.csv.gz
 
 NEEDS_IN = [[ -n "$(IN)" ]] || { echo "set IN to the path of the full file of flights" >&2; exit 2; }
 
-# Searches for rare faults.
+# Searches for rare faults. They check invariants, which measurements do not.
 
-SEARCH := go test -tags system -count=1 -timeout 0
+TAGS := system
+stress/%: TAGS := system,invariants
+stress/%: export GOFLAGS += -tags=invariants
+SEARCH = go test -tags $(TAGS) -count=1 -timeout 0
 E2E = $(SEARCH) -v ./test/system/e2e -seed=$(SEED)
 MANY = $(or $(N),500)
 

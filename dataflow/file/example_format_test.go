@@ -46,6 +46,24 @@ func ExampleReadFormat() {
 	// Rex in Biel/Bienne
 }
 
+// Spark's log of this directory has no batch yet, and one file is damaged. The flow reads all that it can.
+func ExampleSkipUnreadable() {
+	dir, _ := os.MkdirTemp("", "names")
+	defer os.RemoveAll(dir)
+	_ = os.Mkdir(dir+"/_spark_metadata", 0o777)
+	_ = os.WriteFile(dir+"/a.txt.gz", []byte("\x1f\x8b\x08 is cut off"), 0o666)
+	_ = os.WriteFile(dir+"/b.txt", []byte("Bo\nRex\n"), 0o666)
+
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		names := file.ReadFormat(g, "names", dir, format.Lines(format.Text(), ".txt"),
+			file.AllFiles[string](), file.SkipUnreadable[string]())
+		file.WriteLines(names, "out", "-")
+	})
+	// Output:
+	// Bo
+	// Rex
+}
+
 // Each format has its own extension.
 func ExampleWriteFormat() {
 	dir, _ := os.MkdirTemp("", "words")

@@ -7,15 +7,15 @@
 //
 // The way of a record through a task, with the file of each part:
 //
-//	reader.go   reads a batch of a split, or package channel receives one from another task
-//	task.go     takes the message with the batch from the mailbox
-//	source.go   emits the batch, or input.go passes it on unless it must wait for a barrier
-//	chain.go    passes it through the steps of the task, in calls whose size calls.go chooses
-//	outbox.go   distributes the records to channels, and credit.go waits for credit
+//	reader.go         reads a batch of a split, or package channel receives one from another task
+//	task.go           takes the message with the batch from the mailbox
+//	source.go         emits the batch, or input.go passes it on unless it must wait for a barrier
+//	chain.go          passes it through the steps of the task, in calls whose size calls.go chooses
+//	outputbuffer.go   distributes the records to channels, and credit.go waits for credit
 //
 // A checkpoint passes through checkpoints.go, which captures the state of the steps behind the last barrier,
 // through encoding.go, which divides the time between state and records, and through persister.go, which makes it
-// durable. In timeslice.go a busy source yields to the messages of a checkpoint.
+// durable. In choice.go a busy source yields to the messages of a checkpoint.
 //
 // Key groups, splits and tasks move at a barrier, in switch.go. [Loaded] has the key groups that are about to come
 // from other hosts. In state.go a task reports the size of its state to package actors/memory, which enforces the goal.
