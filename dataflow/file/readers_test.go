@@ -147,7 +147,8 @@ func readSamples[T any](t *testing.T, samples []sample, verb lineVerb[T], f form
 // lines that were refused, or "failed" and the error.
 func outcome[T any](t *testing.T, s dataflow.Source[T], log io.Writer) (string, error) {
 	if starter, ok := operator.As[operator.Starter](s); ok {
-		if err := starter.Start(t.Context(), operator.Site{Log: slog.New(slog.NewTextHandler(log, nil))}); err != nil {
+		site := operator.Site{Log: slog.New(slog.NewTextHandler(log, nil)), Count: func(string, int64) {}}
+		if err := starter.Start(t.Context(), site); err != nil {
 			return "failed", err
 		}
 	}
@@ -274,6 +275,25 @@ func TestHiddenOutput(t *testing.T) {
 		if got != c.want || strings.Count(log.String(), "\n") != len(c.warned) ||
 			slices.ContainsFunc(c.warned, isSilent) {
 			t.Errorf("%q: got %q, %v and the log %q, want %+v", path, got, err, &log, c)
+		}
+	}
+}
+
+// TestReadFormatRemedies follows the advice of the errors for a table and for a damaged file.
+func TestReadFormatRemedies(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(dir+"/_delta_log", 0o777); err != nil {
+		t.Fatal(err)
+	}
+	put(t, dir+"/a.bin", "\x01a\x05b")
+	put(t, dir+"/b.bin", "\x01c")
+	remedies := []dataflow.ReadOption[string]{AllFiles[string](), SkipUnreadable[string]()}
+	for i, want := range []string{"file.AllFiles", "file.SkipUnreadable", "a c <nil>"} {
+		got, err := outcome(t, dataflowtest.SourceOf[string](t, func(g *dataflow.Graph) {
+			ReadFormat(g, "in", dir, format.Delimited(format.Text(), ".bin"), remedies[:i]...)
+		}), io.Discard)
+		if !strings.Contains(fmt.Sprint(got, " ", err), want) {
+			t.Errorf("got %q, %v, want %q", got, err, want)
 		}
 	}
 }

@@ -61,3 +61,18 @@ func TestSelectFiles(t *testing.T) {
 		}
 	}
 }
+
+// TestHiddenObjects notes the output of sinks among the objects that a listing leaves out.
+func TestHiddenObjects(t *testing.T) {
+	const prefix, output = "s3://b/_in/", "out-0001-00000001-000.jsonl.gz"
+	var l Listing
+	for _, key := range []string{
+		"a/_default/b/" + output, output, "_k=v/" + output, "." + output, "_SUCCESS",
+		"_temporary/s/out/pieces/1/000001",
+	} {
+		l.AddLog(File{Name: prefix + key}, len(prefix))
+	}
+	if len(l.Hidden) != 1 || l.Hidden[prefix+"a/_default"] == "" {
+		t.Errorf("got %q, want only a/_default", l.Hidden)
+	}
+}
