@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
 // LocateSize is the number of keys to locate in one call. The entries of so many keys stay in the nearest cache of the
@@ -87,6 +88,14 @@ func (t *Table) guess(hashes []uint64, at *[LocateSize]int) {
 // Moves returns a number that changes whenever values may have moved. It counts deletions, and groups that grew,
 // were rebuilt, came or went.
 func (t *Table) Moves() uint64 { return t.moves }
+
+// Check checks that a pointer to a value, which the caller has kept, is not stale. Without the build tag "invariants"
+// it does nothing.
+func (t *Table) Check(value unsafe.Pointer) {
+	if invariants.Enabled {
+		t.valueType.Check(value)
+	}
+}
 
 // Locate looks up many keys before they are updated one by one, so that the look-ups wait for memory at the same time.
 // Keys points at an array with a key for each hash. Locate stores a pointer to the value of each key in values, or nil

@@ -44,6 +44,7 @@ func (r *locatedRun) update(key unsafe.Pointer, hashes []uint64, i int) (v unsaf
 	}
 	// A located value already counts as changed, so it needs no Update unless it has moved.
 	if v = r.values[at]; v != nil && r.moves == r.table.Moves() {
+		r.table.Check(v)
 		return v, false
 	}
 	return r.table.Update(key, hashes[i])
