@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Remedy returns what the user can do about the failure, or "".
@@ -16,6 +17,9 @@ func (e *TaskError) Remedy() string {
 	if _, ok := errors.AsType[*state.ReadError](e.Err); ok {
 		return spillRemedy
 	}
+	if e.Kind == Input {
+		return "Part of the input is not a record. Fix the input or the flow and rerun. " + remedy.DropBad + "."
+	}
 	var path *fs.PathError
 	var number syscall.Errno
 	if errors.As(e.Err, &path) || errors.As(e.Err, &number) {
@@ -24,7 +28,7 @@ func (e *TaskError) Remedy() string {
 	return remedies[e.Kind].record
 }
 
-// remedies has the remedies for each kind of failure: one for errors of the operating system, such as a missing file,
+// remedies has the remedies for other kinds of failure: one for errors of the operating system, such as a missing file,
 // and one for all other errors, which are mostly about records.
 var remedies = map[Kind]struct{ system, record string }{
 	User: {
@@ -38,7 +42,6 @@ var remedies = map[Kind]struct{ system, record string }{
 			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
 		"The input cannot be read as the flow expects. Fix the input or the flow and rerun.",
 	},
-	Input: {inputRemedy, inputRemedy},
 	Sink: {
 		"The sink cannot be written. Check that it exists and has free space, then rerun. " +
 			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
@@ -56,9 +59,6 @@ var remedies = map[Kind]struct{ system, record string }{
 }
 
 const (
-	inputRemedy = "Part of the input is not a record. Fix the input or the flow and rerun. " +
-		"dataflow.OnError can drop bad records or send them to a stream."
-
 	serviceRemedy = "A service that the flow reads or writes does not answer. Check its address and whether it runs, " +
 		"then rerun. A flow that has a checkpoint waits for it instead."
 

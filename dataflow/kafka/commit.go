@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Commit commits a transaction. In the attempt that wrote it, its producer commits it. Other
@@ -83,8 +84,7 @@ func (s *sink[T]) endByToken(ctx context.Context, k token, running bool) error {
 	if mustRepeat && len(k.kept) == 0 {
 		return operator.Permanent(fmt.Errorf("%d records of checkpoint %d would be out of order: an earlier "+
 			"transaction was written again, and the checkpoint does not have the records of this one (kafka.Heal). "+
-			"To go on without them, give the step another name and start once with -drop-state",
-			k.Records, k.Checkpoint))
+			"To go on without them, %s", k.Records, k.Checkpoint, remedy.StartAnew))
 	}
 
 	client, err := s.cluster.connect(kgo.WithHooks(s.hook()))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // A catalog has the partitions that a source knows, from earlier listings or from the checkpoint from
@@ -84,8 +85,7 @@ func (r *reading) findGrown(topics kadm.TopicDetails, known catalog) (grown []st
 			hasNew = hasNew || !ok
 			if id := idOf(t); ok && id != "" && p.ID != "" && id != p.ID {
 				return nil, operator.Permanent(fmt.Errorf("topic %q was deleted and created again since the flow "+
-					"began to read it; to read the new one from its start, give the step another name and start once "+
-					"with -drop-state", t.Topic))
+					"began to read it; to read the new one from its start, %s", t.Topic, remedy.StartAnew))
 			}
 		}
 		if hasNew {

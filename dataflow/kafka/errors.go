@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // permanentErrors are errors that another attempt would get again, each with a remedy.
@@ -59,8 +60,8 @@ func clusterError(action string, c Cluster, err error) error {
 // cluster.
 func connectionError(at string, c Cluster, err error) error {
 	if isCertificateError(err) {
-		return operator.Permanent(fmt.Errorf("%s: %w; give the authority that signed the brokers' certificates (CA)",
-			at, err))
+		return operator.Permanent(fmt.Errorf("%s: %w; give the authority that signed the brokers' certificates (%s)",
+			at, err, remedy.BrokerCA))
 	}
 	if strings.Contains(err.Error(), "tls alert") { // the client has no type for this error
 		return operator.Permanent(fmt.Errorf("%s: %w; connect by TLS", at, err))

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // explain adds the missing records and a remedy to an error if the position is no longer in the
@@ -17,8 +18,8 @@ func (f *feed) explain(ctx context.Context, err error) error {
 	var lost *kgo.ErrDataLoss
 	if errors.As(err, &lost) {
 		return operator.Permanent(fmt.Errorf("read %v: the broker has lost records that the flow had read: it has "+
-			"them up to %d, and the flow was at %d. Check the topic's replication. To begin again, give the step "+
-			"another name and start once with -drop-state", f.partition, lost.ResetTo, lost.ConsumedTo))
+			"them up to %d, and the flow was at %d. Check the topic's replication. To begin again, %s",
+			f.partition, lost.ResetTo, lost.ConsumedTo, remedy.StartAnew))
 	}
 
 	if _, ok := errors.AsType[*deletedError](err); ok {
@@ -45,7 +46,7 @@ func (f *feed) explain(ctx context.Context, err error) error {
 	case at > end:
 		return operator.Permanent(fmt.Errorf("read %v: the flow continues at offset %d, but the partition ends at %d. "+
 			"The position is from another cluster, or the brokers have lost records. Check the brokers' addresses. "+
-			"To begin again, give the step another name and start once with -drop-state", f.partition, at, end))
+			"To begin again, %s", f.partition, at, end, remedy.StartAnew))
 	}
 	return fmt.Errorf("read %v: %w", f.partition, err) // the partition has changed; a restart checks the position
 }
@@ -59,12 +60,12 @@ type deletedError struct {
 
 // Error names the topic and the remedy.
 func (e *deletedError) Error() string {
-	remedy := "give the step another name and start once with -drop-state"
+	advice := remedy.StartAnew
 	if e.isMatched {
-		remedy = "use the option kafka.SkipExpired"
+		advice = "use the " + remedy.SkipExpired
 	}
 	return fmt.Sprintf("topic %q does not exist any more at %s; to continue without its records, %s", e.topic,
-		e.cluster.addresses(), remedy)
+		e.cluster.addresses(), advice)
 }
 
 // An expiredError is the error for a position before the first record of a partition.
@@ -76,8 +77,8 @@ type expiredError struct {
 // Error names the records and the remedy.
 func (e *expiredError) Error() string {
 	return fmt.Sprintf("read %v: the flow continues at offset %d, but the topic starts at %d. The records between "+
-		"have expired (retention.ms, retention.bytes). To continue without them, use the option kafka.SkipExpired",
-		e.partition, e.at, e.first)
+		"have expired (retention.ms, retention.bytes). To continue without them, use the %s",
+		e.partition, e.at, e.first, remedy.SkipExpired)
 }
 
 // countDeleted counts a partition whose topic was deleted, and the records that it is known to have had

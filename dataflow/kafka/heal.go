@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // resolveEnding finds out how a transaction has ended that the broker no longer commits. If its
@@ -50,8 +51,7 @@ func (s *sink[T]) resolveEnding(ctx context.Context, k token, running bool) erro
 	case len(k.kept) == 0:
 		return operator.Permanent(fmt.Errorf("%d records of checkpoint %d are lost: the broker aborted their "+
 			"transaction, which was open for longer than %v (kafka.Timeout) or ended by hand, and the checkpoint "+
-			"lacks them (kafka.Heal). To go on without them, give the step another name and start once "+
-			"with -drop-state", k.Records, k.Checkpoint, s.timeout))
+			"lacks them (kafka.Heal). To go on without them, %s", k.Records, k.Checkpoint, s.timeout, remedy.StartAnew))
 	}
 
 	if err := writeAgain(ctx, client, k, producer); err != nil {
@@ -153,8 +153,8 @@ func (s *sink[T]) findEnding(ctx context.Context, k token, producer int64) (endi
 	if trail.end == endUnknown {
 		return endUnknown, operator.Permanent(fmt.Errorf("cannot tell whether %d records of checkpoint %d were "+
 			"committed: their transaction is over, and %s/%d no longer shows how it ended (offset %d). If they are "+
-			"not in the topic, they are lost. To go on, give the step another name and start once with -drop-state",
-			k.Records, k.Checkpoint, k.Last.Topic, k.Last.Partition, k.Last.Offset))
+			"not in the topic, they are lost. To go on, %s",
+			k.Records, k.Checkpoint, k.Last.Topic, k.Last.Partition, k.Last.Offset, remedy.StartAnew))
 	}
 	return trail.end, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // reading has the options of a source.
@@ -113,8 +114,7 @@ func (r *reading) Resumes(held []operator.Committed) error {
 		}
 		if !selected.has(p.Topic) {
 			return fmt.Errorf("the checkpoint has positions in topic %q, and the flow now reads %q; keep that topic "+
-				"among those of the source, or give the step another name and start once with -drop-state to begin "+
-				"anew", p.Topic, r.topic)
+				"among those of the source, or %s to begin anew", p.Topic, r.topic, remedy.StartAnew)
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Commit makes the objects of a token visible. Objects that are visible already stay as they are.
@@ -190,6 +191,6 @@ func (c *commit) lostError(files []transfer.File) error {
 	}
 	return operator.Permanent(fmt.Errorf("%d of %d files of checkpoint %d are not in %s, and their uploads have "+
 		"expired: %s. Let the store keep uploads for longer than the flow may be down (a lifecycle rule, or "+
-		"stale_uploads_expiry in MinIO). To go on without these files, use the option objects.SkipLost; then send "+
-		"them again", len(files), len(c.token.Objects), c.token.Checkpoint, c.bucket, strings.Join(paths, ", ")))
+		"stale_uploads_expiry in MinIO). To go on without these files, use the %s; then send them again",
+		len(files), len(c.token.Objects), c.token.Checkpoint, c.bucket, strings.Join(paths, ", "), remedy.SkipLost))
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // An answerError is an answer that is not the result of its request. It has a code only if the store has given one.
@@ -186,7 +187,7 @@ func (c *client) either(forStore, forURL string) string {
 }
 
 // remedy returns the advice for an error, or "", and whether a retry cannot change the error.
-func (c *client) remedy(err error) (remedy string, isFinal bool) {
+func (c *client) remedy(err error) (advice string, isFinal bool) {
 	answer := answerOf(err)
 	_, isAltered := errors.AsType[alteredError](err)
 	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
@@ -194,7 +195,7 @@ func (c *client) remedy(err error) (remedy string, isFinal bool) {
 	case isAltered:
 		return "let it pass objects and ranges as they are stored, or use another endpoint", true
 	case isCertificate:
-		return c.either("give the authority that signed the store's certificate (CA)",
+		return c.either("give the authority that signed the store's certificate ("+remedy.StoreCA+")",
 			"name the authority that signed the store's certificate in AWS_CA_BUNDLE"), true
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "the store wants no TLS: begin the endpoint with http://", true
@@ -214,7 +215,7 @@ func (c *client) remedy(err error) (remedy string, isFinal bool) {
 	case code == "AuthorizationHeaderMalformed", code == "InvalidRegion", code == "PermanentRedirect",
 		c.forCheckpoints && answer.Region != "" && answer.Region != c.region && answer.status/100 != 5:
 		region := cmp.Or(answer.Region, "that of the bucket")
-		return c.either("set the region to "+region+" (Region)",
+		return c.either("set the region to "+region+" ("+remedy.Region+")",
 			"add region="+cmp.Or(answer.Region, "REGION")+" to the query of the URL") + ", and use its endpoint", true
 	case c.forCheckpoints && isRefusal(err):
 		return "choose another prefix", true
@@ -238,15 +239,15 @@ func (c *client) keyRemedy(answer *answerError) string {
 	isKey, origin := slices.Contains(keyRefusals, answer.Code), c.keys.origin
 	switch {
 	case origin == "":
-		return c.either("allow anonymous requests, or give an access key, a role or a profile (AccessKey)",
+		return c.either("allow anonymous requests, or give an access key, a role or a profile ("+remedy.AccessKey+")",
 			"no key was found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_SHARED_CREDENTIALS_FILE or "+
 				"AWS_WEB_IDENTITY_TOKEN_FILE")
 	case isKey && !c.forCheckpoints && !c.keys.changes:
 		return cmp.Or(map[string]string{
-			"InvalidAccessKeyId":    "check the access key (AccessKey)",
-			"SignatureDoesNotMatch": "check the secret of the access key (SecretKey)",
-			"ExpiredToken":          "renew the temporary credentials and their token (SessionToken)",
-		}[answer.Code], "check the session token (SessionToken)")
+			"InvalidAccessKeyId":    "check the access key (" + remedy.AccessKey + ")",
+			"SignatureDoesNotMatch": "check the secret of the access key (" + remedy.SecretKey + ")",
+			"ExpiredToken":          "renew the temporary credentials and their token (" + remedy.SessionToken + ")",
+		}[answer.Code], "check the session token ("+remedy.SessionToken+")")
 	case answer.Code == "ExpiredToken":
 		return "renew the key in " + origin
 	case isKey:

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"path"
 	"slices"
+
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // An existing value says what a bucket has at the key of an object that is to be written.
@@ -95,10 +97,10 @@ var errTaken = errors.New("another object has its key")
 
 // takenError returns errTaken with the file and a remedy.
 func (o *object) takenError(at existing) error {
-	remedy := "move the object away"
+	advice := "move the object away"
 	if at == unknown {
-		remedy = "the access key may not read whose it is; allow s3:GetObject and s3:ListBucket"
+		advice = "the access key may not read whose it is; allow s3:GetObject and s3:ListBucket"
 	}
-	return fmt.Errorf("file %q: %w %q; %s, or let the sink replace it by running without the option objects.KeepOthers",
-		o.Path, errTaken, o.Key, remedy)
+	return fmt.Errorf("file %q: %w %q; %s, or let the sink replace it by running %s",
+		o.Path, errTaken, o.Key, advice, remedy.ReplaceOthers)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // A Store describes how to connect to an S3-compatible store. As the field Store of a flow's
@@ -120,8 +121,8 @@ type settings struct {
 func (s Store) connect(env func(string) string, stall time.Duration, forCheckpoints bool) (*client, error) {
 	c := &client{settings: settings{region: s.Region, addressing: s.Addressing, forCheckpoints: forCheckpoints}}
 	if strings.Contains(s.Endpoint, "@") { // plans and logs would show the password
-		return nil, errors.New(c.either("the endpoint of the store contains a user; use AccessKey and SecretKey",
-			errKeyInURL.Error()))
+		return nil, errors.New(c.either("the endpoint of the store contains a user; use "+remedy.AccessKey+" and "+
+			remedy.SecretKey, errKeyInURL.Error()))
 	}
 	if s.Addressing != "" && s.Addressing != "path" && s.Addressing != "virtual" {
 		return nil, fmt.Errorf("addressing %q; want path or virtual", s.Addressing)

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // An upload is a file that is being stored.
@@ -92,8 +93,8 @@ func (t *transaction) upload(u *upload) error {
 
 // refusal describes the store's refusal of an object.
 func (o *object) refusal(err error) error {
-	return fmt.Errorf("file %q: the store does not accept an object with the key %q: %w; rename the file, or "+
-		"choose another key with objects.KeyFunc", o.Path, o.Key, err)
+	return fmt.Errorf("file %q: the store does not accept an object with the key %q: %w; rename the file, or %s",
+		o.Path, o.Key, err, remedy.AvoidKey)
 }
 
 // uploadParts reads each part twice: once to compute hashes, and once to send it, usually from the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // A writer writes the files of one subtask, one transaction after the other.
@@ -33,7 +34,7 @@ func (w *writer) WriteEmit(
 	for i, f := range b.Values {
 		key := w.prefix + w.key(f)
 		if err := checkKey(key); err != nil {
-			err = fmt.Errorf("file %q: %w; rename the file, or choose another key with objects.KeyFunc", f.Path, err)
+			err = fmt.Errorf("file %q: %w; rename the file, or %s", f.Path, err, remedy.AvoidKey)
 			if err := w.session.site.Refuse(f, err); err != nil {
 				return err
 			}

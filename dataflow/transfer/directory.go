@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // ReadDirectory sends the files in a directory and its subdirectories. It begins with the existing
@@ -63,13 +64,17 @@ const (
 const maxChunkSize = 64 << 20
 
 func option(name string, set func(*directory) error) dataflow.ReadOption[Chunk] {
+	return optionCalled("option transfer."+name, set)
+}
+
+func optionCalled(name string, set func(*directory) error) dataflow.ReadOption[Chunk] {
 	return func(r *dataflow.Reading[Chunk]) error {
 		d, ok := r.Source.(*directory)
 		if !ok {
-			return fmt.Errorf("option transfer.%s: the source is not transfer.ReadDirectory", name)
+			return fmt.Errorf("%s: the source is not transfer.ReadDirectory", name)
 		}
 		if err := set(d); err != nil {
-			return fmt.Errorf("option transfer.%s: %w", name, err)
+			return fmt.Errorf("%s: %w", name, err)
 		}
 		return nil
 	}
@@ -112,13 +117,13 @@ func Poll(d time.Duration) dataflow.ReadOption[Chunk] {
 //
 // A pattern includes hidden and unfinished files if it has their mark, as ".z*" and "*.tmp" have.
 func Include(patterns ...string) dataflow.ReadOption[Chunk] {
-	return option("Include", func(s *directory) error { return s.cfg.Names.Include(patterns...) })
+	return optionCalled(remedy.Include, func(s *directory) error { return s.cfg.Names.Include(patterns...) })
 }
 
 // Exclude leaves out files and directories that match one of the patterns. See [Include]
 // for their syntax. Exclude takes precedence over Include.
 func Exclude(patterns ...string) dataflow.ReadOption[Chunk] {
-	return option("Exclude", func(s *directory) error { return s.cfg.Names.Exclude(patterns...) })
+	return optionCalled(remedy.Exclude, func(s *directory) error { return s.cfg.Names.Exclude(patterns...) })
 }
 
 // Hidden also sends files whose names mark them as hidden or unfinished; see [ReadDirectory].

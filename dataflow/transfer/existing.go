@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // checkExisting is called before a file is stored at a path that the sink has not written. It returns
@@ -23,8 +24,8 @@ func (s *store) checkExisting(file File) (reason, err error) {
 	case isSame || errors.Is(err, os.ErrNotExist):
 		return nil, nil
 	case err == nil:
-		return fmt.Errorf("another file is already at %q; move it away, or let the sink replace it with the option "+
-			"transfer.Replace", at), nil
+		return fmt.Errorf("another file is already at %q; move it away, or let the sink replace it with the %s",
+			at, remedy.Replace), nil
 	case reasonFor(err) != nil:
 		return reasonFor(err), nil
 	}
@@ -51,7 +52,7 @@ func reasonFor(err error) error {
 	switch {
 	case isInTheWay(err):
 		return fmt.Errorf("%w; a file and a directory have the same name: remove the older one, or let the sink "+
-			"rename it with the option transfer.Replace", err)
+			"rename it with the %s", err, remedy.Replace)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w; let the process read and write there", err)
 	case isBadPath(err):

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Keeps implements [operator.Keeper].
@@ -28,7 +29,7 @@ func (d *directory) checkJournal(path string, site operator.Site) error {
 	if d.cfg.NewOnly {
 		return operator.Permanent(errors.New("the journal of sent files is not in the state directory, so " +
 			"transfer.NewOnly cannot tell which files are new; start once without that option to send all files, or " +
-			"give the step another name and start with -drop-state to send none of those that exist now"))
+			remedy.StartAnew + " to send none of those that exist now"))
 	}
 	site.Count("journals lost", 1)
 	site.Log.Warn("the journal of sent files is not in the state directory; all files are sent again, as new versions")

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // lanes is the number of splits of the source. Each file belongs to one lane, which sends its
@@ -225,11 +226,11 @@ func (d *directory) Resumes(positions []operator.Committed) error {
 		}
 		if dir := absolute(d.cfg.Dir); l.Dir != dir {
 			return fmt.Errorf("the checkpoint is from a run that reads the directory %q, but it is now %q; restore "+
-				"the directory, or give the step another name to send all files of the new one", l.Dir, dir)
+				"the directory, or %s to send all files of the new one", l.Dir, dir, remedy.RenameStep)
 		}
 		if p.Done && !d.untilEnd {
 			return errors.New("the checkpoint is from a run that ended by transfer.UntilEnd, so no more files would " +
-				"be sent; add the option again, or give the step another name to send all files")
+				"be sent; add the option again, or " + remedy.RenameStep + " to send all files")
 		}
 	}
 	return nil

@@ -27,6 +27,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/peek"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Config configures a [Set].
@@ -168,8 +169,8 @@ func (s *Set) addWait(w stats.Wait) (done func()) {
 // refuse applies the error policy of a sink to a record that the sink's service has refused.
 func (s *Set) refuse(step *plan.Step, record any, err error) error {
 	if step.OnRefused != plan.Drop {
-		return operator.Permanent(operator.Errorf("%s is refused: %w; to go on without such records, use the option "+
-			"dataflow.OnRefused(dataflow.Drop)", operator.Quote(record), err))
+		return operator.Permanent(operator.Errorf("%s is refused: %w%s", operator.Quote(record), err,
+			remedy.DropRefused))
 	}
 	s.Counters.Add(step.Name, "dropped", 1)
 	if bin := s.Drops.Bin(step.Name, message.Refused); bin.Takes() {

@@ -46,8 +46,8 @@ func run(flow *dataflow.Flow, name string, args []string) {
 	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(interrupts, syscall.SIGHUP)
 	}
+	adviseFlags(name)
 	code := cluster.Run(context.Background(), cluster.Options{
-		Stderr:     newTranslator(name, os.Stderr),
 		Flows:      []*dataflow.Flow{flow},
 		Args:       append([]string{os.Args[0] + " " + name}, args...),
 		Env:        withDefaults(os.Getenv, name, args),

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // encryptedName is the name of the header that marks encrypted records. Its value is the number of
@@ -128,8 +129,8 @@ func (d *decrypter) Convert(r *kafka.Record) error {
 	format, ok := headerOf(r, encryptedName)
 	switch {
 	case !ok:
-		return errors.New("the record is not encrypted, so anyone could have written it; the sender needs " +
-			"the option chunks.Encrypt")
+		return errors.New("the record is not encrypted, so anyone could have written it; the sender needs the " +
+			remedy.Encrypt)
 	case string(format) != encryptedFormat:
 		return operator.Permanent(fmt.Errorf("%s: the encrypted record has format %q, and this program reads "+
 			"format %s; update the program", placeOf(r), format, encryptedFormat))
@@ -138,8 +139,8 @@ func (d *decrypter) Convert(r *kafka.Record) error {
 	decrypted, err := age.Decrypt(bytes.NewReader(r.Value), identities...)
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted for other recipients; add the public key of "+
-			"this identity, which age-keygen -y prints, to the option chunks.Encrypt of the sender, or give "+
-			"chunks.Decrypt the identity of one of the recipients", placeOf(r)))
+			"this identity, which age-keygen -y prints, to the %s of the sender, or give %s the identity of one of "+
+			"the recipients", placeOf(r), remedy.Encrypt, remedy.DecryptName))
 	}
 	if err != nil {
 		return fmt.Errorf("decrypt: %w", err)
@@ -157,8 +158,7 @@ func checkDecrypted(r *kafka.Record) error {
 	if _, encrypted := headerOf(r, encryptedName); !encrypted {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted; give the source the option chunks.Decrypt",
-		placeOf(r)))
+	return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted; %s", placeOf(r), remedy.AddDecrypt))
 }
 
 // parseEncrypted replaces the key, headers and value of r by the decrypted ones, which share the
@@ -187,19 +187,19 @@ func parseRecipients(texts []string) (all []age.Recipient, err error) {
 		if file, ok := strings.CutPrefix(text, "@"); ok {
 			content, err := os.ReadFile(file)
 			if err != nil {
-				return nil, operator.Permanent(fmt.Errorf("option chunks.Encrypt: read recipients: %w", err))
+				return nil, operator.Permanent(fmt.Errorf("%s: read recipients: %w", remedy.Encrypt, err))
 			}
 			from, text = file, string(content)
 		}
 		some, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil { // the error does not show the text, which may be a secret key by mistake
-			return nil, operator.Permanent(fmt.Errorf("option chunks.Encrypt: %s: %w; want public keys, age1…, or "+
-				"@FILE", from, err))
+			return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; want public keys, age1…, or @FILE",
+				remedy.Encrypt, from, err))
 		}
 		all = append(all, some...)
 	}
 	if len(all) == 0 {
-		return nil, operator.Permanent(errors.New("option chunks.Encrypt has no recipient; give a public key, age1…, " +
+		return nil, operator.Permanent(errors.New(remedy.Encrypt + " has no recipient; give a public key, age1…, " +
 			"which age-keygen prints"))
 	}
 	return all, nil
@@ -207,17 +207,17 @@ func parseRecipients(texts []string) (all []age.Recipient, err error) {
 
 // parseIdentities reads secret keys.
 func parseIdentities(from secret.Ref) ([]age.Identity, error) {
-	const remedy = "give the secret key that age-keygen has written, as env:NAME or @FILE"
+	const advice = "give the secret key that age-keygen has written, as env:NAME or @FILE"
 	text, err := from.Value()
 	if err == nil && text == "" {
 		err = errors.New("the identity is empty")
 	}
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("option chunks.Decrypt: %w; %s", err, remedy))
+		return nil, operator.Permanent(fmt.Errorf("%s: %w; %s", remedy.Decrypt, err, advice))
 	}
 	identities, err := age.ParseIdentities(strings.NewReader(text))
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("option chunks.Decrypt: %s: %w; %s", from, err, remedy))
+		return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; %s", remedy.Decrypt, from, err, advice))
 	}
 	return identities, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
+	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Config says which files a [Scanner] finds and when.
@@ -139,7 +140,7 @@ func (s *Scanner) endFirst(l *listing) {
 	}
 	if l.hidden > 0 {
 		s.Site.Log.Warn("files or directories with hidden or temporary names are left out; to send them, name them in "+
-			"transfer.Include, or use the option transfer.Hidden", "count", l.hidden, "first", l.firstHidden)
+			remedy.IncludeName+", or use the "+remedy.Hidden, "count", l.hidden, "first", l.firstHidden)
 	}
 	close(s.listed)
 }

@@ -1,0 +1,41 @@
+// Package remedy has the words by which errors and warnings advise a setting. They name options in Go. A program whose
+// users have flags instead, such as flyball-transfer, assigns its own words before it runs a flow.
+//
+// Released modules of connectors read these variables, so none may be removed.
+package remedy
+
+// Options, as in "use the option kafka.SkipExpired".
+var (
+	Decrypt     = "option chunks.Decrypt"
+	Encrypt     = "option chunks.Encrypt"
+	Exclude     = "option transfer.Exclude"
+	Hidden      = "option transfer.Hidden"
+	Include     = "option transfer.Include"
+	Replace     = "option transfer.Replace"
+	Resend      = "option transfer.Resend"
+	SkipExpired = "option kafka.SkipExpired"
+	SkipLost    = "option objects.SkipLost"
+)
+
+// Bare names of options and of fields.
+var (
+	DecryptName  = "chunks.Decrypt"
+	IncludeName  = "transfer.Include"
+	BrokerCA     = "CA"
+	StoreCA      = "CA"
+	AccessKey    = "AccessKey"
+	Region       = "Region"
+	SecretKey    = "SecretKey"
+	SessionToken = "SessionToken"
+)
+
+// Parts of sentences.
+var (
+	AddDecrypt    = "give the source the option chunks.Decrypt"
+	AvoidKey      = "choose another key with objects.KeyFunc"
+	DropBad       = "dataflow.OnError can drop bad records or send them to a stream"
+	DropRefused   = "; to go on without such records, use the option dataflow.OnRefused(dataflow.Drop)"
+	RenameStep    = "give the step another name"
+	ReplaceOthers = "without the option objects.KeepOthers"
+	StartAnew     = "give the step another name and start once with -drop-state"
+)
