@@ -61,17 +61,16 @@ func (a *app) describeError(err error) (text string, code int) {
 	} else if a.isStateDiskFull(err) {
 		text += "\nFree some space for the state directory, or move it to a larger disk (-state), and run again."
 	}
-	return text + a.describeTakenNames(text), ExitFailure
+	return text + a.describeTakenNames(), ExitFailure
 }
 
-// describeTakenNames names the flags of Flyball that a text advises, if parameters of the flow have their names.
-func (a *app) describeTakenNames(text string) (note string) {
+// describeTakenNames names the flags of Flyball whose names the flow has taken, because a remedy may advise them.
+func (a *app) describeTakenNames() (note string) {
 	if a.invocation == nil {
 		return ""
 	}
 	for _, p := range a.settingFlags {
-		isTaken := slices.ContainsFunc(a.flowFlags, func(q *param) bool { return slices.Contains(q.names(), p.name) })
-		if isTaken && regexp.MustCompile(`[ (]-`+regexp.QuoteMeta(p.name)+`([ ),;]|$)`).MatchString(text) {
+		if slices.ContainsFunc(a.flowFlags, func(q *param) bool { return slices.Contains(q.names(), p.name) }) {
 			note += fmt.Sprintf("\nThe flow has a parameter -%s, so Flyball's flag is -%s%[1]s.", p.name, reserved)
 		}
 	}

@@ -121,7 +121,8 @@ func TestRemediesOfRun(t *testing.T) {
 	}{
 		{own, errors.New("try -disk 1GiB"), "Flyball's flag is -flyball.disk."},
 		{copyFlow("copy"), errors.New("try -disk 1GiB"), "try -disk 1GiB"},
-		{own, &os.PathError{Op: "write", Path: "kept/1", Err: syscall.ENOSPC}, "larger disk (-state), and run again."},
+		{copyFlow("copy"), &os.PathError{Op: "write", Path: "kept/1", Err: syscall.ENOSPC},
+			"larger disk (-state), and run again."},
 	} {
 		job := &fakeJob{run: func(context.Context) error { return c.err }}
 		got := try(t, job, Options{Flows: []*dataflow.Flow{c.flow}}, "-state kept")
