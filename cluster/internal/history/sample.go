@@ -2,7 +2,6 @@ package history
 
 import (
 	"math"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -21,12 +20,12 @@ type observation struct {
 }
 
 func observe(m *nodev1.Status) observation {
-	o := redact.Message(overview.Of(overview.Public(m)))
+	const mark = "(not stored)" // no right would show it
+	o := redact.Message(overview.Of(overview.Mark(m, mark)))
 	for _, f := range o.Findings {
-		if f.Evidence == stats.Hidden {
+		if f.Evidence == mark {
 			f.Evidence = "" // an event has the error
 		}
-		f.Evidence = strings.ReplaceAll(f.Evidence, stats.Hidden, "(not stored)") // no right would show it
 	}
 	return observation{m, o}
 }

@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -57,9 +58,12 @@ func isOver(j *nodev1.Job) bool { return j.GetState() > nodev1.Job_STATE_WAITING
 func isRunning(m *nodev1.Status) bool { return m.Stats != nil && !isOver(m.Job) }
 
 // Public returns a copy of a status without keys, flags and the texts of errors. It has the same verdict and figures.
-func Public(m *nodev1.Status) *nodev1.Status {
+func Public(m *nodev1.Status) *nodev1.Status { return Mark(m, stats.Hidden) }
+
+// Mark is [Public] with another mark in place of the texts.
+func Mark(m *nodev1.Status, mark string) *nodev1.Status {
 	isRecovering := status.IsRecovering(m.Stats)
-	m = redact.Private(m)
+	m = redact.Mark(m, mark)
 	if m.Stats != nil {
 		m.Stats.Recovering = isRecovering
 		s := status.Stats(m)

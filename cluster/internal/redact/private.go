@@ -11,52 +11,48 @@ import (
 )
 
 // private has the fields of the node API that may contain keys, records, flags or the texts of errors, each with the
-// function that replaces its text. A field with nil is cleared.
+// function that returns its new text, given the mark. A field with nil is cleared.
 var private = map[protoreflect.FullName]func(string) string{
-	"node.v1.Absence.reason":                      Hide,
-	"node.v1.CheckpointRun.failure":               Hide,
-	"node.v1.CheckpointStats.Bucket.address":      Hide,
-	"node.v1.CheckpointStats.Bucket.failure":      Hide,
-	"node.v1.CheckpointStats.failure":             Hide,
-	"node.v1.Failure.cause":                       Hide,
+	"node.v1.Absence.reason":                      marked,
+	"node.v1.CheckpointRun.failure":               marked,
+	"node.v1.CheckpointStats.Bucket.address":      marked,
+	"node.v1.CheckpointStats.Bucket.failure":      marked,
+	"node.v1.CheckpointStats.failure":             marked,
+	"node.v1.Failure.cause":                       marked,
 	"node.v1.Failure.values":                      nil,
-	"node.v1.GetClusterResponse.trouble":          Hide,
+	"node.v1.GetClusterResponse.trouble":          marked,
 	"node.v1.GetVertexResponse.HotKey.key":        nil,
 	"node.v1.Job.arguments":                       nil,
 	"node.v1.Job.directory":                       nil,
-	"node.v1.Job.reason":                          Hide,
-	"node.v1.Job.restart_reason":                  Hide,
+	"node.v1.Job.reason":                          marked,
+	"node.v1.Job.restart_reason":                  marked,
 	"node.v1.JobEvent.caller":                     nil,
 	"node.v1.JobEvent.detail":                     nil,
-	"node.v1.JobStats.Wait.for":                   func(string) string { return "something outside the flow" },
-	"node.v1.JobStats.failure":                    Hide,
-	"node.v1.JobStats.trouble":                    Hide,
-	"node.v1.ListCheckpointRunsResponse.warnings": Hide,
-	"node.v1.ListCheckpointsResponse.warnings":    Hide,
-	"node.v1.ListEventsResponse.warnings":         Hide,
+	"node.v1.JobStats.Wait.for":                   always("something outside the flow"),
+	"node.v1.JobStats.failure":                    marked,
+	"node.v1.JobStats.trouble":                    marked,
+	"node.v1.ListCheckpointRunsResponse.warnings": marked,
+	"node.v1.ListCheckpointsResponse.warnings":    marked,
+	"node.v1.ListEventsResponse.warnings":         marked,
 	"node.v1.ListSplitsResponse.Split.id":         nil,
 	"node.v1.ListSplitsResponse.Split.offset":     nil,
-	"node.v1.Node.drain_progress":                 Hide,
-	"node.v1.Node.reason":                         Hide,
-	"node.v1.ReadHistoryResponse.warnings":        Hide,
-	"node.v1.Status.unavailable":                  Hide,
-	"node.v1.TunerStatus.Rejection.why":           Hide,
-	"node.v1.WorkloadStats.HotKey.key":            Hide,
+	"node.v1.Node.drain_progress":                 marked,
+	"node.v1.Node.reason":                         marked,
+	"node.v1.ReadHistoryResponse.warnings":        marked,
+	"node.v1.Status.unavailable":                  marked,
+	"node.v1.TunerStatus.Rejection.why":           marked,
+	"node.v1.WorkloadStats.HotKey.key":            always(stats.Hidden),
 }
 
-// Hide returns a mark in place of a text, or "" if that is empty.
-func Hide(text string) string {
-	if text == "" {
-		return ""
-	}
-	return stats.Hidden
-}
+func marked(mark string) string { return mark }
+
+func always(text string) func(string) string { return func(string) string { return text } }
 
 // restateFailure puts the step of a failure back into the texts that have been hidden.
-func restateFailure(m proto.Message) {
+func restateFailure(m proto.Message, mark string) {
 	restate := func(text *string, f *nodev1.Failure) {
 		if *text != "" && f.GetStep() != "" {
-			*text = fmt.Sprintf("step %q: %s", f.Step, stats.Hidden)
+			*text = fmt.Sprintf("step %q: %s", f.Step, mark)
 		}
 	}
 	switch m := m.(type) {
@@ -67,20 +63,23 @@ func restateFailure(m proto.Message) {
 			restate(&m.Failure, m.LastFailure)
 		}
 		if m.Recovering {
-			m.Trouble = stats.HadToRestart + stats.Hidden
+			m.Trouble = stats.HadToRestart + mark
 		}
 	}
 }
 
 // Private returns a copy of an answer of the node API without keys, flags and the texts of errors. Texts that were
 // composed of these, such as the findings of a status, stay: the caller makes them again from the copy.
-func Private[M proto.Message](answer M) M {
+func Private[M proto.Message](answer M) M { return Mark(answer, stats.Hidden) }
+
+// Mark is [Private] with another mark in place of the texts.
+func Mark[M proto.Message](answer M, mark string) M {
 	answer = proto.CloneOf(answer)
-	hideFields(answer.ProtoReflect())
+	hideFields(answer.ProtoReflect(), mark)
 	return answer
 }
 
-func hideFields(m protoreflect.Message) {
+func hideFields(m protoreflect.Message, mark string) {
 	for f, v := range m.Range {
 		hide, isPrivate := private[f.FullName()]
 		switch {
@@ -89,21 +88,22 @@ func hideFields(m protoreflect.Message) {
 		case f.IsMap() || !isPrivate && f.Kind() != protoreflect.MessageKind: // maps have names and numbers
 		case f.IsList():
 			for i := range v.List().Len() {
-				v.List().Set(i, hideValue(v.List().Get(i), hide))
+				v.List().Set(i, hideValue(v.List().Get(i), hide, mark))
 			}
 		default:
-			m.Set(f, hideValue(v, hide))
+			m.Set(f, hideValue(v, hide, mark))
 		}
 	}
-	restateFailure(m.Interface())
+	restateFailure(m.Interface(), mark)
 }
 
 // hideValue hides a string with a function, or the fields of a message if that is nil.
-func hideValue(v protoreflect.Value, hide func(string) string) protoreflect.Value {
-	if hide != nil {
-		return protoreflect.ValueOfString(hide(v.String()))
+func hideValue(v protoreflect.Value, hide func(string) string, mark string) protoreflect.Value {
+	if hide == nil {
+		hideFields(v.Message(), mark)
+	} else if v.String() != "" {
+		return protoreflect.ValueOfString(hide(mark))
 	}
-	hideFields(v.Message())
 	return v
 }
 
