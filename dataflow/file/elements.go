@@ -203,7 +203,8 @@ func (s *elementScanner) nextObject() (e element, err error) {
 	case err != nil:
 		return e, err
 	case token != json.Delim('{'):
-		return e, fmt.Errorf("found %.20q, want a JSON object; convert an array with jq '.[]'", fmt.Sprint(token))
+		return e, operator.Errorf("found %.20q, want a JSON object; convert an array with jq '.[]'",
+			operator.Private(fmt.Sprint(token)))
 	}
 
 	e.begin, e.text = s.here(), []byte{'{'}

@@ -2,10 +2,10 @@ package file
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // Limits of a partition's name, in bytes after escaping. File systems allow maxElement bytes for a
@@ -40,8 +40,8 @@ func joinElements(name string, escape func(string) string) (string, error) {
 		}
 		e = escape(e)
 		if size += 1 + len(e); len(e) > maxElement || size > maxPartition {
-			return "", fmt.Errorf("partition %.80q…: %w: a directory may have %d bytes and all of them %d", name,
-				errLongPartition, maxElement, maxPartition)
+			return "", operator.Errorf("partition %.80q…: %w: a directory may have %d bytes and all of them %d",
+				operator.Private(name), errLongPartition, maxElement, maxPartition)
 		}
 		elements = append(elements, e)
 	}

@@ -45,6 +45,8 @@ type client struct {
 // A refusal is an answer that says that the body will never be accepted.
 type refusal struct{ error }
 
+func (e refusal) Unwrap() error { return e.error }
+
 // post repeats a request until it is accepted, it is refused, or ctx ends.
 func (c *client) post(ctx context.Context, id string, body []byte) error {
 	shown, end := "", func() {}
@@ -102,7 +104,8 @@ func (c *client) try(ctx context.Context, id string, body []byte) error {
 	case code/100 == 2, slices.Contains(c.accepting, code):
 		return nil
 	case slices.Contains(c.refusing, code):
-		return refusal{fmt.Errorf("%s answers %s: %q", q.URL.Host, status, answer[:min(len(answer), maxQuoted)])}
+		return refusal{operator.Errorf("%s answers %s: %q", q.URL.Host, status,
+			operator.Private(answer[:min(len(answer), maxQuoted)]))}
 	case code/100 == 3:
 		status += "; this redirect is not followed, so name the final URL"
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:

@@ -12,6 +12,9 @@ type Private string
 // Omitted stands for a private value that is left out.
 const Omitted = "…"
 
+// maxPrivate is the number of bytes that [Errorf] keeps of a value. Failures are sent and stored with their values.
+const maxPrivate = 1 << 10
+
 // Quote is [Describe] for an argument of [Errorf].
 func Quote(record any) Private { return Private(Describe(record)) }
 
@@ -21,7 +24,7 @@ func Errorf(format string, args ...any) error {
 	args = slices.Clone(args)
 	for i, a := range args {
 		if value, ok := a.(Private); ok {
-			e.values = append(e.values, string(value))
+			e.values = append(e.values, strings.ToValidUTF8(string(value[:min(len(value), maxPrivate)]), "\ufffd"))
 			args[i] = Omitted
 		}
 	}

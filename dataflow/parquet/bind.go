@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A filler sets the value at an address, which is zero, to the next one of its columns. See shred.go for the levels
@@ -240,8 +242,8 @@ func (d *decoder) bindMap(s *shape, entry *node) (filler, error) {
 		before := m.Len()
 		m.SetMapIndex(key.Elem(), value.Elem())
 		if m.Len() == before {
-			d.refuse(s, entry, fmt.Errorf("the map has the key %v twice; use a slice of structs with the fields Key "+
-				"and Value", key.Elem()))
+			d.refuse(s, entry, operator.Errorf("the map has the key %v twice; use a slice of structs with the "+
+				"fields Key and Value", operator.Private(fmt.Sprint(key.Elem()))))
 		}
 	})
 	return func(p unsafe.Pointer) {

@@ -8,6 +8,7 @@ import (
 	pq "github.com/parquet-go/parquet-go"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // An adjuster corrects a time that was read as an instant of the Gregorian calendar.
@@ -46,9 +47,9 @@ func locate(clock time.Time, zone *time.Location) (time.Time, error) {
 	if len(instants) == 1 {
 		return instants[0], nil
 	}
-	return clock, fmt.Errorf("the zone %v skips or repeats %s when its clocks change; if those of the input do not, "+
-		"give parquet.TimeZone a time.FixedZone; otherwise set such records aside with dataflow.OnError", zone,
-		clock.Format(time.DateTime))
+	return clock, operator.Errorf("the zone %v skips or repeats %s when its clocks change; if those of the "+
+		"input do not, give parquet.TimeZone a time.FixedZone; otherwise set such records aside with dataflow.OnError",
+		zone, operator.Private(clock.Format(time.DateTime)))
 }
 
 // hasOldCalendar reports whether Spark has written a column in the calendar that is Julian before October 1582. It
@@ -84,7 +85,7 @@ func fromJulian(t time.Time) (time.Time, error) {
 }
 
 func oldCalendarError(what string) error {
-	return fmt.Errorf("%s in Spark's old calendar cannot be converted exactly; let Spark write the file again with "+
-		"datetimeRebaseModeInWrite and int96RebaseModeInWrite set to CORRECTED, or set such records aside with "+
-		"dataflow.OnError", what)
+	return operator.Errorf("%s in Spark's old calendar cannot be converted exactly; let Spark write the file "+
+		"again with datetimeRebaseModeInWrite and int96RebaseModeInWrite set to CORRECTED, or set such records "+
+		"aside with dataflow.OnError", operator.Private(what))
 }

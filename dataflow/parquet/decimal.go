@@ -2,9 +2,10 @@ package parquet
 
 import (
 	"bytes"
-	"fmt"
 	"math/big"
 	"strconv"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // unscale returns the digits of a decimal number times 10 to the scale, and whether it is negative. The digits have no
@@ -16,12 +17,12 @@ func unscale(buf, text []byte, precision, scale int) (digits []byte, isNegative 
 	}
 	whole, fraction, _ := bytes.Cut(number, []byte{'.'})
 	if len(whole)+len(fraction) == 0 || !isDigits(whole) || !isDigits(fraction) {
-		return nil, false, fmt.Errorf("%.40q is not a decimal number like -12.34", text)
+		return nil, false, operator.Errorf("%.40q is not a decimal number like -12.34", operator.Private(text))
 	}
 	whole, fraction = bytes.TrimLeft(whole, "0"), bytes.TrimRight(fraction, "0")
 	if len(fraction) > scale || len(whole) > precision-scale {
-		return nil, false, fmt.Errorf("%.60s does not fit a decimal(%d,%d); round it, or change the tag", text,
-			precision, scale)
+		return nil, false, operator.Errorf("%.60s does not fit a decimal(%d,%d); round it, or change the tag",
+			operator.Private(text), precision, scale)
 	}
 	digits = append(append(buf, whole...), fraction...)
 	for range scale - len(fraction) {

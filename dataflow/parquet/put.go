@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	pq "github.com/parquet-go/parquet-go"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A putter appends the scalar at an address to a vector. After an error it has appended nothing.
@@ -126,7 +128,8 @@ func timePutter(unit time.Duration, isLocal bool) (pq.Node, putter) {
 			seconds += int64(offset)
 		}
 		if seconds > most || seconds < -most {
-			return fmt.Errorf("the time %v is out of the range of its unit; tag the field with a larger unit", t)
+			return operator.Errorf("the time %v is out of the range of its unit; tag the field with a larger unit",
+				operator.Private(t.String()))
 		}
 		return v.addNumber(uint64(seconds*perSecond + int64(nanoseconds/uint32(unit))))
 	}
@@ -206,7 +209,8 @@ func (v *vector) addBytes(b []byte) error {
 func (v *vector) addText(s string) error {
 	b := unsafe.Slice(unsafe.StringData(s), len(s))
 	if !utf8.Valid(b) {
-		return fmt.Errorf("the string %.40q is not UTF-8; clean it with strings.ToValidUTF8, or use []byte", s)
+		return operator.Errorf("the string %.40q is not UTF-8; clean it with strings.ToValidUTF8, or use []byte",
+			operator.Private(s))
 	}
 	return v.addBytes(b)
 }

@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	pq "github.com/parquet-go/parquet-go"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A setter sets the scalar at an address to a value, or returns an error if that would change the value.
@@ -115,7 +117,8 @@ func wholeNumber(f float64) (n int64, isLarge, ok bool) {
 }
 
 func inexact(value any, t reflect.Type) error {
-	return fmt.Errorf("a %v cannot hold %v exactly; change the type of the field", t, value)
+	return operator.Errorf("a %v cannot hold %v exactly; change the type of the field", t,
+		operator.Private(fmt.Sprint(value)))
 }
 
 func integerSetter(t reflect.Type, n *node) setter {

@@ -64,7 +64,8 @@ func (d *frameDecoder) Next(record unsafe.Pointer) error {
 		return fmt.Errorf("%s: the file ends within the record: %v", d.where(), err)
 	}
 	if _, err = d.codec.Decode(d.data, record); err != nil {
-		if err = blame(fmt.Errorf("%s: %.120q: %w", d.where(), d.data, err)); !container.IsBadRecord(err) {
+		err = blame(operator.Errorf("%s: %.120q: %w", d.where(), operator.Private(d.data), err))
+		if !container.IsBadRecord(err) {
 			return err
 		}
 	}

@@ -413,7 +413,7 @@ func (r *Reader) Origin() operator.Origin {
 }
 
 func (r *Reader) errorf(format string, args ...any) error {
-	return fmt.Errorf("%s%w", r.Prefix, fmt.Errorf(format, args...))
+	return fmt.Errorf("%s%w", r.Prefix, operator.Errorf(format, args...))
 }
 
 // advise adds the remedy to an error of a scanner.
@@ -452,7 +452,7 @@ func (r *Reader) LineError(line []byte, err error) error {
 	if len(quote) > maxQuote {
 		quote, ellipsis = quote[:maxQuote], "…"
 	}
-	return r.errorf("line %d, byte %d: %q%s: %w", n, r.Scanner.Last.Pos, quote, ellipsis, err)
+	return r.errorf("line %d, byte %d: %q%s: %w", n, r.Scanner.Last.Pos, operator.Private(quote), ellipsis, err)
 }
 
 // lineNumber returns the number of the latest line in the whole text. The lines before a cut

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A cell sets one field of a record.
@@ -41,7 +43,7 @@ func (c *cell) checkMissing(text []byte) error {
 	case len(text) == 0:
 		return fmt.Errorf("column %q: %w", c.column.name, emptyError("a value"))
 	}
-	return fmt.Errorf("column %q: %q is a missing value; %s", c.column.name, text, remedyMissing)
+	return operator.Errorf("column %q: %q is a missing value; %s", c.column.name, operator.Private(text), remedyMissing)
 }
 
 // explain returns the error of a string that the setter has refused, or nil if the string is as good as an empty one.
@@ -62,6 +64,8 @@ func emptyError(want string) error { return fmt.Errorf("empty, want %s; %s", wan
 
 // A notValue is the error for a string that does not look like a value of its column.
 type notValue struct{ error }
+
+func (e notValue) Unwrap() error { return e.error }
 
 // newCell returns the cell for a column of the struct type record.
 func newCell(record reflect.Type, c *Column, n notation) cell {

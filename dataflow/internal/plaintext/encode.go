@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A CSVEncoder encodes structs as rows.
@@ -88,13 +90,15 @@ func (e *CSVEncoder) appendColumn(b []byte, c *Column, v reflect.Value) (_ []byt
 	// Readers with other types of fields may take a string for a missing value as well.
 	looksNull := e.notation.isNull(b[at:]) || len(b) == at && c.null != notNull && len(e.options.Nulls) == 0
 	if looksNull && c.kind != reflect.String && len(b) > at {
-		return b, fmt.Errorf("%q would be read as a missing value; choose another string for those", b[at:])
+		return b, operator.Errorf("%q would be read as a missing value; choose another string for those",
+			operator.Private(b[at:]))
 	}
 	if !looksNull && !e.needsQuotes(b[at:]) {
 		return b, nil
 	}
 	if e.options.Quotes == NoQuotes {
-		return b, fmt.Errorf("%q cannot be written without quotes; leave out %s.NoQuotes", b[at:], e.options.Caller)
+		return b, operator.Errorf("%q cannot be written without quotes; leave out %s.NoQuotes",
+			operator.Private(b[at:]), e.options.Caller)
 	}
 	return quoteColumn(b, at), nil
 }

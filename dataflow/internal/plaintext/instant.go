@@ -2,10 +2,11 @@ package plaintext
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // layouts are tried for fields without a layout tag. Each layout has one meaning: with dots, the
@@ -87,7 +88,7 @@ func (p *timeParser) parse(b []byte) (time.Time, error) {
 
 	t, err := p.notation.locate(t, &p.layouts[p.best])
 	if err != nil {
-		return t, fmt.Errorf("%q %w", b, err)
+		return t, operator.Errorf("%q %w", operator.Private(b), err)
 	}
 	if _, offset := t.Zone(); offset%60 != 0 && p.layouts[p.best].hasClock {
 		t = t.UTC() // JSON would drop the seconds of the offset, and so move the instant
@@ -116,27 +117,28 @@ func timeError(b []byte, layout string) error {
 		return emptyError("a time")
 	}
 	if serialDate.Match(text) {
-		return fmt.Errorf("%q is not a time; if it is a spreadsheet's number of a day, save the column as a date "+
-			"there; otherwise give the field a layout tag that fits it", b)
+		return operator.Errorf("%q is not a time; if it is a spreadsheet's number of a day, save the column as a date "+
+			"there; otherwise give the field a layout tag that fits it", operator.Private(b))
 	}
 	if layout != "" {
 		other := timeParser{layouts: defaultLayouts}
 		if _, ok := other.tryLayouts(string(text)); ok {
-			return fmt.Errorf("%q is not a time of the layout %q; without a layout tag, the field reads it as %q", b,
-				layout, other.layouts[other.best].text)
+			return operator.Errorf("%q is not a time of the layout %q; without a layout tag, the field reads it as %q",
+				operator.Private(b), layout, other.layouts[other.best].text)
 		}
-		return notValue{fmt.Errorf("%q is not a time of the layout %q", b, layout)}
+		return notValue{operator.Errorf("%q is not a time of the layout %q", operator.Private(b), layout)}
 	}
 
 	if m := dayOrMonth.FindSubmatch(text); m != nil {
 		mark, year := string(m[1]), "2006"[4-len(m[2]):]
-		return fmt.Errorf("%q may begin with the day or the month; give the field a layout tag such as %q or %q",
-			b, "02"+mark+"01"+mark+year, "01"+mark+"02"+mark+year)
+		return operator.Errorf("%q may begin with the day or the month; give the field a layout tag such as %q or %q",
+			operator.Private(b), "02"+mark+"01"+mark+year, "01"+mark+"02"+mark+year)
 	}
 	if m := sinceEpoch.FindSubmatch(text); m != nil {
 		unit := []string{"unix", "unixmilli", "unixmicro", "unixnano"}[(len(m[1])-9)/3]
-		return fmt.Errorf("%q is a number; if it is a time since 1970, tag the field layout:%q or with another "+
-			"unit; otherwise give it a layout such as \"20060102150405\"", b, unit)
+		return operator.Errorf("%q is a number; if it is a time since 1970, tag the field layout:%q or with another "+
+			"unit; otherwise give it a layout such as \"20060102150405\"", operator.Private(b), unit)
 	}
-	return notValue{fmt.Errorf("%q is not a time such as %s; give the field a layout tag", b, layouts[0])}
+	return notValue{operator.Errorf("%q is not a time such as %s; give the field a layout tag", operator.Private(b),
+		layouts[0])}
 }

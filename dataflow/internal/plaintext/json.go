@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // JSON decodes values like encoding/json, but returns an error for text that is not UTF-8.
@@ -78,8 +80,11 @@ type NotUTF8 struct {
 }
 
 // Error returns the text and its place.
-func (e *NotUTF8) Error() string {
-	return fmt.Sprintf("%s: %q is not UTF-8, as JSON is", e.Where, e.Text)
+func (e *NotUTF8) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the same error with the text as a private value.
+func (e *NotUTF8) Unwrap() error {
+	return operator.Errorf("%s: %q is not UTF-8, as JSON is", e.Where, operator.Private(e.Text))
 }
 
 // findReplaced returns an error if a record that was decoded from a text has a string with a replacement character, or

@@ -3,12 +3,13 @@ package plaintext
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A notation is how a file writes numbers, times and missing values.
@@ -119,16 +120,16 @@ func fits(v int64, bits int) bool {
 
 func numberError(b []byte, want string, err error) error {
 	if errors.Is(err, strconv.ErrRange) {
-		return fmt.Errorf("%q is out of the field's range", b)
+		return operator.Errorf("%q is out of the field's range", operator.Private(b))
 	}
 	if len(trimSpace(b)) == 0 {
 		return emptyError(want)
 	}
 	if accounted.Match(trimSpace(b)) {
-		return fmt.Errorf("%q is not %s; if it is a negative number, write the minus sign before it, or give the "+
-			"field a type with UnmarshalText", b, want)
+		return operator.Errorf("%q is not %s; if it is a negative number, write the minus sign before it, or give the "+
+			"field a type with UnmarshalText", operator.Private(b), want)
 	}
-	return notValue{fmt.Errorf("%q is not %s", b, want)}
+	return notValue{operator.Errorf("%q is not %s", operator.Private(b), want)}
 }
 
 // accounted matches negative numbers as accountants write them. Elsewhere (5) is a footnote, and 5- a range or a grade.
@@ -199,13 +200,14 @@ func (n notation) normalize(b []byte) (string, error) {
 	ok = ok && (exponent == "" || mark != 0 || marks != "." && marks != ",") // 1.234E+03 has no groups
 	switch {
 	case !ok && n.decimal == ',' && len(marks) > 0:
-		return "", fmt.Errorf("%q is not a number with a decimal comma", b)
+		return "", operator.Errorf("%q is not a number with a decimal comma", operator.Private(b))
 	case !ok:
 		return text, nil
 	case exponent == "" && n.isAmbiguous(digits, marks):
 		return n.resolve(b)
 	case n.needsComma(mark, marks):
-		return "", fmt.Errorf("%q is a number with a decimal comma; read it with %s.Decimal(',')", b, n.caller)
+		return "", operator.Errorf("%q is a number with a decimal comma; read it with %s.Decimal(',')",
+			operator.Private(b), n.caller)
 	}
 
 	return sign + whole + decimals + exponent, nil
@@ -224,8 +226,8 @@ func (n notation) resolve(b []byte) (string, error) {
 	if n.shown != nil && n.shown.mark != 0 {
 		return notation{decimal: n.shown.mark}.normalize(b)
 	}
-	err := fmt.Errorf("%q has either decimals or a group of digits; set the mark before decimals "+
-		"with %s.Decimal", b, n.caller)
+	err := operator.Errorf("%q has either decimals or a group of digits; set the mark before decimals "+
+		"with %s.Decimal", operator.Private(b), n.caller)
 	if n.shown != nil {
 		err = unknownMarkError{err}
 	}

@@ -1,12 +1,13 @@
 package plaintext
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // The years 0 to 9999 in seconds since 1970. A time outside them most likely has a smaller unit than its layout.
@@ -27,8 +28,8 @@ func newUnixSetter(l layout, n notation) setFunc {
 
 		seconds := units / perSecond
 		if seconds < minUnix || seconds > maxUnix {
-			return fmt.Errorf("%q is outside the years 0 to 9999 with the layout %q; choose the unit among %s", b,
-				l.text, unixLayouts)
+			return operator.Errorf("%q is outside the years 0 to 9999 with the layout %q; choose the unit among %s",
+				operator.Private(b), l.text, unixLayouts)
 		}
 		*(*time.Time)(p) = time.Unix(seconds, units%perSecond*int64(l.unit)+int64(rest)).UTC()
 		return nil
@@ -60,8 +61,8 @@ func parseUnits(b []byte, unit time.Duration, n notation) (units int64, rest tim
 func appendUnix(b []byte, t time.Time, unit time.Duration) ([]byte, error) {
 	perSecond, seconds := int64(time.Second/unit), t.Unix()
 	if most := math.MaxInt64/perSecond - 1; seconds > most || seconds < -most {
-		return b, fmt.Errorf("%v is too far from 1970 for its layout; use a larger unit or, for a missing time, a "+
-			"pointer", t)
+		return b, operator.Errorf("%v is too far from 1970 for its layout; use a larger unit or, for a missing "+
+			"time, a pointer", operator.Private(t.String()))
 	}
 	return strconv.AppendInt(b, seconds*perSecond+int64(t.Nanosecond())/int64(unit), 10), nil
 }

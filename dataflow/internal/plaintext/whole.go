@@ -1,9 +1,10 @@
 package plaintext
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // integer returns a whole number as strconv parses integers: normalized, and without decimals or an exponent. It
@@ -31,8 +32,8 @@ func (n notation) integer(b []byte) (string, error) {
 	case digits == "":
 		return "0", nil
 	case zeros > 0 && len(digits)+zeros >= roundedDigits:
-		return "", fmt.Errorf("%q lacks its last digits, as when a spreadsheet has rounded a long number; save the "+
-			"column with all digits, or make the field a float64", b)
+		return "", operator.Errorf("%q lacks its last digits, as when a spreadsheet has rounded a long number; "+
+			"save the column with all digits, or make the field a float64", operator.Private(b))
 	case zeros >= 0:
 		digits += strings.Repeat("0", zeros)
 	case len(strings.TrimRight(digits, "0")) > len(digits)+zeros:

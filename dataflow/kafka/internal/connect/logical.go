@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 const (
@@ -151,7 +153,7 @@ func convertInstant(t reflect.Type, unit time.Duration) Conversion {
 		n, err := strconv.ParseInt(string(value), 10, 64)
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("%.40s is not the number of a time", value)
+			return nil, operator.Errorf("%.40s is not the number of a time", operator.Private(value))
 		case t.Kind() == reflect.String && n >= infinity:
 			return quote("infinity"), nil
 		case t.Kind() == reflect.String && n <= -infinity:
@@ -166,7 +168,8 @@ func convertInstant(t reflect.Type, unit time.Duration) Conversion {
 			at = time.Unix(n/perSecond, n%perSecond*int64(unit)).UTC()
 		}
 		if at.Year() < 0 || at.Year() > 9999 || n >= infinity || n <= -infinity {
-			return nil, fmt.Errorf("the time %d is infinite or outside the years 0 to 9999; make the field an int64", n)
+			return nil, operator.Errorf("the time %s is infinite or outside the years 0 to 9999; "+
+				"make the field an int64", operator.Private(fmt.Sprint(n)))
 		}
 		return quote(at.Format(layout)), nil
 	}
@@ -182,7 +185,8 @@ func convertDuration(t reflect.Type, unit time.Duration) Conversion {
 	return func(value []byte) ([]byte, error) {
 		n, err := strconv.ParseInt(string(value), 10, 64)
 		if limit := math.MaxInt64 / int64(unit); err != nil || n > limit || n < -limit {
-			return nil, fmt.Errorf("%.40s is not a duration of at most 292 years; make the field an int64", value)
+			return nil, operator.Errorf("%.40s is not a duration of at most 292 years; make the field an int64",
+				operator.Private(value))
 		}
 		d := time.Duration(n) * unit
 		if isDuration {
@@ -209,7 +213,7 @@ func convertDocument(t reflect.Type) Conversion {
 			return nil, err
 		}
 		if !json.Valid([]byte(text)) {
-			return nil, fmt.Errorf("%.40q is not JSON; make the field a string", text)
+			return nil, operator.Errorf("%.40q is not JSON; make the field a string", operator.Private(text))
 		}
 		return []byte(text), nil
 	}

@@ -157,9 +157,9 @@ func (e *Encoder) compareTwins(dst []byte, key, row unsafe.Pointer) (_ []byte, e
 			return dst, err
 		}
 		if !bytes.Equal(dst[start:middle], dst[middle:]) {
-			return dst, fmt.Errorf(`column %s would be %.40q by the key and %.40q by %s; name the column of the key `+
-				`in the field Key, or tag the field db:"-"`,
-				k.Column.SQL, dst[start:middle], dst[middle:], r.Field.Path)
+			return dst, operator.Errorf(`column %s would be %.40q by the key and %.40q by %s; name the column of `+
+				`the key in the field Key, or tag the field db:"-"`,
+				k.Column.SQL, operator.Private(dst[start:middle]), operator.Private(dst[middle:]), r.Field.Path)
 		}
 	}
 	return dst[:start], nil

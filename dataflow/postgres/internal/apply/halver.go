@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A halver writes the records that the server takes, and finds the others.
@@ -170,12 +172,12 @@ func (h *halver) try(ctx context.Context, changes ...change) error {
 // explain returns a refusal as an error for which IsRefusal is false, because the policy has it now.
 func explain(p *Plan, refusal error) error {
 	e, _ := errors.AsType[*pgconn.PgError](refusal)
-	text, remedy := e.Message, ""
-	if e.Detail != "" {
-		text += ": " + e.Detail
+	cause, remedy := errors.New(e.Message), ""
+	if e.Detail != "" { // it quotes the row or its key
+		cause = operator.Errorf("%s: %s", e.Message, operator.Private(e.Detail))
 	}
 	if e.Code == "23505" && p.keys > 0 {
 		remedy = "; if rows exchange such values, make the constraint DEFERRABLE"
 	}
-	return fmt.Errorf("table %s: %s (SQLSTATE %s)%s", p.Table.SQL, text, e.Code, remedy)
+	return fmt.Errorf("table %s: %w (SQLSTATE %s)%s", p.Table.SQL, cause, e.Code, remedy)
 }

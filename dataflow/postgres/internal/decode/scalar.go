@@ -3,12 +3,13 @@ package decode
 import (
 	"bytes"
 	"encoding/hex"
-	"fmt"
 	"reflect"
 	"strconv"
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 var integers = []uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.OIDOID, pgtype.NumericOID}
@@ -40,7 +41,7 @@ func scalarSetter(t reflect.Type, oid uint32) setter {
 func view(text []byte) string { return unsafe.String(unsafe.SliceData(text), len(text)) }
 
 // misfit returns the error for a value that the field cannot hold.
-func misfit(text []byte) error { return fmt.Errorf("%.40q does not fit", text) }
+func misfit(text []byte) error { return operator.Errorf("%.40q does not fit", operator.Private(text)) }
 
 func setString(text []byte, p unsafe.Pointer) error {
 	*(*string)(p) = string(text)

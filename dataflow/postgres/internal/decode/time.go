@@ -2,12 +2,13 @@ package decode
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"time"
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 func isInfinity(text []byte) bool { return bytes.HasSuffix(text, []byte("infinity")) }
@@ -15,7 +16,7 @@ func isInfinity(text []byte) bool { return bytes.HasSuffix(text, []byte("infinit
 // setTime reads a date or a timestamp. One without a zone is taken as UTC, and 1 BC is the year 0.
 func setTime(text []byte, p unsafe.Pointer) error {
 	if isInfinity(text) {
-		return fmt.Errorf("%s is no time; use a string or a type of package pgtype", text)
+		return operator.Errorf("%s is no time; use a string or a type of package pgtype", operator.Private(text))
 	}
 	rest, isBC := bytes.CutSuffix(text, []byte(" BC"))
 	rest = bytes.TrimSuffix(rest, []byte("+00"))

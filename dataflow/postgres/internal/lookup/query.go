@@ -153,7 +153,7 @@ func (q *Query) excuse(ctx context.Context, conn *pgx.Conn, key string, failure 
 			return err
 		}
 	}
-	return operator.Permanent(fmt.Errorf("%s: %w", q.describe(key), failure))
+	return operator.Permanent(fmt.Errorf("%w: %w", q.describe(key), failure))
 }
 
 func (q *Query) fetch(ctx context.Context, conn *pgx.Conn, keys []string, rows []Row) error {
@@ -164,7 +164,7 @@ func (q *Query) fetch(ctx context.Context, conn *pgx.Conn, keys []string, rows [
 		values := result.Values()
 		n, _ := strconv.Atoi(string(values[0]))
 		if rows[n-1] != nil {
-			ambiguous = fmt.Errorf("%s has several rows; look rows up by a key that is unique", q.describe(keys[n-1]))
+			ambiguous = fmt.Errorf("%w has several rows; look rows up by a key that is unique", q.describe(keys[n-1]))
 		}
 		rows[n-1] = pack(values[1:])
 	}
@@ -224,13 +224,14 @@ func (q *Query) Decode(key []byte, row Row, to unsafe.Pointer) error {
 			text, row = row[:length-1], row[length-1:]
 		}
 		if err := set(text, to); err != nil {
-			return operator.Permanent(fmt.Errorf("%s: %w", q.describe(string(key)), err))
+			return operator.Permanent(fmt.Errorf("%w: %w", q.describe(string(key)), err))
 		}
 	}
 	return nil
 }
 
-func (q *Query) describe(key string) string {
+// describe names a key, as a part of an error.
+func (q *Query) describe(key string) error {
 	text := strings.ReplaceAll(strings.TrimSuffix(key, "\x00"), "\x00", ", ")
-	return fmt.Sprintf("key %.80q of %s", text, q.table.SQL)
+	return operator.Errorf("key %.80q of %s", operator.Private(text), q.table.SQL)
 }
