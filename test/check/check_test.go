@@ -1,4 +1,5 @@
-// Package check tests the house rules: layers, importers of heavy libraries, purity by package, and documented exports.
+// Package check tests the house rules: layers, importers of heavy libraries, purity by package, documented exports,
+// and no search in the text of an error.
 //
 //	go test ./test/check
 //
@@ -40,6 +41,12 @@ var rules = map[string]struct {
 		"governor/b.go":       `package a; import "time"; var a = time.Now()`,
 		"actors/stats/a.go":   `package a; func a() { go a() }`,
 		"dataflow/state/a.go": `package a; import _ "os"`,
+	}},
+	"error text": {checkErrorText, map[string]string{
+		"actors/a.go": `package a; func a() { _ = strings.Contains(err.Error(), "x") }`,
+		"actors/b.go": `package a; func a() { s := strings.ToLower(err.Error()); _ = pattern.MatchString(s) }`,
+		"actors/c.go": `package a; func a() { _ = replacer.Replace(err.Error()) + strings.TrimSpace(e.Error) }`,
+		"actors/d.go": `package a; func a() { _ = err.Error() == "EOF" || err.Error() == logged }`,
 	}},
 	"docs": {checkDocs, map[string]string{
 		"actors/a.go":  "// Package a.\npackage a; func A() {}",

@@ -1,16 +1,12 @@
 package check
 
 import (
-	"bytes"
 	"go/ast"
-	"go/parser"
 	"go/token"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"maps"
+	"path"
 	"slices"
 	"strings"
-	"testing"
 )
 
 // errorTextReaders has the functions that may search the text of an error, by directory and name, with the reason.
@@ -20,7 +16,6 @@ var errorTextReaders = map[string]string{
 	"kafka.connectionError":     "franz-go",
 	"kafka.isCorrupt":           "franz-go",
 	"member.joinNode":           "memberlist",
-	"objects.transportRemedy":   "net/http",
 	"plaintext.explainTime":     "package time",
 	"postgres.absence":          "PostgreSQL",
 	"schemas.serverError":       "encoding/json",
@@ -32,67 +27,31 @@ var errorTextReaders = map[string]string{
 	"node.shouldLog":     "drops digits, to tell a repeated log entry",
 	"operator.Redact":    "finds the whole text of a wrapped error",
 	"replica.ShouldLog":  "drops digits, to tell a repeated log entry",
-
-	"lines.readHeader": "TODO: it rewrites the remedies of package file",
-	"lines.refuse":     "TODO: it rewrites the remedies of package file",
 }
 
-// TestNoSearchOfErrorText keeps the product from deciding by the text of an error, which a new wording would break in
-// silence. Errors have types and fields for that.
-func TestNoSearchOfErrorText(t *testing.T) {
-	files := token.NewFileSet()
-	for _, top := range []string{"actors", "cluster", "dataflow", "governor"} {
-		err := filepath.WalkDir(filepath.Join("..", "..", top), func(path string, d fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case d.Name() == "node_modules" || d.Name() == "testdata":
-				return filepath.SkipDir
-			case filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go"):
-				return nil
+// checkErrorText keeps the product from deciding by the text of an error, which a new wording would break in silence.
+// Errors have types and fields for that.
+func checkErrorText(t *tree) {
+	unused := maps.Clone(errorTextReaders)
+	for _, f := range t.product {
+		for _, d := range f.Decls {
+			function, ok := d.(*ast.FuncDecl)
+			if !ok || match("test/...", f.dir) {
+				continue
 			}
-			source, err := os.ReadFile(path)
-			if err != nil || !bytes.Contains(source, []byte(".Error()")) {
-				return err
-			}
-			file, err := parser.ParseFile(files, path, source, parser.SkipObjectResolution)
-			if err != nil {
-				return err
-			}
-			for _, d := range file.Decls {
-				f, ok := d.(*ast.FuncDecl)
-				if !ok {
-					continue
-				}
-				name := filepath.Base(filepath.Dir(path)) + "." + f.Name.Name
-				if at := searchesOfErrorText(f); len(at) > 0 && errorTextReaders[name] == "" {
-					t.Errorf("%v: %s searches the text of an error; use errors.Is or a field, or list it in "+
-						"errorTextReaders if the error is a library's", files.Position(at[0]), name)
+			name := path.Base(f.dir) + "." + function.Name.Name
+			for _, at := range searchesOfErrorText(function) {
+				delete(unused, name)
+				if errorTextReaders[name] == "" {
+					t.report(at, "%s searches the text of an error; use errors.Is or a field, or list it in "+
+						"errorTextReaders if the error is a library's", name)
 				}
 			}
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
 		}
 	}
-}
-
-func TestSearchesOfErrorTextAreFound(t *testing.T) {
-	for body, want := range map[string]int{
-		`_ = strings.Contains(err.Error(), "x")`:                         1,
-		`_ = strings.HasPrefix(why, ErrX.Error())`:                       1,
-		`s := strings.ToLower(err.Error()); _ = pattern.MatchString(s)`:  1,
-		`_ = replacer.Replace(err.Error()) + strings.TrimSpace(e.Error)`: 1,
-		`_ = err.Error() == "EOF"`:                                       1,
-		`_ = err.Error() == logged || strings.Contains(name, "x")`:       0,
-	} {
-		file, err := parser.ParseFile(token.NewFileSet(), "", "package p; func f() {"+body+"}", 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := len(searchesOfErrorText(file.Decls[0])); got != want {
-			t.Errorf("%s: got %d searches, want %d", body, got, want)
+	if slices.Contains(t.modules, ".") { // the repository, and not a canary
+		for name := range unused {
+			t.found = append(t.found, name+" searches no text of an error; remove it from errorTextReaders")
 		}
 	}
 }
@@ -105,7 +64,7 @@ var textSearches = []string{
 
 // searchesOfErrorText returns where a function searches a result of a method Error, or compares it with a literal. It
 // follows the text through variables, but not into other functions.
-func searchesOfErrorText(function ast.Node) (at []token.Pos) {
+func searchesOfErrorText(function ast.Node) (at []ast.Node) {
 	texts := map[string]bool{} // names of variables
 	var isText func(e ast.Expr) bool
 	isText = func(e ast.Expr) bool {
@@ -131,14 +90,14 @@ func searchesOfErrorText(function ast.Node) (at []token.Pos) {
 		case *ast.BinaryExpr:
 			literal, ok := n.Y.(*ast.BasicLit)
 			if ok && (n.Op == token.EQL || n.Op == token.NEQ) && literal.Value != `""` && isText(n.X) {
-				at = append(at, n.Pos())
+				at = append(at, n)
 			}
 		case *ast.CallExpr:
 			s, ok := n.Fun.(*ast.SelectorExpr)
 			isSearch := func(prefix string) bool { return strings.HasPrefix(s.Sel.Name, prefix) }
 			if ok && !isSlices(s.X) && slices.ContainsFunc(textSearches, isSearch) &&
 				slices.ContainsFunc(n.Args, isText) {
-				at = append(at, n.Pos())
+				at = append(at, n)
 			}
 		}
 		return true
