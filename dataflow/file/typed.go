@@ -22,19 +22,12 @@ import (
 type intake interface {
 	Len() int
 	lines.Intake
-	follower
-}
 
-// A follower is the part of an intake that only followed files need.
-type follower interface {
+	// Only followed files need the rest.
 	Wait(func() error) error
 	Trim()
 	Loading() bool
 	CatchUp()
-	poller
-}
-
-type poller interface {
 	Polling() bool
 	ReachEnd(time.Time)
 }
@@ -60,8 +53,6 @@ func adderOf[T any]() lines.AddFunc {
 // A typedSource is the [dataflow.Source] of a source that was made for T.
 type typedSource[T any] struct {
 	sourceMethods
-	sourcePlace
-	sourceProgress
 	source *source
 }
 
@@ -69,23 +60,19 @@ type sourceMethods interface {
 	Splits(ctx context.Context) ([]operator.Split, error)
 	Grows() bool
 	Replayable() bool
-}
 
-type sourcePlace interface {
 	operator.Describer
 	operator.Located
 	operator.ResourceReader
 	operator.Unordered
-}
 
-type sourceProgress interface {
 	operator.Committer
 	operator.Omitter
 	operator.Restorer
 	operator.Resumer
 }
 
-func newTypedSource[T any](s *source) *typedSource[T] { return &typedSource[T]{s, s, s, s} }
+func newTypedSource[T any](s *source) *typedSource[T] { return &typedSource[T]{s, s} }
 
 func (s *typedSource[T]) Unwrap() any { return s.source }
 
@@ -113,7 +100,6 @@ func (r *typedReader[T]) Read(ctx context.Context, in *operator.Intake[T]) error
 // A typedSink is the [dataflow.Sink] of a sink that was made for T.
 type typedSink[T any] struct {
 	sinkMethods
-	sinkPlace
 	sink *sink
 }
 
@@ -122,9 +108,7 @@ type sinkMethods interface {
 	Recover(ctx context.Context, r operator.Recovery) error
 	Commit(ctx context.Context, token []byte) error
 	operator.TokenChecker
-}
 
-type sinkPlace interface {
 	operator.Claimer
 	operator.Describer
 	operator.Located
@@ -132,7 +116,7 @@ type sinkPlace interface {
 	operator.Sharded
 }
 
-func newTypedSink[T any](s *sink) *typedSink[T] { return &typedSink[T]{s, s, s} }
+func newTypedSink[T any](s *sink) *typedSink[T] { return &typedSink[T]{s, s} }
 
 func (s *typedSink[T]) Unwrap() any { return s.sink }
 

@@ -21,23 +21,19 @@ type residentTable interface {
 	removeTiles(leaves []bool, f func(*resident))
 	// receive stores a batch of versions, tells the layer, and returns how many were delayed.
 	receive(b operator.Batch, c *clock, l receiver) counter
-	residentEntries
-}
 
-// A receiver is a [layer]. It is an interface, so that flows do not compile the generic types in a layer.
-type receiver interface {
-	add(r *resident)
-	shorten(r *resident, until operator.Timestamp)
-}
-
-// residentEntries has the operations of a residentTable on single residents.
-type residentEntries interface {
 	put(r *resident)
 	delete(r *resident)
 	// hashOf returns the hash of the entry of a resident.
 	hashOf(r *resident) uint64
 	// compare orders residents by their IDs.
 	compare(a, b *resident) int
+}
+
+// A receiver is a [layer]. It is an interface, so that flows do not compile the generic types in a layer.
+type receiver interface {
+	add(r *resident)
+	shorten(r *resident, until operator.Timestamp)
 }
 
 // residents is the residentTable for IDs of type K and records of type V.

@@ -12,16 +12,11 @@ import (
 type windower interface {
 	operator.Operator
 	operator.Watermarker
-	stateOpener
-	// next returns the earliest event time at which the operator has something to do, or MaxTimestamp.
-	next() operator.Timestamp
-}
-
-// A stateOpener opens the state of an operator, and derives its other structures from it.
-type stateOpener interface {
 	operator.Opener
 	operator.Stateful
 	Derives() bool
+	// next returns the earliest event time at which the operator has something to do, or MaxTimestamp.
+	next() operator.Timestamp
 }
 
 // processing turns an operator on windows of event time into one on windows of processing time. Records get the current
