@@ -100,11 +100,7 @@ func (f *filter[T]) Process(_ int, b operator.Batch, out operator.Outbox) error 
 		return err
 	}
 	operator.Truncate(r, n)
-	if n == 0 {
-		r.Release()
-		return nil
-	}
-	return out.Emit(0, r)
+	return emitOrRelease(0, r, out)
 }
 
 // compact moves the records to keep to the beginning of the batch and returns their number.

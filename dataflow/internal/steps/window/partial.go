@@ -29,13 +29,17 @@ type merger interface {
 	merge(key unsafe.Pointer, hash uint64, start operator.Timestamp, acc unsafe.Pointer)
 }
 
-// processPartials processes a batch that has arrived at PartialPort.
-func (a *aggregation) processPartials(m merger, b operator.Batch, out operator.Outbox) error {
-	in := a.partials.Keyed(b)
-	if err := a.applyPartials(m, in, out); err != nil {
+// process applies a batch of records, or one of partials if it comes from their port.
+func (a *aggregation) process(m merger, port int, b operator.Batch, out operator.Outbox) (err error) {
+	if port == PartialPort {
+		err = a.applyPartials(m, a.partials.Keyed(b), out)
+	} else {
+		err = m.apply(a.in.Keyed(b), out)
+	}
+	if err != nil {
 		return err
 	}
-	in.Release()
+	b.Release()
 	return a.flush(out)
 }
 

@@ -94,16 +94,7 @@ func (o *sliding) fetchEntered(cells []listed) {
 func (o *sliding) memoryOf(m *member[slider]) int64 { return m.data.bytes }
 
 func (o *sliding) Process(port int, b operator.Batch, out operator.Outbox) error {
-	if port == PartialPort {
-		return o.processPartials(o, b, out)
-	}
-
-	in := o.in.Keyed(b)
-	if err := o.apply(in, out); err != nil {
-		return err
-	}
-	in.Release()
-	return o.flush(out)
+	return o.process(o, port, b, out)
 }
 
 func (o *sliding) apply(in *operator.UntypedKeyed, out operator.Outbox) (err error) {

@@ -86,16 +86,7 @@ func (o *tumbling) memory() int64 {
 }
 
 func (o *tumbling) Process(port int, b operator.Batch, out operator.Outbox) error {
-	if port == PartialPort {
-		return o.processPartials(o, b, out)
-	}
-
-	in := o.in.Keyed(b)
-	if err := o.apply(in, out); err != nil {
-		return err
-	}
-	in.Release()
-	return o.flush(out)
+	return o.process(o, port, b, out)
 }
 
 func (o *tumbling) apply(in *operator.UntypedKeyed, out operator.Outbox) (err error) {
