@@ -41,13 +41,6 @@ func (h *Heap[T]) Pop() T {
 	return first
 }
 
-// Init makes a heap of items that are in no order.
-func (h Heap[T]) Init() {
-	for i := len(h)/2 - 1; i >= 0; i-- {
-		h.siftDown(i)
-	}
-}
-
 // siftDown moves the item at i down until none of its children comes before it.
 func (h Heap[T]) siftDown(i int) {
 	for {

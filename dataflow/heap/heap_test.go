@@ -20,15 +20,7 @@ func TestOrder(t *testing.T) {
 	for i := range 500 {
 		x := item{r.IntN(100), i}
 		want = append(want, x)
-		switch {
-		case i < 250:
-			h = append(h, x)
-		case i == 250:
-			h.Init()
-			fallthrough
-		default:
-			h.Push(x)
-		}
+		h.Push(x)
 	}
 	slices.SortFunc(want, item.compare)
 	for i, x := range want {
