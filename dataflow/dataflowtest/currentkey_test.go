@@ -31,7 +31,7 @@ func TestKeptKeys(t *testing.T) {
 	Operator(t, script, stage(func(c count) int { return c.Key }))
 
 	wrong := stage(func(c count) int { return int(c.Value) })
-	p := &player{func(g *dataflow.Graph) { wrong(scripted[int](g, "in")) }}
+	p := &player{build: func(g *dataflow.Graph) { wrong(scripted[int](g, "in")) }}
 	err := p.playAll(calls(script.events, false))
 	if err == nil || !strings.Contains(err.Error(), "record {Key:2 Value:1}: the key 1 is not") {
 		t.Errorf("got %v, want an error with the first record that gets another key", err)

@@ -74,7 +74,8 @@ func (r *recorder) compare(got, want []record, timed bool) string {
 	}
 	g, w := lines(got, timed), lines(want, timed)
 	if r.anyOrder {
-		g, w = sorted(g), sorted(w)
+		slices.Sort(g)
+		slices.Sort(w)
 		if sameElements(got, want) || len(got) > maxCompared && slices.Equal(g, w) {
 			return ""
 		}
@@ -124,12 +125,6 @@ func lines(all []record, timed bool) []string {
 		text = append(text, line)
 	}
 	return text
-}
-
-func sorted(s []string) []string {
-	s = slices.Clone(s)
-	slices.Sort(s)
-	return s
 }
 
 // maxDiff limits the size of the table that diff computes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -62,11 +63,7 @@ func TestGrowing[T any](t *testing.T, newInput func(t *testing.T) Input[T], reco
 	positions = f.positions()
 	f.stop()
 
-	before := currentResources()
-	for range failedAttempts {
-		g.follow(positions).stop()
-	}
-	before.waitReleased(t)
+	checkLeaks(t, func() { g.follow(positions).stop() })
 	g.forgetSource(t, in.Source())
 }
 
@@ -108,19 +105,7 @@ func (g *growingTest[T]) follow(positions []operator.Committed) *follower[T] {
 		reached: map[string]operator.Committed{}, readers: map[string]dataflow.Reader[T]{}, inUnit: map[string]bool{},
 	}
 
-	if r, ok := operator.As[operator.Resumer](f.src); ok && len(positions) > 0 {
-		if err := r.Resumes(positions); err != nil {
-			g.t.Fatalf("Resumes refuses the positions that the source has had: %v", err)
-		}
-	}
-
-	var err error
-	if f.attempt, err = g.startAttempt(g.t, f.src, g.restored()); err != nil {
-		g.t.Fatal(err)
-	}
-	if r, ok := operator.As[operator.Restorer](f.src); ok {
-		r.Restored(positions)
-	}
+	f.attempt = g.startSource(g.t, f.src, g.restored(), positions)
 
 	for _, c := range positions {
 		f.open(c)
@@ -249,25 +234,17 @@ func (f *follower[T]) wantRecords(when string, from, to int) {
 }
 
 // positions returns the position in each split after the latest batch.
-func (f *follower[T]) positions() (positions []operator.Committed) {
+func (f *follower[T]) positions() []operator.Committed {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, c := range f.reached {
-		positions = append(positions, c)
-	}
-	return positions
+	return slices.Collect(maps.Values(f.reached))
 }
 
 // commitPositions takes a checkpoint, makes it durable and tells the source.
 func (f *follower[T]) commitPositions() []operator.Committed {
 	f.t.Helper()
 	positions := f.positions()
-	f.durable = append(f.durable, checkpoint{id: 1})
-	if c, ok := operator.As[operator.Committer](f.src); ok {
-		if err := c.Committed(f.attempt.ctx, 1, positions); err != nil {
-			f.t.Errorf("Committed: %v", err)
-		}
-	}
+	f.commitSource(f.attempt.ctx, f.t, f.src, positions)
 	f.mu.Lock() // no reader closes meanwhile
 	defer f.mu.Unlock()
 	for _, c := range positions {

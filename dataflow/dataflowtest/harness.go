@@ -111,11 +111,10 @@ func (m *harness) replay() error {
 func (m *harness) addStep(s *plan.Step, i int, from *stageCheckpoint) (*node, error) {
 	n := &node{
 		step: s, watermark: operator.MinTimestamp, emittedWatermark: operator.MinTimestamp,
-		inputWatermarks: make([]operator.Timestamp, len(s.Inputs)), consumers: make([][]target, len(s.Outputs)),
+		inputWatermarks: slices.Repeat([]operator.Timestamp{operator.MinTimestamp}, len(s.Inputs)),
+		consumers:       make([][]target, len(s.Outputs)),
 	}
-	for port := range n.inputWatermarks {
-		n.inputWatermarks[port] = operator.MinTimestamp
-	}
+
 	if s.SharesTable {
 		n.inputWatermarks[1] = operator.MaxTimestamp
 	}
@@ -125,10 +124,8 @@ func (m *harness) addStep(s *plan.Step, i int, from *stageCheckpoint) (*node, er
 		copy(n.inputWatermarks, from.watermarks[i])
 		stored = from.stores[i]
 	}
-	for port, low := range n.inputWatermarks {
-		if port == 0 || low < n.watermark {
-			n.watermark = low
-		}
+	if len(s.Inputs) > 0 {
+		n.watermark = slices.Min(n.inputWatermarks)
 	}
 
 	switch {
@@ -219,8 +216,7 @@ func (e *stepError) Unwrap() error { return e.err }
 
 // wrapError adds the name of the step to err, unless it already names one.
 func (n *node) wrapError(err error) error {
-	var known *stepError
-	if err == nil || errors.As(err, &known) {
+	if _, isKnown := errors.AsType[*stepError](err); err == nil || isKnown {
 		return err
 	}
 	return &stepError{n.step.Name, err}
@@ -270,14 +266,10 @@ func (n *node) emitWatermark(at operator.Timestamp) error {
 // updateWatermark advances the node if the lowest watermark of its inputs has
 // risen.
 func (n *node) updateWatermark() error {
-	low := n.inputWatermarks[0]
-	for _, l := range n.inputWatermarks {
-		low = min(low, l)
+	if low := slices.Min(n.inputWatermarks); low > n.watermark {
+		return n.advance(low)
 	}
-	if low <= n.watermark {
-		return nil
-	}
-	return n.advance(low)
+	return nil
 }
 
 // advance passes a watermark to the operator and emits it. At the end of the input,

@@ -56,7 +56,7 @@ func (r *remember[K, V]) OnTimer(c *dataflow.Context[K, string], _ time.Time) er
 
 // stageOf returns a player for a stage with a remember as its only step.
 func stageOf[K comparable, V any](name string, key func(V) K, want ...string) *player {
-	return &player{func(g *dataflow.Graph) {
+	return &player{build: func(g *dataflow.Graph) {
 		s := scripted[V](g, "in")
 		keyed := dataflow.KeyBy(s, "by-key", key)
 		Expect(dataflow.Process(keyed, name, newRemember[K, V]), "out", want...)
@@ -146,7 +146,7 @@ func (h *heap) Process(c *dataflow.Context[string, string], v int64) error {
 // the next checkpoint must depend on the change and not on the list or the map.
 func TestCheckpointGrowsWithChange(t *testing.T) {
 	const n = 10_000
-	p := &player{func(g *dataflow.Graph) {
+	p := &player{build: func(g *dataflow.Graph) {
 		keyed := dataflow.KeyBy(dataflow.Read(g, "in", scriptedSource[int64]{}), "by-nothing",
 			func(int64) string { return "key" })
 		Expect(dataflow.Process(keyed, "heap", newHeap), "out")

@@ -65,17 +65,21 @@ func (o resources) leak(now resources) string {
 	return ""
 }
 
-// waitReleased waits until the process has no more resources than before the failed
-// attempts.
-func (o resources) waitReleased(t *testing.T) {
+// checkLeaks makes several attempts fail, and waits until the process has no more resources than before them.
+func checkLeaks(t *testing.T, fail func()) {
 	t.Helper()
+	before := currentResources()
+	for range failedAttempts {
+		fail()
+	}
+
 	ctx, cancel := waitContext(t)
 	defer cancel()
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
 
 	for {
-		left := o.leak(currentResources())
+		left := before.leak(currentResources())
 		if left == "" {
 			return
 		}

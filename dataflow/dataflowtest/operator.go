@@ -45,7 +45,7 @@ func Operator2[A, B any](
 	stage func(left dataflow.Stream[A], right dataflow.Stream[B]),
 ) {
 	t.Helper()
-	p := &player{func(g *dataflow.Graph) { stage(scripted[A](g, "left"), scripted[B](g, "right")) }}
+	p := &player{build: func(g *dataflow.Graph) { stage(scripted[A](g, "left"), scripted[B](g, "right")) }}
 	play(t, script.events, p.build)
 	p.playAhead(t, script.events, script.eitherAhead)
 }
@@ -53,6 +53,7 @@ func Operator2[A, B any](
 func play(t *testing.T, events []event, build func(*dataflow.Graph)) {
 	t.Helper()
 	p := &player{build: build}
+	moving, onDisk := &player{build, mode{moves: true}}, &player{build, mode{disk: &statetest.Disk{}}}
 	items, batches := calls(events, false), calls(events, true)
 	ways := []struct {
 		name string
@@ -63,9 +64,9 @@ func play(t *testing.T, events []event, build func(*dataflow.Graph)) {
 		{"item by item with restarts", func() error { return p.playWithRestarts(items) }},
 		{"in batches with restarts", func() error { return p.playWithRestarts(batches) }},
 		{"with slow checkpoints", func() error { return p.playWithSlowCheckpoints(items) }},
-		{"item by item with moving keys", func() error { return p.playWithMoves(items) }},
-		{"in batches with moving keys", func() error { return p.playWithMoves(batches) }},
-		{"with state on disk", func() error { return p.playOnDisk(items) }},
+		{"item by item with moving keys", func() error { return moving.playAll(items) }},
+		{"in batches with moving keys", func() error { return moving.playAll(batches) }},
+		{"with state on disk", func() error { return onDisk.playAll(items) }},
 	}
 
 	for _, w := range ways {
@@ -79,14 +80,17 @@ func play(t *testing.T, events []event, build func(*dataflow.Graph)) {
 }
 
 // player runs the calls of a script in different ways.
-type player struct{ build func(*dataflow.Graph) }
+type player struct {
+	build func(*dataflow.Graph)
+	mode  mode // of its harnesses
+}
 
 func (p *player) newHarness(from *stageCheckpoint) (*harness, error) {
 	g, err := graphOf(dataflow.ExactlyOnce, p.build)
 	if err != nil {
 		return nil, err
 	}
-	return newHarness(g, from, mode{})
+	return newHarness(g, from, p.mode)
 }
 
 func graphOf(guarantee dataflow.Guarantee, build func(*dataflow.Graph)) (*plan.Graph, error) {
@@ -116,26 +120,6 @@ func checkOutputs(outputs []*recorder) error {
 // playAll makes all calls on one harness.
 func (p *player) playAll(calls []call) error {
 	m, err := p.newHarness(nil)
-	if err != nil {
-		return err
-	}
-	return m.playAll(calls)
-}
-
-// playWithMoves makes all calls on one harness in which key groups move.
-func (p *player) playWithMoves(calls []call) error { return p.playIn(mode{moves: true}, calls) }
-
-// playOnDisk makes all calls on one harness whose tables evict their entries.
-func (p *player) playOnDisk(calls []call) error {
-	return p.playIn(mode{disk: &statetest.Disk{}}, calls)
-}
-
-func (p *player) playIn(how mode, calls []call) error {
-	g, err := graphOf(dataflow.ExactlyOnce, p.build)
-	if err != nil {
-		return err
-	}
-	m, err := newHarness(g, nil, how)
 	if err != nil {
 		return err
 	}

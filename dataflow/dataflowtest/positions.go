@@ -95,19 +95,8 @@ func (s *sourceTest[T]) continues(t *testing.T) {
 	positions, remaining, whole := s.readHalf(t)
 
 	src := s.open()
-	if r, ok := operator.As[operator.Resumer](src); ok {
-		if err := r.Resumes(positions); err != nil {
-			t.Fatalf("Resumes refuses the positions that the source has had: %v", err)
-		}
-	}
-	a, err := s.startAttempt(t, src, s.restored())
-	if err != nil {
-		t.Fatal(err)
-	}
+	a := s.startSource(t, src, s.restored(), positions)
 	defer a.end()
-	if r, ok := operator.As[operator.Restorer](src); ok {
-		r.Restored(positions)
-	}
 	for i, c := range positions {
 		if c.Done {
 			continue
@@ -156,12 +145,7 @@ func (s *sourceTest[T]) readHalf(t *testing.T) (positions []operator.Committed, 
 		remaining, whole = append(remaining, records[n:]), append(whole, records)
 	}
 
-	s.durable = append(s.durable, checkpoint{id: 1})
-	if c, ok := operator.As[operator.Committer](src); ok {
-		if err := c.Committed(a.ctx, 1, positions); err != nil {
-			t.Errorf("Committed: %v", err)
-		}
-	}
+	s.commitSource(a.ctx, t, src, positions)
 	return positions, remaining, whole
 }
 

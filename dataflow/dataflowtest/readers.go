@@ -1,6 +1,7 @@
 package dataflowtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -121,6 +122,35 @@ func (h *history) forgetSource(t *testing.T, src any) {
 	for range 2 {
 		if err := f.Forget(ctx, operator.Recovery{Flow: "test", State: h.state, Step: h.step}); err != nil {
 			t.Errorf("Forget without Start: %v", err)
+		}
+	}
+}
+
+// startSource begins an attempt of a source as the engine does, from a checkpoint and the positions in it.
+func (h *history) startSource(t testing.TB, src any, from checkpoint, positions []operator.Committed) *attempt {
+	t.Helper()
+	if r, ok := operator.As[operator.Resumer](src); ok && len(positions) > 0 {
+		if err := r.Resumes(positions); err != nil {
+			t.Fatalf("Resumes refuses the positions that the source has had: %v", err)
+		}
+	}
+	a, err := h.startAttempt(t, src, from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, ok := operator.As[operator.Restorer](src); ok {
+		r.Restored(positions)
+	}
+	return a
+}
+
+// commitSource makes the first checkpoint durable, and tells the source its positions.
+func (h *history) commitSource(ctx context.Context, t testing.TB, src any, positions []operator.Committed) {
+	t.Helper()
+	h.durable = append(h.durable, checkpoint{id: 1})
+	if c, ok := operator.As[operator.Committer](src); ok {
+		if err := c.Committed(ctx, 1, positions); err != nil {
+			t.Errorf("Committed: %v", err)
 		}
 	}
 }

@@ -178,11 +178,7 @@ func (s *sinkTest[T]) leaksNothing() {
 	}
 
 	fail()
-	before := currentResources()
-	for range failedAttempts {
-		fail()
-	}
-	before.waitReleased(s.t)
+	checkLeaks(s.t, fail)
 }
 
 // TestRewind restarts the flow of a transactional sink from an older checkpoint

@@ -68,14 +68,7 @@ func newSourceTest[T any](t *testing.T, open func() dataflow.Source[T]) *sourceT
 // start begins an attempt with a source that has not read anything yet.
 func (s *sourceTest[T]) start(t testing.TB, src dataflow.Source[T]) *attempt {
 	t.Helper()
-	a, err := s.startAttempt(t, src, checkpoint{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, ok := operator.As[operator.Restorer](src); ok {
-		r.Restored(nil)
-	}
-	return a
+	return s.startSource(t, src, checkpoint{}, nil)
 }
 
 // listSplits returns the splits of a source that has been started.
@@ -301,11 +294,7 @@ func (s *sourceTest[T]) leaksNothing(t *testing.T) {
 	}
 
 	fail()
-	before := currentResources()
-	for range failedAttempts {
-		fail()
-	}
-	before.waitReleased(t)
+	checkLeaks(t, fail)
 }
 
 // readOnce calls Read once, with a limit on the number of records, and returns the

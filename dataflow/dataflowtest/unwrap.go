@@ -1,7 +1,6 @@
 package dataflowtest
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -15,11 +14,7 @@ func SourceOf[T any](t testing.TB, verb func(g *dataflow.Graph)) dataflow.Source
 	if err != nil {
 		t.Fatal(err)
 	}
-	src, err := unwrap[dataflow.Source[T]](g.Steps[0].Source.Source)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return src
+	return unwrap[dataflow.Source[T]](t, g.Steps[0].Source.Source)
 }
 
 // SinkOf returns the sink that a connector's verb adds to a flow, for [TestSink].
@@ -31,27 +26,23 @@ func SinkOf[T any](t testing.TB, verb func(s dataflow.Stream[T])) dataflow.Sink[
 	}
 
 	for _, s := range g.Steps {
-		if s.Sink == nil {
-			continue
+		if s.Sink != nil {
+			return unwrap[dataflow.Sink[T]](t, s.Sink)
 		}
-		sink, err := unwrap[dataflow.Sink[T]](s.Sink)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return sink
 	}
 	t.Fatal("the verb adds no sink")
 	return nil
 }
 
-func unwrap[C any](erased any) (connector C, err error) {
+func unwrap[C any](t testing.TB, erased any) C {
+	t.Helper()
 	u, ok := erased.(interface{ Unwrap() any })
 	if !ok {
-		return connector, fmt.Errorf("a %T is not the step of a connector", erased)
+		t.Fatalf("a %T is not the step of a connector", erased)
 	}
-	connector, ok = u.Unwrap().(C)
+	connector, ok := u.Unwrap().(C)
 	if !ok {
-		return connector, fmt.Errorf("the connector is a %T, not a %T", u.Unwrap(), &connector)
+		t.Fatalf("the connector is a %T, not a %T", u.Unwrap(), &connector)
 	}
-	return connector, nil
+	return connector
 }
