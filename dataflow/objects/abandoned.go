@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -36,11 +37,8 @@ func recordUpload(uploadList string, u startedUpload) error {
 	if err != nil {
 		return err
 	}
-	if _, err := file.Write(append(line, '\n')); err != nil {
-		_ = file.Close()
-		return err
-	}
-	return file.Close()
+	_, err = file.Write(append(line, '\n'))
+	return cmp.Or(err, file.Close())
 }
 
 // abortAbandoned aborts the uploads in the lists of earlier attempts. It must be called after

@@ -180,26 +180,17 @@ func (s *session) waitCommitted(ctx context.Context) error {
 func forEach(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	next := make(chan int)
-	var workers sync.WaitGroup
-	for range min(n, maxRequests) {
-		workers.Go(func() {
-			for i := range next {
-				if err := f(ctx, i); err != nil {
-					stop(err)
-				}
+	slots := make(chan struct{}, maxRequests)
+	var calls sync.WaitGroup
+	for i := 0; i < n && acquire(ctx, slots) == nil && ctx.Err() == nil; i++ {
+		calls.Go(func() {
+			defer func() { <-slots }()
+			if err := f(ctx, i); err != nil {
+				stop(err)
 			}
 		})
 	}
-
-	for i := 0; i < n && ctx.Err() == nil; i++ {
-		select {
-		case next <- i:
-		case <-ctx.Done():
-		}
-	}
-	close(next)
-	workers.Wait()
+	calls.Wait()
 	return context.Cause(ctx)
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -16,8 +16,7 @@ import (
 type sink struct {
 	options
 
-	mu      sync.Mutex
-	session *session // of the current attempt
+	session atomic.Pointer[session] // of the current attempt
 }
 
 // Delivery returns Transactional.
@@ -50,21 +49,14 @@ func (s *sink) Keeps() []operator.Kept {
 // Start connects to the store.
 func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	session, err := startSession(ctx, site, s.options)
-	if err != nil {
-		return err
+	if err == nil {
+		s.session.Store(session)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.session = session
-	return nil
+	return err
 }
 
 // current returns the session of the current attempt.
-func (s *sink) current() *session {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.session
-}
+func (s *sink) current() *session { return s.session.Load() }
 
 // Claim returns an error if the bucket already has the files of checkpoints after the one from
 // which the flow resumes. The flow would replace them with older versions.
