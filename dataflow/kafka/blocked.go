@@ -46,17 +46,10 @@ func (c *consumer) watch() {
 	}
 	defer w.blockers.report(nil)
 	defer w.leaders.report(nil)
-	next := time.NewTicker(watchInterval)
-	defer next.Stop()
-
-	for c.ctx.Err() == nil {
+	every(c.ctx, watchInterval, func() {
 		c.outage.checkMembers(c.ctx, c.admin)
 		w.look()
-		select {
-		case <-next.C:
-		case <-c.ctx.Done():
-		}
-	}
+	})
 }
 
 // look looks at the partitions once. Without an answer the known ends stay, and the outage reports the

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,11 +57,7 @@ func isEmpty(ctx context.Context, c Cluster, topic string) (bool, error) {
 	defer cancel()
 
 	starts, ends, err := listRanges(ctx, admin, topic)
-	for p, end := range ends {
-		if starts[p] >= end {
-			delete(ends, p)
-		}
-	}
+	maps.DeleteFunc(ends, func(p topicPartition, end int64) bool { return starts[p] >= end })
 	for err == nil && len(ends) > 0 {
 		fetches := client.PollFetches(ctx)
 		for r := range fetches.RecordsAll() {

@@ -188,9 +188,12 @@ func (c *consumer) release(bytes int64) {
 }
 
 // requestFetch makes run check whether to fetch more.
-func (c *consumer) requestFetch() {
+func (c *consumer) requestFetch() { notify(c.fetchRequests) }
+
+// notify puts an element into a channel, unless it has one already.
+func notify(c chan<- struct{}) {
 	select {
-	case c.fetchRequests <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

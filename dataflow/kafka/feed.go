@@ -60,12 +60,7 @@ func (f *feed) add(records []*kgo.Record, err error) (bytes int64) {
 }
 
 // signal wakes the reader.
-func (f *feed) signal() {
-	select {
-	case f.arrived <- struct{}{}:
-	default:
-	}
-}
+func (f *feed) signal() { notify(f.arrived) }
 
 // pause stops fetching the partition. The caller holds the lock, so that a later resumption does not
 // overtake the pause.

@@ -29,23 +29,23 @@ func (c *consumer) poll() {
 	case <-c.pollRequests:
 	case <-c.ctx.Done():
 	}
-	next := time.NewTicker(operator.PollInterval)
+	every(c.ctx, operator.PollInterval, c.pollEnds)
+}
+
+// every calls f at once, and then after each interval until ctx ends.
+func every(ctx context.Context, interval time.Duration, f func()) {
+	next := time.NewTicker(interval)
 	defer next.Stop()
-	for c.ctx.Err() == nil {
-		c.pollEnds()
+	for ctx.Err() == nil {
+		f()
 		select {
 		case <-next.C:
-		case <-c.ctx.Done():
+		case <-ctx.Done():
 		}
 	}
 }
 
-func (c *consumer) requestPolls() {
-	select {
-	case c.pollRequests <- struct{}{}:
-	default:
-	}
-}
+func (c *consumer) requestPolls() { notify(c.pollRequests) }
 
 // pollEnds tells the feeds their ends. Those whose broker does not answer learn nothing, and the outage reports it.
 func (c *consumer) pollEnds() {

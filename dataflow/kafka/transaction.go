@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -33,10 +34,8 @@ type transaction struct {
 	release      func(*transaction) // returns the producer to its writer after the commit
 	lastPrepared uint64             // the writer's latest prepared checkpoint at the time of the commit
 
-	admission    chan struct{} // closed when the broker has assigned a producer ID or refused it
-	admissionErr error
-	flushed      chan struct{} // closed when all records were acknowledged or have failed
-	flushErr     error
+	admission *pending // ends when the broker has assigned a producer ID or refused it
+	flushing  *pending // ends when all records were acknowledged or have failed
 
 	records   int64
 	kept      []*kgo.Record // all records, or none if they exceed keepBytes
@@ -68,24 +67,12 @@ func (u *deliveryError) Unwrap() error { return u.err }
 
 // requestProducerID requests a producer ID in the background.
 func (t *transaction) requestProducerID(ctx context.Context) {
-	t.admission = make(chan struct{})
-	go func() {
-		defer close(t.admission)
-		t.admissionErr = repeat(ctx, isUnreachable, func() error {
+	t.admission = inBackground(func() error {
+		return repeat(ctx, isUnreachable, func() error {
 			_, _, err := t.client.ProducerID(ctx)
 			return err
 		})
-	}()
-}
-
-// waitAdmitted waits for the producer ID.
-func (t *transaction) waitAdmitted(ctx context.Context) error {
-	select {
-	case <-t.admission:
-		return t.admissionErr
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	})
 }
 
 // begin starts a transaction. It keeps records of up to keepBytes bytes in total.
@@ -137,20 +124,28 @@ func (t *transaction) failure() error {
 
 // flush sends all records in the background.
 func (t *transaction) flush(ctx context.Context) {
-	t.flushed = make(chan struct{})
-	go func() {
-		defer close(t.flushed)
-		if t.flushErr = t.client.Flush(ctx); t.flushErr == nil {
-			t.flushErr = t.failure()
-		}
-	}()
+	t.flushing = inBackground(func() error { return cmp.Or(t.client.Flush(ctx), t.failure()) })
 }
 
-// waitFlushed waits until all records were acknowledged.
-func (t *transaction) waitFlushed(ctx context.Context) error {
+// A pending is the result of a function that runs in the background.
+type pending struct {
+	done chan struct{}
+	err  error
+}
+
+func inBackground(f func() error) *pending {
+	p := &pending{done: make(chan struct{})}
+	go func() {
+		defer close(p.done)
+		p.err = f()
+	}()
+	return p
+}
+
+func (p *pending) wait(ctx context.Context) error {
 	select {
-	case <-t.flushed:
-		return t.flushErr
+	case <-p.done:
+		return p.err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -164,7 +159,7 @@ type preparedTransaction[T any] struct {
 
 // Persist returns the token when all records have reached the brokers.
 func (p preparedTransaction[T]) Persist(ctx context.Context) ([]byte, error) {
-	if err := p.t.waitFlushed(ctx); err != nil {
+	if err := p.t.flushing.wait(ctx); err != nil {
 		return nil, p.sink.writeError(ctx, err)
 	}
 	producer, epoch, err := p.t.client.ProducerID(ctx)

@@ -168,20 +168,14 @@ func PartitionBy(part func(key []byte) []byte) WriteOption {
 // snappy.
 func Compression(codec string) WriteOption {
 	return writeOption(func(w *writing) error {
-		switch codec {
-		case "none":
-			w.compression = kgo.NoCompression()
-		case "gzip":
-			w.compression = kgo.GzipCompression()
-		case "snappy":
-			w.compression = kgo.SnappyCompression()
-		case "lz4":
-			w.compression = kgo.Lz4Compression()
-		case "zstd":
-			w.compression = kgo.ZstdCompression()
-		default:
+		c, ok := map[string]kgo.CompressionCodec{
+			"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+			"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		}[codec]
+		if !ok {
 			return fmt.Errorf("option kafka.Compression: %q; want none, gzip, snappy, lz4 or zstd", codec)
 		}
+		w.compression = c
 		return nil
 	})
 }

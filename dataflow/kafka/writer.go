@@ -76,7 +76,7 @@ func (w *writer[T]) addProducer() error {
 // broker, because the new ones could overtake them.
 func (w *writer[T]) begin(ctx context.Context) error {
 	if w.previous != nil {
-		if err := w.previous.waitFlushed(ctx); err != nil {
+		if err := w.previous.flushing.wait(ctx); err != nil {
 			return w.sink.writeError(ctx, err)
 		}
 	}
@@ -85,7 +85,7 @@ func (w *writer[T]) begin(ctx context.Context) error {
 		return err
 	}
 
-	if err := t.waitAdmitted(ctx); err != nil {
+	if err := t.admission.wait(ctx); err != nil {
 		return clusterError("begin a transaction", w.sink.cluster, err)
 	}
 	if err := t.begin(w.sink.heal); err != nil {
@@ -131,7 +131,7 @@ func (w *writer[T]) Write(ctx context.Context, b *operator.Records[T]) error {
 	}
 
 	if w.sink.atLeastOnce && w.previous != nil { // a flush also waits for later records, so it might never end
-		if err := w.previous.waitFlushed(ctx); err != nil {
+		if err := w.previous.flushing.wait(ctx); err != nil {
 			return w.sink.writeError(ctx, err)
 		}
 	}
@@ -283,7 +283,7 @@ type flushedRecords[T any] struct {
 
 // Persist waits for the brokers.
 func (f flushedRecords[T]) Persist(ctx context.Context) ([]byte, error) {
-	if err := f.t.waitFlushed(ctx); err != nil {
+	if err := f.t.flushing.wait(ctx); err != nil {
 		return nil, f.sink.writeError(ctx, err)
 	}
 	return nil, nil

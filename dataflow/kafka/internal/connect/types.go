@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"reflect"
@@ -43,9 +44,7 @@ func FieldOf(t reflect.Type, member string) (like reflect.StructField, ok bool) 
 		if !f.IsExported() || isInlined || f.Tag.Get("json") == "-" {
 			continue
 		}
-		if name == "" {
-			name = f.Name
-		}
+		name = cmp.Or(name, f.Name)
 
 		if name == member {
 			return f, true
