@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 )
 
@@ -37,7 +38,7 @@ func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
 			return err
 		}
 		failure := c.try(ctx, conn, parts)
-		if operator.IsPermanent(failure) || sqlState(failure) == "" {
+		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" {
 			return failure
 		}
 		if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
@@ -163,7 +164,7 @@ WHERE usename = current_user AND datname = current_database() AND pid <> pg_back
 
 // diagnose removes the cause of a failed transaction, or returns a better error for it, if it can.
 func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error) error {
-	if sqlState(failure) == "55P03" { // a lock has timed out
+	if catalog.SQLState(failure) == "55P03" { // a lock has timed out
 		_, err := conn.Exec(ctx, endOthers, c.name(0), c.name(c.site.Generation))
 		return err
 	}

@@ -97,7 +97,7 @@ func (m *monitor) run(ctx context.Context, reviewPeriod time.Duration) {
 			conn = nil
 			m.clearAwaited()
 		}
-		if sqlState(err) == "57P03" {
+		if catalog.SQLState(err) == "57P03" {
 			m.abortStream()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -55,7 +56,7 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 // transaction is in the way.
 func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
 	return markLasting(s.outage.Retry(ctx, func() error { return s.try(ctx, f) }, func(err error) string {
-		switch sqlState(err) {
+		switch catalog.SQLState(err) {
 		case "40001", "40P01", "55P03", "57014":
 			return "another session of the database " + s.db.address() + ", which holds a lock or cancels statements"
 		}

@@ -10,15 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 )
-
-// sqlState returns the code of the server's error, or "" if err is none.
-func sqlState(err error) string {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return e.Code
-	}
-	return ""
-}
 
 // awaited returns what a request that has failed with err waits for, or "" if a retry would not help. It is a
 // cause for remote.Outage.Retry. The connection may be unusable after such an error.
@@ -34,7 +27,7 @@ func absence(err error) string {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, network := errors.AsType[net.Error](err)
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
-	switch code := sqlState(err); {
+	switch code := catalog.SQLState(err); {
 	case err == nil || operator.IsPermanent(err) || untrusted:
 		return ""
 	case code == "53300":

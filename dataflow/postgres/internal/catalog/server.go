@@ -57,7 +57,7 @@ func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
 
 // ExplainReplication adds the remedy to the error of opening a replication connection.
 func (s *Server) ExplainReplication(err error) error {
-	if code(err) == "42501" {
+	if SQLState(err) == "42501" {
 		return refuse("user %s may not use replication; run: ALTER ROLE %[1]s REPLICATION", s.User)
 	}
 	return err
@@ -69,8 +69,8 @@ WHERE name IN ('transaction_timeout', 'idle_session_timeout', 'lock_timeout')`
 
 func refuse(format string, args ...any) error { return operator.Permanent(fmt.Errorf(format, args...)) }
 
-// code returns the code of the server's error, or "" if err is none.
-func code(err error) string {
+// SQLState returns the code of the server's error, or "" if err is none.
+func SQLState(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}

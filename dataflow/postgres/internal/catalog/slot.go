@@ -50,7 +50,7 @@ func (e *InUse) Error() string {
 
 // ExplainInUse turns the server's error for a slot that is in use into an [InUse].
 func ExplainInUse(ctx context.Context, conn *pgx.Conn, name string, err error) error {
-	if c := code(err); c != "55006" && c != "42710" {
+	if c := SQLState(err); c != "55006" && c != "42710" {
 		return err
 	}
 	inUse := &InUse{Slot: name}
@@ -67,7 +67,7 @@ func (s *Server) CreateSlot(ctx context.Context, conn *pgx.Conn, name string) er
 		statement = `SELECT pg_create_logical_replication_slot($1, 'pgoutput', failover => true)`
 	}
 	_, err := conn.Exec(ctx, statement, name)
-	if code(err) == "53400" {
+	if SQLState(err) == "53400" {
 		return refuse("the server has no free replication slot; drop one of pg_replication_slots, or restart it " +
 			"after you run: ALTER SYSTEM SET max_replication_slots = 20, or more")
 	}
@@ -77,7 +77,7 @@ func (s *Server) CreateSlot(ctx context.Context, conn *pgx.Conn, name string) er
 // DropSlot drops a slot if it exists.
 func DropSlot(ctx context.Context, conn *pgx.Conn, name string) error {
 	_, err := conn.Exec(ctx, `SELECT pg_drop_replication_slot($1)`, name)
-	if code(err) == "42704" {
+	if SQLState(err) == "42704" {
 		return nil
 	}
 	return ExplainInUse(ctx, conn, name, err)

@@ -22,7 +22,7 @@ SELECT pg_current_wal_flush_lsn()`
 // of that transaction and a place behind it.
 func Flush(ctx context.Context, conn *pgconn.PgConn) (xid string, end position.LSN, err error) {
 	results, err := conn.Exec(ctx, flush).ReadAll()
-	if code(err) == "42501" {
+	if SQLState(err) == "42501" {
 		return "", 0, refuse("%w; grant the user EXECUTE on it", err)
 	}
 	if err != nil {
