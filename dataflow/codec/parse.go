@@ -5,7 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // Limits of a schema text. The text comes from a disk, and reading it must not exhaust memory or
@@ -51,7 +50,8 @@ type label struct {
 }
 
 func (p *schemaParser) parseSchema() (*shape, error) {
-	version, _ := p.acceptThrough(" ")
+	version, _, _ := strings.Cut(p.text, " ")
+	p.accept(version + " ")
 	switch version {
 	case "v2": // keep this case when there is a later version
 	default:
@@ -78,7 +78,7 @@ func (p *schemaParser) parseType() (*shape, error) {
 		return s, p.parseShape(s)
 	}
 
-	n := p.parseDigits()
+	n := p.acceptRun(isDigit)
 	if !p.accept("=") {
 		l := p.labels[n]
 		if l == nil {
@@ -182,12 +182,9 @@ func (p *schemaParser) parseStruct(s *shape) (err error) {
 
 func (p *schemaParser) parseScalar(s *shape) error {
 	start := p.pos
-	for p.pos < len(p.text) && (p.text[p.pos] >= 'a' && p.text[p.pos] <= 'z' ||
-		p.text[p.pos] >= '0' && p.text[p.pos] <= '9') {
-		p.pos++
-	}
+	name := p.acceptRun(func(r rune) bool { return 'a' <= r && r <= 'z' || isDigit(r) })
 	for k := kindBool; k <= kindTime; k++ {
-		if kindNames[k] == p.text[start:p.pos] {
+		if kindNames[k] == name {
 			s.kind = k
 			return nil
 		}
@@ -207,23 +204,15 @@ func (p *schemaParser) parseName() (string, error) {
 		return strconv.Unquote(quoted)
 	}
 
-	n := 0
-	for n < len(rest) {
-		r, size := utf8.DecodeRuneInString(rest[n:])
-		if !isNameRune(r) {
-			break
-		}
-		n += size
-	}
-	if n == 0 {
+	name := p.acceptRun(isNameRune)
+	if name == "" {
 		return "", fmt.Errorf("want a name at %.20q", rest)
 	}
-	p.pos += n
-	return rest[:n], nil
+	return name, nil
 }
 
 func (p *schemaParser) parseLength() (int, error) {
-	n, err := strconv.ParseUint(p.parseDigits(), 10, 64)
+	n, err := strconv.ParseUint(p.acceptRun(isDigit), 10, 64)
 	if err != nil || n > math.MaxInt32 {
 		return 0, fmt.Errorf("array length missing or over %d", math.MaxInt32)
 	}
@@ -233,11 +222,12 @@ func (p *schemaParser) parseLength() (int, error) {
 	return int(n), nil
 }
 
-func (p *schemaParser) parseDigits() string {
+func isDigit(r rune) bool { return '0' <= r && r <= '9' }
+
+// acceptRun consumes the runes that satisfy f, and returns them.
+func (p *schemaParser) acceptRun(f func(rune) bool) string {
 	start := p.pos
-	for p.pos < len(p.text) && p.text[p.pos] >= '0' && p.text[p.pos] <= '9' {
-		p.pos++
-	}
+	p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[start:], f))
 	return p.text[start:p.pos]
 }
 
@@ -248,13 +238,4 @@ func (p *schemaParser) accept(prefix string) bool {
 	}
 	p.pos += len(prefix)
 	return true
-}
-
-// acceptThrough consumes the text up to and including sep.
-func (p *schemaParser) acceptThrough(sep string) (string, bool) {
-	before, _, ok := strings.Cut(p.text[p.pos:], sep)
-	if ok {
-		p.pos += len(before) + len(sep)
-	}
-	return before, ok
 }
