@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/agg"
-	"github.com/flyball-stream/flyball/dataflow/codec"
 	windowsteps "github.com/flyball-stream/flyball/dataflow/internal/steps/window"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -30,13 +29,10 @@ func Aggregate[K comparable, T, A, R any](
 	w Windowed[K, T], name string, a agg.Aggregate[T, A, R], opts ...Option,
 ) Stream[Pane[K, R]] {
 	g := w.keyed.g
-	if err := checkAggregate(w.spec, a); err != nil {
-		g.Fail(name, err)
-	}
+	g.failIf(name, checkAggregate(w.spec, a))
 
 	inputs, hotKeys := []port{w.keyed.port}, hotKeysOf(w, a, opts)
 	if hotKeys.Split && hotKeys.Possible {
-		g.mustBeOpen(name)
 		inputs = addSplitter(w, name, a)
 	}
 
@@ -65,10 +61,7 @@ func checkAggregate[T, A, R any](spec window.Spec, a agg.Aggregate[T, A, R]) err
 		errs = append(errs, fmt.Errorf("aggregate %q has no Merge, which %v windows need "+
 			"to combine partial results", a.Name, spec))
 	}
-	if err := codec.Check[A](); err != nil {
-		errs = append(errs, fmt.Errorf("accumulator: %w", err))
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, checkState[A]("accumulator"))...)
 }
 
 // A Revision is a result of [AggregateEarly]. It replaces the previous one with the same key

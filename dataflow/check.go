@@ -72,14 +72,8 @@ func (g *Graph) checkAliases() {
 
 // consumed reports whether a step reads the given output port.
 func (g *Graph) consumed(step, port int) bool {
-	for _, s := range g.plan.Steps {
-		for _, in := range s.Inputs {
-			if in.From == step && in.Port == port {
-				return true
-			}
-		}
-	}
-	return false
+	isOutput := func(in plan.Input) bool { return in.From == step && in.Port == port }
+	return slices.ContainsFunc(g.plan.Steps, func(s *plan.Step) bool { return slices.ContainsFunc(s.Inputs, isOutput) })
 }
 
 // warnUnconsumed adds warnings about streams that no step reads. The last s.Spare outputs of

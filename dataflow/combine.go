@@ -27,9 +27,7 @@ func Combine[K comparable, T, A, R any](
 	w Windowed[K, T], name string, a agg.Aggregate[T, A, R], opts ...Option,
 ) Windowed[K, A] {
 	g := w.keyed.g
-	if err := checkCombine(w.spec, a); err != nil {
-		g.Fail(name, err)
-	}
+	g.failIf(name, checkCombine(w.spec, a))
 
 	in := w.keyed.port
 	in.partitioning = plan.Forward

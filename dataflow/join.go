@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/flyball-stream/flyball/dataflow/codec"
 	windowsteps "github.com/flyball-stream/flyball/dataflow/internal/steps/window"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -59,9 +58,7 @@ func join[K comparable, L, R, U any](
 	j joinSides[K, L, R], op func(windowsteps.JoinPools[L, R, U]) operator.Operator, opts []Option,
 ) Stream[U] {
 	left, right, g := j.left, j.right, j.left.keyed.g
-	if err := j.check(); err != nil {
-		g.Fail(j.name, err)
-	}
+	g.failIf(j.name, j.check())
 
 	pools := windowsteps.JoinPools[L, R, U]{
 		Out: operator.NewPool[U](), Left: left.late, Right: right.late,
@@ -88,11 +85,5 @@ func (j joinSides[K, L, R]) check() error {
 		errs = append(errs, errors.New("windows of processing time cannot be joined: the pairs "+
 			"would depend on how fast each side is read; use windows of event time"))
 	}
-	if err := codec.Check[L](); err != nil {
-		errs = append(errs, fmt.Errorf("left record: %w", err))
-	}
-	if err := codec.Check[R](); err != nil {
-		errs = append(errs, fmt.Errorf("right record: %w", err))
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, checkState[L]("left record"), checkState[R]("right record"))...)
 }

@@ -2,7 +2,6 @@ package dataflow
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -30,9 +29,7 @@ func KeyBy[K comparable, T any](
 ) Keyed[K, T] {
 	s.g.Need(name, "function", f)
 	hash, err := codec.HashFor[K]()
-	if err != nil {
-		s.g.Fail(name, fmt.Errorf("key: %w", err))
-	}
+	s.g.failIf(name, about("key", err))
 	pool := operator.NewKeyedPool[K, T]()
 	at := s.g.add(&plan.Step{
 		Name: name, Kind: "key by", Outputs: []operator.Shape{pool},
@@ -61,9 +58,7 @@ func KeepKey[K comparable, T any](
 ) Keyed[K, T] {
 	s.g.Need(name, "function", f)
 	hash, err := codec.HashFor[K]()
-	if err != nil {
-		err = fmt.Errorf("key: %w", err)
-	}
+	err = about("key", err)
 	if s.g != nil && !followsKeys(s.port) {
 		err = errors.Join(err, errors.New("there is no keyed step before it whose subtasks the records are still in; "+
 			"use KeyBy"))

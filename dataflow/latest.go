@@ -75,10 +75,7 @@ func Latest[K comparable, T any](
 ) Stream[T] {
 	s.g.Need(name, "function", key)
 	hash, err := codec.HashFor[K]()
-	if err != nil {
-		err = fmt.Errorf("key: %w", err)
-	}
-	s.g.failIf(name, errors.Join(err, when.check(), checkState[T]("record")))
+	s.g.failIf(name, errors.Join(about("key", err), when.check(), checkState[T]("record")))
 
 	keyed := rekey(s.port, name+"/key",
 		func(pool *operator.KeyedPool[K, T]) operator.Operator {

@@ -58,9 +58,7 @@ func LookupWith[T any, K comparable, V, U any](
 	s.g.Need(name, "key function", key)
 	s.g.Need(name, "function", f)
 	_, err := codec.HashFor[K]() // refuses the types of keys that KeyBy refuses
-	if err != nil {
-		err = fmt.Errorf("key: %w", err)
-	}
+	err = about("key", err)
 
 	if s.g.Need(name, "table to look up in", side) {
 		if in, ok := side.(interface{ In(*Graph) Side[K, V] }); ok {
@@ -92,9 +90,7 @@ func addLookup(in port, s *plan.Step, side any, newLookup func() operator.Operat
 
 func checkSide(side any) error {
 	if v, ok := side.(interface{ Validate() error }); ok {
-		if err := v.Validate(); err != nil {
-			return fmt.Errorf("table: %w", err)
-		}
+		return about("table", v.Validate())
 	}
 	return nil
 }

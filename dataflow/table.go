@@ -61,9 +61,7 @@ func (t Table[K, V]) Updates() Stream[Update[K, V]] { return t.updates }
 // After of the key's previous update. Otherwise tables made from this one are wrong.
 func TableOf[K comparable, V any](updates Stream[Update[K, V]]) Table[K, V] {
 	hash, err := codec.HashFor[K]()
-	if err != nil {
-		err = fmt.Errorf("key: %w", err)
-	}
+	err = about("key", err)
 	name := ""
 	if updates.g != nil {
 		name = updates.g.plan.Steps[updates.step].Name
@@ -87,10 +85,17 @@ func rekey[K comparable, T any](
 
 // checkState returns an error if values of type T cannot be kept in state.
 func checkState[T any](what string) error {
-	if err := codec.Check[T](); err != nil {
-		return fmt.Errorf("%s: %w", what, err)
+	return about(what, codec.Check[T]())
+}
+
+// about returns err with the name of what it is about, or nil if err is nil.
+//
+//go:noinline
+func about(what string, err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%s: %w", what, err)
 }
 
 // keyedAt returns the stream of a step that rekey has added.
