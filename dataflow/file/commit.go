@@ -155,10 +155,10 @@ func (s *sink) linkFinal(t token, pending, final string) error {
 
 	err = os.Link(pending, final)
 	if err == nil || errors.Is(err, fs.ErrExist) {
-		return s.wrapPathError("commit", final, ignoreIfRenamed(err, was, final))
+		return s.pathError("commit", final, ignoreIfRenamed(err, was, final))
 	}
 	// Some file systems have no hard links.
-	return s.wrapPathError("commit", final, renameFile(pending, final))
+	return s.pathError("commit", final, renameFile(pending, final))
 }
 
 // renameFile renames a file and replaces another file with that name.
@@ -181,13 +181,6 @@ func ignoreIfRenamed(err error, file fs.FileInfo, name string) error {
 		return nil
 	}
 	return err
-}
-
-func (s *sink) wrapPathError(what, path string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return s.pathError(what, path, err)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -262,5 +255,5 @@ func (s *sink) syncPartitions(tokens []token) error {
 
 // syncDirectory makes the names in a directory durable.
 func (s *sink) syncDirectory(what, dir string) error {
-	return s.wrapPathError(what, dir, durable.SyncDir(dir))
+	return s.pathError(what, dir, durable.SyncDir(dir))
 }

@@ -82,7 +82,7 @@ func (p *printer) write(b batch, n int) (err error) {
 func (p *printer) print() error {
 	_, err := p.sink.stdout.Write(p.text)
 	p.text = p.text[:0]
-	return p.sink.wrapPathError("write", p.place, err)
+	return p.sink.pathError("write", p.place, err)
 }
 
 // Prepare does nothing, because printed records cannot be withdrawn.

@@ -175,7 +175,7 @@ func (s *sink) writeOwner(o owner) error {
 	}
 	path := s.ownerPath(s.base)
 	part := s.temporaryOwnerPath(o)
-	if err := s.wrapPathError("write", part, writeDurably(part, append(b, '\n'))); err != nil {
+	if err := s.pathError("write", part, writeDurably(part, append(b, '\n'))); err != nil {
 		return err
 	}
 

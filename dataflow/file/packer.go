@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
@@ -59,7 +60,7 @@ func (k *packer) write(b batch, n int) (err error) {
 	if t, s := k.current, k.writer.sink; n > 0 && t.lastOf != nil && s.partition == nil {
 		first := reflect.ValueOf(b.at(0))
 		if ok, err := t.spool.AddAll(t.lastOf, first.UnsafePointer(), first.Type().Elem().Size(), n); ok {
-			return s.wrapPathError("write to", s.dir, err)
+			return s.pathError("write to", s.dir, err)
 		}
 	}
 	for ; i < n; i++ {
@@ -104,13 +105,8 @@ func (k *packer) Prepare(checkpoint uint64) (operator.Prepared, error) {
 		return nil, nil
 	}
 	k.current = nil
-	all := t.parts
-	t.parts, t.finalName = nil, k.writer.sink.finalName(k.writer.place, checkpoint)
-	for _, p := range all {
-		if t.records[p].Records > 0 {
-			t.parts = append(t.parts, p)
-		}
-	}
+	t.finalName = k.writer.sink.finalName(k.writer.place, checkpoint)
+	t.parts = slices.DeleteFunc(t.parts, func(p *part) bool { return t.records[p].Records == 0 })
 	if len(t.parts) == 0 {
 		return nil, nil
 	}

@@ -65,7 +65,7 @@ func (p *part) open(buf *bufio.Writer, header []byte) (err error) {
 	}
 
 	p.created = true
-	return p.sink.wrapPathError("write", p.path(), err)
+	return p.sink.pathError("write", p.path(), err)
 }
 
 // newCompressor returns the writer between the buffer and the file.
@@ -115,7 +115,7 @@ func (p *part) flush() error {
 // close closes the file until further records are written, and returns the buffer for another part.
 func (p *part) close() (*bufio.Writer, error) {
 	err := p.flush()
-	err = p.sink.wrapPathError("write", p.path(), errors.Join(err, p.file.Close()))
+	err = p.sink.pathError("write", p.path(), errors.Join(err, p.file.Close()))
 	buf := p.buf
 	p.file, p.compressor, p.buf, p.failure = nil, nil, nil, err
 	return buf, err
@@ -140,7 +140,7 @@ func (p *part) persist() (err error) {
 	}
 	err = errors.Join(err, p.file.Close())
 	p.file, p.compressor, p.buf = nil, nil, nil
-	return p.sink.wrapPathError("write", p.path(), err)
+	return p.sink.pathError("write", p.path(), err)
 }
 
 // closeUnfinished closes the file without flushing the buffer.
@@ -150,7 +150,7 @@ func (p *part) closeUnfinished() error {
 	}
 	f := p.file
 	p.file = nil
-	return p.sink.wrapPathError("close", p.path(), f.Close())
+	return p.sink.pathError("close", p.path(), f.Close())
 }
 
 // remove removes the file.
@@ -161,7 +161,7 @@ func (p *part) remove() error {
 		if errors.Is(removed, fs.ErrNotExist) {
 			removed = nil // the next attempt has removed it
 		}
-		err = errors.Join(err, p.sink.wrapPathError("discard", p.path(), removed))
+		err = errors.Join(err, p.sink.pathError("discard", p.path(), removed))
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,9 +135,7 @@ func (s *sink) open(p operator.Place) (output, error) {
 	if s.stdout != nil {
 		return newPrinter(s), nil
 	}
-	if p.State == "" {
-		p.State = s.stateID
-	}
+	p.State = cmp.Or(p.State, s.stateID)
 
 	if err := s.checkVisible(p.State); err != nil {
 		return nil, err
@@ -155,12 +154,14 @@ func (s *sink) open(p operator.Place) (output, error) {
 }
 
 // pathError adds the action, the file and a remedy to an error. The engine adds the name of the
-// step.
+// step. It returns nil if err is nil.
 func (s *sink) pathError(what, path string, err error) error {
+	if err == nil {
+		return nil
+	}
 	remedy := remedyFor(err)
 	mayGoAway := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
-	var of *fs.PathError
-	if errors.As(err, &of) && of.Path == path {
+	if of, ok := errors.AsType[*fs.PathError](err); ok && of.Path == path {
 		err = of.Err // without the path, which the new error has already
 	}
 
