@@ -1,6 +1,9 @@
 package codec
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Difference describes the first difference between the stored layout s and the current layout now,
 // such as ".City was int32 and is string". It returns an empty string if there is none. Names of
@@ -35,10 +38,7 @@ func (d *differ) shapes(was, now *shape, path string) string {
 		same = was.fields[i].name == now.fields[i].name || was.fields[i].name == tagSecret && now.fields[i].isBare
 	}
 	if !same {
-		if path == "" {
-			path = "it"
-		}
-		return fmt.Sprintf("%s was %s and is %s", path, shapeText(was), shapeText(now))
+		return fmt.Sprintf("%s was %s and is %s", cmp.Or(path, "it"), shapeText(was), shapeText(now))
 	}
 
 	for i, f := range was.fields {

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"math"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/cespare/xxhash/v2"
@@ -253,12 +254,7 @@ func floatWord(f float64) uint64 {
 
 // hasCustom reports whether a part of the key encodes itself.
 func (g hashProgram) hasCustom() bool {
-	for _, s := range g {
-		if s.op == hashCustom || s.body.hasCustom() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g, func(s hashStep) bool { return s.op == hashCustom || s.body.hasCustom() })
 }
 
 // runCustom is like run for keys with parts that encode themselves. It is a separate function

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"reflect"
@@ -30,10 +31,7 @@ func members(t reflect.Type) []member {
 		if tag == "-" || f.Name == "_" {
 			continue
 		}
-		if tag == "" {
-			tag = f.Name
-		}
-		ms = append(ms, member{f, tag, f.Tag.Get(tagKey) == tagSecret})
+		ms = append(ms, member{f, cmp.Or(tag, f.Name), f.Tag.Get(tagKey) == tagSecret})
 	}
 	return ms
 }

@@ -174,12 +174,7 @@ func (b *Backend) Decode(e *Encoded, loaded *Detached) (_ *Detached, err error) 
 
 // tableIndex returns the index of the table with a schema, or -1.
 func (b *Backend) tableIndex(s Schema) int {
-	for i, t := range b.tables {
-		if t.schema == s {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(b.tables, func(t *Table) bool { return t.schema == s })
 }
 
 // decodeGroups returns groups that the table does not have yet. Loaded has the groups to which changes apply, in the

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
@@ -74,12 +75,9 @@ func canBeJSONKey(t reflect.Type) bool {
 
 // isMarshaler reports whether a type implements json.Marshaler or encoding.TextMarshaler.
 func isMarshaler(t reflect.Type) bool {
-	for _, own := range []reflect.Type{jsonType, marshalerType} {
-		if t.Implements(own) || reflect.PointerTo(t).Implements(own) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]reflect.Type{jsonType, marshalerType}, func(own reflect.Type) bool {
+		return t.Implements(own) || reflect.PointerTo(t).Implements(own)
+	})
 }
 
 // MemberNames returns the names in the JSON object of a struct, or nil if only its values show them.

@@ -3,6 +3,7 @@ package protobuf
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jhump/protoreflect/v2/protoprint"
@@ -90,10 +91,6 @@ func fieldsLast(a, b protoprint.Element) bool {
 
 // isBuiltIn reports whether registries have a file that was not registered.
 func isBuiltIn(path string) bool {
-	for _, dir := range []string{"google/protobuf/", "google/type/", "confluent/"} {
-		if strings.HasPrefix(path, dir) {
-			return true
-		}
-	}
-	return false
+	dirs := []string{"google/protobuf/", "google/type/", "confluent/"}
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path, dir) })
 }

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"cmp"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,11 +44,9 @@ func (f *Files) forget(now time.Time) {
 	}
 	f.registry.remove(missing)
 
-	for path, b := range f.bases {
-		if !f.round.present[path] && now.Sub(b.changedAt) >= forgetAfter && !f.registry.hasPath(path) {
-			delete(f.bases, path)
-		}
-	}
+	maps.DeleteFunc(f.bases, func(path string, b *base) bool {
+		return !f.round.present[path] && now.Sub(b.changedAt) >= forgetAfter && !f.registry.hasPath(path)
+	})
 }
 
 // missingForLong returns the pieces whose files have been missing for forgetAfter. A file is not

@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -174,11 +175,7 @@ func (r *registry) remove(pieces []entry) {
 			removeFrom(r.byPath, path, e)
 		}
 	}
-	for id, original := range r.copies {
-		if r.pieces[original] == nil {
-			delete(r.copies, id)
-		}
-	}
+	maps.DeleteFunc(r.copies, func(_, original string) bool { return r.pieces[original] == nil })
 }
 
 func removeFrom[K comparable](index map[K][]*entry, key K, e *entry) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
@@ -33,11 +34,7 @@ func (j *Journal) Compact(present map[Key]bool) error {
 		return err
 	}
 	if present != nil {
-		for k := range j.latest {
-			if !present[k] {
-				delete(j.latest, k)
-			}
-		}
+		maps.DeleteFunc(j.latest, func(k Key, _ state) bool { return !present[k] })
 	}
 
 	if err := j.lease.write(j, j.rewrite); err != nil {

@@ -57,12 +57,9 @@ func (f *Filter) Hides(file string, isDir bool) bool {
 
 // asksFor reports whether an element of a pattern to include matches a name and has its mark.
 func (f *Filter) asksFor(name string, hasMark func(string) bool) bool {
-	for _, p := range f.include {
-		if slices.ContainsFunc(p.elements, func(e string) bool { return hasMark(e) && matchName(e, name) }) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.include, func(p pattern) bool {
+		return slices.ContainsFunc(p.elements, func(e string) bool { return hasMark(e) && matchName(e, name) })
+	})
 }
 
 func matchAny(patterns []pattern, file string) bool {
@@ -70,12 +67,7 @@ func matchAny(patterns []pattern, file string) bool {
 		return false
 	}
 	elements := strings.Split(file, "/")
-	for _, p := range patterns {
-		if p.matches(elements) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(patterns, func(p pattern) bool { return p.matches(elements) })
 }
 
 // isHidden reports whether a file is hidden, or is the lock file of an office program.
@@ -87,10 +79,5 @@ var temporary = []string{".part", ".partial", ".filepart", ".crdownload", ".tmp"
 
 func isTemporary(name string) bool {
 	ext := path.Ext(name)
-	for _, t := range temporary {
-		if strings.EqualFold(ext, t) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(temporary, func(t string) bool { return strings.EqualFold(ext, t) })
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -45,12 +46,7 @@ func (p pattern) matches(elements []string) bool {
 	if !p.anywhere {
 		return matchPath(p.elements, elements)
 	}
-	for _, e := range elements {
-		if matchName(p.elements[0], e) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(elements, func(e string) bool { return matchName(p.elements[0], e) })
 }
 
 // matchPath reports whether the elements of a pattern match the first elements of a path.
