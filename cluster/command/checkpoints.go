@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -23,62 +24,42 @@ type deleteFlags struct {
 // checkpointsCommand returns the commands on checkpoints in a state directory. They work on directories of all flows,
 // also of flows that the program does not have. Some of them also work on a job of a cluster.
 func (a *app) checkpointsCommand() *cli.Command {
+	command := func(call, usage string, action cli.ActionFunc) *cli.Command {
+		name, args, _ := strings.Cut(call, " ")
+		return &cli.Command{Name: name, ArgsUsage: args, Usage: usage, Flags: a.flags("state"), Action: action}
+	}
 	return &cli.Command{
 		Name: "checkpoints", Usage: "list, show, keep, verify, delete, export or import checkpoints",
 		Flags: append(a.flags("state"), hideFlags(flags(a.clusterFlags, ""))...),
 		Commands: []*cli.Command{
-			a.acceptJob(&cli.Command{
-				Name: "list", Usage: "list the complete checkpoints",
-				Flags: a.flags("state"), Action: a.listCheckpoints,
-			}, a.listJobCheckpoints, false),
-			a.acceptJob(&cli.Command{
-				Name: "show", ArgsUsage: "ID", Usage: "show what a checkpoint holds",
-				Flags: a.flags("state"), Action: a.showCheckpoint,
-			}, a.showJobCheckpoint, true),
-			withFlags(&cli.Command{
-				Name: "dump", ArgsUsage: "ID STEP", Usage: "print the state of a step as JSON lines; ID may be latest",
-				Flags: a.flags("state"), Action: a.dumpCheckpoint,
-			}, &a.dumpFlags),
-			{
-				Name: "keep", ArgsUsage: "ID LABEL", Usage: "keep a checkpoint until it is deleted",
-				Flags: a.flags("state"), Action: a.keepCheckpoint,
-			},
-			{
-				Name: "verify", ArgsUsage: "ID", Usage: "read a checkpoint in full and compare its checksums",
-				Flags: a.flags("state"), Action: a.verifyCheckpoint,
-			},
-			a.acceptJob(withFlags(&cli.Command{
-				Name: "delete", ArgsUsage: "ID", Usage: "delete a checkpoint and free its space",
-				Flags: a.flags("state"), Action: a.deleteCheckpoint,
-			}, &a.deleteFlags, &a.confirmFlags), a.deleteJobCheckpoint, true),
-			{
-				Name: "export", ArgsUsage: "ID FILE",
-				Usage: "write a checkpoint with all its state to an archive; - is standard output",
-				Flags: a.flags("state"), Action: a.exportCheckpoint,
-			},
-			{
-				Name: "import", ArgsUsage: "FILE",
-				Usage: "make -state DIR of an archive that export has written; - is standard input",
-				Flags: a.flags("state"), Action: a.importCheckpoint,
-			},
+			a.acceptJob(command("list", "list the complete checkpoints", a.listCheckpoints), a.listJobCheckpoints),
+			a.acceptJob(command("show ID", "show what a checkpoint holds",
+				withID(a.needStateOrJob, a.showCheckpoint)), a.showJobCheckpoint),
+			withFlags(command("dump ID STEP", "print the state of a step as JSON lines; ID may be latest",
+				a.dumpCheckpoint), &a.dumpFlags),
+			command("keep ID LABEL", "keep a checkpoint until it is deleted", withID(a.needState, a.keepCheckpoint)),
+			command("verify ID", "read a checkpoint in full and compare its checksums",
+				withID(a.needState, a.verifyCheckpoint)),
+			a.acceptJob(withFlags(command("delete ID", "delete a checkpoint and free its space",
+				withID(a.needStateOrJob, a.deleteCheckpoint)), &a.deleteFlags, &a.confirmFlags), a.deleteJobCheckpoint),
+			command("export ID FILE", "write a checkpoint with all its state to an archive; - is standard output",
+				withID(a.needState, a.exportCheckpoint)),
+			command("import FILE", "make -state DIR of an archive that export has written; - is standard input",
+				a.importCheckpoint),
 		},
 	}
 }
 
-// acceptJob lets a command on a state directory also take a job of a cluster, as an argument before the checkpoint.
-// It then calls forJob in place of the command's action. TakesID says whether the command has the number of a
-// checkpoint as an argument.
-func (a *app) acceptJob(
-	c *cli.Command, forJob func(ctx context.Context, job string, id uint64) error, takesID bool,
-) *cli.Command {
-	c.Action = a.jobOrDirectory(forJob, takesID, c.Action)
-	c.Flags = append(c.Flags, flags(a.clusterFlags, "Cluster")...)
-	if c.ArgsUsage == "" {
-		c.ArgsUsage = "[JOB]"
-	} else {
-		c.ArgsUsage = "[JOB] " + c.ArgsUsage
+// withID returns the action of a command whose first argument is the number of a checkpoint. If the flags pass check,
+// the action calls do with that number and the second argument.
+func withID(check func() error, do func(ctx context.Context, id uint64, arg string) error) cli.ActionFunc {
+	return func(ctx context.Context, cmd *cli.Command) error {
+		id, err := checkpointID(cmd.Args().First())
+		if err = cmp.Or(err, check()); err != nil {
+			return err
+		}
+		return do(ctx, id, cmd.Args().Get(1))
 	}
-	return c
 }
 
 // needState returns an error if the command line names no state directory.
@@ -111,12 +92,7 @@ func (a *app) changeCheckpoint(id uint64, change func(*snapshot.Store) (done str
 	return errors.Join(err, s.Close())
 }
 
-func (a *app) keepCheckpoint(_ context.Context, cmd *cli.Command) error {
-	id, err := checkpointID(cmd.Args().First())
-	if err = cmp.Or(err, a.needState()); err != nil {
-		return err
-	}
-	label := cmd.Args().Get(1)
+func (a *app) keepCheckpoint(_ context.Context, id uint64, label string) error {
 	if err := report.CheckLabel(label); err != nil {
 		return &usageError{err}
 	}
@@ -126,11 +102,7 @@ func (a *app) keepCheckpoint(_ context.Context, cmd *cli.Command) error {
 	})
 }
 
-func (a *app) verifyCheckpoint(_ context.Context, cmd *cli.Command) error {
-	id, err := checkpointID(cmd.Args().First())
-	if err = cmp.Or(err, a.needState()); err != nil {
-		return err
-	}
+func (a *app) verifyCheckpoint(_ context.Context, id uint64, _ string) error {
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
 		defer a.showProgress("reading the checkpoint", nil)()
 		var damages []error
@@ -144,11 +116,7 @@ func (a *app) verifyCheckpoint(_ context.Context, cmd *cli.Command) error {
 	})
 }
 
-func (a *app) deleteCheckpoint(ctx context.Context, cmd *cli.Command) error {
-	id, err := checkpointID(cmd.Args().First())
-	if err = cmp.Or(err, a.needStateOrJob()); err != nil {
-		return err
-	}
+func (a *app) deleteCheckpoint(ctx context.Context, id uint64, _ string) error {
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
 		force := a.deleteFlags.Force
 		if err := s.Delete(id, force); err != nil {
@@ -166,13 +134,9 @@ func (a *app) deleteCheckpoint(ctx context.Context, cmd *cli.Command) error {
 	})
 }
 
-func (a *app) exportCheckpoint(ctx context.Context, cmd *cli.Command) error {
-	id, err := checkpointID(cmd.Args().First())
-	if err = cmp.Or(err, a.needState()); err != nil {
-		return err
-	}
+func (a *app) exportCheckpoint(ctx context.Context, id uint64, path string) error {
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
-		return a.writeArchive(ctx, s, id, cmd.Args().Get(1))
+		return a.writeArchive(ctx, s, id, path)
 	})
 }
 

@@ -6,19 +6,20 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// jobOrDirectory returns the action of a command on checkpoints. If the arguments name a job, the action calls forJob,
-// with the number of a checkpoint if takesID is set. Otherwise it calls forDirectory, for the checkpoints in a state
-// directory.
-func (a *app) jobOrDirectory(
-	forJob func(ctx context.Context, job string, id uint64) error, takesID bool, forDirectory cli.ActionFunc,
-) cli.ActionFunc {
-	return func(ctx context.Context, cmd *cli.Command) error {
+// acceptJob lets a command on a state directory also take a job of a cluster, as an argument before the checkpoint.
+// It then calls forJob in place of the command's action, with the number of the checkpoint if the command takes one.
+func (a *app) acceptJob(c *cli.Command, forJob func(ctx context.Context, job string, id uint64) error) *cli.Command {
+	forDirectory, takesID := c.Action, c.ArgsUsage != ""
+	c.ArgsUsage = strings.TrimSpace("[JOB] " + c.ArgsUsage)
+	c.Flags = append(c.Flags, flags(a.clusterFlags, "Cluster")...)
+	c.Action = func(ctx context.Context, cmd *cli.Command) error {
 		job, rest := cmd.Args().First(), cmd.Args().Tail()
 		if takesID && len(rest) == 0 || job == "" { // a single argument of a command that takes an ID is the ID
 			return forDirectory(ctx, cmd)
@@ -39,6 +40,7 @@ func (a *app) jobOrDirectory(
 		}
 		return nil
 	}
+	return c
 }
 
 // checkpointID parses the number of a checkpoint.

@@ -29,11 +29,7 @@ func (a *app) listCheckpoints(context.Context, *cli.Command) error {
 	return errors.Join(err, a.printAs(newCheckpointList(list), "checkpoints", list))
 }
 
-func (a *app) showCheckpoint(_ context.Context, cmd *cli.Command) error {
-	id, err := checkpointID(cmd.Args().First())
-	if err = cmp.Or(err, a.needStateOrJob()); err != nil {
-		return err
-	}
+func (a *app) showCheckpoint(_ context.Context, id uint64, _ string) error {
 	list, err := readCheckpoints(a.settings.State, a.logger())
 	if list == nil && err != nil {
 		return err
