@@ -228,12 +228,12 @@ func (a *app) commands() []*cli.Command {
 		a.planCommand(),
 		a.checkpointsCommand(),
 		a.forgetCommand(),
-		withFlags(a.askCommand("stop [JOB]", "stop a job, or the program at -http, with a final checkpoint",
-			a.stopJob, "http"), &a.stopFlags),
-		a.askCommand("why [JOB]", "show what limits a job, or the program at -http", a.explainJob, "http"),
+		withFlags(a.jobCommand("stop", "stop a job, or the program at -http, with a final checkpoint",
+			a.stopJob), &a.stopFlags),
+		a.jobCommand("why", "show what limits a job, or the program at -http", a.explainJob),
 		a.topCommand(),
-		withFlags(a.askCommand("savepoint [JOB]", "take a checkpoint of a job, or of the program at -http, that is "+
-			"kept until it is deleted", a.savepoint, "http"), &a.savepointFlags),
+		withFlags(a.jobCommand("savepoint", "take a checkpoint of a job, or of the program at -http, that is "+
+			"kept until it is deleted", a.savepoint), &a.savepointFlags),
 		a.tapCommand(),
 		a.stateCommand(),
 		a.rescaleCommand(),

@@ -233,16 +233,32 @@ func (a *app) askCommand(
 		Name: name, Usage: usage, ArgsUsage: args, Category: heading,
 		Flags: append(flags(a.clusterFlags, ""), a.flags(more...)...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
-			if err := do(ctx, cmd.Args().First()); err != nil {
-				return fmt.Errorf("%s: %w", a.call(), err)
-			}
-			return nil
+			return a.withCall(do(ctx, cmd.Args().First()))
 		},
 	}
 }
 
+// jobCommand is askCommand for a command whose only argument is a job, and that asks the program at -http without it.
+func (a *app) jobCommand(name, usage string, do func(context.Context, *connection, string) error) *cli.Command {
+	return a.askCommand(name+" [JOB]", usage, func(ctx context.Context, job string) error {
+		c, err := a.connectionTo(job)
+		if err != nil {
+			return err
+		}
+		return do(ctx, c, job)
+	}, "http")
+}
+
 // call returns the current command without the name of the program.
 func (a *app) call() string { return strings.TrimPrefix(a.called, a.name()+" ") }
+
+// withCall puts the name of the current command before an error. It returns nil for nil.
+func (a *app) withCall(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", a.call(), err)
+}
 
 // print writes the answer of a cluster as JSON, or as text with one of the templates.
 func (a *app) print(text string, answer proto.Message, err error) error {
@@ -254,6 +270,15 @@ func (a *app) print(text string, answer proto.Message, err error) error {
 		return a.encode(fieldsIn(answer))
 	}
 	return a.writeText(a.Stdout, text, answer)
+}
+
+// printRendered writes an answer that the server has rendered in both formats.
+func (a *app) printRendered(text, json string) error {
+	if a.cluster.Output == "json" {
+		text = json
+	}
+	_, err := io.WriteString(a.Stdout, text)
+	return err
 }
 
 // clusterCommands returns the commands that only ask a cluster.
@@ -338,37 +363,20 @@ func (a *app) connectionTo(job string) (*connection, error) {
 }
 
 // savepoint takes a savepoint of a job, or of the program at -http.
-func (a *app) savepoint(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) savepoint(ctx context.Context, c *connection, job string) error {
 	defer a.showProgress("waiting for the savepoint", nil)()
 	r, err := ask(ctx, c, api.TakeSavepoint, &nodev1.TakeSavepointRequest{Name: job, Label: a.savepointFlags.Label})
 	return a.print("savepoint", r, err)
 }
 
 // explainJob shows the reasons that limit the speed of a job.
-func (a *app) explainJob(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) explainJob(ctx context.Context, c *connection, job string) error {
 	r, err := ask(ctx, c, api.ExplainJob, &nodev1.ExplainJobRequest{Name: job})
-	text := r.GetText()
-	if a.cluster.Output == "json" {
-		text = r.GetJson()
-	}
-	_, writeErr := io.WriteString(a.Stdout, text)
-	return cmp.Or(err, writeErr)
+	return cmp.Or(err, a.printRendered(r.GetText(), r.GetJson()))
 }
 
 // stopJob stops a job, and waits until it is over. The flags of the job limit how long that takes.
-func (a *app) stopJob(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) stopJob(ctx context.Context, c *connection, job string) error {
 	how := nodev1.StopJobRequest_HOW_STOP
 	if a.stopFlags.Drain {
 		how = nodev1.StopJobRequest_HOW_DRAIN

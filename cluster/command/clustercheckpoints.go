@@ -35,10 +35,7 @@ func (a *app) acceptJob(c *cli.Command, forJob func(ctx context.Context, job str
 				return err
 			}
 		}
-		if err := forJob(ctx, job, id); err != nil {
-			return fmt.Errorf("%s: %w", a.call(), err)
-		}
-		return nil
+		return a.withCall(forJob(ctx, job, id))
 	}
 	return c
 }

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -32,18 +31,15 @@ func (a *app) rescaleCommand() *cli.Command {
 		if cmd.NArg() == 2 {
 			job, n = n, cmd.Args().Get(1)
 		}
-		if err := a.rescale(ctx, job, n); err != nil {
-			return fmt.Errorf("%s: %w", a.call(), err)
-		}
-		return nil
+		return a.withCall(a.rescale(ctx, job, n))
 	}
 	return c
 }
 
 // balanceCommand returns the command that evens out the load of a job's tasks.
 func (a *app) balanceCommand() *cli.Command {
-	c := a.askCommand("balance [JOB]",
-		"move key groups away from the busiest tasks of a job, or of the program at -http", a.balance, "http")
+	c := a.jobCommand("balance",
+		"move key groups away from the busiest tasks of a job, or of the program at -http", a.balance)
 	c.Description = "Nothing moves if the tasks are balanced, or if a move would cost more than it gains.\n" + goesOn
 	return c
 }
@@ -74,11 +70,7 @@ func (a *app) rescale(ctx context.Context, job, n string) error {
 	return a.writeText(a.Stdout, "rescaled", map[string]any{"Answer": r, "Parallelism": parallelism})
 }
 
-func (a *app) balance(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) balance(ctx context.Context, c *connection, job string) error {
 
 	done := a.showRemoteProgress(ctx, c, "balancing", moveProgress(job))
 	r, err := ask(ctx, c, api.BalanceJob, &nodev1.BalanceJobRequest{Name: job})

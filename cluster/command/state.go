@@ -37,10 +37,7 @@ func (a *app) stateCommand() *cli.Command {
 			"the flags of the flow that the run had.",
 		Flags: append(a.yieldingFlags(own, ""), hideFlags(flags(a.flowFlags, ""))...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
-			if err := a.showState(ctx, cmd.Args().Slice(), f); err != nil {
-				return fmt.Errorf("state: %w", err)
-			}
-			return nil
+			return a.withCall(a.showState(ctx, cmd.Args().Slice(), f))
 		},
 	}
 }

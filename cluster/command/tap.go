@@ -31,10 +31,7 @@ func (a *app) tapCommand() *cli.Command {
 		"at -http", nil, "http"), f)
 	c.Category, c.Description = "", "With -http, leave out JOB. Without STEP, the command lists the steps."
 	c.Action = func(ctx context.Context, cmd *cli.Command) error {
-		if err := a.tap(ctx, cmd.Args().Slice(), f); err != nil {
-			return fmt.Errorf("tap: %w", err)
-		}
-		return nil
+		return a.withCall(a.tap(ctx, cmd.Args().Slice(), f))
 	}
 	return c
 }

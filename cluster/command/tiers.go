@@ -63,10 +63,7 @@ func (a *app) tiersCommand() *cli.Command {
 			"Flows that use the same disks are slower meanwhile.",
 		Flags: flags(append(paramsIn(f), selectParams(a.clusterFlags, "o", "ca", "cert", "key", "token")...), ""),
 		Action: func(ctx context.Context, _ *cli.Command) error {
-			if err := a.measureTiers(ctx, f); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			return nil
+			return a.withCall(a.measureTiers(ctx, f))
 		},
 	}
 }

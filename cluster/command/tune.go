@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"connectrpc.com/connect"
@@ -24,23 +23,14 @@ type tuneFlags struct {
 
 // tuneCommand returns the command that shows and controls the tuner of a job.
 func (a *app) tuneCommand() *cli.Command {
-	return withFlags(a.askCommand("tune [JOB]", "show, switch or undo the tuning of a job, or of the program at -http",
-		a.tuneJob, "http"), &a.tuneFlags)
+	return withFlags(a.jobCommand("tune", "show, switch or undo the tuning of a job, or of the program at -http",
+		a.tuneJob), &a.tuneFlags)
 }
 
-func (a *app) tuneJob(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) tuneJob(ctx context.Context, c *connection, job string) error {
 	q := &nodev1.TuneJobRequest{Name: job, Mode: a.tuneFlags.Mode, Undo: a.tuneFlags.Undo}
 	r, err := ask(ctx, c, api.TuneJob, q)
-	text := r.GetText()
-	if a.cluster.Output == "json" {
-		text = r.GetJson()
-	}
-	_, writeErr := io.WriteString(a.Stdout, text)
-	return cmp.Or(err, writeErr)
+	return cmp.Or(err, a.printRendered(r.GetText(), r.GetJson()))
 }
 
 // TuneJob controls the tuner of the job.
