@@ -53,9 +53,7 @@ func checkpointID(text string) (uint64, error) {
 func (a *app) jobCheckpoints(ctx context.Context, job string) (*nodev1.ListCheckpointsResponse, error) {
 	r, err := ask(ctx, &a.cluster, api.ListCheckpoints, &nodev1.ListCheckpointsRequest{Name: job})
 	slices.Reverse(r.GetCheckpoints())
-	for _, w := range r.GetWarnings() {
-		a.warn(w)
-	}
+	a.warn(r.GetWarnings()...)
 	return r, err
 }
 

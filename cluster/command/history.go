@@ -64,9 +64,7 @@ func (a *app) showHistory(ctx context.Context, job string) error {
 	if err != nil {
 		return err
 	}
-	for _, w := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(figures.Warnings, events.Warnings)))) {
-		a.warn(w)
-	}
+	a.warn(slices.Compact(slices.Sorted(slices.Values(slices.Concat(figures.Warnings, events.Warnings))))...)
 	if len(a.historyFlags.Series) > 0 && len(figures.Series) == 0 {
 		a.warn("-series: the period has no such figure; '*' lists those of the job, and '*/*' those of its steps")
 	}
@@ -142,9 +140,7 @@ func (a *app) showCheckpointRuns(ctx context.Context, h history.Part, job string
 	if err != nil {
 		return err
 	}
-	for _, w := range r.Warnings {
-		a.warn(w)
-	}
+	a.warn(r.Warnings...)
 	if f.Since.String() != "" && len(r.Runs) > 0 {
 		since := f.Since.at(cmp.Or(f.Until.at(a.now()), r.Runs[0].Started.AsTime()))
 		isEarlier := func(run *nodev1.CheckpointRun) bool { return run.Started.AsTime().Before(since) }

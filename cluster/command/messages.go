@@ -14,12 +14,14 @@ func (a *app) printf(format string, args ...any) {
 	a.printMessage(slog.LevelInfo, fmt.Sprintf(format, args...))
 }
 
-// warn prints a warning.
-func (a *app) warn(text string) {
-	if !a.out.json {
-		text = "warning: " + text
+// warn prints warnings.
+func (a *app) warn(texts ...string) {
+	for _, text := range texts {
+		if !a.out.json {
+			text = "warning: " + text
+		}
+		a.printMessage(slog.LevelWarn, text)
 	}
-	a.printMessage(slog.LevelWarn, text)
 }
 
 // printMessage prints one or more lines to standard error.

@@ -59,9 +59,7 @@ func (a *app) compile(cmd *cli.Command) (*plan.Plan, error) {
 	if err := a.needFlow(); err != nil {
 		return nil, err
 	}
-	for _, w := range a.ignoredVariables(a.Env, false) {
-		a.warn(w)
-	}
+	a.warn(a.ignoredVariables(a.Env, false)...)
 	if a.settings.From != 0 && a.settings.State == "" && a.settings.CopiesURL == "" {
 		return nil, usagef("-from %d: needs the state directory, -state DIR", a.settings.From)
 	}

@@ -87,9 +87,7 @@ func (a *app) drain(ctx context.Context, node string) error {
 		return a.print("", r, err)
 	}
 
-	for _, w := range r.Warnings {
-		a.warn(w)
-	}
+	a.warn(r.Warnings...)
 	return a.writeText(a.Stdout, "drained", map[string]any{"Answer": r, "Node": node, "Undo": undo})
 }
 

@@ -67,9 +67,7 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 	if err := i.settings.check(); err != nil {
 		return &usageError{err}
 	}
-	for _, w := range append(i.ignoredVariables(a.Env, true), passwordWarnings(i.arguments())...) {
-		a.warn(w)
-	}
+	a.warn(append(i.ignoredVariables(a.Env, true), passwordWarnings(i.arguments())...)...)
 
 	q := &nodev1.SubmitJobRequest{
 		Job: &nodev1.Job{
@@ -93,9 +91,7 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 	if err != nil {
 		return fmt.Errorf("submit %s: %w", i.flow.Name(), err)
 	}
-	for _, w := range r.Warnings {
-		a.warn(w)
-	}
+	a.warn(r.Warnings...)
 
 	j := r.Job
 	if a.submitFlags.Detach {
@@ -123,9 +119,7 @@ func (a *app) apply(ctx context.Context, q *nodev1.SubmitJobRequest, quiet bool)
 	if err != nil {
 		return fmt.Errorf("submit %s: %w", q.Job.Flow, err)
 	}
-	for _, w := range r.Warnings {
-		a.warn(w)
-	}
+	a.warn(r.Warnings...)
 
 	j := r.Job
 	if r.Outcome == nodev1.ApplyJobResponse_OUTCOME_STARTED || r.Outcome == nodev1.ApplyJobResponse_OUTCOME_UPDATED {

@@ -171,9 +171,7 @@ func (a *app) printDropped(ctx context.Context, c *connection, s subject, f *tap
 	if err != nil {
 		return err
 	}
-	for _, note := range r.Notes {
-		a.warn(note)
-	}
+	a.warn(r.Notes...)
 	if len(r.Records) == 0 && s.step != "" {
 		a.printf("step %q has dropped no record since the job last started", s.step)
 	} else if len(r.Records) == 0 {
