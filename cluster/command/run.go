@@ -28,21 +28,14 @@ import (
 
 // A job is an [actors.Job], or a fake of it in tests.
 type job interface {
-	observed
-	Savepoint(ctx context.Context, label string) (uint64, error)
-	scaler
-	runnable
-}
-
-type observed interface {
-	Stats() stats.Job
-	Bound() actors.Bound
-}
-
-type runnable interface {
 	Run(ctx context.Context) error
 	Drain()
 	Close() error
+	Stats() stats.Job
+	Bound() actors.Bound
+	Savepoint(ctx context.Context, label string) (uint64, error)
+	Rescale(ctx context.Context, parallelism int) (actors.Rescaled, error)
+	Balance(ctx context.Context) (report string, err error)
 }
 
 // compile checks the flags of the commands run and plan, and compiles the flow.

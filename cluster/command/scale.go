@@ -8,7 +8,6 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -133,10 +132,4 @@ func (a *app) showRemoteProgress(ctx context.Context, c *connection, activity st
 		stop()
 		a.out.show("")
 	}
-}
-
-// A scaler is a job whose tasks and key groups can change while it runs.
-type scaler interface {
-	Rescale(ctx context.Context, parallelism int) (actors.Rescaled, error)
-	Balance(ctx context.Context) (report string, err error)
 }
