@@ -261,3 +261,11 @@ func (m *Manifest) Splits() (all []SplitOffset) {
 func (m *Manifest) SplitsOf(step string) []SplitOffset {
 	return slices.DeleteFunc(m.Splits(), func(s SplitOffset) bool { return s.Step != step })
 }
+
+// RestoredBytes returns the number of bytes that a restore reads.
+func (m *Manifest) RestoredBytes() (sum uint64) {
+	for ref := range m.Refs() {
+		sum += uint64(ref.Bytes)
+	}
+	return sum
+}

@@ -322,10 +322,7 @@ func (s service) ListCheckpoints(
 		}
 		c := &nodev1.Checkpoint{
 			Id: m.ID, Completed: timestamppb.New(m.Created), Savepoint: m.Kind == snapshot.Savepoint, Label: m.Label,
-			Final: m.Final,
-		}
-		for ref := range m.Refs() {
-			c.Bytes += uint64(ref.Bytes)
+			Final: m.Final, Bytes: m.RestoredBytes(),
 		}
 		if m.ID == last.ID {
 			c.DurationNanos = int64(last.Duration)

@@ -2,10 +2,7 @@ package command
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 
 	"connectrpc.com/connect"
@@ -36,30 +33,11 @@ func (r *runner) startRecording() (stop func(error)) {
 		return func(error) {}
 	}
 	s := service{runner: r, began: r.now()}
-	r.recorder.Start(history.Lead{Status: func() *nodev1.Status { return s.LedJobs()[0] }, Build: quickBuild()})
+	r.recorder.Start(history.Lead{Status: func() *nodev1.Status { return s.LedJobs()[0] }, Build: node.QuickBuild()})
 	return func(err error) {
 		r.recorder.Stop(r.outcome(err), err)
 		r.history.Close()
 	}
-}
-
-// quickBuild identifies the executable, or returns "". It hashes only the beginning, where the linker puts Go's build
-// ID, because all of it would delay each start.
-func quickBuild() string {
-	path, err := os.Executable()
-	if err != nil {
-		return ""
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, io.LimitReader(f, 64<<10)); err != nil {
-		return ""
-	}
-	return fmt.Sprintf("%x", h.Sum(nil)[:8])
 }
 
 // An ownHistory is the history of the only job of a process.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -197,7 +198,17 @@ func (n *Node) open() (err error) {
 }
 
 // programHash returns a hash of the program that runs. All nodes of a job run the same program.
-var programHash = sync.OnceValues(func() (string, error) {
+var programHash = sync.OnceValues(func() (string, error) { return hashExecutable(math.MaxInt64) })
+
+// QuickBuild identifies the executable, or returns "". It hashes only the beginning, where the linker puts Go's build
+// ID, because all of it would delay each start.
+func QuickBuild() string {
+	hash, _ := hashExecutable(64 << 10)
+	return hash
+}
+
+// hashExecutable returns a hash of the first bytes of the executable.
+func hashExecutable(bytes int64) (string, error) {
 	path, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -208,9 +219,11 @@ var programHash = sync.OnceValues(func() (string, error) {
 	}
 	defer f.Close()
 	h := sha256.New()
-	_, err = io.Copy(h, f)
-	return fmt.Sprintf("%x", h.Sum(nil)[:8]), err
-})
+	if _, err := io.Copy(h, io.LimitReader(f, bytes)); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", h.Sum(nil)[:8]), nil
+}
 
 // Build identifies the program that runs. All nodes of a job run the same program.
 func Build() (string, error) { return programHash() }

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/member"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
@@ -112,7 +111,7 @@ func (e *epoch) measureCheckpoint(id uint64) {
 	err, ended := env.Within(watchPeriod, func() error {
 		m, err := e.flow.Store().Load(id)
 		if err == nil {
-			size <- restoredBytes(m)
+			size <- m.RestoredBytes()
 		}
 		return err
 	})
@@ -122,14 +121,6 @@ func (e *epoch) measureCheckpoint(id uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.latest = checkpointSize{id, <-size}
-}
-
-// restoredBytes returns the number of bytes that a restore reads.
-func restoredBytes(m *snapshot.Manifest) (sum uint64) {
-	for ref := range m.Refs() {
-		sum += uint64(ref.Bytes)
-	}
-	return sum
 }
 
 // summaryPeriod is the time between two updates of the node's summary. It is half a round of the estimates.

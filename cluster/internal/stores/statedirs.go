@@ -79,14 +79,10 @@ func (m *Manager) LocalStateDirs(j *controlv1.Job) (all []place.StateDir, err er
 // describeCheckpoints returns the parts of manifests that other nodes need.
 func describeCheckpoints(manifests []*snapshot.Manifest) (all []place.Checkpoint) {
 	for _, m := range manifests {
-		c := place.Checkpoint{
+		all = append(all, place.Checkpoint{
 			ID: m.ID, Stores: m.Stores(), Completed: m.Created, Savepoint: m.Kind == snapshot.Savepoint, Label: m.Label,
-			Final: m.Final,
-		}
-		for ref := range m.Refs() {
-			c.Bytes += uint64(ref.Bytes)
-		}
-		all = append(all, c)
+			Final: m.Final, Bytes: m.RestoredBytes(),
+		})
 	}
 	return all
 }
