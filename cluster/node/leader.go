@@ -82,9 +82,9 @@ func isRetryable(err error) bool {
 	return err != nil && (code == connect.CodeAborted || code == connect.CodeUnavailable)
 }
 
-// askLeader has the current leader of a job answer a request. If another node leads, askLeader sends the request there
+// routeToLeader has the current leader of a job answer a request. If another node leads, it sends the request there
 // with ask, which is the method of the node API. If this node leads, or no node does, it calls here.
-func askLeader[Q interface{ GetName() string }, A any](
+func routeToLeader[Q interface{ GetName() string }, A any](
 	ctx context.Context, n *Node, q Q,
 	ask func(api.Client, context.Context, Q) (A, error), here func(*job) (A, error),
 ) (a A, err error) {
@@ -102,6 +102,20 @@ func askLeader[Q interface{ GetName() string }, A any](
 	return here(j)
 }
 
+// askLeader is routeToLeader for a request that needs a running job. It calls here with the epoch that this node leads.
+func askLeader[Q interface{ GetName() string }, A any](
+	ctx context.Context, n *Node, q Q,
+	ask func(api.Client, context.Context, Q) (A, error), here func(*epoch) (A, error),
+) (A, error) {
+	return routeToLeader(ctx, n, q, ask, func(j *job) (a A, err error) {
+		e, err := j.awaitLedEpoch(ctx)
+		if err != nil {
+			return a, err
+		}
+		return here(e)
+	})
+}
+
 // askPause is the time between two attempts to ask the leader of a job.
 const askPause = 100 * time.Millisecond
 
@@ -109,7 +123,7 @@ const askPause = 100 * time.Millisecond
 // request from another node is not repeated, because that node repeats it.
 func askLeaderUntilAnswered[Q interface{ GetName() string }, A any](
 	ctx context.Context, n *Node, q Q,
-	ask func(api.Client, context.Context, Q) (A, error), here func(*job) (A, error),
+	ask func(api.Client, context.Context, Q) (A, error), here func(*epoch) (A, error),
 ) (a A, err error) {
 	for left := proposalTime; ; left -= askPause {
 		a, err = askLeader(ctx, n, q, ask, here)
@@ -147,7 +161,7 @@ func (n *Node) GetJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.Get
 }
 
 func (n *Node) getJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
-	a, err := askLeader(ctx, n, q, api.Client.GetJob, func(j *job) (*nodev1.GetJobResponse, error) {
+	a, err := routeToLeader(ctx, n, q, api.Client.GetJob, func(j *job) (*nodev1.GetJobResponse, error) {
 		return &nodev1.GetJobResponse{Job: j.report()}, nil
 	})
 	if !isRetryable(err) || api.Caller(ctx) != "" {
@@ -198,16 +212,12 @@ func (n *Node) TakeSavepoint(
 	ctx context.Context, q *nodev1.TakeSavepointRequest,
 ) (*nodev1.TakeSavepointResponse, error) {
 	method := api.Client.TakeSavepoint
-	return askLeaderUntilAnswered(ctx, n, q, method, func(j *job) (*nodev1.TakeSavepointResponse, error) {
-		e, err := j.awaitLedEpoch(ctx)
-		if err != nil {
-			return nil, err
-		}
+	return askLeaderUntilAnswered(ctx, n, q, method, func(e *epoch) (*nodev1.TakeSavepointResponse, error) {
 		id, err := e.flow.Savepoint(ctx, q.Label)
 		// Another attempt or epoch follows if this one has ended, or has lost a node.
 		if errors.Is(err, actors.ErrNotRunning) || errors.Is(err, message.ErrAbsent) ||
 			err != nil && e.isReplaced(ctx) {
-			err = j.errMoving(err)
+			err = e.job.errMoving(err)
 		}
 		return &nodev1.TakeSavepointResponse{Checkpoint: id}, err
 	})

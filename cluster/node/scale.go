@@ -25,8 +25,8 @@ func (n *Node) RescaleJob(ctx context.Context, q *nodev1.RescaleJobRequest) (*no
 	if q.GetParallelism() == 0 {
 		return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("a parallelism of 0: want 1 or more"))
 	}
-	return askLeaderUntilAnswered(ctx, n, q, api.Client.RescaleJob, func(j *job) (*nodev1.RescaleJobResponse, error) {
-		return changeJob(ctx, j, func(e *epoch) (*nodev1.RescaleJobResponse, error) {
+	return askLeaderUntilAnswered(ctx, n, q, api.Client.RescaleJob, func(e *epoch) (*nodev1.RescaleJobResponse, error) {
+		return changeJob(ctx, e, func() (*nodev1.RescaleJobResponse, error) {
 			r, err := e.flow.Rescale(e.ctx, int(q.Parallelism))
 			return &nodev1.RescaleJobResponse{
 				Previous: uint32(r.Previous), Nodes: r.Hosts, RestartReason: r.Restarted,
@@ -37,24 +37,21 @@ func (n *Node) RescaleJob(ctx context.Context, q *nodev1.RescaleJobRequest) (*no
 
 // BalanceJob moves key groups of a running job away from its busiest tasks.
 func (n *Node) BalanceJob(ctx context.Context, q *nodev1.BalanceJobRequest) (*nodev1.BalanceJobResponse, error) {
-	return askLeaderUntilAnswered(ctx, n, q, api.Client.BalanceJob, func(j *job) (*nodev1.BalanceJobResponse, error) {
-		return changeJob(ctx, j, func(e *epoch) (*nodev1.BalanceJobResponse, error) {
+	return askLeaderUntilAnswered(ctx, n, q, api.Client.BalanceJob, func(e *epoch) (*nodev1.BalanceJobResponse, error) {
+		return changeJob(ctx, e, func() (*nodev1.BalanceJobResponse, error) {
 			summary, err := e.flow.Balance(e.ctx)
 			return &nodev1.BalanceJobResponse{Summary: summary}, err
 		})
 	})
 }
 
-// changeJob calls change with the epoch that this node leads. The change goes on if ctx ends.
-func changeJob[A any](ctx context.Context, j *job, change func(*epoch) (*A, error)) (*A, error) {
-	e, err := j.awaitLedEpoch(ctx)
-	if err != nil {
-		return nil, err
-	}
+// changeJob makes a change of the epoch that this node leads. The change goes on if ctx ends.
+func changeJob[A any](ctx context.Context, e *epoch, change func() (*A, error)) (*A, error) {
 	var answer *A
+	var err error
 	done := make(chan error, 1)
-	j.node.running.Go(func() {
-		a, err := change(e)
+	e.job.node.running.Go(func() {
+		a, err := change()
 		answer = a
 		done <- err
 	})
@@ -69,7 +66,7 @@ func changeJob[A any](ctx context.Context, j *job, change func(*epoch) (*A, erro
 		return answer, nil
 	case errors.Is(err, actors.ErrSuperseded): // if the caller repeated it, it would supersede the later request
 	case errors.Is(err, actors.ErrNotRunning) || e.ctx.Err() != nil || e.isReplaced(ctx):
-		return nil, j.errMoving(err)
+		return nil, e.job.errMoving(err)
 	}
 	return nil, connect.NewError(connect.CodeFailedPrecondition, api.Plain(err))
 }

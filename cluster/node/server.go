@@ -63,11 +63,7 @@ func (b backend) Status(ctx context.Context, q *nodev1.GetStatusRequest, patient
 	if patient {
 		ask = askLeaderUntilAnswered
 	}
-	a, err := ask(ctx, b.Node, q, api.Client.GetStatus, func(j *job) (*nodev1.GetStatusResponse, error) {
-		e, err := j.awaitLedEpoch(ctx)
-		if err != nil {
-			return nil, err
-		}
+	a, err := ask(ctx, b.Node, q, api.Client.GetStatus, func(e *epoch) (*nodev1.GetStatusResponse, error) {
 		return &nodev1.GetStatusResponse{Status: e.status(q.Trend)}, nil
 	})
 	return a.GetStatus(), err

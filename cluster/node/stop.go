@@ -67,11 +67,7 @@ func (n *Node) committedJob(ctx context.Context, name string) (*nodev1.Job, erro
 // endEpoch asks the leader of a job to end the current epoch.
 func (n *Node) endEpoch(ctx context.Context, name string, how nodev1.StopJobRequest_How) (*nodev1.Job, error) {
 	q := &nodev1.StopJobRequest{Name: name, How: how}
-	a, err := askLeader(ctx, n, q, api.Client.StopJob, func(j *job) (*nodev1.StopJobResponse, error) {
-		e, err := j.awaitLedEpoch(ctx)
-		if err != nil {
-			return nil, err
-		}
+	a, err := askLeader(ctx, n, q, api.Client.StopJob, func(e *epoch) (*nodev1.StopJobResponse, error) {
 		r, err := e.requestEnd(ctx, how)
 		return &nodev1.StopJobResponse{Job: r}, err
 	})

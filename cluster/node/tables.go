@@ -34,21 +34,15 @@ func (t tables) askJob(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.Ge
 	})
 }
 
-// askRunning is [askLeader] for a request that needs a running job, and whose ctx ends after [api.RowTime]. If a client
-// has sent the request, it follows the job to its next leader.
+// askRunning is [askLeader] for a request whose ctx ends after [api.RowTime]. If a client has sent the request, it
+// follows the job to its next leader.
 func askRunning[Q interface{ GetName() string }, A any](
 	ctx context.Context, n *Node, q Q,
 	ask func(api.Client, context.Context, Q) (A, error), here func(*epoch) (A, error),
 ) (A, error) {
 	var why error // of the latest request that has not been cut short
 	for {
-		a, err := askLeader(ctx, n, q, ask, func(j *job) (a A, err error) {
-			e, err := j.awaitLedEpoch(ctx)
-			if err != nil {
-				return a, err
-			}
-			return here(e)
-		})
+		a, err := askLeader(ctx, n, q, ask, here)
 		isLate := connect.CodeOf(err) == connect.CodeDeadlineExceeded
 		if err == nil || api.Caller(ctx) != "" || !isRetryable(err) && !isLate && ctx.Err() == nil {
 			return a, err

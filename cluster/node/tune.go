@@ -15,14 +15,10 @@ import (
 
 // TuneJob changes the mode of a job's tuner or undoes its latest step, and describes the tuner.
 func (n *Node) TuneJob(ctx context.Context, q *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error) {
-	return askLeaderUntilAnswered(ctx, n, q, api.Client.TuneJob, func(j *job) (*nodev1.TuneJobResponse, error) {
-		e, err := j.awaitLedEpoch(ctx)
-		if err != nil {
-			return nil, err
-		}
+	return askLeaderUntilAnswered(ctx, n, q, api.Client.TuneJob, func(e *epoch) (*nodev1.TuneJobResponse, error) {
 		a, err := Tune(e.flow, q)
 		if errors.Is(err, actors.ErrNotRunning) { // its first attempt has not started
-			err = j.errMoving(err)
+			err = e.job.errMoving(err)
 		}
 		return a, err
 	})
