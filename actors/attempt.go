@@ -281,16 +281,12 @@ func (a *attempt) askHosts(ctx context.Context, hosts []string, request any) ([]
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	answers := make([]any, len(hosts))
-	var calls sync.WaitGroup
-	for i, name := range hosts {
-		calls.Go(func() {
-			var err error
-			if answers[i], err = a.job.host.Ask(ctx, name, request); err != nil {
-				cancel(err)
-			}
-		})
-	}
-	calls.Wait()
+	env.ForEach(hosts, func(i int, name string) {
+		var err error
+		if answers[i], err = a.job.host.Ask(ctx, name, request); err != nil {
+			cancel(err)
+		}
+	})
 	return answers, context.Cause(ctx)
 }
 
@@ -330,17 +326,13 @@ func (a *attempt) haltHosts(ctx context.Context, timeout time.Duration) error {
 		hosts = []string{a.order.Leader}
 	}
 	errs := make([]error, len(hosts))
-	var calls sync.WaitGroup
-	for i, name := range hosts {
-		calls.Go(func() {
-			r, err := host.As[message.Report](a.job.host.Ask(ctx, name, message.Halt{Timeout: timeout}))
-			if err == nil {
-				a.job.stats.record(r, true)
-			} else if !errors.Is(err, message.ErrAbsent) {
-				errs[i] = err
-			}
-		})
-	}
-	calls.Wait()
+	env.ForEach(hosts, func(i int, name string) {
+		r, err := host.As[message.Report](a.job.host.Ask(ctx, name, message.Halt{Timeout: timeout}))
+		if err == nil {
+			a.job.stats.record(r, true)
+		} else if !errors.Is(err, message.ErrAbsent) {
+			errs[i] = err
+		}
+	})
 	return errors.Join(errs...)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -179,11 +178,7 @@ func (j *Job) prepareHosts(ctx context.Context, others []string) (name string, e
 		return "", nil
 	}
 	errs := make([]error, len(others))
-	var calls sync.WaitGroup
-	for i, name := range others {
-		calls.Go(func() { errs[i] = j.cfg.PrepareHost(ctx, name) })
-	}
-	calls.Wait()
+	env.ForEach(others, func(i int, name string) { errs[i] = j.cfg.PrepareHost(ctx, name) })
 	for i, err := range errs {
 		if err != nil {
 			return others[i], err

@@ -2,6 +2,7 @@ package env
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -52,4 +53,21 @@ func Within(d time.Duration, f func() error) (err error, ended bool) {
 		}
 	}
 	return nil, false
+}
+
+// Notify signals a channel with a buffer of one, unless a signal is pending. It never waits.
+func Notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// ForEach calls f for all names at the same time, and waits until the calls have returned.
+func ForEach(names []string, f func(i int, name string)) {
+	var calls sync.WaitGroup
+	for i, name := range names {
+		calls.Go(func() { f(i, name) })
+	}
+	calls.Wait()
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/wire"
 )
 
@@ -99,10 +100,7 @@ func (s *session) watch(c *conn) error {
 		before := min(s.silence(), silentAfter)
 		c.silentBeats.Store(int64(activity.silent))
 		if before != min(s.silence(), silentAfter) {
-			select {
-			case s.peer.network.silent <- struct{}{}:
-			default:
-			}
+			env.Notify(s.peer.network.silent)
 		}
 		if err != nil {
 			return err

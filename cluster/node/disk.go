@@ -62,10 +62,7 @@ func (d *disk) observe(err error) {
 		return
 	}
 	d.latest.Store(&deviceError{err, d.clock.Wall()})
-	select {
-	case d.due <- struct{}{}:
-	default:
-	}
+	env.Notify(d.due)
 }
 
 // watch probes the disk from time to time and after each error, until ctx ends.

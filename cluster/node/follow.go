@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/member"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
@@ -49,10 +50,7 @@ func (f *followState) meet(peers []link.State, members []string) {
 
 // wakeFollower lets followCluster begin its next round at once.
 func (n *Node) wakeFollower() {
-	select {
-	case n.follow.wake <- struct{}{}:
-	default:
-	}
+	env.Notify(n.follow.wake)
 }
 
 // placement returns the nodes that followCluster has last reached, and a channel that is closed after its next round.

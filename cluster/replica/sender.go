@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
@@ -108,10 +109,7 @@ func (s *Sender) enqueue(i item) {
 	s.mu.Lock()
 	s.queue = append(s.queue, i)
 	s.mu.Unlock()
-	select {
-	case s.queued <- struct{}{}:
-	default:
-	}
+	env.Notify(s.queued)
 	if s.ctx.Err() != nil { // run may have cleared the queue before this item came
 		s.clearQueue()
 	}

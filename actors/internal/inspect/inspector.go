@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -159,11 +159,7 @@ func askAll[A any](ctx context.Context, own *host.Host, hosts []string, request 
 	ctx, cancel := context.WithTimeout(ctx, hostPatience)
 	defer cancel()
 	all, errs := make([]A, len(hosts)), make([]error, len(hosts))
-	var asking sync.WaitGroup
-	for i, name := range hosts {
-		asking.Go(func() { all[i], errs[i] = host.As[A](own.Ask(ctx, name, request)) })
-	}
-	asking.Wait()
+	env.ForEach(hosts, func(i int, name string) { all[i], errs[i] = host.As[A](own.Ask(ctx, name, request)) })
 
 	for i, err := range errs {
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -46,7 +47,7 @@ func (q *blockQueue) add(b queuedBlock) {
 	}
 	q.blocks = append(q.blocks, b)
 	q.bytes += cap(b.block.Data)
-	notify(q.added)
+	env.Notify(q.added)
 }
 
 // exceeds reports whether the blocks take more than the given bytes.
@@ -72,15 +73,8 @@ func (q *blockQueue) end(flag *bool) {
 	q.mu.Lock()
 	*flag = true
 	q.mu.Unlock()
-	notify(q.added)
-	notify(q.removed)
-}
-
-func notify(signal chan<- struct{}) {
-	select {
-	case signal <- struct{}{}:
-	default:
-	}
+	env.Notify(q.added)
+	env.Notify(q.removed)
 }
 
 // hasSpace reports whether the task should encode more blocks.
@@ -135,7 +129,7 @@ func (q *blockQueue) remove() (b queuedBlock, resume, ok bool, err error) {
 				q.hasStopped = false
 			}
 			q.mu.Unlock()
-			notify(q.removed)
+			env.Notify(q.removed)
 			return b, resume, true, nil
 		case q.isClosed:
 			q.mu.Unlock()

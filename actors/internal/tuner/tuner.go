@@ -146,10 +146,7 @@ func (t *Tuner) Pin(n int) {
 // changed publishes a change that did not come from the tuner's goroutine, and wakes that.
 func (t *Tuner) changed() {
 	t.publish()
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+	env.Notify(t.wake)
 }
 
 // publish shows the status, and logs new steps.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/flyball-stream/flyball/actors/env"
 )
 
 // How long servers wait for a silent leader before they elect another one, in a fast network.
@@ -58,22 +60,14 @@ func (c *Control) SetNodes(nodes []Node) {
 	defer c.mu.Unlock()
 	if c.nodes == nil || !slices.Equal(c.nodes, others) || draining != c.draining {
 		c.nodes, c.draining = others, draining
-		wake(c.nodesChanged)
+		env.Notify(c.nodesChanged)
 	}
 }
 
 // ReportLost says that there is evidence that a node is lost. If it leads the cluster, another one is elected soon.
 func (c *Control) ReportLost(name string) {
 	if leader, self := c.Leader(); !self && (leader == name || leader == "") {
-		wake(c.leaderLost)
-	}
-}
-
-// wake sends a signal, unless there is one already.
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		env.Notify(c.leaderLost)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -30,7 +31,7 @@ func (m *stateMachine) Apply(l *raft.Log) any {
 	m.state = next
 	m.notify()
 	if c.GetRemoveNode() != nil {
-		wake(m.nodesChanged) // the leader takes the vote from the node
+		env.Notify(m.nodesChanged) // the leader takes the vote from the node
 	}
 	return err
 }

@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -44,16 +44,12 @@ func (l *List) keepConnected() {
 // join exchanges the lists of nodes with the nodes at the given addresses, all at the same time.
 func (l *List) join(addresses []string) {
 	problems := make([]problem, len(addresses))
-	var joins sync.WaitGroup
-	for i, a := range addresses {
-		joins.Go(func() {
-			problems[i] = l.joinNode(a)
-			if problems[i].text == "" {
-				l.joinedOnce.Do(func() { close(l.joined) })
-			}
-		})
-	}
-	joins.Wait()
+	env.ForEach(addresses, func(i int, a string) {
+		problems[i] = l.joinNode(a)
+		if problems[i].text == "" {
+			l.joinedOnce.Do(func() { close(l.joined) })
+		}
+	})
 	l.logProblems(addresses, problems)
 	l.joinedOnce.Do(func() { close(l.joined) })
 }

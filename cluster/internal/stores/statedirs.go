@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -32,13 +31,9 @@ func (m *Manager) stateDirsOfJobs(
 ) (all map[string][]place.StateDir, silent map[string]error) {
 	nodes := place.Names(m.config.Peers.Members())
 	answers, errs := make([]*storesv1.ListStateDirsResponse, len(nodes)), make([]error, len(nodes))
-	var asked sync.WaitGroup
-	for i, node := range nodes {
-		asked.Go(func() {
-			answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, &storesv1.ListStateDirsRequest{Jobs: jobs})
-		})
-	}
-	asked.Wait()
+	env.ForEach(nodes, func(i int, node string) {
+		answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, &storesv1.ListStateDirsRequest{Jobs: jobs})
+	})
 
 	all, silent = map[string][]place.StateDir{}, map[string]error{}
 	for i, node := range nodes {
