@@ -32,15 +32,11 @@ type Tuning struct {
 }
 
 func (t *Tuning) check(m *mistakes) {
-	if err := t.Mode.Check(); t.Mode != "" && err != nil {
-		m.add("%v", err)
-	}
-	if !(t.Processors >= 0) {
-		m.add("a goal of %v CPUs is negative", t.Processors)
-	}
-	if t.MaxParallelism < 0 {
-		m.add("the tuner's highest parallelism %d is negative; want 1 or more, or 0 for the default", t.MaxParallelism)
-	}
+	err := t.Mode.Check()
+	m.addIf(t.Mode != "" && err != nil, "%v", err)
+	m.addIf(!(t.Processors >= 0), "a goal of %v CPUs is negative", t.Processors)
+	m.addIf(t.MaxParallelism < 0,
+		"the tuner's highest parallelism %d is negative; want 1 or more, or 0 for the default", t.MaxParallelism)
 }
 
 // SetTuning changes the mode of the tuner. The job keeps it from its next checkpoint on.
