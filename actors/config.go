@@ -185,9 +185,7 @@ func (c Config) withDefaults() Config {
 	if c.Assign == nil {
 		c.Assign = plan.Assign
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	setDefault(&c.Logger, slog.New(slog.DiscardHandler))
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
@@ -92,12 +93,10 @@ func (j *Job) release(state string, latest *snapshot.Manifest) {
 
 // HasForgetter reports whether [Release] has anything to call.
 func HasForgetter(g *plan.Graph) bool {
-	for _, s := range g.Steps {
-		if _, ok := operator.As[operator.Forgetter](connectorOf(s)); ok {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
+		_, ok := operator.As[operator.Forgetter](connectorOf(s))
+		return ok
+	})
 }
 
 // connectorOf returns the source or sink of a step, nil if it has neither.

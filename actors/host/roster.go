@@ -11,7 +11,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
-	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
 // A roster has the current hosts and the current leader of an attempt. It never changes: a deployment replaces it as a
@@ -98,9 +97,7 @@ func (h *Host) fetchState(ctx context.Context, m message.FetchState) (any, error
 	if err != nil {
 		return nil, err
 	}
-	if err := h.Store.Fetch(ctx, m.Generation, m.Manifest, []string{m.Store}, func(ref snapshot.Ref) ([]byte, error) {
-		return d.readSegment(ref)
-	}); err != nil {
+	if err := h.Store.Fetch(ctx, m.Generation, m.Manifest, []string{m.Store}, d.readSegment); err != nil {
 		return nil, fmt.Errorf("host %q: %w", h.Name, err)
 	}
 	return message.SaveManifest{Manifest: m.Manifest, Replace: m.Generation}, nil

@@ -69,8 +69,7 @@ func (e *TaskError) Unwrap() error { return e.Err }
 func (e *TaskError) Stack() []byte { return stackOf(e.Err) }
 
 func stackOf(err error) []byte {
-	var p *operator.Panic
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*operator.Panic](err); ok {
 		return p.Stack
 	}
 	return nil

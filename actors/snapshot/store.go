@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,12 +56,8 @@ func (c Config) withDefaults() Config {
 	if c.MemoryBytes <= 0 {
 		c.MemoryBytes = 64 << 20
 	}
-	if c.volumeBytes == 0 {
-		c.volumeBytes = 16 << 20
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.volumeBytes = cmp.Or(c.volumeBytes, 16<<20)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.disk.Failed = c.DiskFailed
 	return c
 }

@@ -134,11 +134,9 @@ func (c *console) close() {
 		c.line = ""
 	})
 
-	timeout := time.NewTimer(flushTimeout)
-	defer timeout.Stop()
 	select {
 	case <-c.done:
-	case <-timeout.C:
+	case <-time.After(flushTimeout):
 	}
 }
 

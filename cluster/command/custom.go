@@ -66,10 +66,8 @@ func (a *app) customCommands(own []*cli.Command) ([]*cli.Command, error) {
 
 // group returns the command with the given name below parent. It adds the command if there is none.
 func group(parent *cli.Command, name string) *cli.Command {
-	for _, c := range parent.Commands {
-		if c.Name == name {
-			return c
-		}
+	if c := parent.Command(name); c != nil {
+		return c
 	}
 	c := &cli.Command{Name: name, Usage: "commands for " + name}
 	parent.Commands = append(parent.Commands, c)

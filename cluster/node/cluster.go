@@ -58,9 +58,7 @@ func addressOfName(name string) string { return url.PathEscape(name) }
 
 // joinCluster opens the node's part in the cluster: Raft, membership and replicas.
 func (n *Node) joinCluster() (err error) {
-	if n.Cluster.Address == "" {
-		n.Cluster.Address = n.Addr().String()
-	}
+	n.Cluster.Address = cmp.Or(n.Cluster.Address, n.Addr().String())
 	n.control, err = control.New(control.Config{
 		Name: n.Link.Name, Address: n.Cluster.Address, Dir: filepath.Join(n.Dir, "control"),
 		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Profile: n.Cluster.Network,

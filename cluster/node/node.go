@@ -103,9 +103,7 @@ type Node struct {
 
 // New starts a node. It resumes the jobs that the cluster has placed on it. The caller closes the node.
 func New(c Config) (*Node, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.freeDisk == nil {
 		c.freeDisk = freeBytes
 	}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -61,9 +62,7 @@ type item struct {
 
 // NewSender returns a sender and starts to connect to its receiver. The caller closes the sender.
 func NewSender(c Config) *Sender {
-	if c.Timeout == 0 {
-		c.Timeout = 2 * time.Second
-	}
+	c.Timeout = cmp.Or(c.Timeout, 2*time.Second)
 	s := &Sender{config: c, queued: make(chan struct{}, 1)}
 	s.ctx, s.fail = context.WithCancelCause(context.Background())
 	s.running.Go(func() {

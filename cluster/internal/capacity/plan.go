@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -152,12 +153,7 @@ func (p *Plan) policy(name string) func(simulate.Place) governor.Policy {
 }
 
 // duration returns the simulated time.
-func (p *Plan) duration() time.Duration {
-	if p.Duration == 0 {
-		return time.Minute
-	}
-	return time.Duration(p.Duration)
-}
+func (p *Plan) duration() time.Duration { return cmp.Or(time.Duration(p.Duration), time.Minute) }
 
 // spec converts the plan to a simulation of continuous processing under the named policy.
 func (p *Plan) spec(policy string) simulate.Spec {

@@ -100,10 +100,7 @@ func newEpoch(j *controlv1.Job, nodes []string, why string) *controlv1.StartRun 
 // it has, because each may have a part of its state. It adds draining nodes only if there is no other.
 func ChooseNodes(j *controlv1.Job, has []string, usable []Node) (nodes []string) {
 	nodes = slices.Clone(has)
-	want := int(j.Job.Width)
-	if want == 0 {
-		want = len(usable)
-	}
+	want := cmp.Or(int(j.Job.Width), len(usable))
 	zones, others := map[string]int{}, []Node{} // how many nodes the job has in each zone
 	for _, n := range usable {
 		if slices.Contains(has, n.Name) {
