@@ -49,10 +49,7 @@ func whyNoLeader(now []raft.Server, known []Node, self Node) string {
 // whyNoQuorum says which votes are missing for a leader.
 func whyNoQuorum(now []raft.Server, known []Node) string {
 	votes, lost, there := 0, []string{}, idsOf(known)
-	for _, s := range now {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range votersOf(now) {
 		votes++
 		if !there[s.ID] {
 			n := parseNode(s.Address)

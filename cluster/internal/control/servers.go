@@ -188,10 +188,7 @@ func chooseVoters(now []raft.Server, known []Node) map[raft.ServerID]bool {
 // missingVotes says which votes the cluster lacks, "" if it can lose another server as well as it ever could.
 func missingVotes(now []raft.Server, known []Node) string {
 	votes, servers, there := 0, 0, idsOf(known)
-	for _, s := range now {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range votersOf(now) {
 		votes++
 		if !there[s.ID] {
 			return lostVote(parseNode(s.Address).Name, known)
@@ -225,10 +222,8 @@ func lostVote(name string, known []Node) string {
 // returns "" if there is nothing to warn of.
 func voterWarning(now []raft.Server, known []Node) string {
 	var voters []string
-	for _, s := range now {
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, parseNode(s.Address).Name)
-		}
+	for _, s := range votersOf(now) {
+		voters = append(voters, parseNode(s.Address).Name)
 	}
 	if len(now) > 1 && len(voters) == 1 {
 		return fmt.Sprintf("nothing can be committed while node %s is lost: three servers survive the loss of any one",

@@ -1,6 +1,10 @@
 package control
 
-import "github.com/hashicorp/raft"
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
 
 // Voters returns the number of servers with a vote, and how many of them are alive, as far as this node knows.
 func (c *Control) Voters() (all, alive int) {
@@ -9,10 +13,7 @@ func (c *Control) Voters() (all, alive int) {
 		return 0, 0
 	}
 	there := idsOf(append(c.known(), c.Self()))
-	for _, s := range f.Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range votersOf(f.Configuration().Servers) {
 		all++
 		if there[s.ID] {
 			alive++
@@ -29,10 +30,7 @@ func (c *Control) AwaitsVote() bool {
 		return false
 	}
 	voters, servers := 0, 0
-	for _, s := range f.Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range votersOf(f.Configuration().Servers) {
 		if parseNode(s.Address).Name == self.Name {
 			return true
 		}
@@ -48,3 +46,8 @@ func (c *Control) AwaitsVote() bool {
 
 // Err returns why this node can no longer apply the log, or nil.
 func (c *Control) Err() error { return c.stuck() }
+
+// votersOf returns the servers of a configuration that have a vote.
+func votersOf(all []raft.Server) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(all), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+}
