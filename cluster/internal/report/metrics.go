@@ -65,12 +65,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		send(m, "step_measure", "What sources and sinks measure, such as how far they are behind.", v)
 	}
 	for _, p := range []stats.Phase{stats.Starting, stats.Running, stats.Restarting, stats.Stopping, stats.Ended} {
-		on := 0
-		if p == s.Phase {
-			on = 1
-		}
 		m.labels = prometheus.Labels{"flow": s.Flow, "phase": string(p)}
-		send(m, "job_phase", "1 for the phase the job is in.", on)
+		send(m, "job_phase", "1 for the phase the job is in.", oneIf(p == s.Phase))
 	}
 
 	sendStates(m, &s)

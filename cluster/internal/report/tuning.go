@@ -106,18 +106,13 @@ func sendTuning(m metricSet, s *tune.Status) {
 		labeled.labels[label] = value
 		return labeled
 	}
-	oneIf := map[bool]int{true: 1}
-
 	for _, mode := range []tune.Mode{tune.Off, tune.Advise, tune.On} {
-		send(with("mode", string(mode)), "tuner_mode", "1 for the mode that the tuner is in.", oneIf[mode == s.Mode])
+		send(with("mode", string(mode)), "tuner_mode", "1 for the mode that the tuner is in.", oneIf(mode == s.Mode))
 	}
-	send(m, "tuner_trial_in_progress", "1 while the settings of a trial are in force.", oneIf[s.InTrial])
+	send(m, "tuner_trial_in_progress", "1 while the settings of a trial are in force.", oneIf(s.InTrial))
 	send(m, "tuner_max_parallelism", "Highest that the tuner may choose; 0 if it is not tuned.", s.MaxParallelism)
 
-	for _, k := range s.Knobs {
-		if k.IsRetired() {
-			continue
-		}
+	for _, k := range tunedKnobs(s) {
 		knob := with("knob", k.Name)
 		send(knob, "tuner_knob", "Value in force; times are in seconds.", k.Value)
 		send(knob, "tuner_knob_accepted", "Value outside of trials; times are in seconds.", k.AcceptedValue)
