@@ -64,9 +64,6 @@ func New(store blob.Store, url string, log *slog.Logger) *Bucket {
 	return &Bucket{store: store, url: url, log: log, run: ulid.Make().String()}
 }
 
-// URL returns the name of the bucket.
-func (b *Bucket) URL() string { return b.url }
-
 // Trust says that address and keys are known to be right. Failed requests are then repeated until their context ends.
 // A successful claim has the same effect.
 func (b *Bucket) Trust() { b.update(func() { b.isTrusted = true }) }

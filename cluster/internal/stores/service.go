@@ -15,9 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/proto/stores/v1/storesv1connect"
 )
 
-// Path begins the path of each request for [Manager.Handler].
-const Path = root + "/"
-
+// root begins the path of each request for [Manager.Handler].
 const root = "/state"
 
 // minCompressed is the size from which an answer is compressed, in bytes.
