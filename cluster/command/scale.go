@@ -2,14 +2,12 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -32,18 +30,15 @@ func (a *app) rescaleCommand() *cli.Command {
 		if cmd.NArg() == 2 {
 			job, n = n, cmd.Args().Get(1)
 		}
-		if err := a.rescale(ctx, job, n); err != nil {
-			return fmt.Errorf("%s: %w", a.call(), err)
-		}
-		return nil
+		return a.withCall(a.rescale(ctx, job, n))
 	}
 	return c
 }
 
 // balanceCommand returns the command that evens out the load of a job's tasks.
 func (a *app) balanceCommand() *cli.Command {
-	c := a.askCommand("balance [JOB]",
-		"move key groups away from the busiest tasks of a job, or of the program at -http", a.balance, "http")
+	c := a.jobCommand("balance",
+		"move key groups away from the busiest tasks of a job, or of the program at -http", a.balance)
 	c.Description = "Nothing moves if the tasks are balanced, or if a move would cost more than it gains.\n" + goesOn
 	return c
 }
@@ -74,11 +69,7 @@ func (a *app) rescale(ctx context.Context, job, n string) error {
 	return a.writeText(a.Stdout, "rescaled", map[string]any{"Answer": r, "Parallelism": parallelism})
 }
 
-func (a *app) balance(ctx context.Context, job string) error {
-	c, err := a.connectionTo(job)
-	if err != nil {
-		return err
-	}
+func (a *app) balance(ctx context.Context, c *connection, job string) error {
 
 	done := a.showRemoteProgress(ctx, c, "balancing", moveProgress(job))
 	r, err := ask(ctx, c, api.BalanceJob, &nodev1.BalanceJobRequest{Name: job})
@@ -95,9 +86,7 @@ func (a *app) drain(ctx context.Context, node string) error {
 		return a.print("", r, err)
 	}
 
-	for _, w := range r.Warnings {
-		a.warn(w)
-	}
+	a.warn(r.Warnings...)
 	return a.writeText(a.Stdout, "drained", map[string]any{"Answer": r, "Node": node, "Undo": undo})
 }
 
@@ -143,10 +132,4 @@ func (a *app) showRemoteProgress(ctx context.Context, c *connection, activity st
 		stop()
 		a.out.show("")
 	}
-}
-
-// A scaler is a job whose tasks and key groups can change while it runs.
-type scaler interface {
-	Rescale(ctx context.Context, parallelism int) (actors.Rescaled, error)
-	Balance(ctx context.Context) (report string, err error)
 }

@@ -31,10 +31,7 @@ func (a *app) tapCommand() *cli.Command {
 		"at -http", nil, "http"), f)
 	c.Category, c.Description = "", "With -http, leave out JOB. Without STEP, the command lists the steps."
 	c.Action = func(ctx context.Context, cmd *cli.Command) error {
-		if err := a.tap(ctx, cmd.Args().Slice(), f); err != nil {
-			return fmt.Errorf("tap: %w", err)
-		}
-		return nil
+		return a.withCall(a.tap(ctx, cmd.Args().Slice(), f))
 	}
 	return c
 }
@@ -174,9 +171,7 @@ func (a *app) printDropped(ctx context.Context, c *connection, s subject, f *tap
 	if err != nil {
 		return err
 	}
-	for _, note := range r.Notes {
-		a.warn(note)
-	}
+	a.warn(r.Notes...)
 	if len(r.Records) == 0 && s.step != "" {
 		a.printf("step %q has dropped no record since the job last started", s.step)
 	} else if len(r.Records) == 0 {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
@@ -60,9 +62,7 @@ type item struct {
 
 // NewSender returns a sender and starts to connect to its receiver. The caller closes the sender.
 func NewSender(c Config) *Sender {
-	if c.Timeout == 0 {
-		c.Timeout = 2 * time.Second
-	}
+	c.Timeout = cmp.Or(c.Timeout, 2*time.Second)
 	s := &Sender{config: c, queued: make(chan struct{}, 1)}
 	s.ctx, s.fail = context.WithCancelCause(context.Background())
 	s.running.Go(func() {
@@ -108,10 +108,7 @@ func (s *Sender) enqueue(i item) {
 	s.mu.Lock()
 	s.queue = append(s.queue, i)
 	s.mu.Unlock()
-	select {
-	case s.queued <- struct{}{}:
-	default:
-	}
+	env.Notify(s.queued)
 	if s.ctx.Err() != nil { // run may have cleared the queue before this item came
 		s.clearQueue()
 	}

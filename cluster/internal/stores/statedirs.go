@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -32,13 +31,9 @@ func (m *Manager) stateDirsOfJobs(
 ) (all map[string][]place.StateDir, silent map[string]error) {
 	nodes := place.Names(m.config.Peers.Members())
 	answers, errs := make([]*storesv1.ListStateDirsResponse, len(nodes)), make([]error, len(nodes))
-	var asked sync.WaitGroup
-	for i, node := range nodes {
-		asked.Go(func() {
-			answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, &storesv1.ListStateDirsRequest{Jobs: jobs})
-		})
-	}
-	asked.Wait()
+	env.ForEach(nodes, func(i int, node string) {
+		answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, &storesv1.ListStateDirsRequest{Jobs: jobs})
+	})
 
 	all, silent = map[string][]place.StateDir{}, map[string]error{}
 	for i, node := range nodes {
@@ -79,14 +74,10 @@ func (m *Manager) LocalStateDirs(j *controlv1.Job) (all []place.StateDir, err er
 // describeCheckpoints returns the parts of manifests that other nodes need.
 func describeCheckpoints(manifests []*snapshot.Manifest) (all []place.Checkpoint) {
 	for _, m := range manifests {
-		c := place.Checkpoint{
+		all = append(all, place.Checkpoint{
 			ID: m.ID, Stores: m.Stores(), Completed: m.Created, Savepoint: m.Kind == snapshot.Savepoint, Label: m.Label,
-			Final: m.Final,
-		}
-		for ref := range m.Refs() {
-			c.Bytes += uint64(ref.Bytes)
-		}
-		all = append(all, c)
+			Final: m.Final, Bytes: m.RestoredBytes(),
+		})
 	}
 	return all
 }
