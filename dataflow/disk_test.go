@@ -84,7 +84,8 @@ func (f *feed) watermark(at operator.Timestamp) {
 // TestAccountsOfHandles compares the memory that a backend reports with the growth of the heap, with all entries in
 // memory and with all on a disk.
 func TestAccountsOfHandles(t *testing.T) {
-	const keys = 100 * operator.BatchSize
+	// The buffer in which a backend builds extents is in no account. With so many keys, it is a small part of the heap.
+	const keys = 300 * operator.BatchSize
 	for use := range uses {
 		t.Run(use, func(t *testing.T) {
 			var disk derivetest.Disk

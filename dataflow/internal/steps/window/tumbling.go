@@ -245,6 +245,7 @@ type recentCells [256]struct {
 func (r *recentCells) update(t *table, key unsafe.Pointer, hash, part uint64) (value unsafe.Pointer, created bool) {
 	c := &r[uint8(hash)]
 	if c.hash == hash && c.part == part && c.moves == t.entries.Moves() && c.key != nil && t.keys.Equal(c.key, key) {
+		t.entries.Check(c.value)
 		return c.value, false
 	}
 	value, created = t.update(key, hash, part)
