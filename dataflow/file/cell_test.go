@@ -2,9 +2,12 @@ package file
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // TestTimes reads times with one meaning. Errors for other times say how to read them.
@@ -48,6 +51,36 @@ func TestBools(t *testing.T) {
 	for i, f := range got {
 		if f.On != (i < 4) {
 			t.Errorf("record %d is %v", i, f.On)
+		}
+	}
+}
+
+func TestErrorsHaveInputAsPrivateValues(t *testing.T) {
+	type row struct {
+		N  int
+		At time.Time
+	}
+	const cell = "zoe"
+	for _, line := range []string{"zoe,2024-01-02", "4711,zoe"} {
+		s := csvSource[row](t, put(t, filepath.Join(t.TempDir(), "f"), "N,At\n"+line+"\n"))
+		splits, err := s.Splits(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := s.Open(t.Context(), splits[0], nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		in, f := operator.NewIntake[row](operator.EventClock[row]{}, nil), operator.Fetch{}
+		f.Batch = operator.NewPool[row]().Get()
+		in.Begin(&f)
+		if err := r.Read(t.Context(), in); f.Refusal == nil {
+			t.Fatalf("%s: got %v, and no refusal", line, err)
+		}
+		text, values := operator.Redact(f.Refusal)
+		if strings.Contains(text, cell) || !slices.Equal(values, []string{line, cell}) {
+			t.Errorf("%v\ngot %q with %q", f.Refusal, text, values)
 		}
 	}
 }

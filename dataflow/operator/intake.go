@@ -46,6 +46,8 @@ type Fetch struct {
 	// Refused receives the pieces of input that are not valid records, each with
 	// the latest event time of the records before it. It is nil if there are none.
 	Refused *Records[DeadLetter]
+	// Refusal is the Error of the first of Refused as a [Redacter]. It wraps nothing.
+	Refusal error
 	// Most limits the number of pieces; 0 means [BatchSize]. It is low for records
 	// that take long to process.
 	Most int
@@ -281,19 +283,21 @@ func (in *intake) Refuse(err error) { refuse(in, err, nil) }
 // refuse sets aside the piece that the reader is at. Record is nil if the piece could not
 // be parsed.
 func refuse(in *intake, err error, record unsafe.Pointer) {
-	l := DeadLetter{Error: err.Error()}
+	var l DeadLetter
 	if in.origin != nil {
 		o := in.origin()
 		l.Place, l.Line, l.Offset, l.Raw = o.Place, o.Line, o.Offset, append([]byte(nil), o.Raw...)
 		if record != nil { // the error comes from the intake, so it lacks the position that a reader's errors have
-			l.Error = fmt.Sprintf("read %q: line %d, byte %d: %v", o.Place, o.Line, o.Offset, err)
+			err = fmt.Errorf("read %q: line %d, byte %d: %w", o.Place, o.Line, o.Offset, err)
 		}
 	} else if record != nil {
 		l.Raw = []byte(Describe(in.view.Value.Value(record)))
 	}
 
+	l.Error = err.Error()
 	if in.fetch.Refused == nil {
-		in.fetch.Refused = deadLetters.Get()
+		text, values := Redact(err)
+		in.fetch.Refused, in.fetch.Refusal = deadLetters.Get(), &quotingError{errors.New(l.Error), text, values}
 	}
 	in.fetch.Refused.Append(l, in.latest)
 	in.refusedBytes += len(l.Raw) + len(l.Error)

@@ -271,7 +271,7 @@ func (s *source) receive(f *fetched) error {
 		return s.newError(kind, fmt.Errorf("read split %q: %w", f.split.ID, f.err))
 	}
 	if f.Refused != nil && s.spec.OnError == plan.Fail {
-		return s.newError(message.Input, operator.Permanent(invalidInput(f.split.ID, &f.Refused.Values[0])))
+		return s.newError(message.Input, operator.Permanent(invalidInput(f.split.ID, &f.Fetch)))
 	}
 
 	f.reader.recordCost(f)
@@ -292,12 +292,14 @@ const maxQuoted = 200
 
 // invalidInput returns the error for a piece of input that is not a record. An error about a line of text
 // already contains its place.
-func invalidInput(split string, l *operator.DeadLetter) error {
+func invalidInput(split string, f *operator.Fetch) error {
+	l := &f.Refused.Values[0]
+	cause := cmp.Or(f.Refusal, errors.New(l.Error))
 	if l.Line > 0 || l.Place == "" {
-		return fmt.Errorf("read split %q: %s", split, l.Error)
+		return fmt.Errorf("read split %q: %w", split, cause)
 	}
-	raw := l.Raw[:min(len(l.Raw), maxQuoted)]
-	return fmt.Errorf("read split %q: at offset %d: %s, in %q", split, l.Offset, l.Error, raw)
+	raw := operator.Private(l.Raw[:min(len(l.Raw), maxQuoted)])
+	return operator.Errorf("read split %q: at offset %d: %w, in %q", split, l.Offset, cause, raw)
 }
 
 func (s *source) newError(kind message.Kind, err error) error {
