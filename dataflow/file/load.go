@@ -67,7 +67,7 @@ func (l *tableLoader) loadSplit(src *source, split operator.Split) (err error) {
 
 		// A table has no dead letters, so a line that is not a record is an error.
 		if fetch.Refused != nil {
-			return errors.New(fetch.Refused.Values[0].Error)
+			return fetch.Refusal
 		}
 		if l.size += r.Scanner.Pos - before; l.size > src.cfg.maxTable {
 			return fmt.Errorf("read %q: the table is larger than %d bytes; raise the limit with "+
