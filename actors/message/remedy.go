@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/state"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Remedy returns what the user can do about the failure, or "".

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Commit commits a transaction. In the attempt that wrote it, its producer commits it. Other

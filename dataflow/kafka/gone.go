@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // explain adds the missing records and a remedy to an error if the position is no longer in the

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // resolveEnding finds out how a transaction has ended that the broker no longer commits. If its

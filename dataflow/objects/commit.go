@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Commit makes the objects of a token visible. Objects that are visible already stay as they are.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An answerError is an answer that is not the result of its request. It has a code only if the store has given one.
@@ -231,7 +231,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 }
 
 func (c *client) encryptionSetting() string {
-	return c.either("(Encryption)", "(encryption= in the URL)")
+	return c.either("("+remedy.Encryption+")", "(encryption= in the URL)")
 }
 
 // keyRemedy returns the advice for a refusal of the access key, or for a missing permission.

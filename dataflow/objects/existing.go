@@ -12,7 +12,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An existing value says what a bucket has at the key of an object that is to be written.

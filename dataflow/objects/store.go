@@ -15,9 +15,9 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // A Store describes how to connect to an S3-compatible store. As the field Store of a flow's

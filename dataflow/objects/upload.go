@@ -13,8 +13,8 @@ import (
 	"path"
 	"sync"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // An upload is a file that is being stored.

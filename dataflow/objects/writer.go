@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // A writer writes the files of one subtask, one transaction after the other.

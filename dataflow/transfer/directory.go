@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // ReadDirectory sends the files in a directory and its subdirectories. It begins with the existing

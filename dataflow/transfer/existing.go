@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // checkExisting is called before a file is stored at a path that the sink has not written. It returns

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/internal/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Keeps implements [operator.Keeper].

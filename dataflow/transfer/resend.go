@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Resend sends the files that match one of the patterns as new versions, although they have not

@@ -14,10 +14,10 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // lanes is the number of splits of the source. Each file belongs to one lane, which sends its

@@ -22,12 +22,11 @@ func find(rows []row, p string) (row, bool) {
 // layers says which of our packages a part of the repository may import. Test files may import anything.
 var layers = []row{
 	{"proto/...", "proto/...", "schemas know nothing of those who use them"},
-	{"internal/remedy", "", "it has only words"},
 	{"dataflow/dataflowtest", "dataflow/... actors", "users' tests run flows on the real engine"},
 	{"dataflow/kafka/transactions", "dataflow/kafka cluster",
 		"commands of a connector are apart from it, for programs without a command line"},
 	{"dataflow/postgres/internal/pgtest", "test/kit/...", "only tests import it"},
-	{"dataflow/...", "dataflow/... internal/remedy", "what the user says does not depend on how it is run"},
+	{"dataflow/...", "dataflow/...", "what the user says does not depend on how it is run"},
 	{"governor/...", "governor/... dataflow/heap dataflow/invariants", "regulation knows no plan, task or message"},
 	{"actors/stats", "dataflow/... governor/...", "what was measured is judged without what measured it"},
 	{"actors/internal/lead", "actors/env actors/message actors/restore actors/snapshot actors/stats " +
@@ -37,9 +36,9 @@ var layers = []row{
 	{"actors/internal/task", "actors/internal/channel actors/internal/probe actors/env actors/memory actors/message " +
 		"actors/meter actors/restore actors/snapshot actors/spill actors/stats dataflow/... governor/...",
 		"a task does not know who leads it, nor whether the other end of a channel is near"},
-	{"actors/...", "actors/... dataflow/... governor/... proto/... internal/remedy",
+	{"actors/...", "actors/... dataflow/... governor/... proto/...",
 		"running in one process does not depend on there being others"},
-	{"cluster/...", "cluster/... actors/... dataflow/... governor/... proto/... internal/remedy",
+	{"cluster/...", "cluster/... actors/... dataflow/... governor/... proto/...",
 		"a node does not depend on particular flows"},
 	{"examples/...", "examples/nexmark/... examples/results dataflow/... cluster", "an example uses what a user would"},
 	{"test/...", "test/... examples/... cluster/... actors/... dataflow/... governor/... proto/...",

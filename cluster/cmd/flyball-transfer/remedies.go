@@ -1,6 +1,6 @@
 package main
 
-import "github.com/flyball-stream/flyball/internal/remedy"
+import "github.com/flyball-stream/flyball/dataflow/remedy"
 
 // adviseFlags makes errors and warnings name the flags of a program instead of options in Go.
 func adviseFlags(program string) {
@@ -13,7 +13,7 @@ func adviseFlags(program string) {
 
 	remedy.BrokerCA, remedy.StoreCA, remedy.Region = "-kafka-ca", "-store-ca", "-store-region"
 	remedy.AccessKey, remedy.SecretKey = "-store-access-key", "-store-secret-key"
-	remedy.SessionToken = "-store-session-token"
+	remedy.SessionToken, remedy.Encryption = "-store-session-token", "-store-encryption"
 
 	const newState = "start with a new directory for -state"
 	remedy.RenameStep, remedy.StartAnew = newState, newState

@@ -18,9 +18,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // encryptedName is the name of the header that marks encrypted records. Its value is the number of

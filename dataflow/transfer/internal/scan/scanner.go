@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
-	"github.com/flyball-stream/flyball/internal/remedy"
 )
 
 // Config says which files a [Scanner] finds and when.

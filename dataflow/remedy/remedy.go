@@ -24,6 +24,7 @@ var (
 	BrokerCA     = "CA"
 	StoreCA      = "CA"
 	AccessKey    = "AccessKey"
+	Encryption   = "Encryption"
 	Region       = "Region"
 	SecretKey    = "SecretKey"
 	SessionToken = "SessionToken"
