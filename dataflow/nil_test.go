@@ -218,6 +218,9 @@ func otherCalls(g *dataflow.Graph) map[string]call {
 		"file.WriteJSON":    {file.WriteJSON[string], s, "x", "out"},
 		"file.WriteJSONTo":  {file.WriteJSONTo[string], s, "x", "out", first},
 		"file.WriteLines":   {file.WriteLines, s, "x", "out"},
+
+		"file.ReadFormat":    {file.ReadFormat[string], g, "x", "in", format.JSONLines[string]()},
+		"file.FromPartition": {file.FromPartition[int], "part", func(*int, string) {}},
 	}
 }
 
@@ -261,6 +264,8 @@ func use(g *dataflow.Graph, result any) {
 		file.ReadLines(g, "x", "in", r)
 	case dataflow.ReadOption[entry]:
 		file.ReadCSV(g, "x", "in.csv", r)
+	case dataflow.ReadOption[int]:
+		file.ReadFormat(g, "x", "in", format.JSONLines[int](), r)
 	case file.WriteOption:
 		file.WriteCSV(dataflowtest.FromSlice(g, "rows", []entry{{}}), "x", "out", r)
 		file.WriteFormat(dataflowtest.FromSlice(g, "lines", []string{""}), "y", "parts", format.JSONLines[string](), r)

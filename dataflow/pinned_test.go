@@ -198,8 +198,10 @@ func TestMemoryOfVerbsAsDocumented(t *testing.T) {
 		})
 		b.read(0, keys)
 		b.read(1, 10)
+		all := b.memory() / keys
 		b.disk.EvictAll(t, b.measured...)
 		pinned := b.memory() / keys
+		t.Logf("%s: %d bytes for a key, %d after eviction", row, all, pinned)
 
 		cells := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(row) + `.*\| (\d+) \|$`).FindSubmatch(page)
 		err := errors.New("no row")

@@ -60,7 +60,7 @@ func AllFiles(s *Source) error {
 func FromPartition[T any](pkg, name string, set func(*T, string)) dataflow.ReadOption[T] {
 	return Option[T](pkg, "FromPartition", func(s *Source) error {
 		if name == "" || set == nil {
-			return errors.New("it needs a name and a function")
+			return errors.New("the name is empty, or the function is nil")
 		}
 		s.Partitions = append(s.Partitions, Partition{name, func(p unsafe.Pointer, v string) { set((*T)(p), v) }})
 		return nil

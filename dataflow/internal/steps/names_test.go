@@ -2,6 +2,7 @@ package steps_test
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -16,6 +17,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
+
+var update = flag.Bool("update", false, "rewrite the files of TestNamesStay")
 
 // TestNamesStay compares the fingerprint of a flow and the descriptions of its state with those of an earlier build.
 // They contain names of types and packages. If one changes, two builds no longer agree on the flow, or on the state
@@ -47,8 +50,13 @@ func compareNames(t *testing.T, define func(*dataflow.Graph, struct{}), file str
 			fmt.Fprintf(&got, "%s: %q\n", s.Name, schema)
 		}
 	}
+	if *update {
+		if err := os.WriteFile(file, []byte(got.String()), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if want, err := os.ReadFile(file); err != nil || got.String() != string(want) {
-		t.Errorf("got\n%s\nwant\n%s%v", &got, want, err)
+		t.Errorf("got\n%s\nwant, as in %s,\n%s%v", &got, file, want, err)
 	}
 }
 
