@@ -95,7 +95,9 @@ func (d Disk) tryBadger(dir string, log *slog.Logger) (err error) {
 	}()
 
 	recs := trialRecords()
-	for _, txn := range [][]Record{recs[:1], recs[1:]} {
+	// Badger writes the values of a transaction in random order. Each transaction has one value for the value log, so
+	// that these lie where storedTable expects them.
+	for _, txn := range [][]Record{recs[:3], recs[3:]} {
 		if _, err := v.Write(txn); err != nil {
 			return err
 		}
