@@ -32,8 +32,10 @@ func TestLinkedBadger(t *testing.T) {
 		t.Errorf("go.mod does not require Badger %s; change testedBadger", testedBadger)
 	}
 	dir := t.TempDir()
-	if err := (Disk{}).tryBadger(filepath.Join(dir, trialDir), testLog(t)); err != nil {
-		t.Error(err)
+	for range 30 { // Badger writes a transaction in the order of a map
+		if err := (Disk{}).tryBadger(filepath.Join(dir, trialDir), testLog(t)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if left := must(os.ReadDir(dir))(t); len(left) > 0 {
 		t.Errorf("the trial has left %v", left)
