@@ -117,7 +117,9 @@ var situations = []struct {
 		"Job j is restarting: its latest attempt has failed.", "failure"},
 	{func(s *sample) { s.Failure, s.Trouble = secret, "it had to restart: "+secret }, // from an earlier release
 		"Job j keeps up, but it has no checkpoint since its restart.", "failure"},
-	{func(s *sample) { s.Measured, s.Recovering, s.LastFailure = 0, true, &stats.Failure{Step: "s1", Cause: secret} },
+	{func(s *sample) {
+		s.Measured, s.Recovering, s.LastFailure = 0, true, &stats.Failure{Step: "s1", Cause: secret}
+	},
 		`Job j is restarting: the step "s1" had an error.`, "failure"},
 	{func(s *sample) { s.Phase = stats.Stopping }, "Job j is stopping.", ""},
 	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret },
