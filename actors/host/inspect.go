@@ -23,11 +23,11 @@ func (h *Host) step(name string) (*peek.Step, error) {
 	return h.steps()[i], nil
 }
 
-// Attempt returns the generation and the hosts of the latest attempt, or 0 and nil if there has been none.
+// Attempt returns the generation and the current hosts of the latest attempt, or 0 and nil if there has been none.
 func (h *Host) Attempt() (snapshot.Generation, []string) {
 	if d := h.deployment(); d != nil {
 		order := d.order()
-		return order.Generation, order.Hosts
+		return order.Generation, order.CurrentHosts()
 	}
 	return 0, nil
 }
@@ -63,7 +63,7 @@ func (h *Host) FindState(ctx context.Context, q message.ReadState) (a message.Ke
 		return a, nil
 	}
 	_, hosts := h.Attempt()
-	others := slices.DeleteFunc(slices.Clone(hosts), func(name string) bool { return name == expected })
+	others := slices.DeleteFunc(hosts, func(name string) bool { return name == expected })
 	for _, name := range append([]string{expected}, others...) {
 		if a, err = As[message.KeyState](h.Ask(ctx, name, q)); err != nil || a.IsAnswered || a.Busy != "" {
 			break

@@ -76,6 +76,10 @@ func TestDrainBehindSlowCalls(t *testing.T) {
 					if took > limit || now.Run != j.Run || len(now.Nodes) != 2 {
 						t.Errorf("the drain took %v, want at most %v without a stop: %v", took, limit, now)
 					}
+					r, err := tc.client("a").ListDropped(t.Context(), &nodev1.ListDroppedRequest{Name: "x"})
+					if err != nil || len(r.Notes) > 0 {
+						t.Errorf("the drained node is still asked for records: got %v, %v", r, err)
+					}
 				})
 			})
 		}
