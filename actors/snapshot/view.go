@@ -132,6 +132,7 @@ func linkTree(from, to string) error {
 	if err != nil {
 		return err
 	}
+	from += string(filepath.Separator) // WalkDir would not follow a link to the directory
 	return filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
 		link := filepath.Join(to, strings.TrimPrefix(path, from))
 		switch {

@@ -65,9 +65,13 @@ func TestView(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range []string{dir, crashed} {
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(crashed, link); err != nil {
+		t.Fatal(err)
+	}
+	for path, dir := range map[string]string{dir: dir, crashed: crashed, link: crashed} {
 		before := describeDir(t, dir)
-		v, err := View(testConfig(t, dir))
+		v, err := View(testConfig(t, path))
 		if err != nil {
 			t.Fatal(err)
 		}

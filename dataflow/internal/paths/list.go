@@ -83,6 +83,7 @@ func HasVanished(path string, err error) bool {
 // addBelow adds the files below a directory.
 func (l *Listing) addBelow(dir string) {
 	var paths []string
+	dir += string(filepath.Separator) // WalkDir would not follow a link to the directory
 	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil && !HasVanished(path, err):

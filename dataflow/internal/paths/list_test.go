@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -53,4 +54,16 @@ func hiddenFrom(pattern, path string) bool {
 		}
 	}
 	return false
+}
+
+func TestLinkToDirectory(t *testing.T) {
+	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "a"), nil, 0o666), os.Symlink(dir, link)); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{link, link + "/"} {
+		if l, err := List(path); err != nil || !slices.Equal(l.Files, []string{filepath.Join(link, "a")}) {
+			t.Errorf("%s: got %q, %v, want its file", path, l.Files, err)
+		}
+	}
 }
