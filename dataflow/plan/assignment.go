@@ -97,10 +97,8 @@ func (m *Members) Groups(task int) (owned []int) {
 // Task returns the task with an ID and the vertex that it belongs to. It reports false if there is none.
 func (a *Assignment) Task(id int) (vertex int, t Task, ok bool) {
 	for v := range a.Vertices {
-		for _, t := range a.Vertices[v].Tasks {
-			if t.ID == id {
-				return v, t, true
-			}
+		if i := a.Vertices[v].Index(id); i >= 0 {
+			return v, a.Vertices[v].Tasks[i], true
 		}
 	}
 	return 0, Task{}, false

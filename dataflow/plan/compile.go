@@ -56,11 +56,7 @@ func (e *Edge) Channels() int {
 // Compile returns the plan of a graph. It chains a step with the one before it if records stay in the same subtask
 // between them.
 func Compile(g *Graph, cfg Config) (*Plan, error) {
-	c := compiler{
-		p:        &Plan{Graph: g, Fingerprint: g.Fingerprint()},
-		vertexOf: make([]*Vertex, len(g.Steps)), parallelism: make([]int, len(g.Steps)),
-	}
-
+	c := compiler{p: &Plan{Graph: g, Fingerprint: g.Fingerprint()}, vertexOf: make([]*Vertex, len(g.Steps))}
 	for i := range g.Steps {
 		if err := c.addStep(i, max(cfg.Parallelism, 1)); err != nil {
 			return nil, err
@@ -73,35 +69,37 @@ func Compile(g *Graph, cfg Config) (*Plan, error) {
 			v.Name += " → " + g.Steps[v.Steps[n-1]].Name
 		}
 	}
-	c.p.Warnings = byLine(slices.Concat(g.Warnings, c.orderWarnings()))
+	c.p.Warnings = slices.Concat(g.Warnings, c.orderWarnings())
+	slices.SortStableFunc(c.p.Warnings, func(a, b Warning) int {
+		return cmp.Or(cmp.Compare(a.At.File, b.At.File), cmp.Compare(a.At.Line, b.At.Line))
+	})
 	return c.p, nil
 }
 
 // A compiler has the state of one call of Compile.
 type compiler struct {
-	p           *Plan
-	vertexOf    []*Vertex // the vertex of each step
-	parallelism []int     // the parallelism of each step
+	p        *Plan
+	vertexOf []*Vertex // the vertex of each step
 }
 
 // addStep adds a step to the vertex of the step before it, or to a new vertex. ByDefault is the parallelism
 // of steps that do not set their own.
 func (c *compiler) addStep(i, byDefault int) error {
 	s := c.p.Graph.Steps[i]
-	c.parallelism[i] = cmp.Or(s.Parallelism, byDefault)
-	if c.parallelism[i] > c.p.Graph.Groups {
+	parallelism := cmp.Or(s.Parallelism, byDefault)
+	if parallelism > c.p.Graph.Groups {
 		return fmt.Errorf("step %q: parallelism %d exceeds the flow's %d key groups; "+
-			"lower it, or start over with more key groups", s.Name, c.parallelism[i], c.p.Graph.Groups)
+			"lower it, or start over with more key groups", s.Name, parallelism, c.p.Graph.Groups)
 	}
 
-	if len(s.Inputs) == 1 && c.chains(i, s.Inputs[0]) {
+	if len(s.Inputs) == 1 && c.chains(s.Inputs[0], parallelism) {
 		v := c.vertexOf[s.Inputs[0].From]
 		v.Steps = append(v.Steps, i)
 		c.vertexOf[i] = v
 		return nil
 	}
 
-	v := &Vertex{ID: len(c.p.Vertices), Parallelism: c.parallelism[i], Steps: []int{i}}
+	v := &Vertex{ID: len(c.p.Vertices), Parallelism: parallelism, Steps: []int{i}}
 	c.p.Vertices = append(c.p.Vertices, v)
 	c.vertexOf[i] = v
 	for port, in := range s.Inputs {
@@ -110,12 +108,10 @@ func (c *compiler) addStep(i, byDefault int) error {
 	return nil
 }
 
-// chains reports whether step i joins the vertex of the step that the input comes from.
-func (c *compiler) chains(i int, in Input) bool {
-	if c.parallelism[i] != c.parallelism[in.From] {
-		return false
-	}
-	return in.Partitioning == Forward || in.Partitioning == Kept && c.vertexOf[in.From].keyed()
+// chains reports whether a step with some parallelism joins the vertex of the step that its input comes from.
+func (c *compiler) chains(in Input, parallelism int) bool {
+	from := c.vertexOf[in.From]
+	return from.Parallelism == parallelism && (in.Partitioning == Forward || in.Partitioning == Kept && from.keyed())
 }
 
 // connect adds the edge for an input port of the first step of v.

@@ -21,11 +21,7 @@ func Describe(g *Graph, apart bool) (map[string]string, error) {
 	ends := map[string]string{}
 	var errs []error
 	for _, s := range g.Steps {
-		var end any = s.Sink
-		if s.Source != nil {
-			end = s.Source.Source
-		}
-		d, ok := operator.As[operator.Describer](end)
+		d, ok := operator.As[operator.Describer](s.end())
 		if !ok {
 			continue
 		}

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -172,6 +171,14 @@ type Step struct {
 	OnRefused OnError
 }
 
+// end returns the source or the sink of a step, or nil if it is neither.
+func (s *Step) end() any {
+	if s.Source != nil {
+		return s.Source.Source
+	}
+	return s.Sink
+}
+
 // Graph is a flow as its author wrote it.
 type Graph struct {
 	Flow  string
@@ -244,24 +251,11 @@ type Outside struct {
 // KeptOutside returns what the sources and sinks of a flow keep outside its checkpoints, in the order of the steps.
 func KeptOutside(g *Graph) (all []Outside) {
 	for _, s := range g.Steps {
-		var end any = s.Sink
-		if s.Source != nil {
-			end = s.Source.Source
-		}
-		if keeper, ok := operator.As[operator.Keeper](end); ok {
+		if keeper, ok := operator.As[operator.Keeper](s.end()); ok {
 			for _, k := range keeper.Keeps() {
 				all = append(all, Outside{s.Name, k.What, k.IfLost, k.Path})
 			}
 		}
 	}
 	return all
-}
-
-func (p *Plan) outsideText(w io.Writer) {
-	for i, o := range KeptOutside(p.Graph) {
-		if i == 0 {
-			fmt.Fprint(w, "\nkept outside checkpoints:\n")
-		}
-		fmt.Fprintf(w, "  step %q: %s\n    if lost: %s\n", o.Step, o.What, o.IfLost)
-	}
 }

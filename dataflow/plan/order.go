@@ -3,8 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -38,19 +36,11 @@ func (c *compiler) orderWarnings() (warnings []Warning) {
 
 // lossOfOrder returns the reason why an input of step i loses the order of records, or "".
 func (c *compiler) lossOfOrder(i int, in Input) string {
-	rebalances := in.Partitioning == Rebalance ||
-		in.Partitioning == Forward && c.parallelism[i] != c.parallelism[in.From]
-	if !rebalances || c.parallelism[i] == 1 {
+	from, to := c.vertexOf[in.From].Parallelism, c.vertexOf[i].Parallelism
+	rebalances := in.Partitioning == Rebalance || in.Partitioning == Forward && from != to
+	if !rebalances || to == 1 {
 		return ""
 	}
 	return fmt.Sprintf("step %q deals its records in turn to %d subtasks of %q",
-		c.p.Graph.Steps[in.From].Name, c.parallelism[i], c.p.Graph.Steps[i].Name)
-}
-
-// byLine sorts warnings in the order of the flow's lines.
-func byLine(warnings []Warning) []Warning {
-	slices.SortStableFunc(warnings, func(a, b Warning) int {
-		return cmp.Or(strings.Compare(a.At.File, b.At.File), cmp.Compare(a.At.Line, b.At.Line))
-	})
-	return warnings
+		c.p.Graph.Steps[in.From].Name, to, c.p.Graph.Steps[i].Name)
 }

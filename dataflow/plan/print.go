@@ -9,22 +9,16 @@ import (
 	"unicode/utf8"
 )
 
-// Tasks returns the number of tasks that run the plan.
-func (p *Plan) Tasks() int {
-	n := 0
+// size returns the numbers of tasks that run the plan, and of channels between them.
+func (p *Plan) size() string {
+	tasks, channels := 0, 0
 	for _, v := range p.Vertices {
-		n += v.Parallelism
+		tasks += v.Parallelism
 	}
-	return n
-}
-
-// Channels returns the number of channels between tasks.
-func (p *Plan) Channels() int {
-	n := 0
 	for _, e := range p.Edges {
-		n += e.Channels()
+		channels += e.Channels()
 	}
-	return n
+	return count(tasks, "task") + ", " + count(channels, "channel")
 }
 
 // Summary returns the plan in one line: its vertices with their parallelism, and the numbers of tasks and channels.
@@ -33,8 +27,7 @@ func (p *Plan) Summary() string {
 	for i, v := range p.Vertices {
 		names[i] = v.label()
 	}
-	return fmt.Sprintf("%s; %s, %s", strings.Join(names, " | "),
-		count(p.Tasks(), "task"), count(p.Channels(), "channel"))
+	return strings.Join(names, " | ") + "; " + p.size()
 }
 
 // Text writes the plan for people: each vertex with its steps, their kinds and lines, and with the edges that leave it,
@@ -43,12 +36,16 @@ func (p *Plan) Text(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprintf(b, "flow %s: %s, %s, fingerprint %s\n", p.Graph.Flow, p.Graph.Guarantee,
 		count(p.Graph.Groups, "key group"), p.Fingerprint)
-	fmt.Fprintf(b, "%s, %s, %s\n", plural(len(p.Vertices), "vertex", "vertices"),
-		count(p.Tasks(), "task"), count(p.Channels(), "channel"))
+	fmt.Fprintf(b, "%s, %s\n", plural(len(p.Vertices), "vertex", "vertices"), p.size())
 	for _, v := range p.Vertices {
 		p.vertexText(b, v)
 	}
-	p.outsideText(b)
+	for i, o := range KeptOutside(p.Graph) {
+		if i == 0 {
+			fmt.Fprint(b, "\nkept outside checkpoints:\n")
+		}
+		fmt.Fprintf(b, "  step %q: %s\n    if lost: %s\n", o.Step, o.What, o.IfLost)
+	}
 
 	if len(p.Warnings) > 0 {
 		fmt.Fprintln(b)

@@ -35,9 +35,7 @@ func (a *Assignment) Resize(p, next *Plan, hosts int) (*Assignment, error) {
 		}
 		m.LastSubtask = before.LastSubtask
 		for _, host := range c.added {
-			target.LastID++
-			m.LastSubtask++
-			m.Tasks = append(m.Tasks, Task{ID: target.LastID, Subtask: m.LastSubtask, Host: host})
+			m.Tasks = append(m.Tasks, target.newTask(m, host))
 		}
 		m.Owners = before.Share(m.Tasks)
 	}
@@ -186,21 +184,20 @@ func (a *Assignment) Spread(p *Plan, hosts int) *Assignment {
 		}
 		for i, host := range spreadTasks(vertices[0].Tasks, total, len(vertices)) {
 			for _, m := range vertices {
-				next.placeTask(m, i, host)
+				if m.Tasks[i].Host != host {
+					m.Tasks[i] = next.newTask(m, host)
+				}
 			}
 		}
 	}
 	return next
 }
 
-// placeTask replaces a task by a new one on a host, unless it runs there.
-func (a *Assignment) placeTask(m *Members, index, host int) {
-	if m.Tasks[index].Host == host {
-		return
-	}
+// newTask returns a task for a vertex on a host, with numbers that no task has had.
+func (a *Assignment) newTask(m *Members, host int) Task {
 	a.LastID++
 	m.LastSubtask++
-	m.Tasks[index] = Task{ID: a.LastID, Subtask: m.LastSubtask, Host: host}
+	return Task{ID: a.LastID, Subtask: m.LastSubtask, Host: host}
 }
 
 // spreadTasks returns the host of each task of a vertex. Total has the tasks of all vertices by host, and is updated.
@@ -338,10 +335,8 @@ func (a *Assignment) Replace(p *Plan, id, host int) {
 			continue
 		}
 		m := &a.Vertices[v]
-		a.LastID++
-		m.LastSubtask++
 		t := &m.Tasks[index]
-		t.ID, t.Subtask = a.LastID, m.LastSubtask
+		*t = a.newTask(m, t.Host)
 		if t.Host == old.Host {
 			t.Host = host
 		}
