@@ -29,9 +29,9 @@ type caller struct {
 
 	filling *call              // collects records; nil if there are none
 	due     operator.Timestamp // when it starts even if it is not full
-	held    queue              // started and not emitted
+	held    []*call            // started and not emitted
 	// earliest has the held calls that no later one precedes in event time, so its first call has the earliest record.
-	earliest queue
+	earliest []*call
 	free     []*call
 
 	mostBytes int64
@@ -106,8 +106,8 @@ func (o *caller) add(record unsafe.Pointer, at operator.Timestamp, bytes int64) 
 
 // hasRoom reports whether another call may start.
 func (o *caller) hasRoom() bool {
-	held, most := o.held.len(), o.cfg.Concurrency
-	return held < most || o.workers.open() < most && held < reorder*most && o.workers.bytes() < o.mostBytes
+	held, most := len(o.held), o.cfg.Concurrency
+	return held < most || o.workers.open() < most && held < reorder*most && o.workers.heldBytes.Load() < o.mostBytes
 }
 
 // start starts the call that is being filled, as soon as there is room.
@@ -117,11 +117,11 @@ func (o *caller) start(out operator.Outbox) error {
 	}
 	c := o.filling
 	o.filling = nil
-	for o.earliest.len() > 0 && o.earliest.last().earliest >= c.earliest {
-		o.earliest.dropLast()
+	for n := len(o.earliest); n > 0 && o.earliest[n-1].earliest >= c.earliest; n-- {
+		o.earliest = o.earliest[:n-1]
 	}
-	o.earliest.push(c)
-	o.held.push(c)
+	o.earliest = append(o.earliest, c)
+	o.held = append(o.held, c)
 	o.workers.start(c)
 	return nil
 }
@@ -140,18 +140,18 @@ func (o *caller) emitUntil(isDone func() bool, out operator.Outbox) error {
 }
 
 // canEmit reports whether the oldest call has returned.
-func (o *caller) canEmit() bool { return o.held.len() > 0 && o.held.first().hasReturned() }
+func (o *caller) canEmit() bool { return len(o.held) > 0 && o.held[0].returned.Load() }
 
 // emitReturned emits the results of the calls before the first open one.
 func (o *caller) emitReturned(out operator.Outbox) error {
 	for o.canEmit() {
-		c := o.held.first()
+		c := o.held[0]
 		if err := o.emit(c, out); err != nil {
 			return err
 		}
-		o.held.dropFirst()
-		if o.earliest.first() == c {
-			o.earliest.dropFirst()
+		o.held = o.held[1:]
+		if o.earliest[0] == c {
+			o.earliest = o.earliest[1:]
 		}
 		o.observe(c.took)
 		o.workers.clear(c)
@@ -214,7 +214,7 @@ func (o *caller) Barrier(out operator.Outbox) error {
 			return err
 		}
 	}
-	return o.emitUntil(func() bool { return o.held.len() == 0 }, out)
+	return o.emitUntil(func() bool { return len(o.held) == 0 }, out)
 }
 
 func (o *caller) Finish(out operator.Outbox) error { return o.Barrier(out) }
@@ -224,8 +224,8 @@ func (o *caller) Holds() operator.Timestamp {
 	if o.filling != nil {
 		at = o.filling.earliest
 	}
-	if o.earliest.len() > 0 {
-		at = min(at, o.earliest.first().earliest)
+	if len(o.earliest) > 0 {
+		at = min(at, o.earliest[0].earliest)
 	}
 	return at
 }
@@ -254,13 +254,3 @@ func (o *caller) Load() operator.CallLoad {
 		Open: o.workers.open(), Silent: o.workers.silence(),
 	}
 }
-
-// A queue has calls in the order of their start.
-type queue struct{ calls []*call }
-
-func (q *queue) len() int     { return len(q.calls) }
-func (q *queue) first() *call { return q.calls[0] }
-func (q *queue) last() *call  { return q.calls[len(q.calls)-1] }
-func (q *queue) push(c *call) { q.calls = append(q.calls, c) }
-func (q *queue) dropFirst()   { q.calls = q.calls[1:] }
-func (q *queue) dropLast()    { q.calls = q.calls[:len(q.calls)-1] }

@@ -29,8 +29,6 @@ type call struct {
 	returned atomic.Bool
 }
 
-func (c *call) hasReturned() bool { return c.returned.Load() }
-
 // wrap returns an error of the call that names its records.
 func (c *call) wrap(record *raw.Type, err error) error {
 	first := operator.Quote(record.Value(c.records.Data))
@@ -66,8 +64,6 @@ func newWorkers(cfg *Config) *workers {
 }
 
 func (w *workers) open() int { return int(w.openCalls.Load()) }
-
-func (w *workers) bytes() int64 { return w.heldBytes.Load() }
 
 // silence returns the time for which calls have been open and none has returned.
 func (w *workers) silence() time.Duration {
