@@ -33,23 +33,17 @@ func Records[T any](
 // names of splits contain it, and checkpoints store offsets by those names.
 const defaultSplits = 16
 
-type config struct {
-	count  int64
-	splits int64
-	rate   float64 // records per second; 0 for no limit
-}
-
-func option[T any](name string, set func(*config) error) dataflow.ReadOption[T] {
+func option[T any](name string, set func(*source) error) dataflow.ReadOption[T] {
 	return func(r *dataflow.Reading[T]) error { return configure(r.Source, name, set) }
 }
 
 // configure applies an option to a source, which may be of another package.
-func configure(connector any, name string, set func(*config) error) error {
+func configure(connector any, name string, set func(*source) error) error {
 	src, ok := operator.As[*source](connector)
 	if !ok {
 		return fmt.Errorf("option gen.%s: the source is not one of package gen", name)
 	}
-	if err := set(&src.config); err != nil {
+	if err := set(src); err != nil {
 		return fmt.Errorf("option gen.%s: %w", name, err)
 	}
 	return nil
@@ -58,11 +52,11 @@ func configure(connector any, name string, set func(*config) error) error {
 // Rate sets how many records per second the source generates, evenly over its splits. By default
 // there is no limit. After a delay the source catches up on at most one second.
 func Rate[T any](perSecond float64) dataflow.ReadOption[T] {
-	return option[T]("Rate", func(c *config) error {
+	return option[T]("Rate", func(s *source) error {
 		if !(perSecond > 0) || math.IsInf(perSecond, 0) {
 			return fmt.Errorf("%v records a second: want a number above 0", perSecond)
 		}
-		c.rate = perSecond
+		s.rate = perSecond
 		return nil
 	})
 }
@@ -75,23 +69,27 @@ const maxSplits = 1 << 16
 // ended. The number must not change between runs on one state directory. With one split, records
 // are in the order of their numbers.
 func Splits[T any](n int) dataflow.ReadOption[T] {
-	return option[T]("Splits", func(c *config) error {
+	return option[T]("Splits", func(s *source) error {
 		if n < 1 || n > maxSplits {
 			return fmt.Errorf("%d is not between 1 and %d", n, maxSplits)
 		}
-		c.splits = int64(n)
+		s.splits = int64(n)
 		return nil
 	})
 }
 
 // A source divides the numbers of the records into splits. See [typedSource] for the records.
-type source struct{ config }
+type source struct {
+	count  int64
+	splits int64
+	rate   float64 // records per second; 0 for no limit
+}
 
 func newSource(count int64) *source {
 	if count < 0 {
 		count = math.MaxInt64
 	}
-	return &source{config{count: count, splits: defaultSplits}}
+	return &source{count: count, splits: defaultSplits}
 }
 
 // Unordered reports whether the numbers are distributed over several splits.
@@ -102,7 +100,10 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 	n := max(1, min(s.splits, s.count))
 	splits := make([]operator.Split, n)
 	for i := range splits {
-		p := s.part(int64(i), n)
+		p := part{first: int64(i), step: n, count: s.count / n}
+		if p.first < s.count%n {
+			p.count++
+		}
 		payload := binary.AppendUvarint(nil, uint64(p.first))
 		payload = binary.AppendUvarint(payload, uint64(p.step))
 		payload = binary.AppendUvarint(payload, uint64(p.count))
@@ -114,14 +115,6 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 
 // A part is a sequence of count numbers: first, first+step and so on.
 type part struct{ first, step, count int64 }
-
-func (s *source) part(i, n int64) part {
-	p := part{first: i, step: n, count: s.count / n}
-	if i < s.count%n {
-		p.count++
-	}
-	return p
-}
 
 func parsePart(b []byte) (p part, err error) {
 	for _, to := range []*int64{&p.first, &p.step, &p.count} {

@@ -23,9 +23,6 @@ func (s *typedSource[T]) Grows() bool { return false }
 // Replayable returns true, because records depend only on their numbers.
 func (s *typedSource[T]) Replayable() bool { return true }
 
-// Unordered implements [operator.Unordered].
-func (s *typedSource[T]) Unordered() bool { return s.source.Unordered() }
-
 func (s *typedSource[T]) Splits(ctx context.Context) ([]operator.Split, error) {
 	return s.source.Splits(ctx)
 }
