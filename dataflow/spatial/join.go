@@ -43,7 +43,7 @@ func Outline[A any](
 		note, err := g.inspect(&shape)
 		return outlined[A]{Shape: shape, Record: v}, note, err
 	}
-	in, stream := addReader(verb{s.Graph(), name, opts}, space, f, reading[A, outlined[A]]{"outline", s, read})
+	in, stream := addReader(verb{s.Graph(), name, opts}, "outline", s, space, f, read)
 	return Shapes[A]{in, stream}
 }
 

@@ -31,7 +31,7 @@ func Locate[T any](s dataflow.Stream[T], name string, space Space, f func(T) Poi
 		p = g.canonical(p)
 		return located[T]{p, v}, g.remarkOn(p), nil
 	}
-	in, stream := addReader(verb{s.Graph(), name, opts}, space, f, reading[T, located[T]]{"locate", s, read})
+	in, stream := addReader(verb{s.Graph(), name, opts}, "locate", s, space, f, read)
 	return Points[T]{in, stream}
 }
 

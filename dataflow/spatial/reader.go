@@ -8,14 +8,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// A reading turns the records of a stream into values of type U that have a place in a space.
-type reading[T, U any] struct {
-	kind string
-	from dataflow.Stream[T]
-	// read returns an error for a record that is not valid.
-	read func(g *grid, v T) (U, remark, error)
-}
-
 // A remark is what a reader counts about a valid record.
 type remark uint8
 
@@ -41,11 +33,14 @@ func (g *grid) inspect(shape *Shape) (remark, error) {
 	return guessed, nil
 }
 
-// addReader adds the step of a reading. F is the function of the flow's author.
-func addReader[T, U any](v verb, space Space, f any, r reading[T, U]) (input[T], dataflow.Stream[U]) {
+// addReader adds the step that turns the records of a stream into values of type U that have a place in a space. Read
+// returns an error for a record that is not valid. F is the function of the flow's author.
+func addReader[T, U any](
+	v verb, kind string, from dataflow.Stream[T], space Space, f any, read func(*grid, T) (U, remark, error),
+) (input[T], dataflow.Stream[U]) {
 	g, rest, valid := v.newGrid(space, f, codec.Check[T]), &remainder[T]{}, new(dataflow.Stream[U])
-	v.addReader(r.kind, r.from, []any{valid, &rest.invalid}, func(step *plan.Step) readerPorts {
-		return &typedPorts[T, U]{g, r.read, outlet[U](step, 0), outlet[dataflow.Failure[T]](step, 1)}
+	v.addReader(kind, from, []any{valid, &rest.invalid}, func(step *plan.Step) readerPorts {
+		return &typedPorts[T, U]{g, read, outlet[U](step, 0), outlet[dataflow.Failure[T]](step, 1)}
 	})
 	return input[T]{v.graph, g, rest}, *valid
 }

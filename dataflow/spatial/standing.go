@@ -43,7 +43,7 @@ func Cover[K ID, Q any](
 		note, err := g.inspect(&c.Shape)
 		return c, note, err
 	}
-	return Areas[K, Q]{newStanding(verb{s.Graph(), name, opts}, space, f, reading[Q, change[K, Q]]{"cover", s, read})}
+	return Areas[K, Q]{newStanding(verb{s.Graph(), name, opts}, "cover", s, space, f, read)}
 }
 
 // An Object says where the thing with an ID is from the event time of a record on.
@@ -79,7 +79,7 @@ func Track[K ID, T any](
 		c := change[K, T]{ID: o.ID, Shape: at, Until: endOf(o.Until), Record: v}
 		return c, g.remarkOn(at.min), g.checkPoint(o.Point)
 	}
-	return Objects[K, T]{newStanding(verb{s.Graph(), name, opts}, space, f, reading[T, change[K, T]]{"track", s, read})}
+	return Objects[K, T]{newStanding(verb{s.Graph(), name, opts}, "track", s, space, f, read)}
 }
 
 // A Search asks for the objects that are nearest to a point, from the event time of a record on. It is a standing
@@ -123,7 +123,7 @@ func Seek[K ID, Q any](
 		c := change[K, Q]{ID: q.ID, Shape: Circle(q.Centre, q.Radius), Count: q.Count, Until: endOf(q.Until), Record: v}
 		return c, usual, g.Check(c.Shape)
 	}
-	return Searches[K, Q]{newStanding(verb{s.Graph(), name, opts}, space, f, reading[Q, change[K, Q]]{"seek", s, read})}
+	return Searches[K, Q]{newStanding(verb{s.Graph(), name, opts}, "seek", s, space, f, read)}
 }
 
 func endOf(until time.Time) operator.Timestamp {
@@ -142,8 +142,10 @@ type standing[K ID, V any] struct {
 }
 
 // newStanding adds the steps that read changes, and turn them into versions for the tiles.
-func newStanding[K ID, V any](v verb, space Space, f any, r reading[V, change[K, V]]) standing[K, V] {
-	in, changes := addReader(v, space, f, r)
+func newStanding[K ID, V any](
+	v verb, kind string, from dataflow.Stream[V], space Space, f any, read func(*grid, V) (change[K, V], remark, error),
+) standing[K, V] {
+	in, changes := addReader(v, kind, from, space, f, read)
 	s := standing[K, V]{input: in, hash: hashFor[K](v)}
 
 	var byID dataflow.Keyed[K, change[K, V]]
