@@ -140,15 +140,14 @@ func (f *Files) compare(ctx context.Context, e entry, file *text.File, basePath 
 // isRotatedTo reports whether rotation may have renamed the file of the entry to path, or both
 // files were rotated away from basePath.
 func (e entry) isRotatedTo(path, basePath string) bool {
-	if basePath != "" && slices.ContainsFunc(e.paths, func(own string) bool { return isRotatedPath(basePath, own) }) {
-		return true
-	}
-	return slices.ContainsFunc(e.paths, func(own string) bool { return isRotatedPath(own, path) })
+	return slices.ContainsFunc(e.paths, func(own string) bool {
+		return isRotatedPath(own, path) || basePath != "" && isRotatedPath(basePath, own)
+	})
 }
 
 // hasTextOf reports whether r begins with the known text of a piece.
 func (f *Files) hasTextOf(e entry, r io.ReaderAt) (bool, error) {
-	record, _, err := f.record.hash(text.Plain(r))
+	record, _, err := f.cfg.firstRecord(r)
 	if err != nil || record != e.piece.FirstRecord {
 		return false, err
 	}
@@ -169,7 +168,7 @@ func (f *Files) hasTextOf(e entry, r io.ReaderAt) (bool, error) {
 // continues reports whether r has the text of a piece. The evidence is strong if more than the
 // first record of the piece is known, because other files may begin with the same record.
 func (f *Files) continues(e entry, r io.ReaderAt) (ok, strong bool, err error) {
-	_, end, err := f.record.hash(text.Plain(r))
+	_, end, err := f.cfg.firstRecord(r)
 	if err != nil || max(e.text.Size, e.position.Pos) <= end {
 		return false, false, err
 	}

@@ -37,8 +37,6 @@ type contents struct {
 	byInode func() map[uint64][]string
 }
 
-func newDirectories() *directories { return &directories{byPath: map[string]*directory{}} }
-
 // of returns the directory that contains path.
 func (d *directories) of(path string) *directory {
 	dir, _ := filepath.Split(path)

@@ -48,7 +48,6 @@ type Config struct {
 // Any goroutine may call Open and use a Tail.
 type Files struct {
 	cfg      Config
-	record   recordFinder
 	registry *registry
 	state
 }
@@ -80,7 +79,7 @@ type round struct {
 
 // New returns Files that follow the path of cfg.
 func New(cfg Config) *Files {
-	return &Files{cfg: cfg, record: newRecordFinder(cfg), registry: newRegistry(), state: newState()}
+	return &Files{cfg: cfg, registry: newRegistry(), state: newState()}
 }
 
 func newState() state {
@@ -204,8 +203,8 @@ func (f *Files) listPiece(
 	ctx context.Context, p split.Piece, id string, now time.Time, basePath string,
 ) operator.Unlisted {
 	r := &f.round
-	listed, known := f.registry.splitOf(id)
-	if !known {
+	listed := f.registry.entry(id).split
+	if listed.ID == "" { // the piece is unknown
 		p, wait, err := f.classify(ctx, p, id, now, basePath)
 		if err != nil {
 			return operator.Unlisted{fmt.Errorf("read %q: %w", p.Path, err)}
@@ -242,10 +241,14 @@ func (f *Files) storeTexts() {
 // Open returns a Tail that reads a piece from a position, under whatever name the file has now.
 func (f *Files) Open(ctx context.Context, id string, p split.Piece, at split.Position) (*Tail, error) {
 	t := &Tail{
-		piece: p, id: id, registry: f.registry, record: f.record, quietPeriod: f.cfg.Settle,
+		piece: p, id: id, registry: f.registry, cfg: &f.cfg,
 		notifier: f.cfg.Watch.Notifier(realPath(p)), descriptors: descriptors,
+		sample: sample{pos: at.Pos}, restored: fingerprintAt(at), size: max(at.Pos, at.Size), firstSize: -1,
 	}
-	t.start(at)
+	t.grewAt = t.notifier.Now()
+	if p.CopyOf != "" {
+		t.phase = ended
+	}
 	if err := t.locate(ctx); err != nil {
 		return nil, errors.Join(err, t.Close())
 	}

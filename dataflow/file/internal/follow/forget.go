@@ -33,10 +33,7 @@ func (f *Files) forget(now time.Time) {
 	}
 	f.searchedAt = now
 
-	missing := f.missingForLong(now)
-	if len(missing) > 0 {
-		missing = f.withoutNeeded(missing)
-	}
+	missing := f.withoutNeeded(f.missingForLong(now))
 	for _, e := range missing {
 		delete(f.ignored, e.id)
 		delete(f.suspects, e.id)

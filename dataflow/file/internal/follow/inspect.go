@@ -87,9 +87,9 @@ func (f *Files) inspectContent(ctx context.Context, path string) (found inspecti
 	} else {
 		file.Format, err = f.formatOf(head)
 	}
-	in := text.Plain(&file)
+	var in io.ReaderAt = &file
 	if err == nil && file.Format == text.PlainFormat {
-		in = text.Plain(head)
+		in = head
 		found.prefixes = hashPrefixes(head.Head)
 		found.text, err = split.Identify(head, found.info.Size())
 	}
@@ -104,7 +104,7 @@ func (f *Files) inspectContent(ctx context.Context, path string) (found inspecti
 		Path: path, To: math.MaxInt64, Format: file.Format,
 		Created: createdAt(opened), Modified: found.info.ModTime().UnixNano(),
 	}
-	if found.piece.FirstRecord, _, err = f.record.hash(in); err != nil {
+	if found.piece.FirstRecord, _, err = f.cfg.firstRecord(in); err != nil {
 		return found, err
 	}
 	found.piece.Inode, _ = inode(found.info)

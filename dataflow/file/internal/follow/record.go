@@ -11,36 +11,23 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
-// recordFinder finds the first record of a file, which is part of the file's identity.
-type recordFinder struct {
-	lines        int // to hash: the record and, if there is one, the header before it
-	maxLine      int
-	ends         text.Ends
-	quoted       bool
-	endsInQuotes func(line []byte, wasOpen bool) bool
-}
-
-func newRecordFinder(cfg Config) recordFinder {
-	r := recordFinder{1, cfg.MaxLine, cfg.Ends, cfg.Quoted, cfg.EndsInQuotes}
-	if cfg.Header {
-		r.lines = 2
-	}
-	return r
-}
-
-// hash returns a hash of the first record and the header, and the offset of the record's end. The
-// hash is 0 while the text has no complete record. Of a line that is too long only the beginning is
-// hashed; reading the line fails later.
-func (r recordFinder) hash(in text.Input) (hash uint64, end int64, err error) {
+// firstRecord returns a hash of the first record and the header, which is part of a file's identity, and the offset of
+// the record's end. The hash is 0 while the text has no complete record. Of a line that is too long only the beginning
+// is hashed; reading the line fails later.
+func (c *Config) firstRecord(r io.ReaderAt) (hash uint64, end int64, err error) {
 	s := text.Scanner{
-		Input: in, MaxLine: r.maxLine, Ends: r.ends, Quoted: r.quoted, EndsInQuotes: r.endsInQuotes, AllowNUL: true,
+		Input: text.Plain(r), MaxLine: c.MaxLine, Ends: c.Ends, Quoted: c.Quoted, EndsInQuotes: c.EndsInQuotes,
+		AllowNUL: true,
 	}
-	sum := xxhash.New()
-	for n := 0; n < r.lines; n++ {
+	sum, lines := xxhash.New(), 1
+	if c.Header {
+		lines = 2
+	}
+	for n := 0; n < lines; n++ {
 		line, err := s.NextEnded(context.Background())
 		if errors.Is(err, text.ErrTooLong) {
 			unread := s.Unread()
-			line, err = unread[:min(len(unread), r.maxLine)], nil
+			line, err = unread[:min(len(unread), c.MaxLine)], nil
 		}
 		if errors.Is(err, io.EOF) {
 			return 0, 0, nil
@@ -49,7 +36,7 @@ func (r recordFinder) hash(in text.Input) (hash uint64, end int64, err error) {
 			return 0, 0, err
 		}
 
-		if _, ok := plaintext.DeclaredComma(line); ok && r.lines > 1 {
+		if _, ok := plaintext.DeclaredComma(line); ok && c.Header {
 			n-- // a line such as "sep=;" stands above the header
 		}
 		sum.Write(line)

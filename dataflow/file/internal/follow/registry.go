@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
@@ -16,7 +17,8 @@ import (
 // A registry knows which file belongs to which piece. The listing and the readers of a source share
 // it.
 type registry struct {
-	dirs *directories
+	dirs   directories
+	scarce atomic.Bool // the process has run out of descriptors
 
 	mu     sync.Mutex        // protects the fields below
 	pieces map[string]*entry // by ID
@@ -31,7 +33,6 @@ type registry struct {
 	withoutTime map[inodeAndRecord]string
 	reports     operator.Unlisted
 	listing     int  // number of the latest listing
-	scarce      bool // the process has run out of descriptors
 	restored    bool // there are pieces from a checkpoint, whose files may have changed since
 }
 
@@ -55,7 +56,7 @@ type entry struct {
 }
 
 func newRegistry() *registry {
-	r := &registry{dirs: newDirectories()}
+	r := &registry{dirs: directories{byPath: map[string]*directory{}}}
 	r.reset(nil)
 	return r
 }
@@ -68,7 +69,8 @@ func (r *registry) reset(positions []operator.Committed) {
 	r.pieces, r.copies = map[string]*entry{}, map[string]string{}
 	r.byRecord, r.byPath = map[uint64][]*entry{}, map[string][]*entry{}
 	r.withoutTime = map[inodeAndRecord]string{}
-	r.reports, r.scarce, r.listing = nil, false, 0
+	r.reports, r.listing = nil, 0
+	r.scarce.Store(false)
 	r.restored = len(positions) > 0
 	for _, p := range positions {
 		piece, err := split.Parse(p.Split)
@@ -277,16 +279,6 @@ func (r *registry) setText(id string, text split.Identity, prefixes prefixHashes
 	}
 }
 
-// splitOf returns the split of a known piece.
-func (r *registry) splitOf(id string) (operator.Split, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if e := r.pieces[id]; e != nil {
-		return e.split, true
-	}
-	return operator.Split{}, false
-}
-
 // entry returns a copy of an entry, or an empty entry for an unknown piece.
 func (r *registry) entry(id string) entry {
 	r.mu.Lock()
@@ -356,13 +348,7 @@ func (r *registry) takeReports() operator.Unlisted {
 
 // noteScarcity remembers if err means that the process has run out of descriptors.
 func (r *registry) noteScarcity(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.scarce = r.scarce || isScarcity(err)
-}
-
-func (r *registry) isScarce() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.scarce
+	if isScarcity(err) {
+		r.scarce.Store(true)
+	}
 }

@@ -66,9 +66,6 @@ func (f *Files) listRotated(ctx context.Context, now time.Time) (errs operator.U
 			rotating = append(rotating, path)
 		}
 	}
-	if len(rotating) == 0 {
-		return nil
-	}
 
 	slices.Sort(rotating)
 	siblings, errs := f.rotatedSiblings(rotating)

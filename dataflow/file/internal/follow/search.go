@@ -48,18 +48,14 @@ func (r *registry) open(p split.Piece, paths []string) (*os.File, error) {
 }
 
 // openPiece opens the file at path if it is the file of the piece. Otherwise it returns nil.
-func openPiece(path string, p split.Piece) (*os.File, error) {
+func openPiece(path string, p split.Piece) (f *os.File, err error) {
 	info, err := os.Stat(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
+	if err == nil {
+		if number, _ := inode(info); number != p.Inode || !info.Mode().IsRegular() {
+			return nil, nil
+		}
+		f, err = os.Open(path)
 	}
-	if number, _ := inode(info); number != p.Inode || !info.Mode().IsRegular() {
-		return nil, nil
-	}
-
-	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
@@ -109,7 +105,7 @@ func (t *Tail) giveUp() error {
 		t.phase = restarting
 		return nil
 	}
-	if t.notifier.Now().Sub(t.missingSince) < t.quietPeriod {
+	if t.notifier.Now().Sub(t.missingSince) < t.cfg.Settle {
 		return ErrSilent
 	}
 
@@ -143,7 +139,7 @@ func (t *Tail) readCopy(ctx context.Context, p []byte) (int, error) {
 		t.phase = restarting
 	case errors.Is(err, io.EOF):
 		t.phase = restarting
-	case t.notifier.Now().Sub(t.missingSince) < t.quietPeriod: // a program may still be writing the copy
+	case t.notifier.Now().Sub(t.missingSince) < t.cfg.Settle: // a program may still be writing the copy
 		t.phase = searching
 		return 0, ErrSilent
 	default:
@@ -245,7 +241,10 @@ func (t *Tail) openCandidate(ctx context.Context, path string) (c candidate, err
 	}
 
 	c = candidate{file: text.File{File: f, Context: ctx}, size: info.Size()}
-	ok, err := t.matchCandidate(&c)
+	var ok bool
+	if c.file.Format, err = text.SniffFile(f); err == nil {
+		c.sample, ok, err = t.match(&c.file)
+	}
 	if ctx.Err() != nil {
 		return candidate{}, errors.Join(ctx.Err(), c.close())
 	}
@@ -259,12 +258,4 @@ func (t *Tail) openCandidate(ctx context.Context, path string) (c candidate, err
 		return candidate{otherPiece: path}, c.close()
 	}
 	return c, nil
-}
-
-// matchCandidate reports whether a candidate has the text, and samples it.
-func (t *Tail) matchCandidate(c *candidate) (ok bool, err error) {
-	if c.file.Format, err = text.SniffFile(c.file.File); err == nil {
-		c.sample, ok, err = t.match(&c.file)
-	}
-	return ok, err
 }

@@ -35,8 +35,7 @@ type Tail struct {
 	piece       split.Piece
 	id          string
 	registry    *registry
-	record      recordFinder
-	quietPeriod time.Duration
+	cfg         *Config
 	notifier    Notifier
 	descriptors *descriptorLimit
 	phase       phase
@@ -85,16 +84,6 @@ const (
 // sleepAfter is how long a file is silent before it is closed. Text that is written just before a
 // file is removed can only be read from an open file.
 const sleepAfter = 5 * time.Minute
-
-// start prepares the first read, at a position.
-func (t *Tail) start(at split.Position) {
-	t.restored, t.pos = fingerprintAt(at), at.Pos
-	t.size, t.firstSize = max(at.Pos, at.Size), -1
-	t.grewAt, t.phase = t.notifier.Now(), opening
-	if t.piece.CopyOf != "" {
-		t.phase = ended
-	}
-}
 
 // IsReady reports whether ReadContext may be called now. If not, the caller calls Wait first.
 func (t *Tail) IsReady() bool { return t.hasAhead() || !t.silent && t.descriptors.tryAcquire() }
@@ -264,7 +253,7 @@ func (t *Tail) match(f io.ReaderAt) (s sample, ok bool, err error) {
 		p = t.fingerprint()
 	}
 	if p.isEmpty() {
-		if ok, err = t.beginsWithRecord(text.Plain(f)); !ok || err != nil {
+		if ok, err = t.beginsWithRecord(f); !ok || err != nil {
 			return s, false, err
 		}
 		p.pos = t.pos
@@ -273,8 +262,8 @@ func (t *Tail) match(f io.ReaderAt) (s sample, ok bool, err error) {
 }
 
 // beginsWithRecord reports whether an input begins with the first record of the piece.
-func (t *Tail) beginsWithRecord(in text.Input) (bool, error) {
-	record, _, err := t.record.hash(in)
+func (t *Tail) beginsWithRecord(r io.ReaderAt) (bool, error) {
+	record, _, err := t.cfg.firstRecord(r)
 	return record == t.piece.FirstRecord, err
 }
 
@@ -306,7 +295,7 @@ func (t *Tail) readAppended(ctx context.Context, p []byte) (int, error) {
 	if ok && len(t.head) > 0 {
 		ok, err = t.matches(t.file)
 	} else if ok {
-		ok, err = t.beginsWithRecord(text.Plain(t.file))
+		ok, err = t.beginsWithRecord(t.file)
 	}
 	switch {
 	case err != nil:
@@ -351,7 +340,7 @@ func (t *Tail) atEnd(info os.FileInfo) error {
 	case gone:
 		t.isRemoved = true
 		return nil // read once more, for text that was written until now
-	case silent >= sleepAfter || silent >= minPoll && t.registry.isScarce() || t.descriptors.isReached():
+	case silent >= sleepAfter || silent >= minPoll && t.registry.scarce.Load() || t.descriptors.isReached():
 		return t.sleep(info, opening)
 	}
 	return ErrSilent
@@ -410,7 +399,7 @@ func (t *Tail) isGone() (bool, error) {
 // must have noticed.
 func (t *Tail) isQuiet() bool {
 	now := t.notifier.Now()
-	return !t.movedAt.IsZero() && now.Sub(t.movedAt) >= t.quietPeriod && now.Sub(t.grewAt) >= t.quietPeriod
+	return !t.movedAt.IsZero() && now.Sub(t.movedAt) >= t.cfg.Settle && now.Sub(t.grewAt) >= t.cfg.Settle
 }
 
 // restart waits for the first record of the emptied file. If the file had begun with the same
@@ -425,7 +414,7 @@ func (t *Tail) restart() error {
 	if err != nil {
 		return t.retry(err)
 	}
-	record, _, err := t.record.hash(text.Plain(t.file))
+	record, _, err := t.cfg.firstRecord(t.file)
 	if err != nil {
 		return t.retry(err)
 	}
