@@ -141,10 +141,7 @@ func For(t reflect.Type) *Encoder {
 
 // isPlainName reports whether a tag or a field's name is the name of the member. Other tags have options.
 func isPlainName(name string) bool {
-	return !strings.ContainsFunc(name, func(r rune) bool {
-		isLetter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
-		return !isLetter && (r < '0' || r > '9') && r != '_' && r != '-'
-	})
+	return strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") == ""
 }
 
 // appendFuncFor returns the function for fields of a type, or nil if there is none.

@@ -129,18 +129,15 @@ func parseTag(tag string) (name, flag string) {
 func (w *columnWalk) addField(f fields.Field, c Column, outer prefix) {
 	c.null, c.value = unwrapNull(f.Type)
 	c.kind = c.value.Kind()
-	switch {
-	case !f.IsExported() && c.kind == reflect.Struct && c.null == notNull:
+	switch hasText := reflect.PointerTo(c.value).Implements(w.textForm); {
+	case c.kind == reflect.Struct && c.null == notNull && (!f.IsExported() || !hasText):
 		w.addStruct(f, c, outer)
 		return
 	case c.value == timeType:
 		c.kind = kindTime
 		w.setLayout(&c, f.Tag.Get("layout"))
-	case reflect.PointerTo(c.value).Implements(w.textForm):
+	case hasText:
 		c.kind = kindText
-	case c.kind == reflect.Struct && c.null == notNull:
-		w.addStruct(f, c, outer)
-		return
 	}
 
 	if !f.IsExported() || !isScalar(c.kind) && c.kind < kindTime {

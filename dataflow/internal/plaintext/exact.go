@@ -67,14 +67,10 @@ func findText(v reflect.Value, path string, depth int, isBad func(reflect.Value)
 		if !isBad(v) {
 			return nil
 		}
-		where := "the record"
-		if path != "" {
-			where = "field " + strings.TrimPrefix(path, ".")
-		}
 		if v.Kind() == reflect.String {
-			return &NotUTF8{where, v.String()}
+			return &NotUTF8{placeOf(path), v.String()}
 		}
-		return &NotUTF8{where, inexactString(v.Bytes())}
+		return &NotUTF8{placeOf(path), inexactString(v.Bytes())}
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -108,6 +104,14 @@ func findText(v reflect.Value, path string, depth int, isBad func(reflect.Value)
 	}
 
 	return nil
+}
+
+// placeOf names a part of a record for an error, given a path such as ".Items[].Name".
+func placeOf(path string) string {
+	if path == "" {
+		return "the record"
+	}
+	return "field " + strings.TrimPrefix(path, ".")
 }
 
 // hasNoText reports whether values of a kind contain no text.

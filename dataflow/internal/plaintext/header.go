@@ -61,7 +61,8 @@ func (d *CSVDecoder) Header(line []byte) (bool, error) {
 	case err != nil && several:
 		return false, err
 	case err == nil:
-		err = fmt.Errorf("only column %q below a title", d.columns[b.firstField()].name)
+		field := slices.IndexFunc(b.columnOf, func(at int) bool { return at >= 0 }) // checkBinding wants one
+		err = fmt.Errorf("only column %q below a title", d.columns[field].name)
 	}
 
 	d.sawTitle = true
@@ -78,16 +79,6 @@ type binding struct {
 	columnOf   []int // by field: index of its column, or -1
 	found      int   // number of fields with a column
 	err        error // why comma cannot be the separator
-}
-
-// firstField returns the index of the first field with a column.
-func (b *binding) firstField() int {
-	for i, at := range b.columnOf {
-		if at >= 0 {
-			return i
-		}
-	}
-	return 0
 }
 
 // bindHeader returns the binding with the separator under which a header names the most fields. If
@@ -243,10 +234,6 @@ func (d *CSVDecoder) checkStructs(b binding) error {
 
 // unboundError returns the error for a header that names no field.
 func (d *CSVDecoder) unboundError(b binding) error {
-	var wanted []string
-	for i := range d.columns {
-		wanted = append(wanted, d.columns[i].name)
-	}
 	caller := d.options.Caller
 	remedy := fmt.Sprintf("name the columns in csv tags of the fields, name the separator with %s.Delimiter, or %s "+
 		"if the first line is a record", caller, caller.Advice().NoHeader)
@@ -255,7 +242,7 @@ func (d *CSVDecoder) unboundError(b binding) error {
 	}
 
 	return fmt.Errorf("the header has no column %s; its columns are %s; %s",
-		strings.Join(wanted, ", "), quoteNames(b.names), remedy)
+		strings.Join(ColumnNames(d.columns), ", "), quoteNames(b.names), remedy)
 }
 
 // quoteNames returns a list of columns for an error, of about one line.
@@ -300,10 +287,8 @@ func (d *CSVDecoder) useHeader(b binding) {
 // hasPaddedNames reports whether a header has a space at each separator. Spaces at separators are
 // then not part of the columns, unless the csv tag of a field has such a space.
 func (d *CSVDecoder) hasPaddedNames(names [][]byte) bool {
-	for i := range d.columns {
-		if n := d.columns[i].name; n != strings.TrimSpace(n) {
-			return false
-		}
+	if slices.ContainsFunc(d.columns, func(c Column) bool { return c.name != strings.TrimSpace(c.name) }) {
+		return false
 	}
 
 	for i := 1; i < len(names); i++ {

@@ -30,9 +30,7 @@ func NewJSON(t reflect.Type) *JSON {
 	own := reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
 	d := &JSON{record: t, allowsNull: own, allowsArray: own, simple: newObjectDecoder(t)}
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		d.allowsNull, d.allowsArray = true, true
-	case reflect.Slice:
+	case reflect.Pointer, reflect.Interface, reflect.Slice:
 		d.allowsNull, d.allowsArray = true, true
 	case reflect.Map:
 		d.allowsNull = true

@@ -35,12 +35,8 @@ func (d *JSON) explainTime(text []byte, err error) error {
 		part = inner[i]
 	}
 
-	where := "the record"
-	if part.path != "" {
-		where = "field " + strings.TrimPrefix(part.path, ".")
-	}
 	return fmt.Errorf("%s: %w; a time.Time must be a string in RFC 3339; read other forms into a string, a number or "+
-		"a type with UnmarshalJSON", where, err)
+		"a type with UnmarshalJSON", placeOf(part.path), err)
 }
 
 // A jsonPart is a part of a JSON value, and the text that makes it a value in which it is the only part.

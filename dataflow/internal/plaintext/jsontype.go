@@ -14,9 +14,6 @@ import (
 
 var jsonType = reflect.TypeFor[json.Marshaler]()
 
-const remedyJSON = "use strings, numbers, bools, times, structs, slices or maps of them, or tag " +
-	"it json:\"-\""
-
 // CheckJSON returns an error for each part of a type that encoding/json cannot encode, whatever its
 // value is.
 func CheckJSON(t reflect.Type) error {
@@ -31,12 +28,8 @@ type jsonWalk struct {
 }
 
 func (w *jsonWalk) refuse(t reflect.Type, path string) {
-	where := "the record"
-	if path != "" {
-		where = "field " + strings.TrimPrefix(path, ".")
-	}
-	w.errs = append(w.errs, fmt.Errorf("%s: a %v cannot be written as JSON; %s", where, t,
-		remedyJSON))
+	w.errs = append(w.errs, fmt.Errorf("%s: a %v cannot be written as JSON; use strings, numbers, bools, times, "+
+		`structs, slices or maps of them, or tag it json:"-"`, placeOf(path), t))
 }
 
 func (w *jsonWalk) walk(t reflect.Type, path string) {
