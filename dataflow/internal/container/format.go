@@ -95,6 +95,14 @@ func (b BadRecord) Error() string { return b.Err.Error() }
 // Unwrap returns the cause.
 func (b BadRecord) Unwrap() error { return b.Err }
 
+// Blame returns the error of a format as that of one record, unless a service has failed.
+func Blame(err error) error {
+	if operator.IsPermanent(err) || operator.IsUnavailable(err) {
+		return err
+	}
+	return BadRecord{err}
+}
+
 // IsBadRecord reports whether an error concerns only one record.
 func IsBadRecord(err error) bool {
 	_, ok := errors.AsType[BadRecord](err)

@@ -9,8 +9,6 @@ import (
 	"os"
 	"slices"
 	"unsafe"
-
-	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // The limits of a spool's buffers, in bytes. A buffer becomes a row group of Parquet, which should be large.
@@ -77,10 +75,7 @@ func (s *Spool) Add(p *Part, record unsafe.Pointer) error {
 		p.buffer = s.format.NewBuffer()
 	}
 	if err := p.buffer.Add(record); err != nil {
-		if operator.IsPermanent(err) || operator.IsUnavailable(err) {
-			return err // the format's service has failed
-		}
-		return BadRecord{err}
+		return Blame(err)
 	}
 	return s.count(p, 1)
 }

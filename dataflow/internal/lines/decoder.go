@@ -79,7 +79,7 @@ func (d *fileDecoder) Next(record unsafe.Pointer) error {
 	}
 	var err error
 	if d.refused != nil {
-		if err = blame(d.refused); !container.IsBadRecord(err) {
+		if err = container.Blame(d.refused); !container.IsBadRecord(err) {
 			return err
 		}
 	}
@@ -107,6 +107,13 @@ func (d *fileDecoder) measureRow(_ context.Context, isOpen bool) (int, error) {
 	return d.Scanner.MeasureRow(isOpen, d.CSV.ScanQuotes, d.fill)
 }
 
+// Reopening returns the bytes that must be decompressed again.
+func (d *fileDecoder) Reopening() int64 {
+	if d.format == text.PlainFormat {
+		return 0
+	}
+	return d.at.Byte
+}
+
 func (d *fileDecoder) Position() container.Position { return d.at }
-func (d *fileDecoder) Reopening() int64             { return reopening(d.format, d.at.Byte) }
 func (d *fileDecoder) Close() error                 { return d.Scanner.Input.Close() }

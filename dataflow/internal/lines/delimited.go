@@ -64,7 +64,7 @@ func (d *frameDecoder) Next(record unsafe.Pointer) error {
 		return fmt.Errorf("%s: the file ends within the record: %v", d.where(), err)
 	}
 	if _, err = d.codec.Decode(d.data, record); err != nil {
-		err = blame(operator.Errorf("%s: %.120q: %w", d.where(), operator.Private(d.data), err))
+		err = container.Blame(operator.Errorf("%s: %.120q: %w", d.where(), operator.Private(d.data), err))
 		if !container.IsBadRecord(err) {
 			return err
 		}

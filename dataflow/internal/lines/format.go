@@ -125,19 +125,3 @@ func openText(f *io.SectionReader, format text.Format, at int64) (text.Input, er
 	}
 	return in, nil
 }
-
-// reopening returns the cost of opening a file at an offset.
-func reopening(format text.Format, at int64) int64 {
-	if format == text.PlainFormat {
-		return 0
-	}
-	return at
-}
-
-// blame returns the error of a codec as that of one record, unless a service has failed.
-func blame(err error) error {
-	if operator.IsPermanent(err) || operator.IsUnavailable(err) {
-		return err
-	}
-	return container.BadRecord{Err: err}
-}

@@ -7,6 +7,7 @@ package lines
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -346,9 +347,7 @@ const maxPreamble = 10
 // add adds a line that is not a header, or the end of the file. It returns the error of the first
 // line if there are too many lines or the file has no header.
 func (p *preamble) add(err error) error {
-	if p.err == nil {
-		p.err = err
-	}
+	p.err = cmp.Or(p.err, err)
 	p.lines++
 	if p.lines > maxPreamble || errors.Is(err, io.EOF) {
 		return p.err
