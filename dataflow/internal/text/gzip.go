@@ -67,15 +67,12 @@ func (m *gzipMembers) next() (err error) {
 // skipPadding skips zero bytes. It returns io.EOF if nothing follows them.
 func (m *gzipMembers) skipPadding() error {
 	for {
-		head, err := m.r.Peek(1)
+		c, err := m.r.ReadByte()
 		if err != nil {
 			return err
 		}
-		if head[0] != 0 {
-			return nil
-		}
-		if _, err := m.r.Discard(1); err != nil {
-			return err
+		if c != 0 {
+			return m.r.UnreadByte()
 		}
 	}
 }
