@@ -3,7 +3,6 @@ package parquet
 import (
 	"cmp"
 	"encoding"
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -20,23 +19,19 @@ import (
 // A putter appends the scalar at an address to a vector. After an error it has appended nothing.
 type putter func(v *vector, p unsafe.Pointer) error
 
-// putterOf returns the column of a scalar, and its putter.
-func putterOf(s *shape) (pq.Node, putter, error) {
+// putterOf returns the column of a scalar, and its putter. A duration must have a unit.
+func putterOf(s *shape) (pq.Node, putter) {
 	switch t := s.typ; {
 	case t == timeType:
-		node, put := timePutter(cmp.Or(s.flags.unit, time.Microsecond), s.flags.local)
-		return node, put, nil
-	case t == durationType && s.flags.unit == 0:
-		return nil, nil, errors.New("a duration is stored as an integer; tag it millis, micros or nanos")
+		return timePutter(cmp.Or(s.flags.unit, time.Microsecond), s.flags.local)
 	case t == durationType:
 		return pq.Int(64), func(v *vector, p unsafe.Pointer) error {
 			return v.addNumber(uint64(*(*time.Duration)(p) / s.flags.unit))
-		}, nil
+		}
 	case s.flags.precision > 0:
-		node, put := decimalPutter(s)
-		return node, put, nil
+		return decimalPutter(s)
 	case isUUID(t):
-		return pq.UUID(), arrayPutter(t.Len()), nil
+		return pq.UUID(), arrayPutter(t.Len())
 	case s.hasText:
 		return pq.String(), func(v *vector, p unsafe.Pointer) error {
 			text, err := marshal(t, p)
@@ -44,20 +39,19 @@ func putterOf(s *shape) (pq.Node, putter, error) {
 				return err
 			}
 			return v.addText(string(text))
-		}, nil
+		}
 	case t.Kind() == reflect.String:
 		return pq.String(), func(v *vector, p unsafe.Pointer) error {
 			return v.addText(*(*string)(p))
-		}, nil
+		}
 	case t.Kind() == reflect.Slice:
 		return pq.Leaf(pq.ByteArrayType), func(v *vector, p unsafe.Pointer) error {
 			return v.addBytes(*(*[]byte)(p))
-		}, nil
+		}
 	case t.Kind() == reflect.Array:
-		return pq.Leaf(pq.FixedLenByteArrayType(t.Len())), arrayPutter(t.Len()), nil
+		return pq.Leaf(pq.FixedLenByteArrayType(t.Len())), arrayPutter(t.Len())
 	}
-	node, put := numberPutter(s.typ)
-	return node, put, nil
+	return numberPutter(s.typ)
 }
 
 const uuidBytes = 16

@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -179,30 +180,25 @@ func (n *node) names() string {
 	return strings.Join(names, ", ")
 }
 
+// suitableTypes says for an error which types can have the values of a meaning, other than text and bytes.
+var suitableTypes = map[meaning]string{
+	isGroup:     "a struct",
+	isList:      "a slice",
+	isMap:       "a map, or a slice of structs with the fields Key and Value",
+	isBool:      "a bool",
+	isSigned:    "a number, or a time.Duration whose tag has the unit",
+	isUnsigned:  "a number, or a time.Duration whose tag has the unit",
+	isFloat:     "a number",
+	isDecimal:   "a string, a number or a type with UnmarshalText",
+	isTime:      "a time.Time",
+	isTimeOfDay: "a time.Duration",
+}
+
 // suitable says for an error what the values of a node are, and which types can have them.
 func (n *node) suitable() (values, types string) {
-	if n.Leaf() {
+	values = map[meaning]string{isGroup: "groups", isList: "lists", isMap: "maps"}[n.meaning]
+	if values == "" {
 		values = "values of the type " + n.Type().String()
 	}
-	switch n.meaning {
-	case isGroup:
-		return "groups", "a struct"
-	case isList:
-		return "lists", "a slice"
-	case isMap:
-		return "maps", "a map, or a slice of structs with the fields Key and Value"
-	case isBool:
-		return values, "a bool"
-	case isSigned, isUnsigned:
-		return values, "a number, or a time.Duration whose tag has the unit"
-	case isFloat:
-		return values, "a number"
-	case isDecimal:
-		return values, "a string, a number or a type with UnmarshalText"
-	case isTime:
-		return values, "a time.Time"
-	case isTimeOfDay:
-		return values, "a time.Duration"
-	}
-	return values, "a string, []byte or a type with UnmarshalText"
+	return values, cmp.Or(suitableTypes[n.meaning], "a string, []byte or a type with UnmarshalText")
 }

@@ -58,36 +58,14 @@ func integerOf(v *pq.Value, isUnsigned bool) int64 {
 	return int64(v.Int32())
 }
 
-// integerStore returns the function that stores an integer in a type, and reports whether it fits. The integer is
-// unsigned if isLarge is set, because it is above the largest int64. The result is nil for types that are not numbers.
-func integerStore(t reflect.Type) func(p unsafe.Pointer, n int64, isLarge bool) bool {
-	switch t.Kind() {
-	case reflect.Int8:
-		return storeAs[int8]
-	case reflect.Int16:
-		return storeAs[int16]
-	case reflect.Int32:
-		return storeAs[int32]
-	case reflect.Int64:
-		return storeAs[int64]
-	case reflect.Int:
-		return storeAs[int]
-	case reflect.Uint8:
-		return storeAs[uint8]
-	case reflect.Uint16:
-		return storeAs[uint16]
-	case reflect.Uint32:
-		return storeAs[uint32]
-	case reflect.Uint64:
-		return storeAs[uint64]
-	case reflect.Uint:
-		return storeAs[uint]
-	case reflect.Float32:
-		return storeAsFloat[float32]
-	case reflect.Float64:
-		return storeAsFloat[float64]
-	}
-	return nil
+// integerStores has, for each kind of number, the function that stores an integer in it and reports whether it fits.
+// The integer is unsigned if isLarge is set, because it is above the largest int64.
+var integerStores = map[reflect.Kind]func(p unsafe.Pointer, n int64, isLarge bool) bool{
+	reflect.Int: storeAs[int], reflect.Int8: storeAs[int8], reflect.Int16: storeAs[int16],
+	reflect.Int32: storeAs[int32], reflect.Int64: storeAs[int64],
+	reflect.Uint: storeAs[uint], reflect.Uint8: storeAs[uint8], reflect.Uint16: storeAs[uint16],
+	reflect.Uint32: storeAs[uint32], reflect.Uint64: storeAs[uint64],
+	reflect.Float32: storeAsFloat[float32], reflect.Float64: storeAsFloat[float64],
 }
 
 func storeAs[N integer | int | uint](p unsafe.Pointer, n int64, isLarge bool) bool {
@@ -105,7 +83,7 @@ func storeAsFloat[F float32 | float64](p unsafe.Pointer, n int64, isLarge bool) 
 	return ok && back == n && backIsLarge == isLarge
 }
 
-// wholeNumber returns a float as an integer for [integerStore], or false if it is none.
+// wholeNumber returns a float as an integer for [integerStores], or false if it is none.
 func wholeNumber(f float64) (n int64, isLarge, ok bool) {
 	switch {
 	case f != math.Trunc(f) || f < math.MinInt64 || f >= 1<<64:
@@ -122,7 +100,7 @@ func inexact(value any, t reflect.Type) error {
 }
 
 func integerSetter(t reflect.Type, n *node) setter {
-	store, unsigned := integerStore(t), n.meaning == isUnsigned
+	store, unsigned := integerStores[t.Kind()], n.meaning == isUnsigned
 	if store == nil {
 		return nil
 	}
@@ -159,7 +137,7 @@ func floatOf(v *pq.Value) float64 {
 }
 
 func floatSetter(t reflect.Type) setter {
-	switch store := integerStore(t); {
+	switch store := integerStores[t.Kind()]; {
 	case t.Kind() == reflect.Float64:
 		return func(p unsafe.Pointer, v *pq.Value) error { *(*float64)(p) = floatOf(v); return nil }
 	case t.Kind() == reflect.Float32:
@@ -186,7 +164,7 @@ func floatSetter(t reflect.Type) setter {
 func decimalSetter(s *shape, n *node) setter {
 	const maxScale = 1000
 	set := textSetter(s)
-	if set == nil && integerStore(s.typ) != nil {
+	if set == nil && integerStores[s.typ.Kind()] != nil {
 		set = numberSetter(s.typ)
 	}
 	if set == nil || n.scale < 0 || n.scale > maxScale {

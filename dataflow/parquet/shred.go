@@ -145,7 +145,7 @@ func (m *member) shredAll(b *buffer, first unsafe.Pointer, size uintptr, n int) 
 
 // isWord reports whether a shape is a plain number of 64 bits.
 func (s *shape) isWord() bool {
-	return s.kind == scalarKind && s.typ.Size() == 8 && integerStore(s.typ) != nil && !s.hasText &&
+	return s.kind == scalarKind && s.typ.Size() == 8 && integerStores[s.typ.Kind()] != nil && !s.hasText &&
 		s.flags.unit == 0 && s.flags.precision == 0
 }
 
@@ -195,11 +195,13 @@ func (w *schemaWalk) entries(s *shape, at levels) (pq.Node, shredder) {
 }
 
 func (w *schemaWalk) leaf(s *shape, at levels) (pq.Node, shredder) {
-	node, put, err := putterOf(s)
-	if err != nil {
-		w.errs = append(w.errs, fmt.Errorf("field %s: %w", s.path, err))
+	if s.typ == durationType && s.flags.unit == 0 {
+		w.errs = append(w.errs, fmt.Errorf("field %s: a duration is stored as an integer; tag it millis, micros or "+
+			"nanos", s.path))
 		return pq.String(), nil
 	}
+
+	node, put := putterOf(s)
 	i := w.columns
 	w.columns++
 	w.durations = append(w.durations, 0)

@@ -94,11 +94,7 @@ func (w *fileWriter) writeThrift(v any) int {
 	return len(b)
 }
 
-func (w *fileWriter) fail(err error) {
-	if w.err == nil {
-		w.err = err
-	}
-}
+func (w *fileWriter) fail(err error) { w.err = cmp.Or(w.err, err) }
 
 // addGroup writes the rows of a buffer, and empties it.
 func (w *fileWriter) addGroup(b *buffer) {
