@@ -41,7 +41,9 @@ type Client struct {
 	outage  *remote.Outage
 	nodes   []*sr.Client // one for each address; nil before the first request or attempt
 	first   int          // index of the node that has answered last
-	missing missingIDs
+	// missing has the times at which the registry has last denied IDs. Without it, each record with such an ID would
+	// cost several requests.
+	missing map[int]time.Time
 }
 
 // A call sends requests to one node of the registry.
@@ -129,11 +131,8 @@ func (c *Client) askNodes(action string, do call) error {
 // connect creates the clients of an attempt. They connect with their first request.
 func (c *Client) connect(attempt context.Context, at operator.Site) error {
 	s := c.Subject.Server
-	if err := checkServer(s); err != nil {
-		return operator.Permanent(fmt.Errorf("schema registry: %w", err))
-	}
 	config, err := remote.TLS{CA: s.CA}.Config()
-	if err != nil {
+	if err = cmp.Or(checkServer(s), err); err != nil {
 		return operator.Permanent(fmt.Errorf("schema registry: %w", err))
 	}
 	web := &http.Client{Transport: remote.Transport(config, stallTime), Timeout: requestTime}

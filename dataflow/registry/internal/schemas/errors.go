@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -31,14 +32,10 @@ func isNotFound(err error) bool {
 // isRefusal reports whether a node has refused the user or the schema, as all other nodes would.
 func isRefusal(err error) bool {
 	answer, ok := errors.AsType[*sr.ResponseError](err)
-	if !ok {
-		return false
+	refusals := []int{
+		http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusUnprocessableEntity,
 	}
-	switch answer.StatusCode {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusUnprocessableEntity:
-		return true
-	}
-	return false
+	return ok && slices.Contains(refusals, answer.StatusCode)
 }
 
 const noRegistry = "there is no schema registry at this address; correct it"

@@ -3,6 +3,7 @@ package schemas
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -117,9 +118,7 @@ func (k *Cache[V]) Get(id int, make func(id int) (V, error)) (V, error) {
 
 	next := map[int]V{id: v}
 	if have := k.values.Load(); have != nil {
-		for id, v := range *have {
-			next[id] = v
-		}
+		maps.Copy(next, *have)
 	}
 
 	k.values.Store(&next)

@@ -35,7 +35,10 @@ func (c *Client) Get(id int) (all []sr.Schema, err error) {
 		})
 		if err == errNotFound {
 			c.mu.Lock()
-			c.missing.add(id, time.Now())
+			if c.missing == nil || len(c.missing) >= maxMissing {
+				c.missing = map[int]time.Time{}
+			}
+			c.missing[id] = time.Now()
 			c.mu.Unlock()
 		}
 	}
@@ -47,21 +50,10 @@ func (c *Client) Get(id int) (all []sr.Schema, err error) {
 	return all, err
 }
 
-// missingIDs has the times at which the registry has last denied IDs. Without it, each record with such an ID would
-// cost several requests.
-type missingIDs map[int]time.Time
-
 const (
 	missingTime = time.Second // after which an ID is asked for again
 	maxMissing  = 1024
 )
-
-func (m *missingIDs) add(id int, now time.Time) {
-	if *m == nil || len(*m) >= maxMissing {
-		*m = missingIDs{}
-	}
-	(*m)[id] = now
-}
 
 // schemaByID asks a node for a schema. IDs are unique only within a context, which the registry finds by the subject.
 // A value may have been written under another subject, so the second request names only the context.
