@@ -61,13 +61,7 @@ func (a *assigner) add(splits ...message.Split) {
 		if c := cmp.Compare(x.Watermark, y.Watermark); a.timed && c != 0 {
 			return c
 		}
-		switch {
-		case x.Offset != nil && y.Offset == nil:
-			return -1
-		case x.Offset == nil && y.Offset != nil:
-			return 1
-		}
-		return 0
+		return compareBool(x.Offset == nil, y.Offset == nil)
 	})
 }
 

@@ -66,20 +66,6 @@ func (l *Leader) countBackground() {
 	}
 }
 
-// receiveHold handles the messages of a hold.
-func (l *Leader) receiveHold(msg any) {
-	switch m := msg.(type) {
-	case backgroundEnded:
-		l.background--
-	case Hold:
-		l.hold = &hold{Hold: m}
-	case Release:
-		l.endHold(m)
-	case Resign:
-		l.resign(m)
-	}
-}
-
 // continueHold takes the next step towards the hold that has been requested, if there is one.
 func (l *Leader) continueHold() {
 	h, c := l.hold, l.coordinator

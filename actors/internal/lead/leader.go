@@ -109,10 +109,8 @@ func New(cfg Config) *Leader {
 	l.splits = NewSplits(l.sendTask)
 	for _, t := range l.tasks {
 		l.active[t] = true
-		if l.step(t).Source != nil {
-			l.readers = append(l.readers, t)
-		}
 	}
+	l.readers = l.readersOf(cfg.Deploy.Assignment)
 	for _, v := range cfg.Plan.Vertices {
 		if step := cfg.Plan.Graph.Steps[v.Steps[0]]; step.Source != nil {
 			l.addSource(v, step)
@@ -138,12 +136,7 @@ func (l *Leader) step(t message.TaskID) *plan.Step {
 // addSource makes the tasks of a vertex the readers of its source. If each host has its own input, each host's tasks
 // read only that.
 func (l *Leader) addSource(v *plan.Vertex, step *plan.Step) {
-	var tasks []message.TaskID
-	for _, t := range l.tasks {
-		if t.Vertex == v.ID {
-			tasks = append(tasks, t)
-		}
-	}
+	tasks := slices.DeleteFunc(slices.Clone(l.tasks), func(t message.TaskID) bool { return t.Vertex != v.ID })
 	l.splits.routes[step.Name] = l.cfg.Plan.Routes(v)
 	restored := l.cfg.Deploy.Restored.SplitsOf(step.Name)
 	if !l.cfg.Deploy.IsPerHost(step.Source.Source) {
@@ -176,10 +169,6 @@ func (l *Leader) Receive(msg any) {
 		l.notifying--
 	case message.Ended, message.StateOverLimit, Stop, Drain:
 		l.handleEnding(msg)
-	case Move, loaded, prepareFailed, message.AssignmentPrepared, message.SplitsReturned, message.AssignmentAdopted:
-		l.receiveMove(msg)
-	case Hold, Release, Resign, backgroundEnded:
-		l.receiveHold(msg)
 	case message.SplitsFound, message.SplitsGone, message.SplitsRequested, message.EventTimeReached, message.CaughtUp,
 		message.WatermarkReached:
 		l.splits.Receive(msg)
@@ -187,8 +176,52 @@ func (l *Leader) Receive(msg any) {
 		l.release(l.batcher.handleRead(l.mono(), m.Batch, m.Records))
 	case message.BatchPassed:
 		l.release(l.batcher.handlePassed(l.mono(), m.Batch))
-	default:
-		l.handleCheckpoint(msg)
+
+	// of a checkpoint
+	case Savepoint:
+		l.carryOut(l.coordinator.requestSavepoint(m))
+	case message.Acked:
+		l.handleAcked(m)
+	case message.Declined:
+		l.noteDeclined(m)
+		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, m.Err))
+	case saved:
+		l.handleSaved(m)
+	case message.Committed:
+		l.handleCommitted(m)
+	case groupCommitted:
+		l.handleGroupCommitted(m)
+	case message.Filled:
+		l.handleFilled(m)
+	case message.Urged:
+		l.handleUrged(m)
+
+	// of a move
+	case Move:
+		l.handleMove(m)
+	case loaded:
+		l.handleLoaded(m)
+	case prepareFailed:
+		l.end(Outcome{Err: m.err, Kind: message.KindOf(m.err, message.Network), Retriable: true})
+	case message.AssignmentPrepared:
+		if l.mover.handlePrepared(m.Task, m.Version) {
+			l.switchAssignment()
+		}
+	case message.SplitsReturned:
+		l.splits.returned = append(l.splits.returned, m)
+	case message.AssignmentAdopted:
+		l.mover.handleAdopted(m)
+		l.finishMove()
+
+	// of a hold
+	case backgroundEnded:
+		l.background--
+	case Hold:
+		l.hold = &hold{Hold: m}
+	case Release:
+		l.endHold(m)
+	case Resign:
+		l.resign(m)
 	}
 
 	l.continuePreload()
@@ -252,30 +285,6 @@ func (l *Leader) release(r *release) {
 	}
 	if r.Checkpoint {
 		l.carryOut(l.coordinator.requestCheckpoint())
-	}
-}
-
-// handleCheckpoint handles the messages that advance a checkpoint.
-func (l *Leader) handleCheckpoint(msg any) {
-	switch m := msg.(type) {
-	case Savepoint:
-		l.carryOut(l.coordinator.requestSavepoint(m))
-	case message.Acked:
-		l.noteAcked(m)
-		l.handleAcked(m)
-	case message.Declined:
-		l.noteDeclined(m)
-		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, m.Err))
-	case saved:
-		l.handleSaved(m)
-	case message.Committed:
-		l.handleCommitted(m)
-	case groupCommitted:
-		l.handleGroupCommitted(m)
-	case message.Filled:
-		l.handleFilled(m)
-	case message.Urged:
-		l.handleUrged(m)
 	}
 }
 
@@ -390,6 +399,8 @@ func (l *Leader) injectBarriers(c inject) {
 // handleAcked records a task's part of a checkpoint.
 func (l *Leader) handleAcked(m message.Acked) {
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
+		// This needs no common clock: the task tells how long ago the barriers had reached it.
+		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
 		p.disk = stats.Slower(p.disk, m.Disk)
 		p.alignment = max(p.alignment, m.Alignment)

@@ -208,27 +208,6 @@ func (l *Leader) readersOf(a *plan.Assignment) []message.TaskID {
 	return slices.DeleteFunc(message.Tasks(a), func(t message.TaskID) bool { return l.step(t).Source == nil })
 }
 
-// receiveMove handles the messages of a move.
-func (l *Leader) receiveMove(msg any) {
-	switch m := msg.(type) {
-	case Move:
-		l.handleMove(m)
-	case loaded:
-		l.handleLoaded(m)
-	case prepareFailed:
-		l.end(Outcome{Err: m.err, Kind: message.KindOf(m.err, message.Network), Retriable: true})
-	case message.AssignmentPrepared:
-		if l.mover.handlePrepared(m.Task, m.Version) {
-			l.switchAssignment()
-		}
-	case message.SplitsReturned:
-		l.splits.returned = append(l.splits.returned, m)
-	case message.AssignmentAdopted:
-		l.mover.handleAdopted(m)
-		l.finishMove()
-	}
-}
-
 // switchAssignment sends the barriers that put the next assignment in force.
 func (l *Leader) switchAssignment() {
 	// A reader may have ended since the step began. No further one does, because all are prepared.

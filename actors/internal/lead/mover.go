@@ -194,11 +194,8 @@ func (m *mover) needsCheckpoint() bool {
 	return m.loader.target != m.target || m.isUnsaved && m.target != nil && !m.isDone()
 }
 
-// groupsLeft returns how many key groups have not reached their owners in the target.
+// groupsLeft returns how many key groups have not reached their owners in the target, which must be set.
 func (m *mover) groupsLeft() (n int) {
-	if m.target == nil {
-		return 0
-	}
 	for _, move := range m.current.Moves(m.target) {
 		n += len(move.Groups)
 	}

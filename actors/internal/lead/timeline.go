@@ -19,13 +19,6 @@ type timeline struct {
 	isReported bool
 }
 
-// noteAcked notes when the barriers had reached a task. It needs no common clock: the task tells how long ago that was.
-func (l *Leader) noteAcked(m message.Acked) {
-	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
-		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
-	}
-}
-
 func (l *Leader) noteDeclined(m message.Declined) {
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
 		p.timeline.decliner = &m.Task
