@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -102,11 +103,7 @@ func (h *Host) endTasks(m message.EndTasks) error {
 	t := *d.topology.Load()
 	t.links, t.senders, t.inputs = maps.Clone(t.links), maps.Clone(t.senders), maps.Clone(t.inputs)
 	maps.DeleteFunc(t.links, func(l link, _ bool) bool { return hasLeft(l.from) || hasLeft(l.to) })
-	for l := range t.senders {
-		if !t.links[l] {
-			delete(t.senders, l)
-		}
-	}
+	maps.DeleteFunc(t.senders, func(l link, _ *channel.Out) bool { return !t.links[l] })
 	maps.DeleteFunc(t.inputs, func(_ uint32, in *input) bool { return hasLeft(in.Task) || hasLeft(in.task.ID.Number) })
 
 	var left []*task.Task

@@ -90,9 +90,9 @@ func (h *Host) reachHosts(ctx context.Context, order *message.Deploy) error {
 func (h *Host) start(m message.Start) error {
 	h.deploying <- struct{}{}
 	defer func() { <-h.deploying }()
-	d := h.deployment()
-	if d == nil || d.hasEnded || d.order().Generation != m.Generation {
-		return fmt.Errorf("%w any more", message.ErrAbsent)
+	d, err := h.running(m.Generation)
+	if err != nil {
+		return err
 	}
 	if failure := d.failure.Load(); failure != nil {
 		return failure

@@ -228,13 +228,8 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 			return message.Done{}, d.notifySources(ctx, m.Checkpoint)
 		}
 		return message.Done{}, nil
-	}
-	return h.handleRead(ctx, request)
-}
 
-// handleRead carries out a request that comes from outside the job, and changes nothing of it.
-func (h *Host) handleRead(ctx context.Context, request any) (answer any, err error) {
-	switch m := request.(type) {
+	// These come from outside the job, and change nothing of it.
 	case message.ReadRow:
 		return h.readRow(ctx, m)
 	case message.ReadTap:

@@ -16,11 +16,7 @@ import (
 func (d *deployment) report() message.Report {
 	r := message.Report{
 		Attempt: d.order().Attempt, Interval: time.Duration(d.env.Conditions.Interval.Load()),
-	}
-	for i, name := range d.order().Hosts {
-		if name == d.host.Name {
-			r.Host = i
-		}
+		Host: max(0, slices.Index(d.order().Hosts, d.host.Name)),
 	}
 	d.connectors.Report(&r)
 	if s := d.env.Spill; s != nil {
