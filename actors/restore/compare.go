@@ -173,15 +173,10 @@ func (c *comparison) checkTokens(s *plan.Step) {
 	if !ok {
 		return
 	}
-	for _, t := range c.manifest.Tasks {
-		for _, p := range t.Commits {
-			if p.Step != s.Name {
-				continue
-			}
-			if err := operator.Call(func() error { return sink.CheckToken(p.Token) }); err != nil {
-				c.refuse(Refusal{Step: s.Name, Err: err}, content{step: s.Name, kind: output})
-				return
-			}
+	for _, token := range c.manifest.TokensOf(s.Name) {
+		if err := operator.Call(func() error { return sink.CheckToken(token) }); err != nil {
+			c.refuse(Refusal{Step: s.Name, Err: err}, content{step: s.Name, kind: output})
+			return
 		}
 	}
 }

@@ -29,7 +29,7 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
 			continue
 		}
 		previous, _ := previousOutput(m, s.Name)
-		o := operator.Output{Step: s.Name, Sink: sink, Tokens: tokensOf(m, s.Name), Previous: previous}
+		o := operator.Output{Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous}
 		if i := slices.IndexFunc(m.Progress, func(p snapshot.Progress) bool { return p.Step == s.Name }); i >= 0 {
 			o.Progress = m.Progress[i].Data
 		}
@@ -87,7 +87,7 @@ func OutputsUpTo(g *plan.Graph, m *snapshot.Manifest) (outputs []snapshot.Previo
 			continue
 		}
 		latest, isKnown := previousOutput(m, s.Name)
-		if isKnown && len(tokensOf(m, s.Name)) > 0 {
+		if isKnown && m.HasTokens(s.Name) {
 			latest = m.ID
 		}
 		outputs = append(outputs, snapshot.PreviousOutput{Step: s.Name, Checkpoint: latest})
@@ -104,15 +104,4 @@ func previousOutput(m *snapshot.Manifest, step string) (checkpoint uint64, ok bo
 		}
 	}
 	return 0, false
-}
-
-func tokensOf(m *snapshot.Manifest, step string) (tokens [][]byte) {
-	for i := range m.Tasks {
-		for _, c := range m.Tasks[i].Commits {
-			if c.Step == step {
-				tokens = append(tokens, c.Token)
-			}
-		}
-	}
-	return tokens
 }

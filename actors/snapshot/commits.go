@@ -56,8 +56,16 @@ func (m *Manifest) withCommits(keep func([]PendingCommit) []PendingCommit) *Mani
 }
 
 // HasTokens reports whether the checkpoint has tokens of a step.
-func (m *Manifest) HasTokens(step string) bool {
-	return slices.ContainsFunc(m.commits(), func(c PendingCommit) bool { return c.Step == step })
+func (m *Manifest) HasTokens(step string) bool { return m.TokensOf(step) != nil }
+
+// TokensOf returns the tokens of a step, in the order of the tasks.
+func (m *Manifest) TokensOf(step string) (tokens [][]byte) {
+	for _, c := range m.commits() {
+		if c.Step == step {
+			tokens = append(tokens, c.Token)
+		}
+	}
+	return tokens
 }
 
 func (m *Manifest) commits() (all []PendingCommit) {

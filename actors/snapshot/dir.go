@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"errors"
 	"io/fs"
 	"path/filepath"
 	"strings"
@@ -22,11 +21,7 @@ func ReadManifests(dir string) (owner Identity, all []*Manifest, err error) {
 	// If a manifest is missing, the flow has probably retired its checkpoint since the catalogue was read, so another
 	// attempt reads the new catalogue. After three attempts the checkpoint counts as damaged.
 	for range 3 {
-		var c catalogue
-		err := readRecord(d, filepath.Join(dir, catalogueName), &c)
-		if errors.Is(err, fs.ErrNotExist) {
-			return owner, nil, nil
-		}
+		c, err := readCatalogueIn(d, dir)
 		if err != nil {
 			return owner, nil, err
 		}

@@ -30,7 +30,7 @@ func (s *Store) Fetch(
 		}
 	}
 	// A checkpoint that is taken meanwhile waits for at most one batch to be synced.
-	return s.fetch(ctx, g, m, transfer{refs, read, batchBytes})
+	return s.fetch(ctx, g, m, refs, read, batchBytes)
 }
 
 // FetchRefs is Fetch for a store that takes no checkpoint meanwhile. It reads the given refs of m, in their order. The
@@ -38,17 +38,13 @@ func (s *Store) Fetch(
 func (s *Store) FetchRefs(
 	ctx context.Context, g Generation, m *Manifest, refs []*Ref, read func(Ref) ([]byte, error),
 ) error {
-	return s.fetch(ctx, g, m, transfer{refs, read, 16 * batchBytes})
+	return s.fetch(ctx, g, m, refs, read, 16*batchBytes)
 }
 
-// A transfer says which segments to fetch, and how.
-type transfer struct {
-	refs       []*Ref
-	read       func(Ref) ([]byte, error)
-	flushBytes int // bytes between two flushes
-}
-
-func (s *Store) fetch(ctx context.Context, g Generation, m *Manifest, t transfer) (err error) {
+// fetch is FetchRefs with the given number of bytes between two flushes.
+func (s *Store) fetch(
+	ctx context.Context, g Generation, m *Manifest, refs []*Ref, read func(Ref) ([]byte, error), flushBytes int,
+) (err error) {
 	defer wrap(&err, "fetch segments of checkpoint %d", m.ID)
 	defer func() {
 		s.index.Lock()
@@ -59,8 +55,8 @@ func (s *Store) fetch(ctx context.Context, g Generation, m *Manifest, t transfer
 
 	w := Writer{store: s, generation: g, checkpoint: fetching, positions: map[*trackedVolume]int64{}}
 	unflushed := 0
-	for _, r := range t.refs {
-		data, err := t.read(*r)
+	for _, r := range refs {
+		data, err := read(*r)
 		if err == nil && !r.Matches(data) {
 			err = s.segmentDamage(m.ID, *r, "store "+r.Store, volume.ErrChecksum)
 		}
@@ -73,7 +69,7 @@ func (s *Store) fetch(ctx context.Context, g Generation, m *Manifest, t transfer
 			return err
 		}
 		unflushed += len(data)
-		if unflushed >= t.flushBytes {
+		if unflushed >= flushBytes {
 			if err := w.Flush(); err != nil {
 				return err
 			}

@@ -80,12 +80,7 @@ func (s *Store) Manifests() (all []*Manifest, err error) {
 // the damage if the part is missing or incomplete, and err if the system failed to read it. The store's own manifest
 // may be older than m: another store may have fetched segments of a savepoint since.
 func (s *Store) Check(m *Manifest) (damage, err error) {
-	hasPart := false
-	for range m.Refs(s.ID()) {
-		hasPart = true
-		break
-	}
-	if !hasPart {
+	if !slices.Contains(m.Stores(), s.ID()) {
 		return nil, nil
 	}
 

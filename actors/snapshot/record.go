@@ -35,7 +35,7 @@ func appendValue[T any](b []byte, v *T) ([]byte, error) {
 		return b, err
 	}
 	b, err = c.Append(append(b, c.Schema().String()+"\n"...), v)
-	return appendRelease(b), err
+	return append(b, releasePrefix+thisRelease...), err
 }
 
 // bulkyTokens is the size of tokens from which the file of a manifest is not compressed. They are then the records of
@@ -45,10 +45,8 @@ const bulkyTokens = 1 << 20
 // encodeFile returns the record of a manifest for a disk.
 func (m *Manifest) encodeFile() ([]byte, error) {
 	tokens := 0
-	for i := range m.Tasks {
-		for _, c := range m.Tasks[i].Commits {
-			tokens += len(c.Token)
-		}
+	for _, c := range m.commits() {
+		tokens += len(c.Token)
 	}
 	if tokens < bulkyTokens {
 		return m.MarshalBinary()

@@ -51,10 +51,6 @@ func releaseOf(info *debug.BuildInfo, ok bool) string {
 // where no release reads on, so it can be found whatever the format of the value is.
 const releasePrefix = "\nwritten by "
 
-func appendRelease(record []byte) []byte {
-	return append(append(record, releasePrefix...), thisRelease...)
-}
-
 // releaseIn returns the name of the release that wrote a record, or "" if the record does not contain one.
 func releaseIn(record []byte) string {
 	i := bytes.LastIndex(record, []byte(releasePrefix))

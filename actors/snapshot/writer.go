@@ -76,9 +76,9 @@ func (s *Store) takeNumber(g Generation, id uint64) error {
 	return s.saveCatalogue(next, nil)
 }
 
-// wrap adds the writer's checkpoint and task to an error.
+// wrap adds the writer's checkpoint and task to an error, unless that is nil.
 func (w *Writer) wrap(err error) error {
-	if w.task == "" {
+	if err == nil || w.task == "" {
 		return err
 	}
 	return fmt.Errorf("write checkpoint %d of task %s: %w", w.checkpoint, w.task, err)
@@ -178,10 +178,7 @@ func (w *Writer) Flush() error {
 	if err == nil {
 		err = w.store.syncReplicas()
 	}
-	if err != nil {
-		return w.wrap(err)
-	}
-	return nil
+	return w.wrap(err)
 }
 
 // appendRecords writes records to the active volume, or to a new one if they do not fit. They are durable once that
