@@ -56,9 +56,6 @@ type Meter struct {
 	Trim   atomic.Bool // the limit of the state has fallen, so tables evict after the current message
 }
 
-// A Count is a number that one goroutine writes and others read.
-type Count struct{ atomic.Int64 }
-
 // States describes the keyed state of a task. It never changes.
 type States struct {
 	All     []stats.State

@@ -2,10 +2,10 @@ package task
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/message"
-	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -13,13 +13,12 @@ import (
 // An outputBuffer sends the output of a step to the tasks at the other end of an edge. It collects records into
 // batches of a full size.
 type outputBuffer struct {
-	task      *Task
-	edge      *plan.Edge
-	channels  []*channel.Out   // in the order of the receiving subtasks; only one for a forward edge
-	receivers []int            // numbers of the receiving tasks, in the same order
-	buffers   []operator.Batch // records to be sent, by channel; nil if there are none
-	pending   []channel.Mark   // watermark to be sent behind the buffer, by channel
-	earlier   []earlierMark    // by channel
+	task     *Task
+	edge     *plan.Edge
+	channels []*channel.Out   // in the order of the receiving subtasks; only one for a forward edge
+	buffers  []operator.Batch // records to be sent, by channel; nil if there are none
+	pending  []channel.Mark   // watermark to be sent behind the buffer, by channel
+	earlier  []earlierMark    // by channel
 
 	// joined are the other output buffers of the task that lead to the same join. Their channels are in the same order.
 	joined []*outputBuffer
@@ -32,7 +31,7 @@ type outputBuffer struct {
 	starved        []*channel.Out     // buffer of sendUntil
 	emitted        int64              // records in the current control period
 	received       int64              // records in all
-	sent           meter.Count        // records in all, for other goroutines
+	sent           atomic.Int64       // records in all, for other goroutines
 	held           heldRecords
 }
 
@@ -44,14 +43,13 @@ func newOutputBuffer(t *Task, e *plan.Edge, channels []*channel.Out) *outputBuff
 
 // setChannels sets the channels and, for an edge with keys, the routes of the current assignment. No records may wait.
 func (o *outputBuffer) setChannels(channels []*channel.Out) {
-	o.channels, o.receivers, o.lastChannel = channels, make([]int, len(channels)), 0
+	o.channels, o.lastChannel = channels, 0
 	if o.task.wake == nil {
 		o.task.wake = make(chan struct{}, 1)
 	}
 	o.buffers, o.pending = make([]operator.Batch, len(channels)), make([]channel.Mark, len(channels))
 	o.earlier = make([]earlierMark, len(channels))
-	for i, c := range channels {
-		o.receivers[i] = c.Task
+	for _, c := range channels {
 		if c.Wake != o.task.wake { // the receiver reads it only while the sender is parked
 			c.Wake = o.task.wake
 		}

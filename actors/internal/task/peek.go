@@ -15,7 +15,7 @@ const (
 	peekTimeout = 500 * time.Millisecond
 )
 
-// peekAll sets the watermark of each split that has not been read to the event time of its first record.
+// peekAll sets the watermark of each new split to the event time of its first record.
 // Splits that wait for a reader then count in the watermark of the source, and are read in order. A split
 // that cannot be read keeps the lowest watermark, so that it is read first and its error is reported then.
 // After a timeout peekAll skips all further splits.
@@ -24,29 +24,17 @@ func (l *lister) peekAll(splits []message.Split) {
 	if !spec.EventTime || spec.StampedBy != "" || spec.Source.Grows() || !spec.Source.Replayable() {
 		return
 	}
-	var unread []*message.Split
-	left := 0
-	for i := range splits {
-		s := &splits[i]
-		if s.Done {
-			continue
-		}
-		left++
-		if s.Watermark == operator.MinTimestamp && s.Offset == nil {
-			unread = append(unread, s)
-		}
-	}
-	if left <= l.readers { // each split gets a reader at once
+	if len(splits) <= l.readers { // each split gets a reader at once
 		return
 	}
 
 	ctx, cancel := context.WithCancel(l.env.Ctx)
 	defer cancel()
 	slots := make(chan struct{}, MaxPeeks)
-	for _, s := range unread {
+	for i := range splits {
 		slots <- struct{}{}
 		l.env.Go(func() {
-			if !l.peek(ctx, s) {
+			if !l.peek(ctx, &splits[i]) {
 				cancel()
 			}
 			<-slots

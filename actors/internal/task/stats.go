@@ -31,13 +31,11 @@ func (t *Task) Stats() stats.Task {
 		receivers := make([]int, len(channels))
 		for i, c := range channels {
 			receivers[i] = c.Task
-		}
-		s.Outputs = append(s.Outputs, receivers)
-		for _, c := range channels {
 			limit := c.Limit.Load()
 			s.CreditsHeld += int(max(0, limit.Minus(c.Sent.Load()).Batches))
 			s.Credits += int(max(0, limit.Minus(c.Processed.Load()).Batches))
 		}
+		s.Outputs = append(s.Outputs, receivers)
 	}
 	for _, in := range wiring.inputs {
 		s.Queued += int(in.InFlight().Batches)
