@@ -147,14 +147,12 @@ func boundOf(p *plan.Plan, cfg Config) Bound {
 		if slices.ContainsFunc(v.In, isKeyed) { // other tasks have no keyed state
 			b.Snapshot += n * cfg.Blocks
 		}
+		for _, i := range v.Steps {
+			b.Connectors += n * p.Graph.Steps[i].Buffers
+		}
 	}
 	for _, n := range ConnectorBuffers(p, cfg.Goals.Memory) {
 		b.Connectors += n
-	}
-	for _, v := range p.Vertices {
-		for _, i := range v.Steps {
-			b.Connectors += int64(v.Parallelism) * p.Graph.Steps[i].Buffers
-		}
 	}
 	b.Runtime = processBytes + b.liveBytes()
 	b.Total = b.liveBytes() + b.Runtime + b.Store
