@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -251,28 +252,17 @@ func (a *attempt) sendLeader(msg any) { a.job.host.SendLeader(&a.order, msg) }
 // savepoint takes a savepoint and returns its number when it is durable. Before the first
 // attempt of a job, a is nil.
 func (a *attempt) savepoint(ctx context.Context, label string) (uint64, error) {
-	if a == nil {
-		return 0, ErrNotRunning
-	}
 	if err := a.awaitLeader(ctx); err != nil {
 		return 0, err
 	}
 
 	reply := make(chan lead.Saved, 1)
 	a.sendLeader(lead.Savepoint{Label: label, Reply: reply})
-	select {
-	case r := <-reply:
-		return r.ID, r.Err
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case <-a.ctx.Done():
+	r, err := await(ctx, a, reply)
+	if errors.Is(err, ErrNotRunning) && len(reply) > 0 { // the leader has answered before it ended
+		r, err = <-reply, nil
 	}
-	select { // the leader may have answered before it ended
-	case r := <-reply:
-		return r.ID, r.Err
-	default:
-		return 0, ErrNotRunning
-	}
+	return r.ID, cmp.Or(err, r.Err)
 }
 
 // askHosts sends a request to hosts at the same time and returns their answers in order. It returns at the first

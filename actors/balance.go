@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/balancer"
@@ -73,14 +74,11 @@ func (j *Job) startBalancing(ctx context.Context) (stop func()) {
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		j.balancer().Run(ctx)
-	}()
+	var running sync.WaitGroup
+	running.Go(func() { j.balancer().Run(ctx) })
 	return func() {
 		cancel()
-		<-done
+		running.Wait()
 	}
 }
 

@@ -330,8 +330,11 @@ func (a *attempt) move(ctx context.Context) error {
 	return cmp.Or(answer, err)
 }
 
-// awaitLeader waits until the leader of the attempt receives messages.
+// awaitLeader waits until the leader of the attempt receives messages. Before the first attempt of a job, a is nil.
 func (a *attempt) awaitLeader(ctx context.Context) error {
+	if a == nil {
+		return ErrNotRunning
+	}
 	_, err := await(ctx, a, a.started)
 	if err == nil && a.ctx.Err() != nil {
 		err = ErrNotRunning

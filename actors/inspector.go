@@ -34,12 +34,10 @@ var (
 // InspectorOf returns the inspector of a job.
 func InspectorOf(j *Job) Inspector {
 	return inspect.New(inspect.Job{Graph: j.graph, Host: j.host, Ended: func() error {
-		select {
-		case <-j.ended:
+		if isClosed(j.ended) {
 			return fmt.Errorf("flow %q %w", j.graph.Flow, ErrNotRunning)
-		default:
-			return nil
 		}
+		return nil
 	}})
 }
 

@@ -76,9 +76,6 @@ type hold struct {
 // It makes the end of the attempt wait for f, which changes the hosts that the end must halt. The queue cannot do this:
 // a change may wait for the next attempt, and would then wait for itself.
 func (a *attempt) duringHold(ctx context.Context, vacated string, f func(*hold) error) error {
-	if a == nil {
-		return ErrNotRunning
-	}
 	if err := a.awaitLeader(ctx); err != nil {
 		return err
 	}

@@ -154,20 +154,14 @@ func (j *Job) awaitHosts(ctx context.Context) error {
 		}
 
 		j.stats.setWaiting(fmt.Sprintf("waiting for %s: %v", name, err))
-		awaitChange(ctx, changed)
+		select {
+		case <-changed:
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("waiting for host %q: %w", name, err)
 		}
-	}
-}
-
-// awaitChange waits until changed is closed, but at most a second.
-func awaitChange(ctx context.Context, changed <-chan struct{}) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	select {
-	case <-changed:
-	case <-ctx.Done():
 	}
 }
 

@@ -30,30 +30,16 @@ func (m *mistakes) addIf(isWrong bool, format string, args ...any) {
 // Validate returns all mistakes in the configuration.
 func (c Config) Validate() error {
 	var m mistakes
-	c.checkTasks(&m)
-	c.checkTimes(&m)
-	c.checkMemory(&m)
-	c.checkDisk(&m)
-	c.Tune.check(&m)
-	return errors.Join(m...)
-}
-
-func (c *Config) checkTasks(m *mistakes) {
 	m.addIf(c.Parallelism < 0, "parallelism %d is negative", c.Parallelism)
 	m.addIf(c.Parallelism > maxParallelism, "parallelism %d is above %d", c.Parallelism, maxParallelism)
 	m.addIf(c.Hosts > 1 && c.Fabric == nil, "%d hosts have no Fabric that connects them", c.Hosts)
 	m.addIf(c.Retain < 0, "retain %d is negative; keep at least one checkpoint", c.Retain)
-
-	b := c.MicroBatch
-	if b == nil {
-		return
+	if b := c.MicroBatch; b != nil {
+		m.addIf(b.Interval <= 0, "the interval %v of micro-batches is not above 0", b.Interval)
+		m.addIf(b.Every < 0, "the number of micro-batches between checkpoints, %d, is negative", b.Every)
+		m.addIf(b.Policy == nil, "micro-batches have no policy")
 	}
-	m.addIf(b.Interval <= 0, "the interval %v of micro-batches is not above 0", b.Interval)
-	m.addIf(b.Every < 0, "the number of micro-batches between checkpoints, %d, is negative", b.Every)
-	m.addIf(b.Policy == nil, "micro-batches have no policy")
-}
 
-func (c *Config) checkTimes(m *mistakes) {
 	m.addIf(c.CheckpointTimeout < 0, "checkpoint timeout %v is negative", c.CheckpointTimeout)
 	m.addIf(c.StopTimeout < 0, "stop timeout %v is negative", c.StopTimeout)
 	m.addIf(c.HaltTimeout < 0, "halt timeout %v is negative", c.HaltTimeout)
@@ -66,9 +52,7 @@ func (c *Config) checkTimes(m *mistakes) {
 	m.addIf(c.Linger < 0, "linger %v is negative", c.Linger)
 	m.addIf(c.Goals.Latency < 0, "latency goal %v is negative", c.Goals.Latency)
 	m.addIf(c.Goals.Recovery < 0, "recovery goal %v is negative", c.Goals.Recovery)
-}
 
-func (c *Config) checkMemory(m *mistakes) {
 	m.addIf(c.Window.Batches < 0, "a window of %d batches is negative", c.Window.Batches)
 	m.addIf(c.Window.Batches > maxWindowBatches,
 		"a window of %d batches is above %d", c.Window.Batches, maxWindowBatches)
@@ -82,13 +66,14 @@ func (c *Config) checkMemory(m *mistakes) {
 	m.addIf(c.Goals.Memory > 0 && c.Goals.Memory < memory.MinGoal,
 		"a memory goal of %d bytes is less than the %s that every process needs; set a higher goal (-memory)",
 		c.Goals.Memory, size(memory.MinGoal))
-}
 
-func (c *Config) checkDisk(m *mistakes) {
 	m.addIf(c.Goals.Disk != 0 && c.Goals.Disk < spill.MinLimit,
 		"a disk goal of %d bytes is less than %s; set a higher limit (-disk)", c.Goals.Disk, size(spill.MinLimit))
 	m.addIf(c.Goals.Disk > 0 && c.Goals.Memory == 0,
 		"a disk goal needs a memory goal, which says when state goes to the disk; set one (-memory)")
+
+	c.Tune.check(&m)
+	return errors.Join(m...)
 }
 
 func size(n int64) string { return humanize.IBytes(uint64(n)) }
