@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -78,23 +79,16 @@ func SameProgram(j *controlv1.Job, all []Node) (same []Node) {
 // get another program one after the other, the job follows when half of its nodes have it. If as many nodes of the job
 // run two programs, the one counts that more nodes of the cluster run.
 func buildOf(j *controlv1.Job, all []Node) (build string) {
+	reached := slices.DeleteFunc(slices.Clone(all), func(n Node) bool { return n.Lost != "" })
 	ofJob, ofCluster := map[string]int{}, map[string]int{} // how many nodes run each program
-	for _, n := range all {
-		if n.Lost != "" {
-			continue
-		}
+	for _, n := range reached {
 		ofCluster[n.Build]++
 		if slices.Contains(j.GetJob().GetNodes(), n.Name) {
 			ofJob[n.Build]++
 		}
 	}
-	for _, n := range all {
-		if n.Lost != "" {
-			continue
-		}
-		better := ofJob[n.Build] > ofJob[build] ||
-			ofJob[n.Build] == ofJob[build] && ofCluster[n.Build] > ofCluster[build]
-		if better {
+	for _, n := range reached {
+		if cmp.Or(ofJob[n.Build]-ofJob[build], ofCluster[n.Build]-ofCluster[build]) > 0 {
 			build = n.Build
 		}
 	}

@@ -126,14 +126,18 @@ func ChooseNodes(j *controlv1.Job, has []string, usable []Node) (nodes []string)
 // rank returns how good a node is for a job that has nodes in some zones. The first difference between two ranks
 // counts.
 func rank(j *controlv1.Job, n Node, zones map[string]int) []int {
-	hasState, secondZone := 0, 0 // 1 for yes
-	if i := len(j.Checkpoints) - 1; i >= 0 && slices.Contains(j.Checkpoints[i].Holders, n.Name) {
-		hasState = 1
+	last := len(j.Checkpoints) - 1
+	hasState := last >= 0 && slices.Contains(j.Checkpoints[last].Holders, n.Name)
+	secondZone := len(zones) == 1 && zones[n.Zone] == 0 // otherwise one zone would have the state with all its replicas
+	return []int{oneIf(hasState), oneIf(secondZone), n.Free, -zones[n.Zone]}
+}
+
+// oneIf converts a condition to a part of a rank.
+func oneIf(b bool) int {
+	if b {
+		return 1
 	}
-	if len(zones) == 1 && zones[n.Zone] == 0 { // otherwise one zone would have the state with all its replicas
-		secondZone = 1
-	}
-	return []int{hasState, secondZone, n.Free, -zones[n.Zone]}
+	return 0
 }
 
 // Names returns the names of some nodes.

@@ -25,14 +25,7 @@ func ChooseReplica(owner string, nodes []Node, taken []string, failed string) (n
 		if n.Name == owner || slices.Contains(taken, n.Name) {
 			continue
 		}
-		rank := 0
-		if n.Name != failed {
-			rank += 2
-		}
-		if !zones[n.Zone] {
-			rank++
-		}
-		if rank > best {
+		if rank := 2*oneIf(n.Name != failed) + oneIf(!zones[n.Zone]); rank > best {
 			name, best = n.Name, rank
 		}
 	}

@@ -51,19 +51,13 @@ func NewestStateDir(latest uint64, all []StateDir) *StateDir {
 	var best *StateDir
 	var bestRank []int
 	for i := range all {
-		d, hasLatest, own, last := &all[i], 0, 0, 0
-		if d.Has(latest) {
-			hasLatest = 1
-		}
-		if d.Own {
-			own = 1
-		}
+		d, last := &all[i], 0
 		for _, c := range d.Checkpoints {
 			if c.ID <= latest { // the cluster has not committed later ones
 				last = int(c.ID)
 			}
 		}
-		if rank := []int{hasLatest, own, last}; last > 0 && slices.Compare(rank, bestRank) > 0 {
+		if rank := []int{oneIf(d.Has(latest)), oneIf(d.Own), last}; last > 0 && slices.Compare(rank, bestRank) > 0 {
 			best, bestRank = d, rank
 		}
 	}
@@ -208,13 +202,6 @@ func sendersOf(latest uint64, all []StateDir) map[string]StateDir {
 // compareSenders orders two copies of one state directory. The greater one is sent to other nodes. It is the one that
 // has the latest checkpoint, then the owner's, and then the one that is being sent already.
 func compareSenders(a, b StateDir, latest uint64) int {
-	rank := func(d StateDir) (sum int) {
-		for i, better := range []bool{d.Sends, d.Own, d.Has(latest)} {
-			if better {
-				sum += 1 << i
-			}
-		}
-		return sum
-	}
-	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Node, a.Node))
+	rank := func(d StateDir) []int { return []int{oneIf(d.Has(latest)), oneIf(d.Own), oneIf(d.Sends)} }
+	return cmp.Or(slices.Compare(rank(a), rank(b)), cmp.Compare(b.Node, a.Node))
 }
