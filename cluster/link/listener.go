@@ -70,6 +70,21 @@ func (c *prefixedConn) CloseWrite() error {
 	return nil
 }
 
+// Bind returns a connection that is closed when ctx ends. That ends reads and writes in any goroutine.
+func Bind(ctx context.Context, c net.Conn) net.Conn {
+	return &boundConn{c, context.AfterFunc(ctx, func() { _ = c.Close() })}
+}
+
+type boundConn struct {
+	net.Conn
+	unbind func() bool
+}
+
+func (c *boundConn) Close() error {
+	c.unbind()
+	return c.Conn.Close()
+}
+
 // A serviceConn is a connection that another node has opened for a service.
 type serviceConn struct {
 	net.Conn

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protodelim"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/link"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -28,7 +29,7 @@ func (s *streams) serve() {
 	for s.ctx.Err() == nil {
 		conn, err := s.Listener.Accept()
 		if err == nil {
-			s.running.Go(func() { s.answer(s.closeWithNode(conn)) })
+			s.running.Go(func() { s.answer(link.Bind(s.ctx, conn)) })
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
@@ -91,8 +92,8 @@ func (s *streams) call(ctx context.Context, to Node, command *controlv1.Command)
 func (s *streams) dial(ctx context.Context, to Node) (net.Conn, error) {
 	if to.ID == s.id {
 		here, there := net.Pipe()
-		s.running.Go(func() { s.answer(s.closeWithNode(there)) })
-		return s.closeWithNode(here), nil
+		s.running.Go(func() { s.answer(link.Bind(s.ctx, there)) })
+		return link.Bind(s.ctx, here), nil
 	}
 	s.mu.Lock()
 	for _, n := range s.nodes {
@@ -105,7 +106,7 @@ func (s *streams) dial(ctx context.Context, to Node) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.closeWithNode(conn), nil
+	return link.Bind(s.ctx, conn), nil
 }
 
 // Dial implements [raft.StreamLayer].
@@ -142,21 +143,6 @@ type addr string
 
 func (addr) Network() string  { return "control" }
 func (a addr) String() string { return string(a) }
-
-// closeWithNode closes a connection when the node closes. That ends reads and writes in any goroutine.
-func (s *streams) closeWithNode(conn net.Conn) net.Conn {
-	return boundConn{conn, context.AfterFunc(s.ctx, func() { _ = conn.Close() })}
-}
-
-type boundConn struct {
-	net.Conn
-	unbind func() bool
-}
-
-func (c boundConn) Close() error {
-	c.unbind()
-	return c.Conn.Close()
-}
 
 // unbuffered reads no byte more than the message, because raft reads the rest.
 type unbuffered struct{ net.Conn }

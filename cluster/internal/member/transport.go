@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/link"
 )
 
 // The first byte of a connection says what the connection carries.
@@ -174,26 +175,11 @@ func (t *transport) open(ctx context.Context, address string, first byte) (net.C
 	if err != nil {
 		return nil, err
 	}
-	c = t.bind(c)
+	c = link.Bind(t.ctx, c)
 	if _, err := c.Write([]byte{first}); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
-}
-
-// A boundConn is closed when the transport shuts down.
-type boundConn struct {
-	net.Conn
-	unbind func() bool
-}
-
-func (t *transport) bind(c net.Conn) net.Conn {
-	return &boundConn{c, context.AfterFunc(t.ctx, func() { _ = c.Close() })}
-}
-
-func (c *boundConn) Close() error {
-	c.unbind()
-	return c.Conn.Close()
 }
 
 // acceptConns accepts connections until the transport shuts down.
@@ -204,7 +190,7 @@ func (t *transport) acceptConns() {
 			env.Wait(t.ctx, time.Second) // the error may pass, such as too many open files
 			continue
 		}
-		t.running.Go(func() { t.handleConn(t.bind(c)) })
+		t.running.Go(func() { t.handleConn(link.Bind(t.ctx, c)) })
 	}
 }
 
