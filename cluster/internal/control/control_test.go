@@ -380,8 +380,8 @@ func TestLaterFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = m.Restore(io.NopCloser(bytes.NewReader(data)))
-		if err != nil || c.State().Index != 5 || (c.stuck() != nil) != (s.Format > MaxFormat) {
-			t.Errorf("after the snapshot %v: %v, %v, and the state is %v", s, err, c.stuck(), c.State())
+		if err != nil || c.State().Index != 5 || (c.Err() != nil) != (s.Format > MaxFormat) {
+			t.Errorf("after the snapshot %v: %v, %v, and the state is %v", s, err, c.Err(), c.State())
 		}
 	}
 }

@@ -16,7 +16,7 @@ type stateMachine struct{ *Control }
 
 // Apply implements [raft.FSM]. It returns an error if the command is refused.
 func (m *stateMachine) Apply(l *raft.Log) any {
-	if err := m.stuck(); err != nil {
+	if err := m.Err(); err != nil {
 		return err
 	}
 	var c controlv1.Command
@@ -45,8 +45,8 @@ func (m *stateMachine) setStuck(why error) error {
 	return why
 }
 
-// stuck returns why the state cannot follow the log, nil if it can.
-func (c *Control) stuck() error {
+// Err returns why this node can no longer apply the log, or nil.
+func (c *Control) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stuckErr
@@ -54,7 +54,7 @@ func (c *Control) stuck() error {
 
 // Snapshot implements [raft.FSM].
 func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
-	return stateSnapshot{m.State()}, m.stuck()
+	return stateSnapshot{m.State()}, m.Err()
 }
 
 // Restore implements [raft.FSM].

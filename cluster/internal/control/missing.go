@@ -14,7 +14,7 @@ import (
 // Raft, with the remedy. The argument has the addresses of nodes that do not answer, with the reasons; it may be
 // nil.
 func (c *Control) CheckLeader(silent map[string]string) error {
-	if err := c.stuck(); err != nil {
+	if err := c.Err(); err != nil {
 		return err
 	}
 	if name, _ := c.Leader(); name != "" {
@@ -48,17 +48,14 @@ func whyNoLeader(now []raft.Server, known []Node, self Node) string {
 
 // whyNoQuorum says which votes are missing for a leader.
 func whyNoQuorum(now []raft.Server, known []Node) string {
-	votes, lost, there := 0, []string{}, idsOf(known)
-	for _, s := range votersOf(now) {
-		votes++
-		if !there[s.ID] {
-			n := parseNode(s.Address)
-			name := n.Name
-			if n.Address != n.Name { // nodes of a fixed list are known by name
-				name += " at " + n.Address
-			}
-			lost = append(lost, name)
+	votes, lost := len(votersOf(now)), []string{}
+	for _, s := range lostVoters(now, known) {
+		n := parseNode(s.Address)
+		name := n.Name
+		if n.Address != n.Name { // nodes of a fixed list are known by name
+			name += " at " + n.Address
 		}
+		lost = append(lost, name)
 	}
 	if need := votes/2 + 1; votes-len(lost) < need {
 		return fmt.Sprintf("%d of %d voting servers are there, and a quorum is %d: start %s", votes-len(lost),

@@ -187,19 +187,10 @@ func chooseVoters(now []raft.Server, known []Node) map[raft.ServerID]bool {
 
 // missingVotes says which votes the cluster lacks, "" if it can lose another server as well as it ever could.
 func missingVotes(now []raft.Server, known []Node) string {
-	votes, servers, there := 0, 0, idsOf(known)
-	for _, s := range votersOf(now) {
-		votes++
-		if !there[s.ID] {
-			return lostVote(parseNode(s.Address).Name, known)
-		}
+	if lost := lostVoters(now, known); len(lost) > 0 {
+		return lostVote(parseNode(lost[0].Address).Name, known)
 	}
-	for _, n := range known {
-		if n.Server && !n.Draining {
-			servers++
-		}
-	}
-	if want := voterCount(servers); votes < want {
+	if votes, want := len(votersOf(now)), wantedVoters(known); votes < want {
 		return fmt.Sprintf("%d servers vote in Raft, and %d should", votes, want)
 	}
 	return ""
@@ -221,13 +212,9 @@ func lostVote(name string, known []Node) string {
 // voterWarning warns users of a cluster that one loss stops, and of servers that would begin too many clusters. It
 // returns "" if there is nothing to warn of.
 func voterWarning(now []raft.Server, known []Node) string {
-	var voters []string
-	for _, s := range votersOf(now) {
-		voters = append(voters, parseNode(s.Address).Name)
-	}
-	if len(now) > 1 && len(voters) == 1 {
+	if voters := votersOf(now); len(now) > 1 && len(voters) == 1 {
 		return fmt.Sprintf("nothing can be committed while node %s is lost: three servers survive the loss of any one",
-			voters[0])
+			parseNode(voters[0].Address).Name)
 	}
 	if len(known) > 0 && len(founders(known)) > known[0].Expect {
 		return fmt.Sprintf("%d servers would begin a cluster of %d: let some of them only join", len(founders(known)),

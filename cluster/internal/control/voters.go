@@ -12,14 +12,9 @@ func (c *Control) Voters() (all, alive int) {
 	if f.Error() != nil {
 		return 0, 0
 	}
-	there := idsOf(append(c.known(), c.Self()))
-	for _, s := range votersOf(f.Configuration().Servers) {
-		all++
-		if there[s.ID] {
-			alive++
-		}
-	}
-	return all, alive
+	servers := f.Configuration().Servers
+	all = len(votersOf(servers))
+	return all, all - len(lostVoters(servers, append(c.known(), c.Self())))
 }
 
 // AwaitsVote reports whether this node is a server that is about to get a vote: the cluster has too few voters, or
@@ -29,23 +24,21 @@ func (c *Control) AwaitsVote() bool {
 	if f.Error() != nil || !self.Server || hasVote(f.Configuration().Servers, self) {
 		return false
 	}
-	voters, servers := 0, 0
-	for _, s := range votersOf(f.Configuration().Servers) {
-		if parseNode(s.Address).Name == self.Name {
-			return true
-		}
-		voters++
-	}
-	for _, n := range c.known() {
-		if n.Server && !n.Draining {
-			servers++
-		}
-	}
-	return voters < voterCount(servers)
+	voters := votersOf(f.Configuration().Servers)
+	hasName := func(s raft.Server) bool { return parseNode(s.Address).Name == self.Name }
+	return slices.ContainsFunc(voters, hasName) || len(voters) < wantedVoters(c.known())
 }
 
-// Err returns why this node can no longer apply the log, or nil.
-func (c *Control) Err() error { return c.stuck() }
+// wantedVoters returns how many servers should vote, judging by those that are there and stay.
+func wantedVoters(known []Node) int {
+	return voterCount(len(slices.DeleteFunc(slices.Clone(known), func(n Node) bool { return !n.Server || n.Draining })))
+}
+
+// lostVoters returns the servers of a configuration that have a vote and are not there.
+func lostVoters(all []raft.Server, known []Node) []raft.Server {
+	there := idsOf(known)
+	return slices.DeleteFunc(votersOf(all), func(s raft.Server) bool { return there[s.ID] })
+}
 
 // votersOf returns the servers of a configuration that have a vote.
 func votersOf(all []raft.Server) []raft.Server {
