@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -50,9 +51,10 @@ type Receiver struct {
 	locks     map[string]*replicaLock // by directory of the replica
 	forgotten map[string]uint64       // by job: the latest epoch whose senders are refused
 
-	countMu sync.Mutex // unlike mu it is never held for long
-	logged  ErrorFilter
-	senders int // that are connected
+	senders atomic.Int64 // that are connected
+
+	logMu  sync.Mutex // unlike mu it is never held for long
+	logged ErrorFilter
 }
 
 // A replicaLock is held while a replica is used, by a sender's session or by another caller.
@@ -128,8 +130,8 @@ func (r *Receiver) handle(c net.Conn) {
 	if err == nil || replaced || r.ctx.Err() != nil {
 		return
 	}
-	r.countMu.Lock()
-	defer r.countMu.Unlock()
+	r.logMu.Lock()
+	defer r.logMu.Unlock()
 	if r.logged.ShouldLog(err, time.Now()) {
 		r.log.Warn("keep a replica", "from", c.RemoteAddr(), "err", err)
 	}
@@ -147,9 +149,9 @@ func (r *Receiver) serve(c net.Conn) error {
 	dir, lock, err := r.lock(job, store, c, admit(h.epoch))
 	if err == nil {
 		defer lock.Unlock()
-		r.addSenders(1)
+		r.senders.Add(1)
 		err = r.runSession(dir, c, h)
-		r.addSenders(-1)
+		r.senders.Add(-1)
 	}
 	if err != nil {
 		err = fmt.Errorf("replica of store %s of job %s: %w", store, job, err)
@@ -292,14 +294,7 @@ func listNames(dir string) (all []string) {
 }
 
 // Senders returns the number of senders that are connected.
-func (r *Receiver) Senders() int { return r.addSenders(0) }
-
-func (r *Receiver) addSenders(n int) (sum int) {
-	r.countMu.Lock()
-	defer r.countMu.Unlock()
-	r.senders += n
-	return r.senders
-}
+func (r *Receiver) Senders() int { return int(r.senders.Load()) }
 
 // IsInUse reports whether a sender or another caller of this receiver has a replica locked.
 func (r *Receiver) IsInUse(job, store string) bool {
@@ -368,29 +363,30 @@ func (r *Receiver) Open(job, store string) (s *snapshot.Store, err error) {
 // StateDir disconnects the sender of a replica and returns the path of the state directory. It does not keep senders
 // out. If one connects while the caller reads the files, they may not fit together.
 func (r *Receiver) StateDir(job, store string) (string, error) {
-	dir, lock, err := r.lock(job, store, nil, keepFence)
+	if err := r.withLock("read", job, store, keepFence, repair); err != nil {
+		return "", err
+	}
+	dir, _ := r.replicaDir(job, store) // withLock has checked the names
+	return filepath.Join(dir, stateName), nil
+}
+
+// withLock calls f with the directory of a replica that it has locked. The verb begins the text of an error.
+func (r *Receiver) withLock(verb, job, store string, update func(fence) (fence, error), f func(string) error) error {
+	dir, lock, err := r.lock(job, store, nil, update)
 	if err == nil {
 		defer lock.Unlock()
-		err = repair(dir)
+		err = f(dir)
 	}
 	if err != nil {
-		return "", fmt.Errorf("read the replica of store %s of job %s: %w", store, job, err)
+		return fmt.Errorf("%s the replica of store %s of job %s: %w", verb, store, job, err)
 	}
-	return filepath.Join(dir, stateName), nil
+	return nil
 }
 
 // Change disconnects the sender of a replica and calls f, which may change the state directory. The next sender waits
 // until f returns.
 func (r *Receiver) Change(job, store string, f func(dir string) error) error {
-	dir, lock, err := r.lock(job, store, nil, keepFence)
-	if err == nil {
-		defer lock.Unlock()
-		err = changeState(dir, f)
-	}
-	if err != nil {
-		return fmt.Errorf("change the replica of store %s of job %s: %w", store, job, err)
-	}
-	return nil
+	return r.withLock("change", job, store, keepFence, func(dir string) error { return changeState(dir, f) })
 }
 
 // changeState calls f with the state directory of the replica in dir. It removes the certificates before, because
@@ -408,16 +404,11 @@ func changeState(dir string, f func(dir string) error) error {
 
 // Remove disconnects the sender of a replica and deletes the replica.
 func (r *Receiver) Remove(job, store string) error {
-	dir, lock, err := r.lock(job, store, nil, closeEpoch)
-	if err == nil {
-		defer lock.Unlock()
-		err = os.RemoveAll(dir)
+	return r.withLock("remove", job, store, closeEpoch, func(dir string) error {
+		err := os.RemoveAll(dir)
 		_ = os.Remove(filepath.Dir(dir)) // fails if the job has other replicas
-	}
-	if err != nil {
-		return fmt.Errorf("remove the replica of store %s of job %s: %w", store, job, err)
-	}
-	return nil
+		return err
+	})
 }
 
 // Forget deletes all replicas of a job. From then on it refuses senders of epochs up to the given one, because some
