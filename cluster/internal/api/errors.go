@@ -34,11 +34,13 @@ func Plain(err error) error {
 }
 
 // describe returns the text of an error for a client: without a code, and with passwords masked.
-func describe(err error) string {
+func describe(err error) string { return redact.Text(withoutCode(err)) }
+
+func withoutCode(err error) string {
 	if e, ok := errors.AsType[*connect.Error](err); ok {
-		return redact.Text(e.Message())
+		return e.Message()
 	}
-	return redact.Text(err.Error())
+	return err.Error()
 }
 
 // intercept masks the passwords in answers, hides from viewers what is private, and converts errors.
@@ -75,11 +77,7 @@ func (s *Server) convertError(ctx context.Context, err error) error {
 	case isViewer(ctx):
 		return hideError(err)
 	}
-	text := err.Error()
-	if e, ok := errors.AsType[*connect.Error](err); ok {
-		text = e.Message()
-	}
-	if masked := redact.Text(text); masked != text {
+	if masked := describe(err); masked != withoutCode(err) {
 		return connect.NewError(connect.CodeOf(err), errors.New(masked))
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/peek"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -143,12 +144,7 @@ func ListStateKeys(
 	return &nodev1.ListStateKeysResponse{Keys: keys, Cursor: next}, nil
 }
 
-func optionalTime(t operator.Timestamp) *timestamppb.Timestamp {
-	if t == operator.MinTimestamp || t == operator.MaxTimestamp {
-		return nil
-	}
-	return timestamppb.New(t.Time())
-}
+func optionalTime(t operator.Timestamp) *timestamppb.Timestamp { return overview.EventTime(int64(t)) }
 
 func optionalKey(r peek.Record) *string {
 	if !r.HasKey {

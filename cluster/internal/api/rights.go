@@ -92,20 +92,20 @@ const servicePrefix = "/node.v1."
 
 // A router is an [http.ServeMux] that enforces [rights].
 type router struct {
-	mux      *http.ServeMux
+	*http.ServeMux
 	patterns []string
 }
 
-func newRouter() *router { return &router{mux: http.NewServeMux()} }
+func newRouter() *router { return &router{ServeMux: http.NewServeMux()} }
 
 // Handle adds a route, or all methods of a service.
 func (r *router) Handle(pattern string, h http.Handler) {
 	r.patterns = append(r.patterns, pattern)
 	if strings.HasPrefix(pattern, servicePrefix) {
-		r.mux.Handle(pattern, guardService(h))
+		r.ServeMux.Handle(pattern, guardService(h))
 		return
 	}
-	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
+	r.ServeMux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
 		if !permit(w, req, pattern) {
 			return
 		}
@@ -118,14 +118,6 @@ func (r *router) Handle(pattern string, h http.Handler) {
 
 // HandleFunc adds a route.
 func (r *router) HandleFunc(pattern string, h http.HandlerFunc) { r.Handle(pattern, h) }
-
-// Handler is [http.ServeMux.Handler].
-func (r *router) Handler(req *http.Request) (h http.Handler, pattern string) {
-	return r.mux.Handler(req)
-}
-
-// ServeHTTP implements [http.Handler].
-func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) { r.mux.ServeHTTP(w, req) }
 
 func guardService(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {

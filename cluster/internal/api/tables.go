@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func (s services) serveRow(w http.ResponseWriter, req *http.Request) {
 	}
 	a, err := s.GetRow(req.Context(), q)
 	if err != nil {
-		code := rowStatus(err)
+		code := cmp.Or(rowStatuses[connect.CodeOf(err)], http.StatusServiceUnavailable)
 		if code == http.StatusServiceUnavailable {
 			w.Header().Set("Retry-After", "1")
 		}
@@ -90,15 +91,9 @@ func (s services) serveRow(w http.ResponseWriter, req *http.Request) {
 	write(w, http.StatusOK, "application/json", a.Json+"\n")
 }
 
-// rowStatus returns the HTTP status for an error of GetRow.
-func rowStatus(err error) int {
-	switch connect.CodeOf(err) {
-	case connect.CodeNotFound:
-		return http.StatusNotFound
-	case connect.CodeInvalidArgument:
-		return http.StatusBadRequest
-	case connect.CodeInternal:
-		return http.StatusInternalServerError
-	}
-	return http.StatusServiceUnavailable
+// rowStatuses has the HTTP statuses for the errors of GetRow. With any other code the row is unavailable.
+var rowStatuses = map[connect.Code]int{
+	connect.CodeNotFound:        http.StatusNotFound,
+	connect.CodeInvalidArgument: http.StatusBadRequest,
+	connect.CodeInternal:        http.StatusInternalServerError,
 }

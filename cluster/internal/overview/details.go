@@ -151,7 +151,7 @@ func Subtasks(m *nodev1.Status, v *nodev1.Plan_Vertex, q *nodev1.ListSubtasksReq
 		a.Subtasks = append(a.Subtasks, &nodev1.ListSubtasksResponse_Subtask{
 			Index: t.Subtask, Host: t.Host, InPerSecond: rate(m.Stats, t.Recent.GetRecords()),
 			OutPerSecond: rate(m.Stats, recentOutput(t)), Busy: busy(t), Blocked: blocked(t),
-			Watermark: eventTime(t.WatermarkNanos), Ended: t.Ended, Silent: t.Silent, Entries: t.Entries,
+			Watermark: EventTime(t.WatermarkNanos), Ended: t.Ended, Silent: t.Silent, Entries: t.Entries,
 			StateBytes: t.StateBytes, SpilledBytes: spilled(t), Queued: t.Queued,
 		})
 	}
@@ -196,7 +196,7 @@ func Splits(
 	for _, s := range page(splits, q.Offset, q.Limit) {
 		split := &nodev1.ListSplitsResponse_Split{
 			Id: clip(describeID(s.ID), maxText), Offset: clip(describeOffset(s.Offset), maxText), Finished: s.Done,
-			Watermark: eventTime(s.Watermark), HoldsWatermark: !s.Done && s.Watermark == lowest && lowest < highest,
+			Watermark: EventTime(s.Watermark), HoldsWatermark: !s.Done && s.Watermark == lowest && lowest < highest,
 			Host: s.Host,
 		}
 		if split.Watermark != nil && !s.Done {

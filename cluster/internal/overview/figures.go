@@ -56,8 +56,8 @@ func spilled(t *nodev1.TaskStats) (bytes int64) {
 	return bytes
 }
 
-// eventTime returns nil for the times before the first and after the last record.
-func eventTime(nanos int64) *timestamppb.Timestamp {
+// EventTime converts nanoseconds since 1970. It returns nil for the times before the first and after the last record.
+func EventTime(nanos int64) *timestamppb.Timestamp {
 	if nanos == math.MinInt64 || nanos == math.MaxInt64 {
 		return nil
 	}
@@ -77,7 +77,7 @@ func watermarkOf(tasks []*nodev1.TaskStats) *timestamppb.Timestamp {
 	if low == math.MaxInt64 {
 		low = highestSilent
 	}
-	return eventTime(low)
+	return EventTime(low)
 }
 
 // tilesOf returns the main figures. Of a job that does not run, it has those of the record.
