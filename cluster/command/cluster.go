@@ -58,7 +58,7 @@ func (c *connection) open() (err error) {
 	if err := checkKeyPair(c.Cert, c.Key); err != nil {
 		return err
 	}
-	if c.token, err = readToken(c.Token); err != nil {
+	if c.token, err = readToken("-token", c.Token); err != nil {
 		return err
 	}
 	if c.CA != "" {

@@ -78,14 +78,13 @@ func (a *app) logs(ctx context.Context, job string) error {
 		return err
 	}
 
-	read := r.Read       // position in the log of each node
+	q.Read = r.Read      // position in the log of each node
 	unreachable := false // no node has answered the last request
 	for {
 		env.Wait(ctx, logsPeriod)
 		if ctx.Err() != nil {
 			return nil
 		}
-		q.Read = read
 		more, err := ask(ctx, &a.cluster, api.ReadLogs, q)
 		if isRefusal(err) {
 			return err
@@ -98,7 +97,7 @@ func (a *app) logs(ctx context.Context, job string) error {
 			continue
 		}
 
-		read, unreachable = more.Read, false
+		q.Read, unreachable = more.Read, false
 		if len(more.Entries) > 0 {
 			if err := a.print("logs", more, nil); err != nil {
 				return err

@@ -26,7 +26,12 @@ func (a *app) listCheckpoints(context.Context, *cli.Command) error {
 	if list == nil && err != nil {
 		return err
 	}
-	return errors.Join(err, a.printAs(newCheckpointList(list), "checkpoints", list))
+	all := []checkpoint{} // an empty list in JSON, not null
+	for _, m := range list {
+		all = append(all, newCheckpoint(m, false))
+	}
+	// Lists of a job's checkpoints, which nodes return, have the same field names.
+	return errors.Join(err, a.printAs(map[string]any{"checkpoints": all}, "checkpoints", list))
 }
 
 func (a *app) showCheckpoint(_ context.Context, id uint64, _ string) error {
@@ -75,12 +80,6 @@ func damageOf(err error, id uint64) error {
 	return nil
 }
 
-// A checkpointList is the JSON form of the checkpoints in a state directory. Lists of a job's checkpoints, which nodes
-// return, have the same field names.
-type checkpointList struct {
-	Checkpoints []checkpoint `json:"checkpoints"`
-}
-
 // A checkpoint is the JSON form of a checkpoint in a state directory. Field names must not change between releases.
 type checkpoint struct {
 	ID        uint64    `json:"id"`
@@ -125,14 +124,6 @@ type checkpointSplit struct {
 	Offset    []byte     `json:"offset"` // in the source's encoding, so JSON has it in base 64
 	Done      bool       `json:"done"`
 	Watermark *time.Time `json:"watermark,omitempty"`
-}
-
-func newCheckpointList(manifests []*snapshot.Manifest) checkpointList {
-	list := checkpointList{Checkpoints: []checkpoint{}} // an empty list in JSON, not null
-	for _, m := range manifests {
-		list.Checkpoints = append(list.Checkpoints, newCheckpoint(m, false))
-	}
-	return list
 }
 
 // newCheckpoint converts a manifest. With details it adds the tasks, states and splits.

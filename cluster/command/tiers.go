@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v3"
@@ -68,15 +67,12 @@ func (a *app) tiersCommand() *cli.Command {
 	}
 }
 
-// repeatedSignal is the time within which a second signal counts as the same request.
-const repeatedSignal = 500 * time.Millisecond
-
 // measureTiers measures, and reports what it has, even after an error or an interrupt.
 func (a *app) measureTiers(parent context.Context, f *tiersFlags) error {
 	ctx, done := a.interruptible(parent)
 	defer done()
 	if a.signals { // another signal ends the process, in case the removal of scratch files hangs
-		defer context.AfterFunc(ctx, func() { env.Wait(parent, repeatedSignal); done() })()
+		defer context.AfterFunc(ctx, func() { env.Wait(parent, sameRequest); done() })()
 	}
 
 	if err := checkPicturePath(f.Picture); err != nil {

@@ -5,11 +5,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
-// readToken returns the token that the flag -token has or refers to.
-func readToken(flag string) (string, error) { return readTokenOf("-token", flag) }
-
-// readTokenOf returns the token that a flag with a name has or refers to.
-func readTokenOf(name, flag string) (string, error) {
+// readToken returns the token that a flag with a name has or refers to.
+func readToken(name, flag string) (string, error) {
 	var ref secret.Ref
 	if flag == "" || ref.UnmarshalText([]byte(flag)) != nil {
 		return flag, nil
@@ -52,10 +49,10 @@ func (a *app) serverGuard() (g access.Guard, err error) {
 // newGuard returns a guard with the tokens that two flags have or refer to.
 func newGuard(token string, flags access.Limits) (g access.Guard, err error) {
 	g.Limits = flags
-	if g.Token, err = readToken(token); err != nil {
+	if g.Token, err = readToken("-token", token); err != nil {
 		return g, err
 	}
-	if g.ViewToken, err = readTokenOf("-view-token", flags.ViewToken); err != nil {
+	if g.ViewToken, err = readToken("-view-token", flags.ViewToken); err != nil {
 		return g, err
 	}
 	if g.ViewToken != "" && g.ViewToken == g.Token {

@@ -83,10 +83,6 @@ func (p *Plan) run(policy string) (Outcome, error) {
 	if p.MicroBatch != nil {
 		return p.runMicroBatches(policy)
 	}
-	return p.runContinuously(policy)
-}
-
-func (p *Plan) runContinuously(policy string) (Outcome, error) {
 	r, err := simulate.Run(p.spec(policy))
 	if err != nil {
 		return Outcome{}, err

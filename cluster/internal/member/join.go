@@ -6,9 +6,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -95,15 +95,10 @@ func (l *List) logProblems(addresses []string, problems []problem) {
 	}
 }
 
+var digits = regexp.MustCompile(`\p{Nd}+`)
+
 // withoutDigits removes digits from an error, such as times and ports, which may differ each time.
-func withoutDigits(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsDigit(r) {
-			return -1
-		}
-		return r
-	}, text)
-}
+func withoutDigits(text string) string { return digits.ReplaceAllString(text, "") }
 
 // nodesFile returns the path of the file with the known nodes.
 func (l *List) nodesFile() string { return filepath.Join(l.config.Dir, "peers.json") }
