@@ -97,7 +97,7 @@ func (r *Recorder) recordCheckpoint(run stats.CheckpointRun) {
 func (r *Recorder) Start(l Lead) {
 	r.lead, r.began = l, r.store.clock.Wall().UnixNano()
 	r.end = r.began
-	r.store.countLeads(1)
+	r.store.leads.Add(1)
 
 	started := &nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_STARTED, Summary: "the program has started"}
 	switch node := r.store.Node; {
@@ -215,7 +215,7 @@ func (r *Recorder) Stop(outcome string, err error) {
 		r.record(failure("the job", err))
 	}
 	r.record(&nodev1.JobEvent{Kind: nodev1.JobEvent_KIND_ENDED, Summary: outcome})
-	r.store.countLeads(-1)
+	r.store.leads.Add(-1)
 }
 
 // finishSampling extends the latest sample to now, because a job that has ended has no rates.
@@ -235,10 +235,4 @@ func (r *Recorder) finishSampling() {
 	for i := range r.rollups {
 		r.store.add(r.rollups[i].stream, r.rollups[i].flush()...)
 	}
-}
-
-func (s *Store) countLeads(n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.leads += n
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -60,6 +61,9 @@ type Store struct {
 	isRepaired bool
 	appenders  [streams]*appender // used by the writer alone
 
+	leads   atomic.Int64 // recorders that sample
+	stalled atomic.Int64 // reads of the disk that are overdue
+
 	mu      sync.Mutex
 	queues  [streams]queue
 	writer  chan struct{} // closed when the goroutine that writes ends; nil if there is none
@@ -67,8 +71,6 @@ type Store struct {
 	retryAt time.Time
 	warned  bool
 	closed  bool
-	leads   int               // recorders that sample
-	stalled int               // reads of the disk that are overdue
 	reads   map[readKey]int64 // when callers have last tapped or read a step
 }
 
@@ -306,35 +308,29 @@ func query[A any](ctx context.Context, s *Store, answer func(*view) A) (A, []str
 // read calls f with a view of the disk. It counts as stalled while it takes too long, so that later queries do not
 // wait as well.
 func (s *Store) read(f func(*view)) *view {
-	overdue := time.AfterFunc(readTime, func() { s.countStalled(1) })
+	overdue := time.AfterFunc(readTime, func() { s.stalled.Add(1) })
 	err := s.repair()
 	v := s.view()
 	v.warn(err)
 	f(v)
 	if !overdue.Stop() {
-		s.countStalled(-1)
+		s.stalled.Add(-1)
 	}
 	return v
-}
-
-func (s *Store) countStalled(n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.stalled += n
 }
 
 // view returns the present state of the store.
 func (s *Store) view() *view {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	v := &view{dir: s.Dir, node: s.Node, isLive: s.leads > 0, beforeIO: s.beforeIO}
+	v := &view{dir: s.Dir, node: s.Node, isLive: s.leads.Load() > 0, beforeIO: s.beforeIO}
 	for i, q := range s.queues {
 		v.queued[i] = slices.Clone(q.records)
 	}
 	if s.failure != nil {
 		v.warn(fmt.Errorf("the latest part is only in memory: %w", s.failure))
 	}
-	if s.stalled > 0 {
+	if s.stalled.Load() > 0 {
 		v.dir = ""
 		v.warn(errStalled)
 	}
