@@ -65,14 +65,9 @@ func AllStable(nodes []Node) []Node {
 
 // SameProgram returns the nodes that can be reached and run the program of a job. If the job is nil, it returns the
 // nodes with the program that most nodes run.
-func SameProgram(j *controlv1.Job, all []Node) (same []Node) {
+func SameProgram(j *controlv1.Job, all []Node) []Node {
 	build := buildOf(j, all)
-	for _, n := range all {
-		if n.Lost == "" && n.Build == build {
-			same = append(same, n)
-		}
-	}
-	return same
+	return slices.DeleteFunc(slices.Clone(all), func(n Node) bool { return n.Lost != "" || n.Build != build })
 }
 
 // buildOf returns the program of a job: the one that most of its nodes run, because these have its state. While nodes

@@ -37,13 +37,8 @@ func RefusalOf(node, why string, all []Node) *controlv1.Refusal {
 }
 
 // Accepting returns the nodes that have not refused to take part in a job since they were started.
-func Accepting(j *controlv1.Job, nodes []Node) (accepting []Node) {
-	for _, n := range nodes {
-		if findRefusal(j, n) == nil {
-			accepting = append(accepting, n)
-		}
-	}
-	return accepting
+func Accepting(j *controlv1.Job, nodes []Node) []Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return findRefusal(j, n) != nil })
 }
 
 func findRefusal(j *controlv1.Job, n Node) *controlv1.Refusal {

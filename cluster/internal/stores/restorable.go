@@ -75,13 +75,9 @@ func (v view) checkRestorable(j *controlv1.Job, from uint64, all []place.StateDi
 }
 
 // onNodes returns the state directories that are on some nodes.
-func onNodes(all []place.StateDir, nodes []place.Node) (some []place.StateDir) {
-	for _, h := range all {
-		if slices.Contains(place.Names(nodes), h.Node) {
-			some = append(some, h)
-		}
-	}
-	return some
+func onNodes(all []place.StateDir, nodes []place.Node) []place.StateDir {
+	names := place.Names(nodes)
+	return slices.DeleteFunc(slices.Clone(all), func(d place.StateDir) bool { return !slices.Contains(names, d.Node) })
 }
 
 // wholeCheckpoints returns the checkpoints whose state is all in some directories, and the savepoints among them as
