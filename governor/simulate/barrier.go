@@ -35,15 +35,14 @@ func (s *simulation) beginCheckpoint() {
 // captures its state.
 func (s *simulation) barrierArrived(t *task, in int, id uint64) {
 	c := &t.checkpoint
-	if c.aligning == 0 {
-		c.aligning, c.missing, c.began = id, len(t.inputs), s.now
+	if c.missing == 0 {
+		c.missing, c.began = len(t.inputs), s.now
 	}
 	t.blocked[in] = true
 	c.missing--
 	if c.missing > 0 {
 		return
 	}
-	c.aligning = 0
 	clear(t.blocked)
 	c.cost.Align = s.now - c.began
 	s.capture(t, id)
@@ -72,15 +71,15 @@ func (s *simulation) stateCaptured(t *task) {
 		Dirty: t.dirty(), State: t.bytes(), Align: c.cost.Align, Capture: s.captureTime(t),
 	}
 
-	bytes := c.cost.Dirty
+	c.bytes = c.cost.Dirty
 	if k.Full {
-		bytes = c.cost.State
+		c.bytes = c.cost.State
 	}
 
 	t.state.touched = 0
 	c.captured, c.writing = s.now, true
 	if k.Encode > 0 {
-		c.encodeTime = time.Duration(float64(bytes) / float64(k.Encode) * float64(time.Second))
+		c.encodeTime = time.Duration(float64(c.bytes) / float64(k.Encode) * float64(time.Second))
 	}
 	c.cost.Encode = c.encodeTime
 
@@ -129,15 +128,11 @@ func (s *simulation) sliceEncoded(t *task) {
 
 // writePart writes the task's part when the disk has finished earlier writes.
 func (s *simulation) writePart(t *task) {
-	k, cost := s.spec.Checkpoints, &t.checkpoint.cost
-	bytes := float64(cost.Dirty)
-	if k.Full {
-		bytes = float64(cost.State)
-	}
+	k := s.spec.Checkpoints
 
 	d := 0.0
 	if k.Disk > 0 {
-		d = bytes / float64(k.Disk)
+		d = float64(t.checkpoint.bytes) / float64(k.Disk)
 	}
 	if k.Burst > 0 && s.rand.Float64() < k.Burst {
 		d *= k.BurstBy
@@ -146,7 +141,7 @@ func (s *simulation) writePart(t *task) {
 	length := time.Duration(d * float64(time.Second))
 	s.diskFree = max(s.diskFree, s.now) + length
 	s.diskBusy += length
-	s.events.push(event{
+	s.push(event{
 		at: s.diskFree + time.Duration(k.Sync), kind: partWritten, task: int32(t.id), arg: t.checkpoint.id,
 	})
 }
@@ -163,7 +158,9 @@ func (s *simulation) partDurable(t *task, id uint64) {
 	if s.checkpoint.left > 0 {
 		return
 	}
-	s.results.addCheckpoint(s)
+	if s.checkpoint.began >= s.spec.Warmup && !s.inputEnded {
+		s.results.checkpoints = append(s.results.checkpoints, s.now-s.checkpoint.began)
+	}
 	s.checkpoint.next = max(s.checkpoint.began+time.Duration(s.spec.Checkpoints.Interval), s.now)
-	s.events.push(event{at: s.checkpoint.next, kind: checkpointDue})
+	s.push(event{at: s.checkpoint.next, kind: checkpointDue})
 }

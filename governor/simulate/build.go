@@ -28,7 +28,6 @@ func (s *simulation) build() {
 	hops := governor.Hops(inputs)
 	for i, tasks := range byStage {
 		for _, t := range tasks {
-			t.checkpoint.missing = len(t.inputs)
 			t.blockedItems = make([]queue[item], len(t.inputs))
 			t.blocked = make([]bool, len(t.inputs))
 			t.remainders = make([]float64, len(t.outputs))
@@ -42,6 +41,9 @@ func (s *simulation) newTask(stage *Stage) *task {
 	t := &task{id: len(s.tasks), stage: stage}
 	if len(stage.Inputs) == 0 {
 		t.source = &source{load: stage.Load, share: 1 / float64(max(1, stage.Parallelism))}
+	}
+	if stage.State.Misses > 0 {
+		s.missingTasks++
 	}
 	s.tasks = append(s.tasks, t)
 	return t

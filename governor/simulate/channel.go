@@ -3,7 +3,6 @@ package simulate
 import (
 	"time"
 
-	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/governor/credit"
 )
 
@@ -43,25 +42,12 @@ func (c *channel) useCredit(bytes int64) bool {
 	return true
 }
 
-// returnCredit returns the credit of a batch and reports whether the sender must be
-// woken.
-func (c *channel) returnCredit(bytes int64) bool {
-	c.account.Process(1, bytes)
-	return c.wakeSender()
-}
-
-// resize changes the window and reports whether the sender must be woken.
-func (c *channel) resize(w governor.Window) bool {
-	c.account.Resize(w)
-	return c.wakeSender()
-}
-
-// wakeSender reports whether the sender waits and has enough credit to resume. If so, it
-// no longer counts as waiting, and the caller must schedule it.
-func (c *channel) wakeSender() bool {
-	wakes := c.waiting && credit.Wakes(c.sent, c.account.Processed(), c.account.Limit())
-	c.waiting = c.waiting && !wakes
-	return wakes
+// wakeSender schedules the sender of a channel if it waits and has enough credit to resume.
+func (s *simulation) wakeSender(c *channel) {
+	if c.waiting && credit.Wakes(c.sent, c.account.Processed(), c.account.Limit()) {
+		c.waiting = false
+		s.schedule(s.now+s.spec.Wake, taskReady, c.from)
+	}
 }
 
 // add adds records to the buffer.

@@ -93,7 +93,7 @@ func (l Load) at(now time.Duration) float64 {
 		}
 		rate /= l.Burst
 	}
-	return rate * (1 + l.Swing*sine(phase))
+	return rate * (1 + l.Swing*math.Sin(2*math.Pi*phase))
 }
 
 // Checkpointing determines when checkpoints are taken and what they cost. Without an
@@ -151,34 +151,26 @@ type Cost struct {
 	StepBy float64
 }
 
-// sampler draws random costs. The number of bytes is proportional to the mean, so a
-// model can learn it.
-type sampler struct {
-	Cost
-	r *rand.Rand
-}
-
-func (c Cost) sampler(r *rand.Rand) sampler { return sampler{c, r} }
-
 // bytes returns the changed bytes and all bytes at a time: 100 MB for each second of
-// the mean cost, and ten times as many in total.
-func (s sampler) bytes(now time.Duration) (dirty, state int64) {
-	mean := s.Mean.Seconds() * (1 + s.Grows*now.Seconds())
-	if s.StepAt > 0 && now >= s.StepAt {
-		mean *= s.StepBy
+// the mean cost, and ten times as many in total. They are proportional to the mean,
+// so a model can learn it.
+func (c Cost) bytes(now time.Duration) (dirty, state int64) {
+	mean := c.Mean.Seconds() * (1 + c.Grows*now.Seconds())
+	if c.StepAt > 0 && now >= c.StepAt {
+		mean *= c.StepBy
 	}
 	dirty = int64(mean * 100e6)
 	return dirty, 10 * dirty
 }
 
 // sample returns a random cost of a checkpoint with the given number of changed bytes.
-func (s sampler) sample(dirty int64) time.Duration {
+func (c Cost) sample(r *rand.Rand, dirty int64) time.Duration {
 	mean := float64(dirty) / 100e6
-	c := mean * (1 + s.Deviation*s.r.NormFloat64())
-	if s.Burst > 0 && s.r.Float64() < s.Burst {
-		c *= s.BurstBy
+	s := mean * (1 + c.Deviation*r.NormFloat64())
+	if c.Burst > 0 && r.Float64() < c.Burst {
+		s *= c.BurstBy
 	}
-	return time.Duration(max(c, min(0.05, mean)) * float64(time.Second))
+	return time.Duration(max(s, min(0.05, mean)) * float64(time.Second))
 }
 
 // Duration is a time. In JSON it is a string such as "10ms".

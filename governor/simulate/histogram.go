@@ -59,5 +59,3 @@ func (h *histogram) quantile(q float64) time.Duration {
 func (h *histogram) quantiles() Quantiles {
 	return Quantiles{P50: h.quantile(0.5), P99: h.quantile(0.99)}
 }
-
-func (h *histogram) reset() { *h = histogram{} }

@@ -58,7 +58,6 @@ type microRun struct {
 	MicroBatch
 	policy         governor.BatchPolicy
 	rand           *rand.Rand
-	cost           sampler
 	queue          []microBatch  // batches that have not been reported as complete
 	serverFree     time.Duration // time at which the server is free
 	rateDeviation  float64       // current relative deviation of the speed
@@ -71,8 +70,7 @@ type microRun struct {
 
 // Run runs the engine with a policy.
 func (m MicroBatch) Run(p governor.BatchPolicy) MicroResult {
-	r := rand.New(rand.NewPCG(m.Seed, 0x6d6963726f))
-	run := microRun{MicroBatch: m, policy: p, rand: r, cost: m.Checkpoint.sampler(r)}
+	run := microRun{MicroBatch: m, policy: p, rand: rand.New(rand.NewPCG(m.Seed, 0x6d6963726f))}
 	for i := range m.Batches {
 		now := time.Duration(i) * m.Interval
 		run.reportCompleted(now)
@@ -103,7 +101,7 @@ func (m *microRun) form(i int, now time.Duration) microBatch {
 	var b microBatch
 	b.Closes = now + m.Interval
 	if b.Checkpoint = m.Every > 0 && i%m.Every == m.Every-1; b.Checkpoint {
-		b.Dirty, b.State = m.cost.bytes(now)
+		b.Dirty, b.State = m.Checkpoint.bytes(now)
 	}
 
 	u := governor.Upcoming{
@@ -128,11 +126,11 @@ func (m *microRun) form(i int, now time.Duration) microBatch {
 // process adds a batch to the end of the queue and computes when it is complete.
 func (m *microRun) process(i int, b microBatch) microBatch {
 	if b.Checkpoint {
-		b.checkpoint = m.cost.sample(b.Dirty)
+		b.checkpoint = m.Checkpoint.sample(m.rand, b.Dirty)
 	}
 	b.Started = max(b.Closes, m.serverFree)
 	m.changeRate()
-	b.done = b.Started + m.work(m.rand, i, b.Records) + b.checkpoint
+	b.done = b.Started + m.work(i, b.Records) + b.checkpoint
 	m.serverFree = b.done
 	m.queue = append(m.queue, b)
 	return b
@@ -168,7 +166,7 @@ func (m *microRun) changeRate() {
 // rateMemory is the time constant of this process, in seconds.
 const rateMemory = 3
 
-func (m *microRun) work(r *rand.Rand, i int, records int64) time.Duration {
+func (m *microRun) work(i int, records int64) time.Duration {
 	rate := m.Rate * max(0.2, 1+m.rateDeviation)
 	if m.Swing > 0 {
 		if i/100%2 == 0 {
@@ -179,7 +177,7 @@ func (m *microRun) work(r *rand.Rand, i int, records int64) time.Duration {
 	}
 	s := m.Fixed.Seconds() + float64(records)/rate
 	if m.Noise > 0 {
-		s *= max(0.2, 1+m.Noise*r.NormFloat64())
+		s *= max(0.2, 1+m.Noise*m.rand.NormFloat64())
 	}
 	return time.Duration(s * float64(time.Second))
 }

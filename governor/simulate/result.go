@@ -88,13 +88,6 @@ func (c *collector) addPredictionError(t *task) {
 	}
 }
 
-func (c *collector) addCheckpoint(s *simulation) {
-	if s.checkpoint.began < s.spec.Warmup || s.inputEnded {
-		return
-	}
-	c.checkpoints = append(c.checkpoints, s.now-s.checkpoint.began)
-}
-
 // sample adds a point to the series.
 func (s *simulation) sample() {
 	c := &s.results
@@ -107,9 +100,9 @@ func (s *simulation) sample() {
 		}
 	}
 	c.series = append(c.series, Sample{At: s.now, P99: c.recent.quantile(0.99), Credits: credits})
-	c.recent.reset()
+	c.recent = histogram{}
 	if s.now < s.spec.Duration {
-		s.events.push(event{at: s.now + s.spec.Sample, kind: sampleDue})
+		s.push(event{at: s.now + s.spec.Sample, kind: sampleDue})
 	}
 }
 

@@ -51,7 +51,8 @@ type simulation struct {
 	spec          Spec
 	rand          *rand.Rand
 	now           time.Duration
-	events        eventQueue
+	events        heap.Heap[event]
+	seq           uint64 // of the latest event
 	tasks         []*task
 	missingTasks  int // number of tasks that share the tier
 	checkpoint    currentCheckpoint
@@ -73,12 +74,11 @@ func Run(spec Spec) (Result, error) {
 
 	spec = spec.withDefaults()
 	s := &simulation{spec: spec, rand: rand.New(rand.NewPCG(spec.Seed, 0x73696d))}
-	s.missingTasks = spec.Flow.missingTasks()
 	s.build()
 	s.start()
 
 	limit := spec.Duration + max(spec.Duration, time.Minute)
-	for len(s.events.Heap) > 0 {
+	for len(s.events) > 0 {
 		e := s.events.Pop()
 		if e.at > limit || s.done {
 			break
@@ -118,18 +118,18 @@ func (s *simulation) start() {
 		s.decide(t) // the first decision comes before the first record
 	}
 	for g := range controlGroups {
-		s.events.push(event{at: s.spec.Period * time.Duration(g+1) / controlGroups, kind: decisionDue, arg: uint64(g)})
+		s.push(event{at: s.spec.Period * time.Duration(g+1) / controlGroups, kind: decisionDue, arg: uint64(g)})
 	}
 	if every := time.Duration(s.spec.Checkpoints.Interval); every > 0 {
 		s.checkpoint.next = every
-		s.events.push(event{at: every, kind: checkpointDue})
+		s.push(event{at: every, kind: checkpointDue})
 	}
-	s.events.push(event{at: s.spec.Sample, kind: sampleDue})
+	s.push(event{at: s.spec.Sample, kind: sampleDue})
 }
 
 // schedule adds an event of a task.
 func (s *simulation) schedule(when time.Duration, k kind, t *task) {
-	s.events.push(event{at: when, kind: k, task: int32(t.id)})
+	s.push(event{at: when, kind: k, task: int32(t.id)})
 }
 
 func (s *simulation) handle(e event) {
@@ -176,7 +176,7 @@ func (s *simulation) arrive(t *task) {
 // control lets a group of tasks observe and decide.
 func (s *simulation) control(group int) {
 	s.done = s.inputEnded && group == 0 && s.isIdle()
-	s.events.push(event{at: s.now + s.spec.Period, kind: decisionDue, arg: uint64(group)})
+	s.push(event{at: s.now + s.spec.Period, kind: decisionDue, arg: uint64(group)})
 	for i := group; i < len(s.tasks); i += controlGroups {
 		t := s.tasks[i]
 		if s.spec.Lose > 0 && s.rand.Float64() < s.spec.Lose {
@@ -199,9 +199,8 @@ func (s *simulation) decide(t *task) {
 		if t.decision.Batch > 0 {
 			ch.batch = min(ch.batch, int64(t.decision.Batch))
 		}
-		if ch.resize(g.Window) {
-			s.schedule(s.now+s.spec.Wake, taskReady, ch.from)
-		}
+		ch.account.Resize(g.Window)
+		s.wakeSender(ch)
 	}
 }
 
@@ -231,14 +230,9 @@ type event struct {
 
 func (e event) Before(o event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
 
-// eventQueue holds the future events.
-type eventQueue struct {
-	heap.Heap[event]
-	seq uint64
-}
-
-func (a *eventQueue) push(e event) {
-	a.seq++
-	e.seq = a.seq
-	a.Push(e)
+// push adds a future event.
+func (s *simulation) push(e event) {
+	s.seq++
+	e.seq = s.seq
+	s.events.Push(e)
 }

@@ -1,11 +1,6 @@
 package simulate
 
-import (
-	"math"
-	"time"
-)
-
-func sine(phase float64) float64 { return math.Sin(2 * math.Pi * phase) }
+import "time"
 
 // arrivalTick is the time between simulated arrivals.
 const arrivalTick = 5 * time.Millisecond
@@ -44,15 +39,10 @@ func (s *source) addArrivals(now time.Duration) {
 }
 
 // read reads up to n records. It returns their number and the arrival time of the
-// oldest.
+// oldest. The source must have records.
 func (s *source) read(n int64, now time.Duration) (records int64, born time.Duration) {
-	switch {
-	case s.ended:
-		return 0, now
-	case s.load.Saturated:
+	if s.load.Saturated {
 		return n, now
-	case s.backlog == 0:
-		return 0, now
 	}
 
 	born = s.waiting.all()[0].at

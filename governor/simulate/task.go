@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -51,11 +52,12 @@ type task struct {
 
 // periodCounts holds the measurements of the current control period.
 type periodCounts struct {
-	at                                    time.Duration
-	records, batches, bytes               int64
-	busy, blocked, capture, encode, wrote time.Duration
-	outputs                               []int64
-	began                                 time.Duration // start of the activity, or of the period if that is later
+	at                      time.Duration
+	records, batches, bytes int64
+	spent                   [sending + 1]time.Duration // by activity
+	wrote                   time.Duration
+	outputs                 []int64
+	began                   time.Duration // start of the activity, or of the period if that is later
 }
 
 // taskState describes the state of a task.
@@ -66,12 +68,12 @@ type taskState struct {
 
 // taskCheckpoint is the progress of a task's part of a checkpoint.
 type taskCheckpoint struct {
-	id         uint64 // latest captured checkpoint
-	missing    int    // number of barriers that have not arrived yet
-	aligning   uint64
+	id         uint64        // latest captured checkpoint
+	missing    int           // number of barriers that have not arrived yet; 0 outside an alignment
 	began      time.Duration // start of the alignment
 	captured   time.Duration
 	writing    bool
+	bytes      int64         // that are written
 	encodeTime time.Duration // remaining time for encoding
 	encodeDue  time.Duration // time for encoding before the next item
 	sliceTime  time.Duration // length of the current slice of encoding
@@ -97,16 +99,7 @@ func (t *task) bytes() int64 { return int64(t.stage.State.Size) + t.state.grown 
 
 // selectivity returns the number of records emitted on each output for each record
 // read.
-func (t *task) selectivity() float64 {
-	switch s := t.stage.Selectivity; {
-	case s < 0:
-		return 0
-	case s == 0:
-		return 1
-	default:
-		return s
-	}
-}
+func (t *task) selectivity() float64 { return max(0, cmp.Or(t.stage.Selectivity, 1)) }
 
 // pausedUntil returns the end of the stage's current pause, or 0 if there is none.
 func (t *task) pausedUntil(now time.Duration) time.Duration {
@@ -127,11 +120,11 @@ func (t *task) observe(now time.Duration, s *simulation) *governor.Observation {
 
 	*o = governor.Observation{
 		Now: now, Period: now - c.at, Records: c.records, Batches: c.batches, Bytes: c.bytes,
-		Busy: c.busy, Blocked: c.blocked, Channels: o.Channels[:0], Outputs: o.Outputs,
+		Busy: c.spent[working], Blocked: c.spent[sending], Channels: o.Channels[:0], Outputs: o.Outputs,
 		Checkpoint: governor.Checkpoint{
 			Due: -1, Interval: time.Duration(s.spec.Checkpoints.Interval), Writing: t.checkpoint.writing,
 			Pending:  s.checkpoint.id > t.checkpoint.id && s.checkpoint.left > 0,
-			Captured: t.checkpoint.id, Capture: c.capture, Encode: c.encode, Persist: wrote - c.wrote,
+			Captured: t.checkpoint.id, Capture: c.spent[capturing], Encode: c.spent[encoding], Persist: wrote - c.wrote,
 			Dirty: t.dirty(), State: t.bytes(), LastID: t.checkpoint.lastID, Last: t.checkpoint.last,
 		},
 		Memory: s.memory,
@@ -171,19 +164,8 @@ func (t *task) observeOutputs(o *governor.Observation) {
 
 // account adds the time since the last call to the current activity.
 func (t *task) account(now time.Duration) {
-	c := &t.counts
-	d := now - c.began
-	c.began = now
-	switch t.activity {
-	case working:
-		c.busy += d
-	case capturing:
-		c.capture += d
-	case encoding:
-		c.encode += d
-	case sending:
-		c.blocked += d
-	}
+	t.counts.spent[t.activity] += now - t.counts.began
+	t.counts.began = now
 }
 
 // setActivity changes the activity of the task.

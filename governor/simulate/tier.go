@@ -53,13 +53,3 @@ func (s *simulation) missTime(t *task) time.Duration {
 
 // maxBatchSeconds is longer than any simulation, and keeps times from overflowing.
 const maxBatchSeconds = 1e8
-
-// missingTasks returns the number of tasks whose records miss.
-func (f Flow) missingTasks() (n int) {
-	for _, s := range f.Stages {
-		if s.State.Misses > 0 {
-			n += max(1, s.Parallelism)
-		}
-	}
-	return n
-}

@@ -24,14 +24,10 @@ func (s *simulation) runTask(t *task) {
 			return
 		}
 
-		if s.processNext(t) {
-			continue
+		if !s.processNext(t) && !s.flushAfterLinger(t) {
+			s.encodeSome(t)
+			return
 		}
-		if s.flushAfterLinger(t) {
-			continue
-		}
-		s.encodeSome(t)
-		return
 	}
 }
 
@@ -43,9 +39,8 @@ func (s *simulation) returnCredit(t *task) {
 		return
 	}
 	s.bytesInFlight -= bytes
-	if ch.returnCredit(bytes) {
-		s.schedule(s.now+s.spec.Wake, taskReady, ch.from)
-	}
+	ch.account.Process(1, bytes)
+	s.wakeSender(ch)
 }
 
 // processNext starts the next item and reports whether there was one.
