@@ -25,8 +25,7 @@ type agenda struct {
 	overload              float64
 	sizedRate, sizedTasks float64 // rate and parallelism when the latter was last found to be the best
 
-	pause time.Duration // length of the latest pause
-	until time.Time     // its end; zero if the tuner does not pause
+	pause backoff // of the trials; its end is zero if the tuner does not pause
 }
 
 const (
@@ -42,7 +41,7 @@ const (
 func (t *Tuner) reconsider() {
 	a := &t.agenda
 	a.scaleUps, a.recall, a.size, a.rounds, a.neighbors = scaleUps, true, true, 1, []float64{1, -1}
-	a.pause, a.until = 0, time.Time{}
+	a.pause = backoff{}
 	t.search.iteration = min(t.search.iteration, 2*roundPairs)
 }
 
@@ -161,9 +160,8 @@ func (t *Tuner) nextPair(left int) {
 func (t *Tuner) rest() {
 	a := &t.agenda
 	switch {
-	case a.until.IsZero():
-		a.pause = min(longestPause*t.cfg.Window, max(firstPause*t.cfg.Window, 2*a.pause))
-		a.until = t.now.At.Add(a.pause)
+	case a.pause.until.IsZero():
+		a.pause.begin(t.now.At, firstPause*t.cfg.Window, longestPause*t.cfg.Window)
 		t.cost = newCostDetector(t.spread.of(t.baseline.Behind).deviation(nil))
 		if !t.baseline.Behind {
 			t.memory.Learnt[bandOf(t.baseline.Rate)] = t.memory.Accepted
@@ -172,8 +170,8 @@ func (t *Tuner) rest() {
 	case t.cost.add(t.baseline.score):
 		t.counts.Changes++
 		t.reconsider()
-	case !t.now.At.Before(a.until):
-		a.scaleUps, a.rounds, a.neighbors, a.until = scaleUps, 1, []float64{1, -1}, time.Time{}
+	case !a.pause.lasts(t.now.At):
+		a.scaleUps, a.rounds, a.neighbors, a.pause.until = scaleUps, 1, []float64{1, -1}, time.Time{}
 	}
 	t.observe()
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 )
 
 // A comparison decides whether a candidate replaces the accepted settings.
@@ -21,8 +20,8 @@ import (
 type comparison struct {
 	candidate Settings
 	why       Reason
-	done      func(verdict) // may be nil
-	results   []result      // in order; the first or second is of the accepted settings
+	done      func(verdict)
+	results   []result // in order; the first or second is of the accepted settings
 }
 
 // A verdict is the result of a comparison.
@@ -54,7 +53,7 @@ func (c *comparison) turnLimits() (least, most float64) {
 }
 
 // try compares a candidate with the baseline, accepts it if it is better, and decides again. It reports false if the
-// candidate is no change, or would lead in a circle. Done, which may be nil, gets the verdict.
+// candidate is no change, or would lead in a circle. Done gets the verdict.
 func (t *Tuner) try(candidate Settings, why Reason, done func(verdict)) bool {
 	candidate = t.possible(candidate)
 	if candidate == t.memory.Accepted || why != ByBacklog && t.trail.bars(candidate, t.memory.Accepted, t.now.At) {
@@ -278,7 +277,7 @@ func (t *Tuner) takeStep(s Step) {
 	t.memory.record(s)
 	t.trail.add(s, t.cfg.Window)
 	t.counts.Accepted++
-	t.agenda.pause, t.agenda.until = 0, time.Time{}
+	t.agenda.pause = backoff{}
 }
 
 func (t *Tuner) takeBack(c *comparison, gain float64, why string) {
@@ -288,8 +287,6 @@ func (t *Tuner) takeBack(c *comparison, gain float64, why string) {
 
 // conclude hands the verdict on, and decides again.
 func (t *Tuner) conclude(c *comparison, v verdict) {
-	if c.done != nil {
-		c.done(v)
-	}
+	c.done(v)
 	t.resume(c.last().settings == t.memory.Accepted)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -30,12 +31,8 @@ func (k Knob) String() string { return knobNames[k] }
 
 // KnobNamed returns the knob with a name, and false if there is none.
 func KnobNamed(name string) (Knob, bool) {
-	for k := range Knobs {
-		if k.String() == name {
-			return k, true
-		}
-	}
-	return 0, false
+	i := slices.Index(knobNames[:], name)
+	return Knob(max(i, 0)), i >= 0
 }
 
 // IsRetired reports whether only earlier releases have tuned the knob. Now the engine derives its value from the cost

@@ -86,7 +86,7 @@ func (t *Tuner) Counts() Counts { return t.counts }
 func (t *Tuner) Status() Status {
 	s := Status{
 		Mode: t.memory.Mode, Doing: t.doing() + t.warning(), Advice: t.advice, Counts: t.counts,
-		IsPaused: !t.agenda.until.IsZero(),
+		IsPaused: !t.agenda.pause.until.IsZero(),
 		Steps:    slices.Clone(t.memory.Steps), Trace: slices.Clone(t.trace),
 		InTrial: t.memory.Mode != Off && t.isTrial(), Rejections: slices.Clone(t.rejections),
 		MaxParallelism: int(t.maxParallelism()),
@@ -134,8 +134,8 @@ func (t *Tuner) doing() string {
 	case t.baseline.Rate == 0:
 		return "taking a first measurement, which needs records and may wait for two checkpoints"
 	case len(t.experiment.planned) > 1:
-	case !t.agenda.until.IsZero():
-		left := max(0, t.agenda.until.Sub(t.now.At)).Round(time.Second)
+	case !t.agenda.pause.until.IsZero():
+		left := max(0, t.agenda.pause.until.Sub(t.now.At)).Round(time.Second)
 		return fmt.Sprintf("nothing improves: pausing for %v, or until the input changes", left)
 	}
 	return t.experiment.purpose

@@ -59,7 +59,7 @@ func (b *bench) until(t *testing.T, what string, holds func() bool) {
 	t.Fatalf("no %s in an hour: %s, %v", what, b.doing(), b.memory.Steps)
 }
 
-func (b *bench) pauses() bool { return !b.agenda.until.IsZero() }
+func (b *bench) pauses() bool { return !b.agenda.pause.until.IsZero() }
 
 func (b *bench) searches() bool { return b.experiment.purpose == "searching" && b.isTrial() }
 
