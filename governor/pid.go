@@ -49,8 +49,11 @@ func (p *PID) Step(obs *Observation, d *Decision) {
 		p.records += max(0, obs.Records)
 		p.processing += obs.Busy + obs.Checkpoint.Capture + obs.Checkpoint.Encode
 	}
-	if p.elapsed >= p.interval-p.interval/20 {
-		p.complete(obs)
+	if p.elapsed >= p.interval-p.interval/20 { // the interval is finished
+		if rate, ok := p.pid.Compute(obs.Now, p.records, p.processing, p.waiting(obs)); ok {
+			p.rate = rate
+		}
+		p.elapsed, p.processing, p.records = 0, 0, 0
 	}
 
 	rate := math.Inf(1)
@@ -64,15 +67,6 @@ func (p *PID) Step(obs *Observation, d *Decision) {
 		d.Reason = why
 	}
 	p.grant(obs, rate, d)
-}
-
-// complete passes the finished interval to the controller.
-func (p *PID) complete(obs *Observation) {
-	rate, ok := p.pid.Compute(obs.Now, p.records, p.processing, p.waiting(obs))
-	if ok {
-		p.rate = rate
-	}
-	p.elapsed, p.processing, p.records = 0, 0, 0
 }
 
 // waiting returns the time that the task needs for the records in its channels.

@@ -1,6 +1,9 @@
 package governor
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // queue determines how much work, in seconds, must wait for the task so that it never
 // runs out of input while its senders have more. It finds the value by trial. If the
@@ -61,10 +64,5 @@ func (q *queue) avoidable(obs *Observation, most float64) time.Duration {
 func (q *queue) minWork() float64 { return max(minQueue, q.seconds) }
 
 func starved(obs *Observation) bool {
-	for _, c := range obs.Channels {
-		if c.Starved {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(obs.Channels, func(c Channel) bool { return c.Starved })
 }

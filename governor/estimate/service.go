@@ -1,6 +1,9 @@
 package estimate
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Service learns the working time of a task: a fixed cost for each batch and a cost for
 // each record. It fits both together, because the fixed cost of small batches would
@@ -48,10 +51,7 @@ func (s *Service) Observe(w Work) {
 		return
 	}
 
-	s.fit.Forget, s.fit.Expect = s.Forget, Vector{0.1, 0.4}
-	if s.Forget == 0 {
-		s.fit.Forget = serviceForget
-	}
+	s.fit.Forget, s.fit.Expect = cmp.Or(s.Forget, serviceForget), Vector{0.1, 0.4}
 
 	n, size := float64(w.Records), float64(w.Records)/float64(w.Batches)
 	busy := w.Busy.Seconds()
