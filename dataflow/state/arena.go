@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -51,12 +52,6 @@ type recentText struct {
 	text string
 }
 
-// sliceHeader is the memory layout of a slice.
-type sliceHeader struct {
-	data     unsafe.Pointer
-	len, cap int
-}
-
 // Empty slices point at emptySlice, so that they are not nil.
 var emptySlice uint64
 
@@ -79,7 +74,7 @@ func (a *arena) assignPart(p *part, to, from unsafe.Pointer) {
 	case reflect.String:
 		a.assignText((*string)(to), *(*string)(from))
 	case reflect.Slice:
-		a.assignSlice((*sliceHeader)(to), *(*sliceHeader)(from), p)
+		a.assignSlice((*raw.Slice)(to), *(*raw.Slice)(from), p)
 	default:
 		a.assignLocation((**time.Location)(to), *(**time.Location)(from))
 	}
@@ -101,22 +96,22 @@ func (a *arena) assignText(to *string, text string) {
 
 // assignSlice keeps spare capacity, so that a caller who appends to the slice and puts it again does not copy all of it
 // each time. It keeps at most as much as the length, because the slice may be a small part of a large array.
-func (a *arena) assignSlice(to *sliceHeader, s sliceHeader, p *part) {
+func (a *arena) assignSlice(to *raw.Slice, s raw.Slice, p *part) {
 	old, elem := *to, int(p.elem)
-	reused := canReuse(s.data, s.cap*elem, old.data, old.cap*elem)
+	reused := canReuse(s.Data, s.Cap*elem, old.Data, old.Cap*elem)
 	switch {
-	case s.data == nil || reused:
-	case s.len == 0:
-		s = sliceHeader{data: unsafe.Pointer(&emptySlice)}
+	case s.Data == nil || reused:
+	case s.Len == 0:
+		s = raw.Slice{Data: unsafe.Pointer(&emptySlice)}
 	default:
-		s.cap = min(s.cap, 2*s.len)
-		memory := a.allocate(s.cap*elem, int(p.align))
-		copy(memory, unsafe.Slice((*byte)(s.data), s.len*elem))
-		s.data = unsafe.Pointer(unsafe.SliceData(memory))
+		s.Cap = min(s.Cap, 2*s.Len)
+		memory := a.allocate(s.Cap*elem, int(p.align))
+		copy(memory, unsafe.Slice((*byte)(s.Data), s.Len*elem))
+		s.Data = unsafe.Pointer(unsafe.SliceData(memory))
 	}
 	*to = s
-	a.live += chunkBytes(s.cap * elem)
-	a.drop(old.data, old.cap*elem, reused)
+	a.live += chunkBytes(s.Cap * elem)
+	a.drop(old.Data, old.Cap*elem, reused)
 }
 
 // chunkBytes returns how many bytes of a chunk a content of the given size takes: none if the content is large.
@@ -182,8 +177,8 @@ func (a *arena) release(s *shape, p unsafe.Pointer) {
 			text := *(*string)(q)
 			a.drop(textData(text), len(text), false)
 		case reflect.Slice:
-			slice := (*sliceHeader)(q)
-			a.drop(slice.data, slice.cap*int(x.elem), false)
+			slice := (*raw.Slice)(q)
+			a.drop(slice.Data, slice.Cap*int(x.elem), false)
 		default:
 			a.live -= locationSize(*(**time.Location)(q))
 		}
@@ -296,7 +291,7 @@ func (a *arena) move(s *shape, p unsafe.Pointer) {
 
 		// Assign the part as if it were new: an old part at q would allow assignPart to reuse the old memory.
 		memory := unsafe.Slice((*byte)(q), x.size)
-		var old sliceHeader // large enough for each kind of part
+		var old raw.Slice // large enough for each kind of part
 		copy(unsafe.Slice((*byte)(unsafe.Pointer(&old)), x.size), memory)
 		clear(memory)
 		a.assignPart(x, q, unsafe.Pointer(&old))
@@ -309,7 +304,7 @@ func (x *part) contentSize(q unsafe.Pointer) int {
 	case reflect.String:
 		return len(*(*string)(q))
 	case reflect.Slice:
-		return (*sliceHeader)(q).cap * int(x.elem)
+		return (*raw.Slice)(q).Cap * int(x.elem)
 	}
 	return 0
 }

@@ -144,9 +144,7 @@ func (b *Backend) Capture(sink Sink, full bool) (err error) {
 		store()
 	}
 	b.sink, b.openBlocks = sink, openBlocks{}
-	if l, ok := sink.(Limiter); ok {
-		b.limiter = l
-	}
+	b.limiter, _ = sink.(Limiter)
 	b.captures++
 	for _, t := range b.tables {
 		if invariants.Enabled {

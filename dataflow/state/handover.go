@@ -154,7 +154,7 @@ func (b *Backend) Decode(e *Encoded, loaded *Detached) (_ *Detached, err error) 
 	defer CatchRead(&err)
 	d := &Detached{groups: e.Groups, tables: map[string]detachedTable{}, isLoaded: true}
 	for _, from := range e.Tables {
-		i := b.tableIndex(from.Schema)
+		i := slices.IndexFunc(b.tables, func(t *Table) bool { return t.schema == from.Schema })
 		if i < 0 {
 			return nil, fmt.Errorf("step %q: state %q: %w", b.cfg.Step, from.Schema.State, errOtherStates)
 		}
@@ -167,14 +167,9 @@ func (b *Backend) Decode(e *Encoded, loaded *Detached) (_ *Detached, err error) 
 		if err != nil {
 			return nil, fmt.Errorf("step %q: state %q: %w", b.cfg.Step, t.name, err)
 		}
-		d.tables[t.name] = detachedTable{t, t.schema, groups}
+		d.tables[t.name] = detachedTable{t, groups}
 	}
 	return d, nil
-}
-
-// tableIndex returns the index of the table with a schema, or -1.
-func (b *Backend) tableIndex(s Schema) int {
-	return slices.IndexFunc(b.tables, func(t *Table) bool { return t.schema == s })
 }
 
 // decodeGroups returns groups that the table does not have yet. Loaded has the groups to which changes apply, in the

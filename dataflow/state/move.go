@@ -20,7 +20,6 @@ type Detached struct {
 type detachedTable struct {
 	// The groups come from this table. It goes on in its own goroutine, so Attach reads only its constant fields.
 	*Table
-	schema Schema
 	groups []*group
 }
 
@@ -70,7 +69,7 @@ func (b *Backend) Detach(groups []int) (_ *Detached, err error) {
 	leaves := func(g *group) bool { return slices.Contains(groups, g.number) }
 	d := &Detached{groups: slices.Clone(groups), tables: map[string]detachedTable{}}
 	for _, t := range b.tables {
-		from := detachedTable{Table: t, schema: t.schema}
+		from := detachedTable{Table: t}
 		for _, number := range groups {
 			g := t.groups[number]
 			if invariants.Enabled {

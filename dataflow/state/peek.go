@@ -68,22 +68,15 @@ func (t *Table) Scan(group int, wants func(key, value unsafe.Pointer) bool, f fu
 		return g.count()
 	}
 
-	var buf []byte
 	probe := t.entryType.New()
-	visit := func(e *coldEntry) bool {
+	t.eachEvicted(g, func(e *coldEntry) bool {
 		if wants(probe, t.decodeProbe(e, probe)) {
 			entry := t.entryType.New()
 			t.decodeCold(e, entry)
 			f(entry, unsafe.Add(entry, t.valueOffset))
 		}
 		return true
-	}
-	for i, x := range g.cold.extents {
-		if x != nil {
-			t.willRead(g.cold.extents[i+1:], func(x *extent) bool { return x != nil })
-			t.eachCold(x, &buf, visit)
-		}
-	}
+	})
 	return g.count()
 }
 

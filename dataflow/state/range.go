@@ -46,18 +46,22 @@ func (t *Table) rangeMemory(g *group, f func(key, value unsafe.Pointer) bool) (a
 func (t *Table) rangeCold(g *group, f func(key, value unsafe.Pointer) bool) (all bool) {
 	t.ranges++
 	defer func() { t.ranges-- }()
-	var buf []byte // f may use those of the backend
 	entry := t.entryType.New()
-	call := func(e *coldEntry) bool {
+	return t.eachEvicted(g, func(e *coldEntry) bool {
 		t.decodeCold(e, entry)
 		return f(entry, unsafe.Add(entry, t.valueOffset))
-	}
+	})
+}
+
+// eachEvicted calls f for the evicted entries of a group until f returns false, which it reports.
+func (t *Table) eachEvicted(g *group, f func(*coldEntry) bool) (all bool) {
+	var buf []byte // f may use those of the backend
 	for i, x := range g.cold.extents {
 		if x == nil {
 			continue
 		}
 		t.willRead(g.cold.extents[i+1:], func(x *extent) bool { return x != nil })
-		if !t.eachCold(x, &buf, call) {
+		if !t.eachCold(x, &buf, f) {
 			return false
 		}
 	}

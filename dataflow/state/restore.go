@@ -124,7 +124,10 @@ func (t *Table) checkStored(stored Schema) error {
 // load reads a block into its group, in memory or on the disk.
 func (t *Table) load(s Stored, value *codec.Untyped, toDisk bool) error {
 	g := t.groups[s.Group]
-	g.countStored(s)
+	for len(g.runs) <= s.Run {
+		g.runs = append(g.runs, run{tier: restoredTier})
+	}
+	g.runs[s.Run].bytes += len(s.Data)
 	if len(s.Data) == 0 {
 		return errors.New("a block is empty")
 	}
@@ -151,14 +154,6 @@ func (t *Table) load(s Stored, value *codec.Untyped, toDisk bool) error {
 	}
 	t.putSize.add(n, len(s.Data))
 	return t.b.loadErr()
-}
-
-// countStored adds the size of a block to its run in the group's list of runs.
-func (g *group) countStored(s Stored) {
-	for len(g.runs) <= s.Run {
-		g.runs = append(g.runs, run{tier: restoredTier})
-	}
-	g.runs[s.Run].bytes += len(s.Data)
 }
 
 // loadEntries reads the entries of a block of version 1 and returns their number.

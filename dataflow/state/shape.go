@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -103,17 +104,4 @@ func (s *shape) add(t reflect.Type, offset uintptr) bool {
 }
 
 // hasPointers reports whether values of a type have pointers, so that the garbage collector must scan them.
-func hasPointers(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return t.Len() > 0 && hasPointers(t.Elem())
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if hasPointers(f.Type) {
-				return true
-			}
-		}
-		return false
-	}
-	return t.Kind() > reflect.Complex128
-}
+func hasPointers(t reflect.Type) bool { return raw.TypeOf(t).HasPointers() }
