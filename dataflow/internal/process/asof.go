@@ -56,10 +56,10 @@ func (v *Versions) bind(s *Scope, b *state.Backend) (err error) {
 	v.owner = s
 	rows, coming := v.valueTable("rows as of the watermark"), v.valueTable("coming rows")
 	rows.putOnly, coming.name = true, "rows/coming"
-	if v.rows, err = openKeyTable(s, b, rows, v.version.Reflect()); err != nil {
+	if v.rows, err = s.whole.open(b, rows, v.version.Reflect()); err != nil {
 		return err
 	}
-	v.coming, err = openKeyTable(s, b, coming, reflect.SliceOf(v.version.Reflect()))
+	v.coming, err = s.whole.open(b, coming, reflect.SliceOf(v.version.Reflect()))
 	return err
 }
 

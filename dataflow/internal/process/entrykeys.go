@@ -23,6 +23,7 @@ type entryKeys struct {
 	keyOffset uintptr        // of the stream's key in the key of an entry
 	probe     unsafe.Pointer // the last result of of
 	copied    raw.Box        // the last result of box; saves an allocation
+	tables    []*state.Table // the results of open
 }
 
 // subkeys describes the subkeys of entries.
@@ -50,7 +51,7 @@ func newSubkeys(t reflect.Type, hash func(sub unsafe.Pointer) uint64) (s *subkey
 // newEntryKeys returns the keys of entries with subkeys, or of one entry for each key if sub is
 // nil.
 func newEntryKeys(stream *keySpace, sub *subkeys) *entryKeys {
-	t := stream.form.fieldType()
+	t := fieldTypes[stream.form]
 	if sub == nil {
 		return &entryKeys{Type: raw.TypeOf(t), stream: stream}
 	}
@@ -146,6 +147,7 @@ func (e *entryKeys) open(b *state.Backend, t tableSpec, value reflect.Type) (*st
 	table, err := state.OpenTable(b, e.spec(t, value))
 	if err == nil {
 		e.present(table.Presenter())
+		e.tables = append(e.tables, table)
 	}
 	return table, err
 }
@@ -178,16 +180,6 @@ func (e *entryKeys) Decode(src []byte, entry unsafe.Pointer) ([]byte, error) {
 		return rest, err
 	}
 	return e.sub.codec.Decode(rest, entry)
-}
-
-// openKeyTable opens a table with one entry for each key; see [Scope.entry]. The processor of the
-// scope fetches entries into the CPU's caches before it processes the records of their keys.
-func openKeyTable(s *Scope, b *state.Backend, t tableSpec, value reflect.Type) (*state.Table, error) {
-	table, err := s.whole.open(b, t, value)
-	if err == nil {
-		s.keyTables = append(s.keyTables, table)
-	}
-	return table, err
 }
 
 // present shows a table with these keys by the keys of the stream. Subkeys are the labels.

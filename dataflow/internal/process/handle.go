@@ -113,13 +113,6 @@ func (h *Handle) deadlineTable() tableSpec {
 	}
 }
 
-// laterTable describes the table of [laterLives].
-func (h *Handle) laterTable() tableSpec {
-	t := h.valueTable("later lives")
-	t.name += "/later"
-	return t
-}
-
 func kindProperty(kind string) []state.Property { return []state.Property{{Name: "kind", Value: kind}} }
 
 func clockProperty(processingTime bool) state.Property {
@@ -285,17 +278,12 @@ func (w *handleFinder) walk(v reflect.Value, path string) {
 func (w *handleFinder) addHandle(v reflect.Value, path string) {
 	p := v.FieldByName("cell")
 	if p.IsNil() {
-		w.fail(path, fmt.Errorf("the %v is zero; create it with New%s", v.Type(), bareName(v.Type())))
+		name, _, _ := strings.Cut(v.Type().Name(), "[") // without type arguments
+		w.fail(path, fmt.Errorf("the %v is zero; create it with New%s", v.Type(), name))
 		return
 	}
 	c := reflect.NewAt(p.Type().Elem(), p.UnsafePointer()).Interface().(cell)
 	w.found = append(w.found, foundHandle{path, c})
-}
-
-// bareName returns the name of a generic type without its type arguments.
-func bareName(t reflect.Type) string {
-	name, _, _ := strings.Cut(t.Name(), "[")
-	return name
 }
 
 // isHandleType reports whether t is a handle: a struct with a field cell that points to a cell. A user's

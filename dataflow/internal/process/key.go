@@ -35,15 +35,9 @@ const (
 	pairForm                // key.pair
 )
 
-// fieldType returns the type of the field.
-func (f keyForm) fieldType() reflect.Type {
-	switch f {
-	case wordForm:
-		return reflect.TypeFor[uint64]()
-	case pairForm:
-		return reflect.TypeFor[pair]()
-	}
-	return reflect.TypeFor[string]()
+// fieldTypes has the type of the field for each form.
+var fieldTypes = [...]reflect.Type{
+	textForm: reflect.TypeFor[string](), wordForm: reflect.TypeFor[uint64](), pairForm: reflect.TypeFor[pair](),
 }
 
 // keySpace converts the keys of a stream between their own type, their form in tables and their

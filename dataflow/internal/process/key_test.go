@@ -77,7 +77,7 @@ func (k *keyTables[K]) open(from state.Restore) {
 	s, value := &Scope{}, reflect.TypeFor[int]()
 	s.setKeys(k.keys)
 	var err error
-	if k.one, err = openKeyTable(s, k.b, tableSpec{name: "one"}, value); err != nil {
+	if k.one, err = s.whole.open(k.b, tableSpec{name: "one"}, value); err != nil {
 		k.t.Fatal(err)
 	}
 	if k.parts, err = numberedKeys[int](k.keys); err != nil {

@@ -22,7 +22,7 @@ type Spec struct {
 	Expire time.Duration // see dataflow.Expire; 0 without it
 }
 
-// New returns the operator of a processor. It calls sweep for timers, if keys expire.
+// newOperator returns the operator of a processor. It calls sweep for timers, if keys expire.
 func (spec *Spec) newOperator(
 	state stateOpener, process func(record unsafe.Pointer) error, sweep func(time.Time) error,
 ) *Operator {
@@ -57,7 +57,7 @@ func newKeyValues(spec *Spec, table tableSpec, value reflect.Type) keyValues {
 
 func (k *keyValues) bind(s *Scope, b *state.Backend) (err error) {
 	k.s = s
-	if k.values, err = openKeyTable(s, b, k.table, k.value); err != nil || k.times == nil {
+	if k.values, err = s.whole.open(b, k.table, k.value); err != nil || k.times == nil {
 		return err
 	}
 	return k.times.open(s, b, k.table.name)
@@ -102,7 +102,7 @@ type lifetime = stored.Lifetime
 func (l *lifetimes) open(s *Scope, b *state.Backend, values string) (err error) {
 	l.s = s
 	spec := tableSpec{name: values + "/times", meaning: kindProperty("lifetimes")}
-	l.table, err = openKeyTable(s, b, spec, reflect.TypeFor[lifetime]())
+	l.table, err = s.whole.open(b, spec, reflect.TypeFor[lifetime]())
 	return err
 }
 

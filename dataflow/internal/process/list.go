@@ -52,7 +52,7 @@ func (l *ListCell) bind(s *Scope, b *state.Backend) (err error) {
 	if err = l.setOwner(s); err != nil {
 		return err
 	}
-	if l.heads, err = openKeyTable(s, b, l.valueTable("list"), l.head); err != nil {
+	if l.heads, err = s.whole.open(b, l.valueTable("list"), l.head); err != nil {
 		return err
 	}
 	if l.chunkKeys, err = numberedKeys[int](s.keys); err != nil {

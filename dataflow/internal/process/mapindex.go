@@ -255,7 +255,7 @@ func compareAs[N cmp.Ordered](a, b unsafe.Pointer) int { return cmp.Compare(*(*N
 
 // A Range says where a loop over a map begins, and in which direction it goes.
 type Range struct {
-	// start is a map key, or nil for the end of the map. A loop forward includes it, a loop backward does not.
+	// Start is a map key, or nil for the end of the map. A loop forward includes it, a loop backward does not.
 	Start    unsafe.Pointer
 	Backward bool
 }

@@ -65,7 +65,10 @@ func New(
 
 // Configure applies what the flow has declared for the step.
 func (m *Operator) Configure(p *Config) {
-	m.sorter, m.s.outputs = newSorter(p), newSideOutlets(p.Outputs)
+	m.sorter, m.s.outputs = newSorter(p), nil
+	for _, o := range p.Outputs {
+		m.s.outputs = append(m.s.outputs, sideOutlet{o, operator.NewUntypedOutlet(o.Pool, o.Port)})
+	}
 }
 
 // HandleTimers sets the function for event-time timers.
@@ -257,7 +260,8 @@ func (m *Operator) Watermark(at operator.Timestamp, out operator.Outbox) error {
 		}
 	}
 	if at == operator.MaxTimestamp {
-		if err := m.fireRemaining(); err != nil {
+		s.Ended = true // no new processing-time timers are accepted
+		if err := m.fireProcessing(at); err != nil {
 			return err
 		}
 	}
@@ -302,13 +306,6 @@ func (m *Operator) fireEvent(upto operator.Timestamp) error {
 	}
 	clear(event.timers.repeats) // of deleted timers
 	return nil
-}
-
-// fireRemaining fires the remaining processing-time timers at the end of the input. From
-// then on, no new ones are accepted.
-func (m *Operator) fireRemaining() error {
-	m.s.Ended = true
-	return m.fireProcessing(operator.MaxTimestamp)
 }
 
 // fireProcessing fires the processing-time timers that are due at the time upto. Timers

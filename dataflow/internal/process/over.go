@@ -105,7 +105,7 @@ func (f *FrameSpec) Install(m *Operator, batch operator.Batch, emit func(record,
 
 func (q *frames) bind(s *Scope, b *state.Backend) (err error) {
 	q.owner = s
-	if q.heads, err = openKeyTable(s, b, q.valueTable("frames"), q.head.Reflect()); err != nil {
+	if q.heads, err = s.whole.open(b, q.valueTable("frames"), q.head.Reflect()); err != nil {
 		return err
 	}
 	if q.slotKeys, err = numberedKeys[int64](s.keys); err != nil {

@@ -15,16 +15,15 @@ import (
 // Scope is the part of a dataflow.Context that does not depend on its types. Handles and timers
 // use it.
 type Scope struct {
-	step      string
-	keys      *keySpace
-	whole     *entryKeys     // of keyTables
-	keyTables []*state.Table // tables with one entry for each key
-	Count     func(name string, n int)
+	step  string
+	keys  *keySpace
+	whole *entryKeys // of the tables with one entry for each key; see entry and fetch
+	Count func(name string, n int)
 
 	// The key and the time of the record or timer in progress.
 	key      key            // its memory is reused for the next record
 	typedKey unsafe.Pointer // the same in its own type
-	entry    unsafe.Pointer // its entry in keyTables, which points into key
+	entry    unsafe.Pointer // its entry in the tables of whole, which points into key
 	hash     uint64
 	At       operator.Timestamp
 	EventNow operator.Timestamp // at, or the watermark if at is late; a TTL counts from it
@@ -63,7 +62,7 @@ func (s *Scope) setKeys(keys *keySpace) {
 // fetch brings the entries of the next records into the CPU's caches. The memory of many
 // entries is then loaded at the same time.
 func (s *Scope) fetch(hashes []uint64) {
-	for _, t := range s.keyTables {
+	for _, t := range s.whole.tables {
 		if t.Len() > 0 {
 			t.Fetch(hashes)
 		}
@@ -71,7 +70,9 @@ func (s *Scope) fetch(hashes []uint64) {
 }
 
 // hasEvicted reports whether the state of keys may be on the disk.
-func (s *Scope) hasEvicted() bool { return slices.ContainsFunc(s.keyTables, (*state.Table).HasEvicted) }
+func (s *Scope) hasEvicted() bool {
+	return slices.ContainsFunc(s.whole.tables, (*state.Table).HasEvicted)
+}
 
 // keyWatermark returns the watermark of the current key. The task's watermark is given;
 // the key's group may be ahead of it after a restore.
@@ -220,13 +221,6 @@ func (o *Output) RecordType() reflect.Type { return reflect.TypeOf(o.Record).Ele
 type sideOutlet struct {
 	Output
 	to operator.UntypedOutlet
-}
-
-func newSideOutlets(outputs []Output) (all []sideOutlet) {
-	for _, o := range outputs {
-		all = append(all, sideOutlet{o, operator.NewUntypedOutlet(o.Pool, o.Port)})
-	}
-	return all
 }
 
 // AddTo adds a record to an output, and returns the address to assign it to. It returns nil if the

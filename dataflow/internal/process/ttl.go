@@ -63,11 +63,7 @@ func openExpiry(h *Handle, b *state.Backend, keys *entryKeys, cell expiring) (e 
 	s, spec, until := h.owner, h.deadlineTable(), reflect.TypeFor[operator.Timestamp]()
 	spec.due = func(entry, at unsafe.Pointer) state.Due { return state.Due{At: *(*int64)(at), Hash: keys.hash(entry)} }
 	e = &expiry{handle: h, scope: s, keys: keys, cell: cell}
-	if keys == s.whole {
-		e.table, err = openKeyTable(s, b, spec, until)
-	} else {
-		e.table, err = keys.open(b, spec, until)
-	}
+	e.table, err = keys.open(b, spec, until)
 	if err == nil && !h.processingTime {
 		e.later, err = openLaterLives(h, b, keys)
 	}
@@ -237,16 +233,14 @@ func openLaterLives(h *Handle, b *state.Backend, keys *entryKeys) (l *laterLives
 	stored := reflect.StructOf([]reflect.StructField{
 		{Name: "From", Type: at}, {Name: "Until", Type: at}, {Name: "Values", Type: reflect.SliceOf(h.value)},
 	})
-	spec := h.laterTable()
+	spec := h.valueTable("later lives")
+	spec.name += "/later"
 	spec.due = func(entry, lives unsafe.Pointer) state.Due {
 		return state.Due{At: int64((*(*[]life)(lives))[0].from), Hash: keys.hash(entry)}
 	}
 	l = &laterLives{life: raw.TypeOf(stored)}
 	if l.table, err = keys.open(b, spec, reflect.SliceOf(stored)); err != nil {
 		return nil, err
-	}
-	if keys == h.owner.whole {
-		h.owner.keyTables = append(h.owner.keyTables, l.table)
 	}
 	l.starts = newDeadlines(h, b, keys, l.table)
 	return l, nil

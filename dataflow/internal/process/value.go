@@ -27,7 +27,7 @@ func (v *ValueCell) bind(s *Scope, b *state.Backend) (err error) {
 	}
 	values := v.valueTable("value")
 	values.putOnly = true
-	if v.table, err = openKeyTable(s, b, values, v.value); err != nil {
+	if v.table, err = s.whole.open(b, values, v.value); err != nil {
 		return err
 	}
 	v.element = raw.TypeOf(v.value)
