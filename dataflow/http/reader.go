@@ -30,7 +30,7 @@ type request struct {
 type reader struct {
 	source   source
 	route    *route
-	ended    <-chan struct{} // no more requests will be taken
+	hasEnded func() bool // no more requests will be taken
 	arrived  chan struct{}
 	pending  atomic.Int64 // bytes of the requests that are being received, queued or taken
 	unusable sync.Once    // logs a secret that cannot be read
@@ -49,16 +49,6 @@ type reader struct {
 	reached  time.Time // no request that is yet to be taken was
 	isClosed bool
 	hasLeft  bool // the split has moved or been drained
-}
-
-// hasEnded reports whether the reader takes no more requests.
-func (r *reader) hasEnded() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
 }
 
 // now returns a time that does not go back with the clock. The caller holds the lock.

@@ -76,7 +76,8 @@ func (s *source) open(ctx context.Context) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{source: *s, route: to, ended: ctx.Done(), arrived: make(chan struct{}, 1)}
+	r := &reader{source: *s, route: to, arrived: make(chan struct{}, 1)}
+	r.hasEnded = func() bool { return ctx.Err() != nil }
 	s.site.Gauge("pending_bytes", func() float64 { return float64(r.pending.Load()) })
 	if err := to.attach(r); err != nil {
 		to.release(0)
