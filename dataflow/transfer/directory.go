@@ -7,7 +7,6 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
-	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
 )
 
 // ReadDirectory sends the files in a directory and its subdirectories. It begins with the existing
@@ -168,8 +167,4 @@ func UntilEnd() dataflow.ReadOption[Chunk] {
 // whole file.
 func HashFirst() dataflow.ReadOption[Chunk] {
 	return option("HashFirst", func(s *directory) error { s.hashFirst = true; return nil })
-}
-
-func defaults(dir string) scan.Config {
-	return scan.Config{Dir: dir, Settle: defaultQuietPeriod, Poll: defaultPoll, ChunkSize: defaultChunkSize}
 }

@@ -48,16 +48,13 @@ func parsePosition(offset []byte) (p position, err error) {
 
 // A sender reads the chunks of one lane.
 type sender struct {
-	lane      int
-	idle      *idleLanes
-	dir       string
-	untilEnd  bool
-	hashFirst bool // see [HashFirst]
-	withdraws bool // see [Withdraw]
-	site      operator.Site
-	scanner   *scan.Scanner
-	journal   *journal.Journal
-	cursor    *journal.Cursor
+	lane    int
+	idle    *idleLanes
+	source  *directory // for its options
+	site    operator.Site
+	scanner *scan.Scanner
+	journal *journal.Journal
+	cursor  *journal.Cursor
 
 	at      position      // at.Hash is out of date while hash is in use; see Offset
 	entry   journal.Entry // the version that is being sent, or will be opened next
@@ -89,19 +86,16 @@ func (s *sender) read(ctx context.Context, in *operator.Intake[Chunk]) error {
 		}
 		if s.file == nil {
 			changed, err := s.openNext(ctx, in)
+			if changed != nil {
+				if in.Len() > 0 || s.gaveUp {
+					return nil
+				}
+				err = in.Wait(func() error { return waitFor(ctx, changed) })
+			}
 			if err != nil {
 				return err
 			}
-			if changed == nil && s.file == nil {
-				continue
-			}
-			if changed != nil && (in.Len() > 0 || s.gaveUp) {
-				return nil
-			}
-			if changed != nil {
-				if err := in.Wait(func() error { return waitFor(ctx, changed) }); err != nil {
-					return err
-				}
+			if s.file == nil {
 				continue
 			}
 		}
@@ -134,7 +128,7 @@ func (s *sender) openNext(ctx context.Context, in *operator.Intake[Chunk]) (chan
 		switch {
 		case err != nil:
 			return nil, err
-		case !ok && s.untilEnd && now.Complete:
+		case !ok && s.source.untilEnd && now.Complete:
 			return nil, s.end()
 		case !ok:
 			if now.Complete {
@@ -181,7 +175,7 @@ func (s *sender) openInDirectory(ctx context.Context) (err error) {
 		if err = s.open(ctx); err == nil {
 			return nil
 		}
-		if _, away := os.Stat(s.dir); away != nil {
+		if _, away := os.Stat(s.source.cfg.Dir); away != nil {
 			return errUnavailable
 		}
 	}
@@ -194,7 +188,7 @@ var errChanged = errors.New("the file has changed")
 // open opens the file of the entry and continues after the chunks that were sent. The file must be
 // the same as when its first chunk was read.
 func (s *sender) open(ctx context.Context) error {
-	f, err := scan.Open(filepath.Join(s.dir, filepath.FromSlash(s.entry.Path)))
+	f, err := scan.Open(filepath.Join(s.source.cfg.Dir, filepath.FromSlash(s.entry.Path)))
 	if err != nil {
 		return err
 	}
@@ -223,7 +217,7 @@ func (s *sender) open(ctx context.Context) error {
 // resumeHash restores the hash of the chunks that were sent, or begins a new one.
 func (s *sender) resumeHash(ctx context.Context, f *scan.File) error {
 	isStarted := s.at.Chunks > 0
-	if s.hashFirst {
+	if s.source.hashFirst {
 		if isStarted && len(s.at.Hash) != sha512.Size {
 			return errChanged // the first chunks were sent without HashFirst
 		}
@@ -260,7 +254,7 @@ func (s *sender) readChunk() (c Chunk, err error) {
 	if _, err := io.ReadFull(s.file, c.Data); err != nil {
 		return c, err
 	}
-	if s.hashFirst {
+	if s.source.hashFirst {
 		sum := sha512.Sum512(c.Data)
 		c.Hash, c.FileHash = sum[:], bytes.Clone(s.at.Hash)
 	} else {
@@ -282,7 +276,7 @@ func (s *sender) readChunk() (c Chunk, err error) {
 		s.site.Count("times limited", 1)
 	}
 	sum := c.Hash
-	if s.hashFirst {
+	if s.source.hashFirst {
 		sum, c.SHA256 = s.at.SHA256, s.at.SHA256
 	}
 	e.Identity, e.Digest = s.file.Listed, scan.DigestOf(sum)
@@ -318,7 +312,7 @@ func (s *sender) giveUp(in *operator.Intake[Chunk], err error) {
 		s.site.Log.Warn("a file cannot be read; it is tried again", "err", err)
 		s.scanner.Fail(s.entry.Path, err)
 	}
-	if s.withdraws { // also before the first chunk, because an earlier attempt may have sent some
+	if s.source.withdraws { // also before the first chunk, because an earlier attempt may have sent some
 		in.Append(emptyChunk(s.entry, withdrawal), operator.MinTimestamp)
 	}
 	s.journal.GiveUp(s.entry)
@@ -331,7 +325,7 @@ func (s *sender) Offset() []byte {
 	at := s.at
 	if at.Chunks == 0 {
 		at = position{Done: at.Done}
-	} else if s.file != nil && !s.hashFirst {
+	} else if s.file != nil && !s.source.hashFirst {
 		at.Hash, _ = s.hash.(encoding.BinaryMarshaler).MarshalBinary() // never fails
 	}
 	offset, _ := json.Marshal(at) // never fails

@@ -53,7 +53,6 @@ func (i *idleLanes) match(positions []operator.Committed) bool {
 	if i.reported {
 		return false
 	}
-	reached := 0
 	for _, p := range positions {
 		l, err1 := parseLane(p.Split)
 		at, err2 := parsePosition(p.Offset)
@@ -61,9 +60,8 @@ func (i *idleLanes) match(positions []operator.Committed) bool {
 		if err1 != nil || err2 != nil || !ok || at.Done != last || at.Version != 0 {
 			return false
 		}
-		reached++
 	}
-	i.reported = reached == lanes
+	i.reported = len(positions) == lanes
 	return i.reported
 }
 

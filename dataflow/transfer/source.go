@@ -41,7 +41,8 @@ type directory struct {
 }
 
 func newDirectory(dir string) *directory {
-	return &directory{cfg: defaults(dir), newWatch: scan.NewWatch}
+	cfg := scan.Config{Dir: dir, Settle: defaultQuietPeriod, Poll: defaultPoll, ChunkSize: defaultChunkSize}
+	return &directory{cfg: cfg, newWatch: scan.NewWatch}
 }
 
 // An attempt has the resources that the readers of one attempt share.
@@ -178,10 +179,7 @@ func (d *directory) Splits(ctx context.Context) (splits []operator.Split, err er
 		return nil, err
 	}
 	for i := range lanes {
-		payload, err := json.Marshal(lane{absolute(d.cfg.Dir), i, lanes})
-		if err != nil {
-			return nil, err
-		}
+		payload, _ := json.Marshal(lane{absolute(d.cfg.Dir), i, lanes}) // never fails
 		splits = append(splits, operator.Split{ID: fmt.Sprintf("%d of %d", i+1, lanes), Payload: payload})
 	}
 
@@ -264,8 +262,7 @@ func (d *directory) Open(
 		return nil, err
 	}
 	return &sender{
-		lane: l.Lane, idle: &d.attempt.idle, withdraws: d.withdraws, scanner: s,
-		dir: d.cfg.Dir, untilEnd: d.untilEnd, hashFirst: d.hashFirst, site: d.attempt.site, journal: s.Journal,
+		lane: l.Lane, idle: &d.attempt.idle, source: d, scanner: s, site: d.attempt.site, journal: s.Journal,
 		cursor: s.Journal.Cursor(l.Lane, l.Lanes, at.Done), at: at,
 	}, nil
 }

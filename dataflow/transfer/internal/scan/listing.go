@@ -25,12 +25,11 @@ type listing struct {
 	changing   map[journal.Key]candidate
 	untilQuiet time.Duration // time until the first candidate may be quiet
 
-	isFirst      bool // the directory has never been listed to its end
-	isCompacting bool
-	present      map[journal.Key]bool // the files found, if isCompacting
-	files        int
-	hidden       int    // files and directories that are left out for their names
-	firstHidden  string // path of one of them
+	isFirst     bool                 // the directory has never been listed to its end
+	present     map[journal.Key]bool // the files found, if the journal is to be compacted; otherwise nil
+	files       int
+	hidden      int    // files and directories that are left out for their names
+	firstHidden string // path of one of them
 
 	problems Problems
 }
@@ -122,7 +121,7 @@ func (l *listing) visit(ctx context.Context, file string, e fs.DirEntry) {
 		return
 	}
 	l.files++
-	if l.isCompacting {
+	if l.present != nil {
 		l.present[journal.KeyOf(file)] = true
 	}
 	isResent := l.Resend != nil && info.Mode().IsRegular() && l.Resend(file)

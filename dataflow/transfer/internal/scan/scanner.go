@@ -95,9 +95,9 @@ func (s *Scanner) Run(ctx context.Context) {
 func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error) {
 	l := listing{
 		Scanner: s, now: s.Watch.Now().Sub(s.began), changing: map[journal.Key]candidate{}, untilQuiet: maxPause,
-		isFirst: !s.Journal.WasListed(), isCompacting: s.Journal.IsLarge(s.files),
+		isFirst: !s.Journal.WasListed(),
 	}
-	if l.isCompacting {
+	if s.Journal.IsLarge(s.files) {
 		l.present = map[journal.Key]bool{}
 	}
 	mark := s.Journal.Begin()
@@ -107,10 +107,15 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 		return 0, ctx.Err()
 	}
 	if err != nil {
-		s.waitFor(err)
+		if s.endWait == nil {
+			s.endWait = s.Site.Wait(fmt.Sprintf("the directory %q, which cannot be read: %v", s.Dir, err))
+		}
 		return maxPause, s.Journal.Commit()
 	}
-	s.stopWaiting()
+	if s.endWait != nil {
+		s.endWait()
+		s.endWait = nil
+	}
 
 	if l.isFirst {
 		s.Journal.Add(journal.Entry{Kind: journal.Listed})
@@ -118,7 +123,7 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 	if err := s.Journal.Commit(); err != nil {
 		return 0, err
 	}
-	if l.isCompacting {
+	if l.present != nil {
 		if err := s.Journal.Compact(l.presentFiles()); err != nil {
 			return 0, err
 		}
@@ -143,18 +148,4 @@ func (s *Scanner) endFirst(l *listing) {
 			remedy.IncludeName+", or use the "+remedy.Hidden, "count", l.hidden, "first", l.firstHidden)
 	}
 	close(s.listed)
-}
-
-// waitFor reports that the source waits for the directory.
-func (s *Scanner) waitFor(err error) {
-	if s.endWait == nil {
-		s.endWait = s.Site.Wait(fmt.Sprintf("the directory %q, which cannot be read: %v", s.Dir, err))
-	}
-}
-
-func (s *Scanner) stopWaiting() {
-	if s.endWait != nil {
-		s.endWait()
-		s.endWait = nil
-	}
 }
