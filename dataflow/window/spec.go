@@ -63,17 +63,19 @@ func (s Spec) ProcessingTime() Spec { s.Processing = true; return s }
 func (s Spec) WithOffset(d time.Duration) Spec { s.Offset = d; return s }
 
 // ByEventTime reports whether records need event times to be assigned to windows.
-func (s Spec) ByEventTime() bool { return !s.Processing && !s.kind().endless }
+func (s Spec) ByEventTime() bool { return !s.Processing && s.Kind != GlobalKind }
 
 // Merges reports whether windows are combined from partial results, so that an aggregate needs Merge.
-func (s Spec) Merges() bool { return s.kind().overlapping || s.kind().growing }
+func (s Spec) Merges() bool {
+	return s.Kind == SlidingKind || s.Kind == CumulativeKind || s.Kind == SessionKind
+}
 
 // Fixed reports whether the event time of a record alone determines its windows.
-func (s Spec) Fixed() bool { return !s.Processing && !s.kind().growing }
+func (s Spec) Fixed() bool { return !s.Processing && s.Kind != SessionKind }
 
 // Validate returns all mistakes in s.
 func (s Spec) Validate() error {
-	errs := []error{s.kind().check(s)}
+	errs := []error{s.checkLengths()}
 	if s.Lateness < 0 {
 		errs = append(errs, fmt.Errorf("window: the allowed lateness %v must not be negative", s.Lateness))
 	}
@@ -81,7 +83,7 @@ func (s Spec) Validate() error {
 		errs = append(errs, fmt.Errorf("window: nothing is late in processing time; leave out the allowed lateness %v",
 			s.Lateness))
 	}
-	if s.Processing && s.kind().endless {
+	if s.Processing && s.Kind == GlobalKind {
 		errs = append(errs, errors.New("window: the global window has no end that a clock could reach; "+
 			"leave out ProcessingTime"))
 	}
@@ -90,7 +92,7 @@ func (s Spec) Validate() error {
 
 // String describes the windows, as in "sliding 1h0m0s/5m0s late 10s". Stored state depends on the string.
 func (s Spec) String() string {
-	text := s.kind().describe(s)
+	text := s.describe()
 	if s.Offset != 0 {
 		text += fmt.Sprintf(" offset %v", s.Offset)
 	}
