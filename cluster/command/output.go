@@ -19,7 +19,6 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
-	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -32,7 +31,7 @@ var outputs = template.Must(template.New("outputs").Funcs(template.FuncMap{
 	"bytes": report.Bytes, "count": report.Count[int], "contents": contentsOf,
 	"time":  func(watermark int64) string { return report.Time(operator.Timestamp(watermark)) },
 	"date":  func(t time.Time) string { return t.UTC().Format(time.DateTime) },
-	"state": node.StateOf, "join": strings.Join, "nanos": func(n int64) time.Duration { return time.Duration(n) },
+	"state": report.StateOf, "join": strings.Join, "nanos": func(n int64) time.Duration { return time.Duration(n) },
 	"local":  func(t *timestamppb.Timestamp, layout string) string { return t.AsTime().Local().Format(layout) },
 	"ago":    func(now, t time.Time) string { return report.Duration(now.Sub(t)) },
 	"ubytes": func(n uint64) string { return report.Bytes(int64(min(n, math.MaxInt64))) },

@@ -234,7 +234,7 @@ func (a *app) follow(ctx context.Context, name string, quiet bool, shown []strin
 		a.printf("%s", j.Reason)
 	}
 	if a.submitFlags.Wait && j.State != nodev1.Job_STATE_ENDED {
-		return fmt.Errorf("job %s was %s before the end of its input", name, node.StateOf(j))
+		return fmt.Errorf("job %s was %s before the end of its input", name, report.StateOf(j))
 	}
 	return nil
 }

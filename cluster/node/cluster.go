@@ -71,7 +71,6 @@ func (n *Node) joinCluster() (err error) {
 	if n.stores, err = newStores(n); err != nil {
 		return errors.Join(err, n.control.Close())
 	}
-	n.internal = n.stores.Handler()
 	if err := n.startMembership(); err != nil {
 		return errors.Join(err, n.stores.Close(), n.control.Close())
 	}

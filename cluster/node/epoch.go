@@ -373,7 +373,7 @@ func (e *epoch) run() {
 		record.Reason = remark
 	}
 	record.Figures, record.Build = last.figures, n.build
-	record.Summary = report.Summary(last.stats, StateOf(record), n.clock.Wall().Sub(e.began))
+	record.Summary = report.Summary(last.stats, report.StateOf(record), n.clock.Wall().Sub(e.began))
 	j.logOutcome(record)
 	if j.finish(record) {
 		e.result = record
@@ -551,5 +551,5 @@ func (j *job) awaitLedEpoch(ctx context.Context) (*epoch, error) {
 // errNotRunning refuses a request that only a running job can fulfill.
 func errNotRunning(r *nodev1.Job) error {
 	return connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("job %s does not run: its state is %s", r.Name,
-		StateOf(r)))
+		report.StateOf(r)))
 }

@@ -35,10 +35,6 @@ type followState struct {
 	wake          chan struct{} // begins the next round; any goroutine may send
 }
 
-func newFollowState() followState {
-	return followState{met: place.Met{}, caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)}
-}
-
 // meet notes the peers that are both connected and members, or have ended.
 func (f *followState) meet(peers []link.State, members []string) {
 	for _, p := range peers {

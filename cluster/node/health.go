@@ -70,12 +70,8 @@ func (h health) awaitsFounders() bool {
 
 // self returns this node as it has described itself to the others.
 func (h health) self() member.Node {
-	for _, m := range h.node.members.Nodes() {
-		if m.Name == h.node.Link.Name {
-			return m
-		}
-	}
-	return member.Node{}
+	m, _ := h.node.findMember(h.node.Link.Name)
+	return m
 }
 
 // NodeMetrics returns the metrics of the node and its view of the cluster.

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
+	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -132,9 +133,9 @@ func (e *epoch) stopRecording(err error) {
 	case unasked && n.ctx.Err() != nil:
 		e.recorder.Stop("stopped, because node "+n.Link.Name+" closes", nil)
 	case r.State == nodev1.Job_STATE_FAILED:
-		e.recorder.Stop(StateOf(r), err)
+		e.recorder.Stop(report.StateOf(r), err)
 	default:
-		e.recorder.Stop(StateOf(r), nil)
+		e.recorder.Stop(report.StateOf(r), nil)
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"math"
 	"net"
-	"net/http"
 	"os"
 	"slices"
 	"sync"
@@ -82,7 +81,6 @@ type Node struct {
 	members  *member.List
 	stores   *stores.Manager
 	server   *api.Server
-	internal http.Handler // of requests that only other nodes may send
 	peers    peerPools
 
 	follow   followState
@@ -111,12 +109,11 @@ func New(c Config) (*Node, error) {
 		c.program = programHash
 	}
 	c.retryPeriod = cmp.Or(c.retryPeriod, retryPeriod)
-	c.BuildFlow = withNodeName(c.Link.Name, c.BuildFlow)
 	c.Cluster = c.Cluster.withDefaults(c.Link.Name)
 
 	n := &Node{
-		Config: c, clock: env.NewClock(), jobs: map[string]*job{},
-		follow: newFollowState(), nextRound: make(chan struct{}),
+		Config: c, clock: env.NewClock(), jobs: map[string]*job{}, nextRound: make(chan struct{}),
+		follow: followState{met: place.Met{}, caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)},
 	}
 	n.started = n.clock.Wall()
 	n.ctx, n.cancel = context.WithCancel(context.Background())

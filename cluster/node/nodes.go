@@ -96,6 +96,24 @@ func (n *Node) unreachablePeers() (names []string) {
 	return names
 }
 
+// findMember returns a node as it has described itself to the others. It reports false if gossip has no such node.
+func (n *Node) findMember(name string) (member.Node, bool) {
+	for _, m := range n.members.Nodes() {
+		if m.Name == name {
+			return m, true
+		}
+	}
+	return member.Node{}, false
+}
+
+// peerNames returns the names of the other nodes that this one has met.
+func (n *Node) peerNames() (names []string) {
+	for _, p := range n.network.Peers() {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
 // hasEnded reports whether the process of another node is known to have ended.
 func (n *Node) hasEnded(name string) bool {
 	for _, p := range n.network.Peers() {
@@ -262,10 +280,7 @@ func (n *Node) completeEntry(ctx context.Context, node *nodev1.Node) {
 
 // RemoveNode asks the cluster to forget a node that is gone for good.
 func (n *Node) RemoveNode(ctx context.Context, q *nodev1.RemoveNodeRequest) (*nodev1.RemoveNodeResponse, error) {
-	names := append([]string{n.Link.Name}, n.control.State().GetRemovedNodes()...)
-	for _, p := range n.network.Peers() {
-		names = append(names, p.Name)
-	}
+	names := slices.Concat([]string{n.Link.Name}, n.control.State().GetRemovedNodes(), n.peerNames())
 	if !slices.Contains(names, q.Name) {
 		slices.Sort(names)
 		return nil, connect.NewError(connect.CodeNotFound,

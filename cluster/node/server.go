@@ -11,12 +11,8 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
-	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
-
-// StateOf returns the state of a job as one word.
-func StateOf(j *nodev1.Job) string { return report.StateOf(j) }
 
 // serve begins to answer clients and other nodes.
 func (n *Node) serve() {
@@ -27,7 +23,7 @@ func (n *Node) serve() {
 		Limits: access.Limits{ViewToken: n.ViewToken, Inspect: n.Inspect, ReadOnly: n.ReadOnly},
 	}
 	n.server = api.New(api.Config{
-		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.internal,
+		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.stores.Handler(),
 		Guard: guard, Release: Release(), Context: n.ctx, Log: n.Log,
 		Tiers: newTierService(n), Histories: histories{n},
 	})

@@ -18,32 +18,29 @@ func newStores(n *Node) (*stores.Manager, error) {
 	return stores.New(n.ctx, stores.Config{
 		Name: n.Link.Name, Build: n.build, Dir: filepath.Join(n.Dir, "copies"), Listener: n.network.Listen("replica"),
 		Replicas: n.Cluster.Copies, SharedDir: n.Cluster.CopiesDir,
-		Jobs: jobsView{n}, Peers: peersView{n}, Local: localView{n}, Go: n.running.Go, Log: n.Log,
+		Jobs: storesView{n}, Peers: storesView{n}, Local: storesView{n}, Go: n.running.Go, Log: n.Log,
 	})
 }
 
-// jobsView implements [stores.Jobs].
-type jobsView struct{ n *Node }
+// storesView implements [stores.Jobs], [stores.Peers] and [stores.Local].
+type storesView struct{ n *Node }
 
-func (v jobsView) State() *controlv1.State { return v.n.control.State() }
+func (v storesView) State() *controlv1.State { return v.n.control.State() }
 
-func (v jobsView) Dir(name, identity string) string { return v.n.stateDir(name, identity) }
+func (v storesView) Dir(name, identity string) string { return v.n.stateDir(name, identity) }
 
-func (v jobsView) Store(name string) *snapshot.Store { return v.n.job(name).currentStore() }
+func (v storesView) Store(name string) *snapshot.Store { return v.n.job(name).currentStore() }
 
-func (v jobsView) HasTrouble(name string) bool {
+func (v storesView) HasTrouble(name string) bool {
 	e := v.n.job(name).ledEpoch()
 	return e != nil && e.flow.Stats().Trouble != ""
 }
 
-func (v jobsView) Lock(ctx context.Context, name string) (func(), error) {
+func (v storesView) Lock(ctx context.Context, name string) (func(), error) {
 	return v.n.job(name).acquire(ctx)
 }
 
-// peersView implements [stores.Peers].
-type peersView struct{ n *Node }
-
-func (v peersView) Members() (nodes []place.Node) {
+func (v storesView) Members() (nodes []place.Node) {
 	for _, m := range v.n.members.Nodes() {
 		node := place.Node{
 			Name: m.Name, Zone: m.Zone, Build: m.Build, Full: m.Full, Draining: m.Draining, Started: m.Started,
@@ -56,40 +53,30 @@ func (v peersView) Members() (nodes []place.Node) {
 	return nodes
 }
 
-func (v peersView) Reachable() []place.Node { return v.n.reachableNodes() }
+func (v storesView) Reachable() []place.Node { return v.n.reachableNodes() }
 
-func (v peersView) Met() (names []string) {
-	for _, p := range v.n.network.Peers() {
-		names = append(names, p.Name)
-	}
-	return names
-}
+func (v storesView) Met() []string { return v.n.peerNames() }
 
-func (v peersView) Dial(ctx context.Context, node string) (net.Conn, error) {
-	for _, m := range v.n.members.Nodes() {
-		if m.Name == node {
-			return v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
-		}
+func (v storesView) Dial(ctx context.Context, node string) (net.Conn, error) {
+	if m, ok := v.n.findMember(node); ok {
+		return v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
 	}
 	return nil, fmt.Errorf("node %s has left the cluster", node)
 }
 
-func (v peersView) Transport(node string) http.RoundTripper { return peerTransport{v.n, node} }
+func (v storesView) Transport(node string) http.RoundTripper { return peerTransport{v.n, node} }
 
-// localView implements [stores.Local].
-type localView struct{ n *Node }
+func (v storesView) Draining() bool { return v.n.draining.Load() }
 
-func (v localView) Draining() bool { return v.n.draining.Load() }
+func (v storesView) ObserveDisk(err error) { v.n.disk.observe(err) }
 
-func (v localView) ObserveDisk(err error) { v.n.disk.observe(err) }
-
-func (v localView) CheckDisk() error {
+func (v storesView) CheckDisk() error {
 	if v.n.disk.works() {
 		return nil
 	}
 	return fmt.Errorf("its disk has failed: %w", context.Cause(v.n.disk.failed))
 }
 
-func (v localView) CheckResume(ctx context.Context, j *controlv1.Job, checkpoint uint64) error {
+func (v storesView) CheckResume(ctx context.Context, j *controlv1.Job, checkpoint uint64) error {
 	return v.n.checkResume(ctx, j, checkpoint)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"time"
@@ -161,22 +160,11 @@ type builtFlow struct {
 }
 
 func (j *job) build(record *nodev1.Job) (f builtFlow, err error) {
-	f.graph, f.config, err = j.node.BuildFlow(record, j.log())
+	if f.graph, f.config, err = j.node.BuildFlow(record, j.log()); err != nil {
+		err = fmt.Errorf("node %s: %w", j.node.Link.Name, err) // other nodes may know other flows
+	}
 	f.config.Parallelism = cmp.Or(int(record.Parallelism), f.config.Parallelism)
 	return f, err
-}
-
-// withNodeName adds a node's name to the errors of a [Config.BuildFlow], because other nodes may know other flows.
-func withNodeName(
-	node string, build func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error),
-) func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error) {
-	return func(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
-		g, cfg, err := build(j, log)
-		if err != nil {
-			err = fmt.Errorf("node %s: %w", node, err)
-		}
-		return g, cfg, err
-	}
 }
 
 // compareProgram compares the program that submits a job with this node's program, given the flow that the node has
@@ -391,9 +379,7 @@ func (e *epoch) askNodes(ctx context.Context) error {
 	}
 	var first error
 	for range others {
-		if err := <-answers; err != nil && first == nil {
-			first = err
-		}
+		first = cmp.Or(first, <-answers)
 	}
 	switch {
 	case connect.CodeOf(first) == connect.CodeUnavailable: // this is no refusal: the job can be submitted again

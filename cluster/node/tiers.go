@@ -140,7 +140,7 @@ func (s tierService) SendCheckpoint(
 		return nil, connect.NewError(connect.CodePermissionDenied, errors.New("only nodes call it; use MeasureTier"))
 	}
 	sender := tiers.Sender{
-		Dir: s.n.Dir, Dial: func(ctx context.Context) (net.Conn, error) { return peersView{s.n}.Dial(ctx, caller) },
+		Dir: s.n.Dir, Dial: func(ctx context.Context) (net.Conn, error) { return storesView{s.n}.Dial(ctx, caller) },
 	}
 	text, err := encodeMeasured(sender.Send(ctx, q.Replica, q.Bytes))
 	return &nodev1.SendCheckpointResponse{Json: text}, err
