@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/node"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -17,7 +18,7 @@ import (
 // prepareHistory lets a job with a configuration record its history: in the state directory, or else in memory for
 // -http. Nothing is written before startRecording, when the job has locked the directory.
 func (r *runner) prepareHistory(cfg *actors.Config) {
-	c := history.Config{Log: cfg.Logger, FreeBytes: node.FreeBytes}
+	c := history.Config{Log: cfg.Logger, FreeBytes: spill.FreeBytes}
 	if r.settings.State != "" {
 		c.Dir = filepath.Join(r.settings.State, snapshot.HistoryDir)
 	} else if r.settings.HTTP == "" {

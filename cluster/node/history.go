@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -18,9 +19,6 @@ import (
 
 // historyPrefix and the identity of a job name its history. So a job does not inherit that of a forgotten one.
 const historyPrefix = "history-"
-
-// FreeBytes returns how many bytes a process may still write to the disk of a directory.
-func FreeBytes(dir string) int64 { return freeBytes(dir) }
 
 // openHistory returns this node's part of the job's history.
 func (j *job) openHistory() *history.Store {
@@ -37,7 +35,7 @@ func (j *job) openHistory() *history.Store {
 		outdated, s = s, history.Open(history.Config{
 			Dir: dir, MakeParent: true, Node: n.Link.Name, Log: log,
 			Earlier:   filepath.Join(n.jobDir(name), "state-"+identity, snapshot.HistoryDir), // of -from-state
-			FreeBytes: func(string) int64 { return freeBytes(n.Dir) },
+			FreeBytes: func(string) int64 { return spill.FreeBytes(n.Dir) },
 		})
 		j.history = s
 	}

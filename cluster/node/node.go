@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/member"
@@ -103,7 +104,7 @@ type Node struct {
 func New(c Config) (*Node, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.freeDisk == nil {
-		c.freeDisk = freeBytes
+		c.freeDisk = spill.FreeBytes
 	}
 	if c.program == nil {
 		c.program = programHash
