@@ -48,16 +48,17 @@ func openStore(dir string) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		_, logErr := tx.CreateBucketIfNotExists(logBucket)
+		_, valuesErr := tx.CreateBucketIfNotExists(valuesBucket)
+		return errors.Join(logErr, valuesErr)
+	})
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
 	s := &store{db: db}
 	s.closing, s.beginClose = context.WithCancel(context.Background())
-	return s, db.Update(func(tx *bbolt.Tx) error {
-		for _, name := range [][]byte{logBucket, valuesBucket} {
-			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return s, nil
 }
 
 // update writes a transaction. After an error of the device nobody knows what the file has, so the store is broken. A
