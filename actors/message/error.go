@@ -86,8 +86,7 @@ func AtStep(err error, step string, kind Kind) error {
 
 // wrapAtStep is apart from AtStep because finding the type of an error allocates, and AtStep runs for every batch.
 func wrapAtStep(err error, step string, kind Kind) error {
-	var inner *TaskError
-	if errors.Is(err, operator.ErrStopped) || errors.As(err, &inner) {
+	if _, hasStep := errors.AsType[*TaskError](err); hasStep || errors.Is(err, operator.ErrStopped) {
 		return err
 	}
 	return &TaskError{Step: step, Kind: KindOf(err, kind), Err: err}
@@ -96,14 +95,12 @@ func wrapAtStep(err error, step string, kind Kind) error {
 // KindOf returns the kind of an error, or otherwise if the error does not tell.
 func KindOf(err error, otherwise Kind) Kind {
 	var t *TaskError
-	var read *state.ReadError
-	var write *spill.WriteError
 	switch {
 	case errors.As(err, &t):
 		return t.Kind
-	case errors.As(err, &read):
+	case errors.As(err, new(*state.ReadError)):
 		return State
-	case errors.As(err, &write):
+	case errors.As(err, new(*spill.WriteError)):
 		return Memory
 	case errors.Is(err, ErrAbsent):
 		return Lost

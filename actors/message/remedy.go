@@ -20,9 +20,7 @@ func (e *TaskError) Remedy() string {
 	if e.Kind == Input {
 		return "Part of the input is not a record. Fix the input or the flow and rerun. " + remedy.DropBad + "."
 	}
-	var path *fs.PathError
-	var number syscall.Errno
-	if errors.As(e.Err, &path) || errors.As(e.Err, &number) {
+	if errors.As(e.Err, new(*fs.PathError)) || errors.As(e.Err, new(syscall.Errno)) {
 		return remedies[e.Kind].system
 	}
 	return remedies[e.Kind].record

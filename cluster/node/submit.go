@@ -409,7 +409,7 @@ func (e *epoch) askNodeFor(ctx context.Context, name string, record *nodev1.Job)
 	if !slices.Contains(q.Job.Nodes, name) { // it joins, or has refused before
 		q.Job.Nodes = append(q.Job.Nodes, name)
 	}
-	if q.Connectors, err = plan.Describe(e.flow.Plan().Graph, true); err == nil {
+	if q.Connectors, err = plan.Describe(e.flow.Plan().Graph); err == nil {
 		_, err = e.job.node.apiOf(name).OpenJob(ctx, q)
 	}
 	return err
@@ -514,7 +514,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 		return fmt.Errorf("node %s builds another plan (%s) than %s (%s): the flow must depend on its parameters alone",
 			n.Link.Name, got, q.Job.Lead, q.Fingerprint)
 	}
-	describe := func() (map[string]string, error) { return plan.Describe(f.graph, true) }
+	describe := func() (map[string]string, error) { return plan.Describe(f.graph) }
 	if err := n.compareFiles(q, describe); err != nil {
 		return err
 	}

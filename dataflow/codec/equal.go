@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -277,11 +278,11 @@ func (c *equalCompiler) build(t reflect.Type) equalFunc {
 		return func(p, q unsafe.Pointer, depth int) bool { return elem.repeat(p, q, n, size, depth) }
 	}
 	return func(p, q unsafe.Pointer, depth int) bool {
-		a, b := (*sliceHeader)(p), (*sliceHeader)(q)
-		if a.len != b.len || (a.data == nil) != (b.data == nil) {
+		a, b := (*raw.Slice)(p), (*raw.Slice)(q)
+		if a.Len != b.Len || (a.Data == nil) != (b.Data == nil) {
 			return false
 		}
-		return depth < maxDepth && elem.repeat(a.data, b.data, a.len, size, depth+1)
+		return depth < maxDepth && elem.repeat(a.Data, b.Data, a.Len, size, depth+1)
 	}
 }
 

@@ -109,18 +109,6 @@ func StructOf(name string, parts ...Part) Schema {
 	return Schema{root: s}
 }
 
-// Parts returns the fields of a struct's Schema in order, or nil for other types.
-func (s Schema) Parts() []Part {
-	if s.root == nil || s.root.kind != kindStruct {
-		return nil
-	}
-	parts := make([]Part, len(s.root.fields))
-	for i, f := range s.root.fields {
-		parts[i] = Part{f.name, Schema{root: f.shape}}
-	}
-	return parts
-}
-
 // MarshalText returns the result of String, so that a schema can be part of JSON and similar
 // formats.
 func (s Schema) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

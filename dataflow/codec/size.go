@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -190,14 +191,14 @@ func (c *sizeCompiler) slice(t reflect.Type) sizeFunc {
 	size := t.Elem().Size()
 	if hasNoMemory(t.Elem()) {
 		return func(p unsafe.Pointer, nodes int) (int, int) {
-			return (*sliceHeader)(p).cap * int(size), nodes
+			return (*raw.Slice)(p).Cap * int(size), nodes
 		}
 	}
 	elem := c.program(t.Elem())
 	return func(p unsafe.Pointer, nodes int) (int, int) {
-		h := (*sliceHeader)(p)
-		bytes, left := elem.repeat(h.data, h.len, size, nodes)
-		return bytes + h.cap*int(size), left
+		h := (*raw.Slice)(p)
+		bytes, left := elem.repeat(h.Data, h.Len, size, nodes)
+		return bytes + h.Cap*int(size), left
 	}
 }
 

@@ -5,13 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"unsafe"
-)
 
-// sliceHeader is the memory layout of a slice.
-type sliceHeader struct {
-	data     unsafe.Pointer
-	len, cap int
-}
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+)
 
 // errCycle is returned by Append. It does not wrap ErrCorrupt, because it concerns a value in
 // memory and not stored bytes.
@@ -37,14 +33,14 @@ func (c *encodeCompiler) slice(t reflect.Type, path string) appendFunc {
 	}
 	elem, size := c.program(t.Elem(), path), t.Elem().Size()
 	return func(dst []byte, p unsafe.Pointer, depth int) ([]byte, error) {
-		h := (*sliceHeader)(p)
-		if h.data == nil {
+		h := (*raw.Slice)(p)
+		if h.Data == nil {
 			return append(dst, 0), nil
 		}
 		if depth >= maxDepth {
 			return dst, errCycle
 		}
-		return elem.repeat(appendUvarint(dst, uint64(h.len)+1), h.data, h.len, size, depth+1)
+		return elem.repeat(appendUvarint(dst, uint64(h.Len)+1), h.Data, h.Len, size, depth+1)
 	}
 }
 

@@ -3,6 +3,8 @@ package codec
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 )
 
 // WarmerOf returns a function that loads the memory that a value of type t points to into the
@@ -113,8 +115,8 @@ func (x *warmPart) memory(p unsafe.Pointer) (data unsafe.Pointer, n uintptr) {
 		}
 		return data, n
 	}
-	h := (*sliceHeader)(p)
-	return h.data, min(uintptr(h.len), warmBytes/max(1, x.size))
+	h := (*raw.Slice)(p)
+	return h.Data, min(uintptr(h.Len), warmBytes/max(1, x.size))
 }
 
 func fetchLines(p unsafe.Pointer, n uintptr) uintptr {

@@ -19,7 +19,7 @@ func describe(t *testing.T, dir string, build func(g *dataflow.Graph)) (map[stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan.Describe(g, true)
+	return plan.Describe(g)
 }
 
 // TestDescribe compares the descriptions of the same paths on two hosts.

@@ -88,12 +88,8 @@ func connectionError(at string, c Cluster, err error) error {
 
 // isCertificateError reports whether the client has refused a broker's certificate.
 func isCertificateError(err error) bool {
-	var unknown x509.UnknownAuthorityError
-	var host x509.HostnameError
-	var invalid x509.CertificateInvalidError
-	var verification *tls.CertificateVerificationError
-	return errors.As(err, &unknown) || errors.As(err, &host) || errors.As(err, &invalid) ||
-		errors.As(err, &verification)
+	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.HostnameError)) ||
+		errors.As(err, new(x509.CertificateInvalidError)) || errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // tlsHint returns a remedy if a broker closed a connection at the first message. It does so if only

@@ -15,8 +15,7 @@ import (
 // explain adds the missing records and a remedy to an error if the position is no longer in the
 // topic.
 func (f *feed) explain(ctx context.Context, err error) error {
-	var lost *kgo.ErrDataLoss
-	if errors.As(err, &lost) {
+	if lost, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
 		return operator.Permanent(fmt.Errorf("read %v: the broker has lost records that the flow had read: it has "+
 			"them up to %d, and the flow was at %d. Check the topic's replication. To begin again, %s",
 			f.partition, lost.ResetTo, lost.ConsumedTo, remedy.StartAnew))

@@ -22,8 +22,7 @@ func (p *permanent) Unwrap() error { return p.err }
 // IsPermanent reports whether err or an error that it wraps is marked as
 // [Permanent].
 func IsPermanent(err error) bool {
-	var p *permanent
-	return errors.As(err, &p)
+	return errors.As(err, new(*permanent))
 }
 
 // Unavailable marks the error of a service that cannot be reached, such as a broker
@@ -45,6 +44,5 @@ func (u *unavailable) Unwrap() error { return u.err }
 // IsUnavailable reports whether err or an error that it wraps is marked as
 // [Unavailable].
 func IsUnavailable(err error) bool {
-	var u *unavailable
-	return errors.As(err, &u)
+	return errors.As(err, new(*unavailable))
 }

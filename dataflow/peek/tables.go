@@ -1,6 +1,7 @@
 package peek
 
 import (
+	"cmp"
 	"reflect"
 	"unsafe"
 
@@ -20,9 +21,7 @@ func (k *Keys) shownTables(b *state.Backend) (all []shownTable) {
 	for _, table := range b.Tables() {
 		t := shownTable{Table: table, Presenter: *table.Presenter()}
 		t.key, t.value = table.Types()
-		if t.Presenter.Name == "" {
-			t.Presenter.Name = table.Name()
-		}
+		t.Presenter.Name = cmp.Or(t.Presenter.Name, table.Name())
 
 		items := func(_, value reflect.Value, yield func(state.Item)) { yield(state.Item{Value: value}) }
 		switch stream := k.keyType.Reflect(); {

@@ -12,12 +12,8 @@ import (
 )
 
 // Describe returns descriptions of the input and output that the flow has on this machine, by step. They come from the
-// sources and sinks that implement [operator.Describer]. Describe returns the errors of all steps together. If the flow
-// does not run on several separate machines, Describe returns none, because there is nothing to compare.
-func Describe(g *Graph, apart bool) (map[string]string, error) {
-	if !apart {
-		return nil, nil
-	}
+// sources and sinks that implement [operator.Describer]. Describe returns the errors of all steps together.
+func Describe(g *Graph) (map[string]string, error) {
 	ends := map[string]string{}
 	var errs []error
 	for _, s := range g.Steps {

@@ -285,10 +285,7 @@ func (t *task) partial() bool {
 
 // isIdle reports whether there is nothing left to process.
 func (s *simulation) isIdle() bool {
-	for _, t := range s.tasks {
-		if t.activity != idle || t.outbox.len() > 0 || t.inbox.len() > 0 || t.partial() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s.tasks, func(t *task) bool {
+		return t.activity != idle || t.outbox.len() > 0 || t.inbox.len() > 0 || t.partial()
+	})
 }

@@ -264,8 +264,7 @@ func (s *source) receive(f *fetched) error {
 	}
 	if f.err != nil && f.err != io.EOF {
 		kind := message.Source
-		var p *operator.Panic
-		if errors.As(f.err, &p) {
+		if errors.As(f.err, new(*operator.Panic)) {
 			kind = message.User
 		}
 		return s.newError(kind, fmt.Errorf("read split %q: %w", f.split.ID, f.err))

@@ -339,8 +339,8 @@ func (t *Task) fail(err error) {
 	if isRead {
 		err = message.AtStep(err, read.Step, message.State)
 	}
-	var e *message.TaskError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*message.TaskError](err)
+	if !ok {
 		e = &message.TaskError{Step: t.chain.head().step.Name, Kind: message.Internal, Err: err}
 	}
 	e.Flow, e.Subtask, e.Attempt = t.env.Flow, t.subtask, t.env.Attempt

@@ -1,6 +1,7 @@
 package tuner
 
 import (
+	"cmp"
 	"log/slog"
 	"math"
 	"slices"
@@ -109,10 +110,7 @@ func (cfg *Config) narrow(c *tune.Config) {
 // maxParallelism returns the highest parallelism that the tuner may choose. A memory goal has been divided among the
 // tasks that the job has started with.
 func (cfg *Config) maxParallelism() int {
-	most := cfg.MaxParallelism
-	if most == 0 {
-		most = max(cfg.Parallelism, tasksPerCPU*cfg.HostCPUs*cfg.Hosts)
-	}
+	most := cmp.Or(cfg.MaxParallelism, max(cfg.Parallelism, tasksPerCPU*cfg.HostCPUs*cfg.Hosts))
 	if cfg.Goals.Memory > 0 {
 		return min(most, cfg.Parallelism)
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -62,15 +63,9 @@ var deviceErrors = []syscall.Errno{syscall.EIO, syscall.EROFS, syscall.ENXIO, sy
 func FailedDevice(err error) bool { return isAny(err, deviceErrors) }
 
 func isAny(err error, numbers []syscall.Errno) bool {
-	if err == nil {
-		return false
-	}
-	for _, e := range numbers {
-		if errors.Is(err, e) || strings.Contains(err.Error(), e.Error()) {
-			return true
-		}
-	}
-	return false
+	return err != nil && slices.ContainsFunc(numbers, func(e syscall.Errno) bool {
+		return errors.Is(err, e) || strings.Contains(err.Error(), e.Error())
+	})
 }
 
 // List returns the names in a directory.
