@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/replica"
 )
 
 const (
@@ -90,18 +90,12 @@ func (n *Node) syncIfOutdated(ctx context.Context) error {
 
 // A complaint decides when a lasting problem is logged.
 type complaint struct {
-	text          string
-	since, logged time.Time // when the problem began, and when it was logged last
+	since  time.Time // when the problem began
+	logged replica.ErrorFilter
 }
 
-const (
-	// complaintDelay is how long the cluster may have no leader before that is logged.
-	complaintDelay = 5 * time.Second
-	// complaintPeriod is the time between two entries about the same problem.
-	complaintPeriod = time.Minute
-)
-
-var digits = regexp.MustCompile(`\d+`)
+// complaintDelay is how long the cluster may have no leader before that is logged.
+const complaintDelay = 5 * time.Second
 
 // shouldLog reports whether a problem, nil for none, is to be logged now. Messages that differ only in numbers, such as
 // ports, are the same problem.
@@ -111,12 +105,7 @@ func (c *complaint) shouldLog(trouble error, now time.Time) bool {
 		return false
 	}
 	if c.since.IsZero() {
-		c.since = now
+		*c = complaint{now, replica.ErrorFilter{}}
 	}
-	text := digits.ReplaceAllString(trouble.Error(), "")
-	if now.Sub(c.since) < complaintDelay || text == c.text && now.Sub(c.logged) < complaintPeriod {
-		return false
-	}
-	c.text, c.logged = text, now
-	return true
+	return now.Sub(c.since) >= complaintDelay && c.logged.ShouldLog(trouble, now)
 }

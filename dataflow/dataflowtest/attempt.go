@@ -15,6 +15,7 @@ import (
 
 	"crypto/rand"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -151,10 +152,7 @@ func (a *attempt) wait(what string) (done func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.waits = append(a.waits, what)
-	select {
-	case a.waiting <- struct{}{}:
-	default:
-	}
+	env.Notify(a.waiting)
 	return sync.OnceFunc(func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()

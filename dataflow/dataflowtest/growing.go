@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -193,10 +194,7 @@ func (f *follower[T]) setError(err error) {
 }
 
 func (f *follower[T]) notify() {
-	select {
-	case f.updated <- struct{}{}:
-	default:
-	}
+	env.Notify(f.updated)
 }
 
 // wantRecords waits until exactly the records with the numbers from to to-1 have

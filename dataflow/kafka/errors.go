@@ -95,10 +95,9 @@ func isCertificateError(err error) bool {
 // tlsHint returns a remedy if a broker closed a connection at the first message. It does so if only
 // one of the two sides uses TLS.
 func tlsHint(c Cluster, err error) string {
-	var plain tls.RecordHeaderError
 	var closed *kgo.ErrFirstReadEOF
 	switch {
-	case errors.As(err, &plain), errors.As(err, &closed) && c.usesTLS():
+	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, &closed) && c.usesTLS():
 		return "the brokers may want no TLS, or a user, at this address"
 	case errors.As(err, &closed):
 		return "the brokers may want TLS, or a user, at this address"
@@ -112,8 +111,7 @@ func isUnreachable(err error) bool {
 	if token, ok := errors.AsType[*tokenError](err); ok {
 		return token.isPassing
 	}
-	var network net.Error
-	return errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+	return errors.As(err, new(net.Error)) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, net.ErrClosed)
 }
 

@@ -226,8 +226,8 @@ func varintBytes(n int) int {
 // does not say which record is invalid. If the topic's limits have changed, the next attempt
 // applies the new ones and finds the record.
 func (s *sink[T]) writeError(ctx context.Context, err error) error {
-	var at *deliveryError
-	if !errors.As(err, &at) {
+	at, ok := errors.AsType[*deliveryError](err)
+	if !ok {
 		return clusterError("write records", s.cluster, err)
 	}
 	if !isRecordError(err) {

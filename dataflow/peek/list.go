@@ -44,7 +44,7 @@ func (k *Keys) List(b *state.Backend, from uint64, limit int) (l Listing, err er
 			}
 		}
 		if l.IsDone = uint64(group) == groups; !l.IsDone {
-			l.Next = (uint64(group)<<32 + groups - 1) / groups << 32 // the lowest hash of the group
+			l.Next = state.LowestHash(group, groups)
 		}
 	})
 	return l, err

@@ -122,12 +122,7 @@ func (g *grid) boundsIn(tile int32, shape *Shape) tree.Box {
 }
 
 // hash returns the hash of a tile, which selects the key group with its number.
-func (g *grid) hash(tile int32) uint64 { return groupHash(tile, g.groups) }
-
-// groupHash returns the lowest hash that [state.GroupOf] maps to a group.
-func groupHash(group int32, groups int) uint64 {
-	return (uint64(group)<<32 + uint64(groups) - 1) / uint64(groups) << 32
-}
+func (g *grid) hash(tile int32) uint64 { return state.LowestHash(int(tile), uint64(g.groups)) }
 
 // meaning returns the properties of all tables whose entries depend on the tiles.
 func (g *grid) meaning() []state.Property {

@@ -68,7 +68,7 @@ func (q *queue) hash(t ticket) uint64 { return state.SubHash(q.hashes[t.Group], 
 func (q *queue) open(b *state.Backend, g *grid, group string) (err error) {
 	q.hashes, q.counts = make([]uint64, b.Groups()), make([]int, b.Groups())
 	for i := range q.hashes {
-		q.hashes[i] = groupHash(int32(i), b.Groups())
+		q.hashes[i] = state.LowestHash(i, uint64(b.Groups()))
 	}
 	if q.table, err = q.values.open(b, q.hash, g.meaning(), group); err == nil {
 		q.table.Presenter().Hidden = true // it has only some of the values, and not by key

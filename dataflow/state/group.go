@@ -109,6 +109,11 @@ func GroupOf(hash, groups uint64) int {
 	return int(hash >> 32 * groups >> 32)
 }
 
+// LowestHash returns the lowest hash that [GroupOf] maps to a group.
+func LowestHash(group int, groups uint64) uint64 {
+	return (uint64(group)<<32 + groups - 1) / groups << 32
+}
+
 // InGroups returns a function that reports whether a key with a given hash is in one of some groups. Total is the
 // number of key groups of the flow.
 func InGroups(groups []int, total int) func(hash uint64) bool {

@@ -29,16 +29,6 @@ type EncodedGroup struct {
 	Data    []byte
 }
 
-// Bytes returns the length of the encoded entries.
-func (e *Encoded) Bytes() (n int) {
-	for _, t := range e.Tables {
-		for _, g := range t.Groups {
-			n += len(g.Data)
-		}
-	}
-	return n
-}
-
 // Encode encodes all entries of the groups.
 func (d *Detached) Encode() (*Encoded, error) { return d.encode(false) }
 

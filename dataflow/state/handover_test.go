@@ -117,8 +117,8 @@ func TestLoadAndChanges(t *testing.T) {
 		f.must(err)
 		changes, err := d.EncodeChanges()
 		f.must(err)
-		if n := countEntries([][]Block{last.blocks}); n > lastChanges || changes.Bytes() > lastChanges*entryBytes {
-			t.Errorf("seed %d: %d changes took %d entries and %d bytes", seed, lastChanges, n, changes.Bytes())
+		if n := countEntries([][]Block{last.blocks}); n > lastChanges || encodedBytes(changes) > lastChanges*entryBytes {
+			t.Errorf("seed %d: %d changes took %d entries and %d bytes", seed, lastChanges, n, encodedBytes(changes))
 		}
 
 		if _, err := f.from.Decode(changes, nil); err == nil {
@@ -138,4 +138,14 @@ func TestLoadAndChanges(t *testing.T) {
 			t.Fatalf("seed %d: got %d entries, which differ from the %d of the model", seed, len(got), len(f.model))
 		}
 	}
+}
+
+// encodedBytes returns the length of the encoded entries.
+func encodedBytes(e *Encoded) (n int) {
+	for _, t := range e.Tables {
+		for _, g := range t.Groups {
+			n += len(g.Data)
+		}
+	}
+	return n
 }

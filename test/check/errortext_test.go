@@ -24,7 +24,6 @@ var errorTextReaders = map[string]string{
 
 	// These work with any wording.
 	"node.remainingWork": "joins lines",
-	"node.shouldLog":     "drops digits, to tell a repeated log entry",
 	"operator.Redact":    "finds the whole text of a wrapped error",
 	"replica.ShouldLog":  "drops digits, to tell a repeated log entry",
 }

@@ -74,12 +74,7 @@ func (c *chain) flush() error {
 
 // hasUnsent reports whether records or watermarks wait for a flush.
 func (c *chain) hasUnsent() bool {
-	for _, o := range c.outputs {
-		if o.hasUnsent {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.outputs, func(o *outputBuffer) bool { return o.hasUnsent })
 }
 
 // sendMark sends a mark to all next tasks, behind all records.

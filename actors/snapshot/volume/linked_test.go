@@ -43,7 +43,7 @@ func TestLinkedBadger(t *testing.T) {
 
 	for want, m := range map[string]*debug.Module{
 		"v4.99.0":               {Path: badgerModule, Version: "v4.99.0"},
-		testedBadger:            {Path: badgerModule, Replace: &debug.Module{Path: badgerModule, Version: testedBadger}},
+		"v4.1.0":                {Path: badgerModule, Replace: &debug.Module{Path: badgerModule, Version: "v4.1.0"}},
 		"from ../fork":          {Path: badgerModule, Version: testedBadger, Replace: &debug.Module{Path: "../fork"}},
 		"of an unknown version": {Path: "example.com/other", Version: testedBadger},
 	} {

@@ -110,10 +110,7 @@ func (o *processing) Derives() bool { return o.inner.Derives() }
 func (o *processing) DoneUntil() operator.Timestamp { return o.doneUntil }
 
 // groupHash returns the lowest hash of a key group.
-func (o *processing) groupHash(group int) uint64 {
-	groups := uint64(o.groups)
-	return (uint64(group)<<32 + groups - 1) / groups << 32
-}
+func (o *processing) groupHash(group int) uint64 { return state.LowestHash(group, uint64(o.groups)) }
 
 // Process fires the windows that have ended and then adds the records to the windows of the current time.
 func (o *processing) Process(port int, b operator.Batch, out operator.Outbox) error {
