@@ -22,7 +22,7 @@ func find(rows []row, p string) (row, bool) {
 // layers says which of our packages a part of the repository may import. Test files may import anything.
 var layers = []row{
 	{"proto/...", "proto/...", "schemas know nothing of those who use them"},
-	{"dataflow/dataflowtest", "dataflow/... actors", "users' tests run flows on the real engine"},
+	{"dataflow/dataflowtest", "dataflow/... actors actors/env", "users' tests run flows on the real engine"},
 	{"dataflow/kafka/transactions", "dataflow/kafka cluster",
 		"commands of a connector are apart from it, for programs without a command line"},
 	{"dataflow/postgres/internal/pgtest", "test/kit/...", "only tests import it"},

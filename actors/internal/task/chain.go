@@ -47,12 +47,9 @@ func (c *chain) orderConsumers() {
 
 // holdsRecords reports whether a step holds records back.
 func (c *chain) holdsRecords() bool {
-	for _, s := range c.stages {
-		if s.holder != nil && s.holder.Holds() != operator.MaxTimestamp {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.stages, func(s *stage) bool {
+		return s.holder != nil && s.holder.Holds() != operator.MaxTimestamp
+	})
 }
 
 // recordWatermark gives the meter the watermark of the task, after that has come from a checkpoint or with key groups.

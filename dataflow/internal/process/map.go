@@ -1,6 +1,7 @@
 package process
 
 import (
+	"maps"
 	"reflect"
 	"unsafe"
 
@@ -269,11 +270,7 @@ func (m *MapCell) unindexGroups(_ []int, leaves func(hash uint64) bool) {
 	if m.index == nil {
 		return
 	}
-	for k := range m.index.sets {
-		if leaves(m.keys.stream.hash(k)) {
-			delete(m.index.sets, k)
-		}
-	}
+	maps.DeleteFunc(m.index.sets, func(k key, _ *keySet) bool { return leaves(m.keys.stream.hash(k)) })
 }
 
 // setBytes is the memory that the index takes for a key of the stream, without its map keys.
