@@ -19,7 +19,9 @@ var (
 // tryVirtually runs a trial in virtual time, in which nodes compute and write to disks at no cost.
 func tryVirtually(t *testing.T, one trial) (r result) {
 	virtual.Test(t, func(t *testing.T) {
-		n := &simnet.Network{Latency: func() time.Duration { return 100 * time.Microsecond }}
+		// Only the bandwidth limits how many posts the source reads in an instant.
+		carry := func(b []byte) { <-time.After(time.Duration(1+len(b)>>15) * 100 * time.Microsecond) }
+		n := &simnet.Network{Tap: func(_, _ *simnet.Host) func([]byte) { return carry }}
 		h := n.Host("127.0.0.1")
 		var err error
 		if r, err = one.tryOn(t.Context(), network{h.Listen, h.Dial}); err != nil {
