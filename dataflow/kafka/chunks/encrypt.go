@@ -191,6 +191,7 @@ func parseRecipients(texts []string) (all []age.Recipient, err error) {
 			}
 			from, text = file, string(content)
 		}
+		//lint:ignore SA1019 users have X25519 keys; post-quantum ones pass as well
 		some, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil { // the error does not show the text, which may be a secret key by mistake
 			return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; want public keys, age1…, or @FILE",

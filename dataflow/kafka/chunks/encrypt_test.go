@@ -23,6 +23,7 @@ import (
 // newIdentity creates a key and returns the recipient and a file with the secret.
 func newIdentity(t testing.TB) (recipient string, identity secret.Ref) {
 	t.Helper()
+	//lint:ignore SA1019 users have such keys
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
