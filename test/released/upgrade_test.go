@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -22,46 +21,51 @@ import (
 // runs. Each line of its input must be counted once. Nodes of both builds list and delete the savepoints of a stopped
 // job meanwhile, for which they ask each other.
 func TestUpgrade(t *testing.T) {
-	var port atomic.Int32
-	eachLiveRelease(t, func(t *testing.T, release version) {
-		u := &upgrade{t: t, dir: t.TempDir(), port: 7828 + int(port.Add(3)), counts: map[string]int{}}
-		before, after := release.count(t, u.dir), today.count(t, u.dir)
-		u.feed()
-		for i := range u.nodes {
-			u.start(i, before)
-		}
-		u.awaitReady()
-		for _, job := range []string{"running", "stopped"} {
-			u.ask(0, "submit", "-detach", "-name", job, "count", "-in", "in", "-out", "out/"+job, "-parallelism", "3",
-				"-interval", "500ms").run(t)
-		}
-		for _, label := range []string{"first", "second", "third"} {
-			u.ask(0, "savepoint", "-label", label, "stopped").run(t)
-		}
-		u.ask(0, "stop", "stopped").run(t)
-		u.awaitReady()
+	t.Parallel()
+	for release, port := range map[version]int{"bd19e093": 7831, "f0b52644": 7834} {
+		t.Run(string(release), func(t *testing.T) { testUpgrade(t, release, port) })
+	}
+}
 
-		u.replace(0, after)
-		u.deleteSavepoint(0, "first")  // today's build asks the release
-		u.deleteSavepoint(2, "second") // and the other way round
-		if release == "bd19e093" {
-			u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
-			u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
-		}
-		u.replace(1, after)
-		u.replace(2, after)
-		u.awaitState(after, 0, "acc: 1 entry")
+func testUpgrade(t *testing.T, release version, port int) {
+	t.Parallel()
+	u := &upgrade{t: t, dir: t.TempDir(), port: port, counts: map[string]int{}}
+	before, after := release.count(t, u.dir), today.count(t, u.dir)
+	u.feed()
+	for i := range u.nodes {
+		u.start(i, before)
+	}
+	u.awaitReady()
+	for _, job := range []string{"running", "stopped"} {
+		u.ask(0, "submit", "-detach", "-name", job, "count", "-in", "in", "-out", "out/"+job, "-parallelism", "3",
+			"-interval", "500ms").run(t)
+	}
+	for _, label := range []string{"first", "second", "third"} {
+		u.ask(0, "savepoint", "-label", label, "stopped").run(t)
+	}
+	u.ask(0, "stop", "stopped").run(t)
+	u.awaitReady()
 
-		poll(t, "the output is complete", func() bool { return len(u.output()) >= len(u.want) })
-		u.ask(0, "stop", "running").run(t)
-		slices.Sort(u.want)
-		if got := u.output(); !slices.Equal(got, u.want) {
-			t.Errorf("the %d lines of output are not the %d that the input gives", len(got), len(u.want))
-		}
-		if got := u.savepoints(0); len(got) != 1 || got["third"] == "" {
-			t.Errorf("the stopped job has the savepoints %v, want the third", got)
-		}
-	})
+	u.replace(0, after)
+	u.deleteSavepoint(0, "first")  // today's build asks the release
+	u.deleteSavepoint(2, "second") // and the other way round
+	if release == "bd19e093" {
+		u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
+		u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
+	}
+	u.replace(1, after)
+	u.replace(2, after)
+	u.awaitState(after, 0, "acc: 1 entry")
+
+	poll(t, "the output is complete", func() bool { return len(u.output()) >= len(u.want) })
+	u.ask(0, "stop", "running").run(t)
+	slices.Sort(u.want)
+	if got := u.output(); !slices.Equal(got, u.want) {
+		t.Errorf("the %d lines of output are not the %d that the input gives", len(got), len(u.want))
+	}
+	if got := u.savepoints(0); len(got) != 1 || got["third"] == "" {
+		t.Errorf("the stopped job has the savepoints %v, want the third", got)
+	}
 }
 
 // count builds testdata/count in a directory, and returns its path.
