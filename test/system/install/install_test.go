@@ -110,9 +110,11 @@ func TestRelease(t *testing.T) {
 	}
 
 	u := newUser(t, t.TempDir(), userEnv(t, repository))
+	get := []string{"go", "get"}
 	for _, w := range way.FindAllStringSubmatch(read(t, root+"/docs/install.md"), -1) {
-		u.run("go", "get", w[1]+"@latest")
+		get = append(get, w[1]+"@latest")
 	}
+	u.run(get[0], get[1:]...)
 	versions := u.run("go", "list", "-m", "-f", "{{.Version}}", module+"/...")
 	tags := strings.Fields(git(t, repository, "tag"))
 	u.expect(versions, strings.TrimSpace(strings.Repeat("v0.10.0\n", len(tags))))
