@@ -109,7 +109,7 @@ func markJoinBy(match, byKey, last port) {
 	}
 }
 
-// matched is what has become of a left row under one foreign key. Kind is that of the left
+// matched is the result of a left row under one foreign key. Kind comes from the left
 // row's update, or Changed if the right row has changed.
 type matched[K, F comparable, U any] struct {
 	Key    K

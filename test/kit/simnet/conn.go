@@ -56,7 +56,7 @@ func newStream(from, to *Host) *stream {
 	return s
 }
 
-// change calls f with the stream locked, and wakes those who wait.
+// change calls f with the stream locked, and wakes the goroutines that wait for it.
 func (s *stream) change(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -145,7 +145,7 @@ type Host struct {
 	n      *Network
 	life   context.Context
 	end    context.CancelFunc
-	silent bool // it has stopped, and nobody is told
+	silent bool // it has stopped, and the other hosts notice nothing
 }
 
 // Host starts a host. It is the successor of an earlier one with the same name.
