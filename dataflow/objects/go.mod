@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261229231626-88c0fa355df4
+	github.com/flyball-stream/flyball v0.0.0-20261229232910-272aee892fe2
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
