@@ -65,7 +65,8 @@ type Config struct {
 	MicroBatch *MicroBatch
 	// Balance says whether the job moves key groups from busy tasks to others without a request; see [Job.Balance].
 	Balance Balancing
-	// Linger is how long a record waits for its batch to fill, unless the receiver is full. Default 5 ms.
+	// Linger is the longest time that a record waits for its batch to fill, unless the receiver is full. Up to the
+	// default of 5 ms, a task without further input sends at once.
 	Linger time.Duration
 	// Tune configures the tuner, which changes some of these settings while the job runs. By default it is off.
 	Tune Tuning
@@ -135,6 +136,8 @@ type Config struct {
 // A Bucket is a place for checkpoints from which a job resumes when its state directories are gone.
 type Bucket = bucket.Config
 
+const defaultLinger = 5 * time.Millisecond
+
 // MicroBatch makes a job work in batches, as Spark Streaming does. The job forms a batch in each Interval, of the
 // records that the sources have, but at most as many as the policy allows. It processes one batch after the other.
 type MicroBatch struct {
@@ -167,7 +170,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.Retain, 3)
 	setDefault(&c.Window, governor.DefaultWindow)
 	setDefault(&c.ControlPeriod, 100*time.Millisecond)
-	setDefault(&c.Linger, 5*time.Millisecond)
+	setDefault(&c.Linger, defaultLinger)
 	setDefault(&c.StoreBytes, memory.StoreFor(c.Goals))
 	setDefault(&c.StopTimeout, 20*time.Second)
 	setDefault(&c.HaltTimeout, 30*time.Second)
@@ -225,7 +228,8 @@ func (c Config) host(g *plan.Graph) host.Config {
 func (c Config) taskSettings() task.Settings {
 	return task.Settings{
 		Policy: c.Policy, Goals: c.Goals, Window: c.Window, ControlPeriod: c.ControlPeriod,
-		Linger: c.Linger, MicroBatches: c.MicroBatch != nil, Log: c.Logger, Fault: c.fault,
+		Linger: c.Linger, SendsWhenIdle: c.Linger <= defaultLinger && c.MicroBatch == nil,
+		MicroBatches: c.MicroBatch != nil, Log: c.Logger, Fault: c.fault,
 	}
 }
 

@@ -20,15 +20,22 @@ func (k *laggard) Process(c *dataflow.Context[int, int], e ev) error {
 }
 
 // TestCheckpointBehindSlowRecords has a task whose input always waits. A checkpoint has dozens of slices, and ten times
-// as many blocks as may wait for the disk. It must take no more than a few batches.
+// as many blocks as may wait for the disk. It must take no more than a few batches, also if the step does its work at
+// watermarks.
 func TestCheckpointBehindSlowRecords(t *testing.T) {
 	t.Parallel()
+	checkpointBehindSlowRecords(t)
+	checkpointBehindSlowRecords(t, dataflow.InOrder())
+}
+
+func checkpointBehindSlowRecords(t *testing.T, options ...dataflow.Option) {
 	virtual.Test(t, func(t *testing.T) {
 		r := runJob(t, Config{Parallelism: 1, Hosts: 1, CheckpointInterval: 2 * time.Second}, func(g *dataflow.Graph) {
-			byKey := dataflow.KeyBy(dataflow.Read(g, "in", evenly(1, 30_000, 0)), "by-key", keyOfEv)
+			in := dataflow.Read(g, "in", evenly(1, 30_000, 0), dataflow.EventTime(evTime, 0))
+			byKey := dataflow.KeyBy(in, "by-key", keyOfEv)
 			dataflow.Write(dataflow.Process(byKey, "keep", func() *laggard {
 				return &laggard{dataflow.NewValue[page]("page")}
-			}), "out", newLedger[int]())
+			}, options...), "out", newLedger[int]())
 		})
 		var dirty int64
 		var longest time.Duration

@@ -128,6 +128,37 @@ func behindSink(t *testing.T, p price, f feeding, subtasks int) (rate float64, c
 	return rate, checkpoint
 }
 
+// TestFirstCheckpointsBehindUnion has quick tasks between the sources and a slow sink. They must not fill their queues
+// before they know how little the sink takes.
+func TestFirstCheckpointsBehindUnion(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		s := &slowSink{price: price{each: 4 * time.Millisecond}}
+		r := runJob(t, Config{Parallelism: 2, CheckpointInterval: time.Hour, StopTimeout: time.Hour},
+			func(g *dataflow.Graph) {
+				source := func(name string) dataflow.Stream[int64] {
+					return gen.Records(g, name, -1, func(i int64) int64 { return i }, gen.Splits[int64](2))
+				}
+				all := dataflow.Union(source("a"), "all", source("b"), source("c"))
+				dataflow.Write(all, "out", s, dataflow.Parallelism(1))
+			})
+		for i := range 5 {
+			time.Sleep(250 * time.Millisecond)
+			began := time.Now()
+			if _, err := r.Savepoint(t.Context(), ""); err != nil {
+				t.Error(err)
+			}
+			if took := time.Since(began); took > 2*time.Second {
+				t.Errorf("checkpoint %d took %v, want at most 2s", i+1, took)
+			}
+		}
+		if got, most := s.awaitCalls(0), 5*250/4; got < most {
+			t.Errorf("the sink got %d records, and had time for more than %d", got, most)
+		}
+		r.end(true)
+	})
+}
+
 // TestSlowSinksAreKeptBusy compares sinks behind channels with the same sinks in the tasks of their sources.
 func TestSlowSinksAreKeptBusy(t *testing.T) {
 	t.Parallel()

@@ -49,11 +49,15 @@ type Governor struct {
 	dirty        estimate.Dirty
 	flow         flow
 	queue        queue
-	lastLearned  uint64 // latest checkpoint whose cost is known to the model
-	lastCaptured uint64 // latest checkpoint captured before this period
+	backlog      backlog
+	firings      firings
+	writing      time.Duration // for which the latest checkpoint has been written
+	lastLearned  uint64        // latest checkpoint whose cost is known to the model
+	lastCaptured uint64        // latest checkpoint captured before this period
 	rates        []float64
 	windows      []Window      // latest grants
 	encodeShare  float64       // moving average of the time spent encoding, from 0 to 1
+	sourceRate   float64       // latest Decision.Rate
 	interval     time.Duration // latest time between checkpoints
 }
 
@@ -68,22 +72,23 @@ func (g *Governor) Step(obs *Observation, d *Decision) {
 	g.flow.resize(obs)
 	g.learn(obs)
 
-	d.Next = g.predict(obs)
+	d.KeepsUp, d.Next = g.backlog.keepsUp, g.predict(obs)
 	g.interval = obs.Checkpoint.Interval
 	dirty := max(obs.Checkpoint.Last.Dirty, obs.Checkpoint.Dirty)
-	d.Pace, d.TimeSlice = g.pace(dirty, d.Next), g.timeSlice()
+	d.Pace, d.TimeSlice = g.pace(dirty, d.Next), g.timeSlice(obs)
 	d.CheckpointCost = g.checkpointCost(d.Next)
 
 	rate := g.admittedRate(obs, d)
 	if len(obs.Channels) > 0 {
 		g.grantWindows(obs, rate, d)
-	} else if !math.IsInf(rate, 1) && g.cfg.Goals.Latency > 0 {
+	} else if !math.IsInf(rate, 1) && g.cfg.Goals.Latency > 0 && !g.backlog.keepsUp {
 		// Credit limits the source; the rate only smooths bursts. It is high enough
 		// that a source can show that it is faster than the model says. It is higher
 		// at first, because tasks start slowly.
 		factor := 2 + warmUpPeriods/float64(max(1, g.service.Samples()))
 		d.Rate = factor * max(rate, float64(g.cfg.Batch)/g.cfg.Period.Seconds())
 	}
+	g.sourceRate = d.Rate
 }
 
 // learn updates the model, unless the period is implausible, for example after a jump
@@ -106,6 +111,11 @@ func (g *Governor) learn(obs *Observation) {
 		Persisting: c.Persist.Seconds() / obs.Period.Seconds(),
 	})
 	g.flow.observe(obs)
+	g.backlog.observe(obs, g.sourceRate)
+	g.firings.observe(obs)
+	if g.writing += obs.Period; !c.Writing {
+		g.writing = 0
+	}
 	// A short queue can also keep a task from being saturated: its sender then waits for one receiver after the other.
 	if g.flow.busy+g.flow.blocked > saturatedLoad || starved(obs) {
 		g.queue.learn(obs, g.maxStay())
@@ -205,8 +215,13 @@ func (g *Governor) checkpointDue(obs *Observation) bool {
 // records would wait for several times that in every queue.
 const maxTimeSlice = time.Millisecond
 
-// timeSlice returns how long the task should work at a time.
-func (g *Governor) timeSlice() time.Duration {
+// timeSlice returns how long the task should work at a time. An overloaded task with a
+// channel between hosts does not yield: the links would run after nearly each batch, and
+// make a system call for it.
+func (g *Governor) timeSlice(obs *Observation) time.Duration {
+	if obs.IsLinked && !g.backlog.keepsUp {
+		return 0
+	}
 	return min(maxTimeSlice, estimate.FromSeconds(g.maxStay()/4))
 }
 

@@ -23,7 +23,8 @@ type bench struct {
 	// ready says that records wait for the task even while it is idle.
 	ready bool
 	// enough says that the senders have no more records than the task takes.
-	enough bool
+	enough  bool
+	keepsUp bool // as the senders say
 }
 
 func newBench(cfg Config, channels int) *bench {
@@ -49,7 +50,7 @@ func (b *bench) step(rate float64) *Decision {
 	for i := range b.obs.Channels {
 		c := &b.obs.Channels[i]
 		c.Records, c.Batches = b.obs.Records/n, b.obs.Batches/n
-		c.Starved = !b.enough
+		c.Starved, c.KeepsUp = !b.enough, b.keepsUp
 	}
 	b.g.Step(&b.obs, &b.d)
 	return &b.d
@@ -310,7 +311,7 @@ func TestGovernorOfAnOperatorThatSelectsNothing(t *testing.T) {
 func TestGovernorOfASource(t *testing.T) {
 	b := newBench(Config{Goals: Goals{Latency: 400 * ms}}, 0)
 	b.obs.Outputs = []Output{{Records: 1e4, Channels: []OutputChannel{{Records: 1e4, Rate: 2e4}}}}
-	b.obs.Records, b.obs.Batches, b.obs.Busy, b.obs.Period = 1e4, 20, 10*ms, period
+	b.obs.Records, b.obs.Batches, b.obs.Busy, b.obs.Blocked, b.obs.Period = 1e4, 20, 10*ms, 90*ms, period
 	b.g.Step(&b.obs, &b.d)
 	if first := b.d.Rate; first < 2e5 {
 		t.Errorf("got a rate of %.0f at the beginning, want room to show more", first)
@@ -483,14 +484,12 @@ func TestGovernorShrinksWindowBeforeBarrier(t *testing.T) {
 }
 
 // TestWindowOfMostlyIdleTask has a task that runs dry because its sender waits for many receivers in turn, and for this
-// one, too. Its window must grow, unless the sender has no more records.
+// one, too. Its window must grow.
 func TestWindowOfMostlyIdleTask(t *testing.T) {
-	batches := func(enough bool) int {
-		b := newBench(Config{Goals: Goals{Latency: time.Second}}, 1)
-		b.idle, b.enough = 80*ms, enough
-		return b.steps(50, 10_240).Grants[0].Window.Batches
-	}
-	if starved, content := batches(false), batches(true); starved < 10 || content > 2 {
-		t.Errorf("windows of %d batches with a sender that lacks credit, and %d without", starved, content)
+	b := newBench(Config{Goals: Goals{Latency: time.Second}}, 1)
+	b.idle = 80 * ms
+	first := b.steps(3, 10_240).Grants[0].Window.Batches
+	if last := b.steps(47, 10_240).Grants[0].Window.Batches; first > 2 || last < 10 {
+		t.Errorf("the window has grown from %d to %d batches, want from at most 2 to at least 10", first, last)
 	}
 }

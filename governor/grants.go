@@ -1,10 +1,27 @@
 package governor
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // firstBatches is the largest window of a channel, in batches, while the speed of the
 // task is unknown.
 const firstBatches = 4
+
+// remoteBatches is the least window of full batches between hosts. Half of it is on its way
+// to the receiver while the credit for the other half is on its way back.
+const remoteBatches = 4
+
+// linkedShare is the least share of its part of the goal that a task with a channel between
+// hosts has in flight. A round trip takes milliseconds if the CPUs are busy, because Go
+// polls sockets only when it has nothing else to run. Such waits leave no CPU idle, so
+// [queue] does not learn from them.
+const linkedShare = 0.8
+
+// catchUpQueue is the work, in seconds, that may wait for a task that keeps up, besides that
+// of a firing. It outlasts the pauses of other tasks.
+const catchUpQueue = 0.1
 
 // grantWindows divides the data that may be in flight among the channels. The task takes
 // in records at the given rate, in records per second; it is infinite if it is unknown.
@@ -30,9 +47,15 @@ func (g *Governor) grantWindows(obs *Observation, rate float64, d *Decision) {
 
 	seconds := g.windowSeconds(obs, rate, d)
 	d.Batch = g.batchLimit(rate*g.maxStay()/float64(len(obs.Channels)), obs.MinBatch)
+	if (obs.IsLinked || g.backlog.keepsUp) && rate*g.maxStay() > 2*float64(g.cfg.Batch) {
+		d.Batch = 0 // a full batch takes less than half of the goal, and small ones cost capacity
+	}
 	limited := ceiling != g.cfg.Window
 	for i, r := range g.rates {
 		w := g.window(i, r*seconds, ceiling)
+		if obs.Channels[i].IsRemote && d.Batch == 0 && w.Batches < remoteBatches {
+			w = Window{Batches: min(remoteBatches, ceiling.Batches), Bytes: ceiling.Bytes}
+		}
 		limited = limited || w != ceiling
 		g.windows[i] = windowWithHysteresis(g.windows[i], w)
 		d.Grants = append(d.Grants, Grant{Window: g.windows[i], Rate: r})
@@ -55,13 +78,38 @@ func (g *Governor) grantEqually(w Window, d *Decision) {
 }
 
 // windowSeconds returns the amount of work, in seconds, that may be in flight to the
-// task, and sets the reason. It is enough to keep the task busy, and at most the task's
-// part of the latency goal minus the time for which a due checkpoint holds records up.
-func (g *Governor) windowSeconds(obs *Observation, rate float64, d *Decision) float64 {
+// task, and sets the reason.
+func (g *Governor) windowSeconds(obs *Observation, rate float64, d *Decision) (seconds float64) {
+	why, stay, goal := &d.Reason, g.maxStay(), g.cfg.Goals.Latency
+	why.Firing = g.firings.usual()
+	switch firing := why.Firing.Seconds(); {
+	case g.backlog.keepsUp:
+		seconds = max(stay, catchUpQueue+firing)
+	case firing >= stay:
+		// The firing alone uses up the time. A short queue would not save the goal, and
+		// would let this task run dry whenever another one fires.
+		seconds = min(firing, goal.Seconds()/float64(g.cfg.Hops))
+	default:
+		return g.shortQueue(obs, rate, d)
+	}
+	why.WindowBound = cmp.Or(why.WindowBound, BoundQueue) // the memory goal may limit the widest window
+	if why.Firing > goal {
+		why.Conflict = LatencyBelowFiring
+	}
+	return seconds
+}
+
+// shortQueue is windowSeconds under overload. The queue is enough to keep the task busy,
+// and at most the task's part of the latency goal minus the time for which a firing and a
+// due checkpoint hold records up.
+func (g *Governor) shortQueue(obs *Observation, rate float64, d *Decision) float64 {
 	why := &d.Reason
 	isOwnSpeed := why.RateBound == BoundService
 	speed := g.checkpointSpeed(obs, d)
 	need := max(minQueue/2, g.queue.minWork()*speed)
+	if obs.IsLinked {
+		need = max(need, linkedShare*g.maxStay()*speed)
+	}
 	available, hold := g.stayAfterCheckpoint(obs, d, speed)
 	seconds := need
 	switch stay := g.maxStay(); {
@@ -93,9 +141,10 @@ func (g *Governor) windowSeconds(obs *Observation, rate float64, d *Decision) fl
 }
 
 // stayAfterCheckpoint returns the part of the task's latency goal that remains after a
-// due checkpoint, in seconds, and the time for which the checkpoint holds records up.
+// firing and a due checkpoint, in seconds, and the time for which the checkpoint holds
+// records up.
 func (g *Governor) stayAfterCheckpoint(obs *Observation, d *Decision, speed float64) (remaining, hold float64) {
-	stay := g.maxStay()
+	stay := g.maxStay() - d.Reason.Firing.Seconds()
 	if !g.checkpointDue(obs) {
 		return stay, 0
 	}

@@ -64,7 +64,11 @@ type JobObservation struct {
 	// checkpoint.
 	Cost     time.Duration
 	Duration time.Duration // duration of the last checkpoint, until it was durable
-	Restart  time.Duration // measured or predicted time to restart and restore
+	// Paused is the part of Duration in which a [Pace] has held the writing back. Records
+	// had that time. If it counted, a longer interval would slow the pace, and so lengthen
+	// the interval again.
+	Paused  time.Duration
+	Restart time.Duration // measured or predicted time to restart and restore
 	// Load is the share of its time in which the busiest task is busy, from 0 to 1.
 	Load float64
 	// Behind says that records wait at the source or that the source replays old input.
@@ -148,7 +152,7 @@ func (s *Schedule) fixedInterval(o JobObservation) Proposal {
 	}
 	p := Proposal{Interval: s.cfg.Fixed, Bound: IntervalFixed}
 	if s.lastBehind > 0 && o.Now-s.lastBehind < 2*o.Duration {
-		p.leaveHalfToRecords(o.Duration)
+		p.leaveHalfToRecords(o.Duration - o.Paused)
 	}
 	return p
 }
@@ -184,7 +188,7 @@ func (s *Schedule) bestInterval(o JobObservation) Proposal {
 		p.Interval, p.Bound = minInterval, IntervalMinimum
 	}
 
-	p.leaveHalfToRecords(o.Duration)
+	p.leaveHalfToRecords(o.Duration - o.Paused)
 	if p.Interval > limit {
 		p.Conflict = RecoveryBelowCost
 	}

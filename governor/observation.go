@@ -19,6 +19,9 @@ type Observation struct {
 	Blocked    time.Duration // waiting for downstream credit
 	Dry        time.Duration // time in which no input was on its way to the task
 	LongestDry time.Duration // longest part of Dry without an interruption; 0 if unknown
+	// Firing is the longest time that the task took for the results of one watermark or
+	// alarm, without waiting for credit.
+	Firing     time.Duration
 	Checkpoint Checkpoint
 	Channels   []Channel // input channels, at the end of the period
 	Outputs    []Output
@@ -27,6 +30,8 @@ type Observation struct {
 	// CPUShare is the share of the available CPU time that the process used; 0
 	// if not measured.
 	CPUShare float64
+	// IsLinked says that the task has a channel from or to another host.
+	IsLinked bool
 	// MinBatch is a number of records below which a batch is hardly processed sooner, as
 	// with a request to a service; 0 if none is known.
 	MinBatch int
@@ -37,6 +42,10 @@ type Channel struct {
 	InFlight Window // sent and not yet processed
 	// Starved says that the sender ran out of credit during the period.
 	Starved bool
+	// KeepsUp is the sender's [Decision.KeepsUp], as of its latest batch or later.
+	KeepsUp bool
+	// IsRemote says that the sender is on another host.
+	IsRemote bool
 	// Records and Batches were processed in the period.
 	Records, Batches int64
 }

@@ -18,7 +18,7 @@ const (
 )
 
 // pace determines how a checkpoint with the given number of dirty bytes should be
-// written.
+// written, unless spread does.
 //
 // A task with idle time encodes in that time. A busy task encodes at once, because the
 // total time is the same, the checkpoint is useless before it is durable, and less
@@ -32,6 +32,9 @@ func (g *Governor) pace(dirty int64, next estimate.Prediction) (p Pace) {
 	if g.cfg.Goals.Latency <= 0 || g.interval <= 0 {
 		return Pace{Share: maxEncodeShare}
 	}
+	if g.backlog.keepsUp && max(g.flow.cpu, g.flow.busy) > spreadLoad {
+		return g.spread(dirty, next)
+	}
 	available := writeShare * g.interval.Seconds()
 	encode := next.Encode.Seconds()
 	load := g.flow.busy + g.flow.blocked
@@ -43,6 +46,36 @@ func (g *Governor) pace(dirty int64, next estimate.Prediction) (p Pace) {
 	}
 	g.slowWriting(float64(dirty), next, available, &p)
 	return p
+}
+
+const (
+	// spreadLoad is the load of a task, or of the CPUs, from which on a checkpoint at full
+	// speed takes time from records.
+	spreadLoad = 0.3
+	// spreadShare is the share of the interval over which such a checkpoint is spread. The
+	// rest is for its sync and its commit.
+	spreadShare = 0.6
+	// minSpreadSpeed, in bytes per second, takes a few percent of a CPU. Slower writing would
+	// only delay the commit.
+	minSpreadSpeed = 32 << 20
+	// idleShare is the share of its time for which a task encodes if it should do so only when idle.
+	idleShare = 0.02
+)
+
+// spread returns the pace for a task that keeps up, but has a considerable load.
+// Records go first: each moment that a checkpoint takes from them builds a backlog, which
+// delays all later records until it is gone. So the task encodes while it has no input,
+// and takes time from records only as far as it must to finish in time.
+func (g *Governor) spread(dirty int64, next estimate.Prediction) Pace {
+	available := spreadShare * g.interval.Seconds()
+	if g.writing.Seconds() > available {
+		return Pace{Share: maxEncodeShare}
+	}
+	missing := next.Encode.Seconds()/available - (1 - g.flow.busy - g.flow.blocked)
+	return Pace{
+		Share:          min(maxEncodeShare, max(idleShare, missing)),
+		BytesPerSecond: max(minSpreadSpeed, float64(dirty)/available), Within: estimate.FromSeconds(available),
+	}
 }
 
 // slowWriting slows the writing down if it would otherwise make a task fall behind that

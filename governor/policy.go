@@ -55,6 +55,9 @@ type Decision struct {
 	Rate float64
 	// Batch limits the records that senders put into a batch. 0 means the normal size.
 	Batch int
+	// KeepsUp says that the task's input has no lasting backlog. The receivers of the task
+	// get it as their [Channel.KeepsUp].
+	KeepsUp bool
 	// TimeSlice is how long the task should work before it lets other tasks use the
 	// CPU. 0 leaves this to the runtime.
 	TimeSlice time.Duration

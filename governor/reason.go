@@ -48,6 +48,7 @@ const (
 	RecoveryBelowRestore          // restoring the state takes longer than the recovery goal
 	RecoveryBelowCost             // the recovery goal requires checkpoints without a pause
 	MemoryBelowState              // memory outside the windows exceeds the memory goal
+	LatencyBelowFiring            // the work for one watermark takes longer than the latency goal
 )
 
 // String returns the conflict as a sentence, or an empty string if there is none.
@@ -57,7 +58,8 @@ func (c Conflict) String() string {
 		"one batch a channel exceeds the latency goal",
 		"restoring the state exceeds the recovery goal",
 		"the recovery goal needs checkpoints without a pause in between",
-		"memory outside the windows exceeds the memory goal")
+		"memory outside the windows exceeds the memory goal",
+		"the firing of windows or timers exceeds the latency goal")
 }
 
 // Reason explains a decision: its limits and the measurements behind them.
@@ -75,7 +77,9 @@ type Reason struct {
 	WindowBound Bound
 	// Stall is the expected time for which the due checkpoint holds records up,
 	// including the error of the prediction. It is 0 if no checkpoint is due.
-	Stall    time.Duration
+	Stall time.Duration
+	// Firing is the time that the task has lately worked for one watermark or alarm.
+	Firing   time.Duration
 	Conflict Conflict
 }
 
@@ -91,6 +95,9 @@ func (r Reason) String() string {
 	s += fmt.Sprintf(", window by %v", r.WindowBound)
 	if r.Stall > 0 {
 		s += fmt.Sprintf(", a checkpoint holds %v", r.Stall.Round(time.Microsecond))
+	}
+	if r.Conflict == LatencyBelowFiring {
+		s += fmt.Sprintf(", a firing takes %v", r.Firing.Round(time.Microsecond))
 	}
 	if r.Conflict != NoConflict {
 		s += "; " + r.Conflict.String()

@@ -115,6 +115,7 @@ type (
 		Dirty, State int64
 		Alignment    time.Duration  // from the first barrier to the last
 		Persist      time.Duration  // from the last barrier until the part was durable
+		Paused       time.Duration  // the part of Persist in which the task's pace has held the writing back
 		Disk         stats.PartTime // the longest wait
 		Acknowledges bool           // the task has readers to tell, and sends [Committed] even without output
 		IsAwaited    bool           // one of these readers cannot wait for a bucket that is behind

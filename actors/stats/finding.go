@@ -99,6 +99,7 @@ const (
 	CheckpointFailed // the error Private has ended its latest checkpoint
 	StateAtRisk      // it has the trouble Private, which no other finding explains
 	Dropped          // the counter Name has Count of the Total records that were left out
+	LongFiring       // the work of a task for one watermark or alarm exceeds the latency goal
 
 	endOfKinds
 )

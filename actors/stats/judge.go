@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/flyball-stream/flyball/governor"
 )
 
 // Verdict says in a word how a job is doing.
@@ -74,6 +76,7 @@ var rules = []func(*judge){
 	(*judge).findLag,
 	(*judge).findCheckpointTrouble,
 	(*judge).findRisk,
+	(*judge).findLongFirings,
 	(*judge).findDrift,
 	(*judge).findNothing,
 }
@@ -234,6 +237,17 @@ func (j *judge) findRisk() {
 	}
 	if j.Trouble != "" && !slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Severity > Note }) {
 		j.add(noVerdict, Warning, Finding{Kind: StateAtRisk, Task: -1, Private: j.Trouble})
+	}
+}
+
+// findLongFirings finds the steps whose windows or timers make the latency goal impossible, at any load.
+func (j *judge) findLongFirings() {
+	for i := range j.Tasks {
+		if t := &j.Tasks[i]; t.Governed.Reason.Conflict == governor.LatencyBelowFiring && len(t.Steps) > 0 {
+			j.addOnce(noVerdict, Warning, Finding{
+				Kind: LongFiring, Step: t.Steps[0], Task: i, Vertex: t.Vertex, Subtask: t.Subtask, Host: t.Host,
+			})
+		}
 	}
 }
 

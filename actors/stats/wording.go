@@ -284,6 +284,11 @@ var wordings = [endOfKinds]wording{
 	SourceWaits: {CauseOutside, titled("%q waits for more input"), func(v view) (string, string) {
 		return fmt.Sprintf("%q %v", v.Step, v.Wait), ""
 	}},
+	LongFiring: {CauseGoal, titled("%q cannot meet the latency goal"), func(v view) (string, string) {
+		return fmt.Sprintf("%s works for %v when its windows or timers fire, which is longer than the goal",
+				v.task.name(), v.task.Governed.Reason.Firing.Round(time.Millisecond/10)),
+			"more subtasks with a CPU each (-parallelism), fewer results at a time, or a higher goal (-latency)"
+	}},
 	Lag: {CauseInput, titled("the source %q gets its input slowly"), func(v view) (string, string) {
 		return fmt.Sprintf("%q has %s records to read, and reads %.0f a second; the flow could take more", v.Step,
 			humanize.Comma(v.Count), v.Rate), "a faster or nearer service, or more splits at a time (-parallelism)"

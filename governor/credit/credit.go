@@ -61,3 +61,19 @@ func Wakes(sent, processed, limit Count) bool {
 	window, out, left := limit.Minus(processed), sent.Minus(processed), limit.Minus(sent)
 	return out.Batches <= max(1, window.Batches/4) && 4*left.Bytes >= 3*window.Bytes
 }
+
+// IsWorthReport reports whether a sender on another host should learn the limit of an
+// account now. Sent is the data that has arrived, and reported the limit that the sender
+// was last told.
+//
+// A report costs both hosts a system call, so credit gathers until half of the window is
+// free. It waits only while a batch of the channel does, whose end is the next chance for
+// a report. So no sender waits for credit that an idle receiver holds.
+func IsWorthReport(a *Account, sent, reported Count) bool {
+	more := a.Limit().Minus(reported)
+	if more == (Count{}) {
+		return false
+	}
+	return sent.Batches <= a.processed.Batches ||
+		2*more.Batches >= int64(a.window.Batches) || 2*more.Bytes >= int64(a.window.Bytes)
+}

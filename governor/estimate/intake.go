@@ -25,7 +25,10 @@ type Intake struct {
 // SetLimit sets the most records in flight; see [Funnel]. A batch then has at most half of them. 0 is no limit.
 func (in *Intake) SetLimit(records int) { in.most = records }
 
-// Observe adds a batch. Blocked is the part of its time in which the task waited for credit.
+// Limit returns the most records in flight, or a huge number if SetLimit has set no limit.
+func (in *Intake) Limit() int { return cmp.Or(in.most, 1<<29) }
+
+// Observe adds a batch, or work without records. Blocked is the part of its time in which the task waited for credit.
 func (in *Intake) Observe(records int, took, blocked time.Duration) {
 	keep := 1 / (1 + took.Seconds()/FlightTime.Seconds())
 	in.records = keep*in.records + float64(records)
@@ -42,7 +45,7 @@ func (in *Intake) limit(size int, first *Calls) int {
 		size = min(size, max(1, in.most/2))
 	}
 	allowed := max(CallTime.Seconds(), first.fixed)
-	if float64(size)*in.blocked > allowed*in.records {
+	if in.records > 0 && float64(size)*in.blocked > allowed*in.records {
 		return max(1, int(allowed*in.records/in.blocked))
 	}
 	return size

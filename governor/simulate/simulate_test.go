@@ -212,6 +212,18 @@ func TestLoads(t *testing.T) {
 	}
 }
 
+// TestLatencySinceDue has a goal that short queues would meet only by leaving records in the source.
+func TestLatencySinceDue(t *testing.T) {
+	for _, load := range []Load{{Rate: 90e3}, {Rate: 130e3}, {Rate: 160e3}, {Rate: 100e3, Burst: 0.25, Cycle: 4 * sec}} {
+		spec := Spec{Flow: pipeline(load), Checkpoints: usual, Warmup: 10 * time.Second, Goal: 30 * ms}
+		none, gov := run(t, "none", spec), run(t, "governor", spec)
+		t.Logf("%+v: p99 %v since due, and %v with fixed windows", load, gov.Latency.P99, none.Latency.P99)
+		if gov.Latency.P99 > none.Latency.P99*11/10 {
+			t.Errorf("%+v: p99 %v since due, and %v with fixed windows", load, gov.Latency.P99, none.Latency.P99)
+		}
+	}
+}
+
 func TestNothingToGovern(t *testing.T) {
 	spec := Spec{Flow: pipeline(saturated), Checkpoints: usual, Duration: 20 * time.Second}
 	fixed, err := Run(spec)

@@ -137,6 +137,7 @@ func (t *task) observe(now time.Duration, s *simulation) *governor.Observation {
 	for _, ch := range t.inputs {
 		o.Channels = append(o.Channels, governor.Channel{
 			InFlight: ch.account.InFlight(ch.sent), Starved: ch.starved || ch.waiting,
+			KeepsUp: ch.from.decision.KeepsUp,
 			Records: ch.gotRecords, Batches: ch.gotBatches,
 		})
 		ch.starved, ch.gotRecords, ch.gotBatches = false, 0, 0

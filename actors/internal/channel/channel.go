@@ -18,17 +18,20 @@ import (
 // A Mailbox passes messages to the goroutine of a task. It is unbounded: credit limits the batches in it.
 type Mailbox interface{ Send(msg any) }
 
-// A Delivery is an item in the mailbox of the receiving task.
+// A Delivery is a message to the receiving task: a batch, a mark, or a batch with the watermark behind it.
 type Delivery struct {
 	To    *In
 	Bytes int  // credit that a batch has taken
-	Mark  Mark // NoMark for a batch
+	Mark  Mark // behind the batch, if there is one
 
 	Arrived operator.Timestamp // processing time at which it was put into the mailbox
 
 	batch operator.Batch
 	frame []byte // encoded batch from another host, in place of batch
 }
+
+// HasBatch reports whether d has a batch.
+func (d *Delivery) HasBatch() bool { return d.batch != nil || d.frame != nil }
 
 // A Mark travels in order with the batches, but takes no credit.
 type Mark struct {
@@ -70,6 +73,7 @@ type counters struct {
 	Sent           count
 	WatermarksSent atomic.Int64
 	Starved        atomic.Bool // the sender has waited for credit since the receiver last asked
+	KeepsUp        atomic.Bool // see [governor.Decision]
 	Waited         meter.Span  // time for which the sender has waited for credit
 	parked         atomic.Bool // the sender waits for Wake
 	isEager        atomic.Bool // any credit wakes it
@@ -159,16 +163,20 @@ func New(port int, w governor.Window) (*Out, *In) {
 	return &Out{counters: c, to: in}, in
 }
 
-// SendBatch sends a batch for which the sender has reserved credit. The batch belongs to the channel then.
-func (o *Out) SendBatch(b operator.Batch, bytes int) error {
+// SendBatch sends a batch for which the sender has reserved credit. The batch belongs to the channel then. A watermark
+// that follows the batch travels with it; behind is the zero Mark if there is none.
+func (o *Out) SendBatch(b operator.Batch, bytes int, behind Mark) error {
 	if invariants.Enabled {
 		o.checkReserved(bytes)
 	}
+	if behind.Kind == WatermarkMark {
+		o.WatermarksSent.Add(1)
+	}
 	if o.remote != nil {
-		return o.remote.sendBatch(b, bytes, o.Starved.Swap(false))
+		return o.remote.sendBatch(b, bytes, trailer{behind, o.KeepsUp.Load()}, o.Starved.Swap(false))
 	}
 	d := o.to.newDelivery()
-	d.batch, d.Bytes = b, bytes
+	d.batch, d.Bytes, d.Mark = b, bytes, behind
 	o.to.Mailbox.Send(d)
 	return nil
 }
@@ -249,20 +257,22 @@ func (o *Out) MaySendWatermark() bool {
 	return o.WatermarksSent.Load()-o.WatermarksProcessed.Load() < MaxWatermarks
 }
 
+// IsRemote reports whether the receiver is on another host.
+func (o *Out) IsRemote() bool { return o.remote != nil }
+
 // MaxRecords returns the number of records that the sender may put into a batch.
-func (o *Out) MaxRecords() int { return int(o.maxRecords.Load()) }
+func (c *counters) MaxRecords() int { return int(c.maxRecords.Load()) }
 
 // ReleaseCredit gives back the credit of a processed batch.
 func (i *In) ReleaseCredit(bytes int) {
 	i.Account.Process(1, int64(bytes))
 	i.Processed.store(i.Account.Processed())
-	i.updateSender()
+	i.updateSender(false)
 }
 
-// CountWatermark counts a watermark as processed.
+// CountWatermark counts a watermark as processed. A sender on another host learns of half of MaxWatermarks at a time.
 func (i *In) CountWatermark() {
-	i.WatermarksProcessed.Add(1)
-	if i.remote != nil {
+	if n := i.WatermarksProcessed.Add(1); i.remote != nil && n%(MaxWatermarks/2) == 0 {
 		i.remote.scheduleUpdate(i)
 	}
 }
@@ -273,11 +283,17 @@ func (i *In) Grant(g governor.Grant, maxRecords int) {
 	if maxRecords <= 0 || maxRecords > operator.BatchSize {
 		maxRecords = operator.BatchSize
 	}
-	i.maxRecords.Store(int64(maxRecords))
-	i.Rate.Store(math.Float64bits(g.Rate))
+	window, rate := i.Account.Window(), math.Float64bits(g.Rate)
 	i.Account.Resize(g.Window)
-	i.updateSender()
+	oldRecords, oldRate := i.maxRecords.Swap(int64(maxRecords)), i.Rate.Swap(rate)
+	i.updateSender(window != i.Account.Window() || oldRecords != int64(maxRecords) || oldRate != rate)
 }
+
+// Report tells a sender on another host all credit, even if it could wait for more.
+func (i *In) Report() { i.updateSender(true) }
+
+// IsRemote reports whether the sender is on another host.
+func (i *In) IsRemote() bool { return i.remote != nil }
 
 func (i *In) checkCredit() {
 	i.granted.Set(max(i.granted.Get(), i.Limit.Load().Batches))
@@ -291,15 +307,18 @@ func (i *In) checkCredit() {
 	}
 }
 
-// updateSender tells the sender its credit limit, and wakes it if it waits.
-func (i *In) updateSender() {
+// updateSender tells the sender its credit limit, and wakes it if it waits. Unless it is urgent, a sender on another
+// host is told only if [credit.IsWorthReport] says so.
+func (i *In) updateSender(isUrgent bool) {
 	if invariants.Enabled {
 		i.checkCredit()
 	}
-	i.Limit.store(i.Account.Limit())
-	if i.remote != nil {
+	limit := i.Account.Limit()
+	i.Limit.store(limit)
+	if i.remote == nil {
+		i.wakeSender()
+	} else if isUrgent || credit.IsWorthReport(&i.Account, i.Sent.Load(), i.remote.reported) {
+		i.remote.reported = limit
 		i.remote.scheduleUpdate(i)
-		return
 	}
-	i.wakeSender()
 }

@@ -2,14 +2,14 @@
 //
 //   - A channel has two ends: [Out] belongs to the sending task, [In] to the receiving task. Neither
 //     task knows whether the other one is on the same host.
-//   - A [Delivery] is an item in the mailbox of the receiver: a batch, which takes credit, or a [Mark],
-//     which takes none.
+//   - A [Delivery] is a message to the receiver: a batch, which takes credit, a [Mark], which takes none, or
+//     a batch with the watermark behind it.
 //   - [CreditUpdates] collect the credit updates for another host.
 //
 // The sender reserves credit and sends a batch. The receiver processes it and releases the credit:
 //
 //	if out.ReserveCredit(bytes) {
-//		err := out.SendBatch(batch, bytes)
+//		err := out.SendBatch(batch, bytes, watermark)
 //	}
 //
 //	batch, err := in.Decode(&delivery)

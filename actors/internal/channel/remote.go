@@ -30,15 +30,55 @@ func NewOut(w governor.Window, to wire.Peer, header wire.Frame, s operator.Shape
 }
 
 // sendBatch encodes a batch and sends it. Starved says that the channel has been out of credit.
-func (s *sender) sendBatch(b operator.Batch, bytes int, starved bool) error {
+func (s *sender) sendBatch(b operator.Batch, bytes int, t trailer, starved bool) error {
 	body, err := s.link.Append(wire.Body(s.bodySize), b)
 	if err != nil {
 		return err
 	}
-	s.bodySize = len(body) + len(body)/8
+	body = t.append(body)
+	s.bodySize = len(body) + len(body)/8 + markBytes
 	b.Release()
 	s.send(wire.Batch, body, bytes, starved)
 	return nil
+}
+
+// A trailer is the end of a batch's frame: the mark if there is one, and then a byte with the flags.
+type trailer struct {
+	mark    Mark // behind the batch
+	keepsUp bool
+}
+
+// The flags of a trailer.
+const (
+	markFlag = 1 << iota
+	keepsUpFlag
+)
+
+func (t *trailer) append(dst []byte) []byte {
+	flags := byte(0)
+	if t.mark.Kind != NoMark {
+		dst, flags = t.mark.append(dst), markFlag
+	}
+	if t.keepsUp {
+		flags |= keepsUpFlag
+	}
+	return append(dst, flags)
+}
+
+// cutTrailer returns the encoded batch of a frame, and its trailer.
+func cutTrailer(body []byte) (batch []byte, t trailer, err error) {
+	last := len(body) - 1
+	end := last
+	if last >= 0 && body[last]&markFlag != 0 {
+		end -= markBytes
+	}
+	if end < 0 || body[last]&^(markFlag|keepsUpFlag) != 0 {
+		return nil, t, fmt.Errorf("invalid batch of %d bytes", len(body))
+	}
+	if t.keepsUp = body[last]&keepsUpFlag != 0; end < last {
+		t.mark, err = parseMark(body[end:last])
+	}
+	return body[:end], t, err
 }
 
 func (s *sender) sendMark(m Mark, starved bool) { s.send(wire.Mark, m.append(nil), 0, starved) }
@@ -100,9 +140,10 @@ type receiver struct {
 	channel  uint32
 	link     operator.Link
 	updates  *CreditUpdates
-	due      atomic.Bool // updates has the channel
-	sequence uint64      // of the latest item; only the network reads and writes it
-	promised count       // highest credit limit that the sender may know
+	due      atomic.Bool  // updates has the channel
+	sequence uint64       // of the latest item; only the network reads and writes it
+	promised count        // highest credit limit that the sender may know
+	reported credit.Count // limit when the task last scheduled an update
 }
 
 // NewIn returns the receiving end of a channel from another host. Its credit updates go through d.
@@ -127,28 +168,36 @@ func (i *In) Arrive(f *wire.Frame) error {
 		i.Starved.Store(true)
 	}
 
+	d := i.newDelivery()
+	var err error
 	if f.Kind == wire.Mark {
-		m, err := parseMark(f.Body)
-		if err != nil {
-			return err
-		}
-		if m.Kind == WatermarkMark {
-			i.WatermarksSent.Add(1)
-		}
-		d := i.newDelivery()
-		d.Mark = m
-		i.Mailbox.Send(d)
-		return nil
+		d.Mark, err = parseMark(f.Body)
+	} else {
+		err = i.acceptBatch(f, d)
 	}
+	if err != nil {
+		return err
+	}
+	if d.Mark.Kind == WatermarkMark {
+		i.WatermarksSent.Add(1)
+	}
+	i.Mailbox.Send(d)
+	return nil
+}
 
+// acceptBatch takes the credit for the batch in a frame, and fills in its delivery.
+func (i *In) acceptBatch(f *wire.Frame, d *Delivery) error {
 	sent, limit := i.Sent.Load(), i.remote.promised.Load()
 	if !sent.Below(limit) {
 		return fmt.Errorf("a batch arrived without credit: %+v were sent before it, and the limit is %+v", sent, limit)
 	}
+	batch, t, err := cutTrailer(f.Body)
+	if err != nil {
+		return err
+	}
+	d.frame, d.Bytes, d.Mark = batch, int(f.Charge), t.mark
+	i.KeepsUp.Store(t.keepsUp)
 	i.Sent.store(sent.Plus(1, int64(f.Charge)))
-	d := i.newDelivery()
-	d.frame, d.Bytes = f.Body, int(f.Charge)
-	i.Mailbox.Send(d)
 	return nil
 }
 

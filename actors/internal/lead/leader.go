@@ -67,6 +67,7 @@ type checkpoint struct {
 	manifest   *snapshot.Manifest                 // nil until it has all parts
 	runs       snapshot.Runs                      // the state with this checkpoint's changes, once it has all parts
 	alignment  time.Duration                      // the longest of a task
+	paused     time.Duration                      // the same
 	disk       stats.PartTime                     // the longest wait
 	reply      chan<- Saved                       // for a savepoint, until it is answered
 
@@ -403,7 +404,7 @@ func (l *Leader) handleAcked(m message.Acked) {
 		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
 		p.disk = stats.Slower(p.disk, m.Disk)
-		p.alignment = max(p.alignment, m.Alignment)
+		p.alignment, p.paused = max(p.alignment, m.Alignment), max(p.paused, m.Paused)
 		if l.batcher != nil {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
 		}
@@ -492,7 +493,7 @@ func (l *Leader) handleSaved(m saved) {
 		l.cfg.Observer.Durable(c)
 		p.timeline.durable, p.uncopied = c, m.uncopied
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
-			l.planner.recordCheckpoint(c)
+			l.planner.recordCheckpoint(c, p.paused)
 			l.adaptInterval(c.At, loadOf(l.reports))
 		}
 		p.answer(nil)

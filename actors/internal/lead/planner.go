@@ -19,6 +19,7 @@ type planner struct {
 
 	decided        time.Time // time of the latest decision
 	lastCheckpoint stats.Checkpoint
+	paused         time.Duration // the part of its duration for which a task has held the writing back
 	restoreTime    time.Duration // from the start of the attempt until all tasks have their state
 	restoredBytes  int64         // bytes of state at that time
 }
@@ -41,7 +42,9 @@ func (p *planner) recordRestore(elapsed time.Duration, l load, tasks int) {
 
 // recordCheckpoint records a durable checkpoint. The next decision is due at once: the next checkpoint may be overdue,
 // and only a new interval can delay it.
-func (p *planner) recordCheckpoint(c stats.Checkpoint) { p.lastCheckpoint, p.decided = c, time.Time{} }
+func (p *planner) recordCheckpoint(c stats.Checkpoint, paused time.Duration) {
+	p.lastCheckpoint, p.paused, p.decided = c, paused, time.Time{}
+}
 
 // decide asks the schedule once in each control period. It reports false if no decision is due.
 func (p *planner) decide(now time.Time, mono time.Duration, l load) (governor.Proposal, bool) {
@@ -56,7 +59,7 @@ func (p *planner) decide(now time.Time, mono time.Duration, l load) (governor.Pr
 
 func (p *planner) observe(mono time.Duration, l load) governor.JobObservation {
 	o := governor.JobObservation{
-		Now: mono, Duration: p.lastCheckpoint.Duration, Load: l.busy, Behind: l.behind,
+		Now: mono, Duration: p.lastCheckpoint.Duration, Paused: p.paused, Load: l.busy, Behind: l.behind,
 		Restart: restartFixed + time.Duration(float64(l.state)/restoreSpeed*float64(time.Second)),
 	}
 	if p.restoredBytes > 0 {

@@ -2,6 +2,7 @@ package task
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -32,6 +33,7 @@ type blockQueue struct {
 	hasStopped bool // the task has stopped encoding until the persister requests more
 	added      chan struct{}
 	removed    chan struct{}
+	isAwaited  atomic.Bool // records have waited for the memory of the blocks
 }
 
 func newBlockQueue() *blockQueue {
@@ -187,6 +189,7 @@ func (s limitedBlockSink) Block(b state.Block) {
 		return
 	}
 	began := t.env.Clock.Mono()
+	q.isAwaited.Store(true)
 	for q.exceeds(c.blockLimit()) {
 		select {
 		case <-q.removed:

@@ -132,7 +132,8 @@ func (c *chain) slowCosts() (costs []snapshot.StepCost) {
 // the time of a call. No model of the time of Process fits that. So the models leave out the waits, and the load of
 // such steps limits the records in flight to the task.
 
-// limitIntake limits the records in flight by the steps that call services. The task has just processed some records.
+// limitIntake limits the records in flight by the steps that call services, and by receivers that are slow or have not
+// shown their speed. The task has just processed some records.
 func (t *Task) limitIntake(records int) {
 	limit := 0
 	for _, s := range t.chain.stages {
@@ -144,6 +145,13 @@ func (t *Task) limitIntake(records int) {
 		s.funnel.Observe(records, int(reset(&s.received)), round)
 		if n := s.funnel.Flight(round, load.Latency); limit == 0 || n < limit {
 			limit = n
+		}
+	}
+	if t.source == nil {
+		for _, o := range t.chain.outputs {
+			if n := o.flightLimit(); n > 0 && (limit == 0 || n < limit) {
+				limit = n
+			}
 		}
 	}
 	t.intake.SetLimit(limit)

@@ -52,6 +52,17 @@ func (c *chain) holdsRecords() bool {
 	})
 }
 
+// nextAlarm returns the earliest alarm of an operator. All must be open.
+func (c *chain) nextAlarm() operator.Timestamp {
+	next := operator.MaxTimestamp
+	for _, s := range c.stages {
+		if s.alarm != nil {
+			next = min(next, s.alarm.Next())
+		}
+	}
+	return next
+}
+
 // recordWatermark gives the meter the watermark of the task, after that has come from a checkpoint or with key groups.
 func (c *chain) recordWatermark() {
 	if !c.hasEnded {

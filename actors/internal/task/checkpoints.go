@@ -261,8 +261,8 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Persist: p.cost.Persist, Disk: disk, Acknowledges: len(p.readers) > 0,
-		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
+		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused, Disk: disk,
+		Acknowledges: len(p.readers) > 0, IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})
 }
 

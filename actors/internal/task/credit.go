@@ -46,16 +46,37 @@ func (o *outputBuffer) hasRoom() bool {
 // batch of output for each channel, and at least a whole one, without which no receiver would try a larger call. The
 // source learns that they are slow only when it waits for credit, and by then it must not hold minutes of their work.
 func (o *outputBuffer) limitInput(records int) int {
-	granted := 0
-	for _, c := range o.channels {
-		granted += c.MaxRecords()
-	}
-	read := o.task.Meter.RecordsIn.Load()
+	granted, _ := o.granted()
 	if granted >= operator.BatchSize/2 || o.received == 0 {
 		return records
 	}
-	output := max(granted/2, o.channels[0].MaxRecords())
-	return max(1, min(records, int(math.Ceil(float64(output)*float64(read)/float64(o.received)))))
+	return min(records, o.inputFor(max(granted/2, o.channels[0].MaxRecords())))
+}
+
+// flightLimit is limitInput for a task with inputs. It returns the records that may be in flight to the task, or 0 for
+// any number: those whose output the receivers would take at once.
+func (o *outputBuffer) flightLimit() int {
+	granted, windows := o.granted()
+	if granted >= operator.BatchSize/2 || o.received == 0 {
+		return 0
+	}
+	return o.inputFor(max(windows, 2*granted))
+}
+
+// granted returns the records that the receivers take in one batch each, and in their whole windows.
+func (o *outputBuffer) granted() (batch, window int) {
+	for _, c := range o.channels {
+		records := c.MaxRecords()
+		batch += records
+		window += records * int(c.Limit.Load().Batches-c.Processed.Load().Batches)
+	}
+	return batch, window
+}
+
+// inputFor returns the records that the task has taken on average for some of the buffer's, which must have got one.
+func (o *outputBuffer) inputFor(output int) int {
+	read := float64(o.task.Meter.RecordsIn.Load())
+	return max(1, int(min(1<<30, math.Ceil(float64(output)*read/float64(o.received)))))
 }
 
 // leastToFlush returns the records that are worth a credit of a channel after the linger time. A slow receiver that has
@@ -126,7 +147,7 @@ func (o *outputBuffer) sendWithCredit(i, least int) error {
 		}
 		part := o.edge.Shape.New()
 		from = o.edge.Shape.Copy(part, b, from, c.MaxRecords())
-		if err := o.send(i, part, part.Bytes()); err != nil {
+		if err := o.send(i, part, part.Bytes(), false); err != nil {
 			return err
 		}
 	}

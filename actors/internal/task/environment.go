@@ -25,6 +25,7 @@ type Settings struct {
 	Window        governor.Window // the largest credit window of a channel
 	ControlPeriod time.Duration   // between two decisions of the policy
 	Linger        time.Duration   // for which a batch may wait for more records
+	SendsWhenIdle bool            // a task without input does not wait for the linger time; see flush.go
 	MicroBatches  bool            // sources read one micro-batch at a time
 	Bound         memory.Bound
 	Log           *slog.Logger

@@ -27,7 +27,7 @@ type gathered struct {
 // mayOvertake reports whether later records may join the gathered ones although a mark lies between them. With a single
 // input they may not pass a watermark, because there it is certain which records are late.
 func (t *Task) mayOvertake(kind channel.MarkKind) bool {
-	return kind == channel.NoMark || kind == channel.BarrierMark || kind == channel.WatermarkMark && len(t.inputs) > 1
+	return kind == channel.BarrierMark || kind == channel.WatermarkMark && len(t.inputs) > 1
 }
 
 // gathers reports whether a batch of some records should join others.

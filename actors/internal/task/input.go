@@ -54,15 +54,17 @@ func (t *Task) receive(d *channel.Delivery) error {
 }
 
 func (t *Task) processItem(in *input, d channel.Delivery) error {
+	if d.HasBatch() {
+		if err := t.processBatch(in, d); err != nil || d.Mark.Kind == channel.NoMark {
+			return err
+		}
+	}
 	if !t.mayOvertake(d.Mark.Kind) {
 		if err := t.flushGathered(); err != nil {
 			return err
 		}
 	}
 	switch d.Mark.Kind {
-	case channel.NoMark:
-		return t.processBatch(in, d)
-
 	case channel.WatermarkMark:
 		in.CountWatermark()
 		in.time.advance(d.Mark.At)
@@ -108,6 +110,7 @@ func (t *Task) processBatch(in *input, d channel.Delivery) error {
 	t.Meter.RecordsIn.Add(n)
 	t.Meter.BytesIn.Add(int64(d.Bytes))
 	t.countKeys(b)
+	t.isDrained = isShort(int(n), in.MaxRecords()/2, d.Bytes)
 
 	t.Meter.Calls.Batch.Store(n)
 	in.Records += n
@@ -130,7 +133,7 @@ const regrantTime = 10 * time.Millisecond
 func (t *Task) processRecords(port int, b operator.Batch, arrived operator.Timestamp) error {
 	head, n, began := t.chain.head(), b.Len(), t.env.Clock.Mono()
 	encodes, size, blocked := t.checkpoints.beginRecords(), head.calls.Size(), t.Meter.Blocked.Read(began)
-	wasGrowing := head.calls.IsGrowing()
+	wasGrowing, limit := head.calls.IsGrowing(), t.intake.Limit()
 	if err := head.process(port, b); err != nil {
 		return err
 	}
@@ -140,7 +143,8 @@ func (t *Task) processRecords(port int, b operator.Batch, arrived operator.Times
 		t.limitIntake(n)
 	}
 	t.sinceGrant += took
-	if head.calls.Size() != size || wasGrowing || t.sinceGrant >= regrantTime {
+	if head.calls.Size() != size || wasGrowing || t.intake.Limit() > 2*limit || t.intake.Limit() < limit/2 ||
+		t.sinceGrant >= regrantTime {
 		t.regulator.grant()
 	}
 	timeStay(t.env, t.Meter, int64(n), arrived)
@@ -159,7 +163,25 @@ func (t *Task) mergeWatermarks() error {
 		return nil
 	}
 	t.Meter.Watermark.Store(int64(t.merger.watermark))
-	return t.chain.head().advance(t.merger.watermark)
+	return t.fire(func(head *stage) error { return head.advance(t.merger.watermark) })
+}
+
+// fire does the work that a time makes due, such as closing windows. It counts like that of records: a step that holds
+// records back does nearly all of its work here.
+func (t *Task) fire(work func(head *stage) error) error {
+	began, encodes := t.env.Clock.Mono(), t.checkpoints.beginRecords()
+	blocked, emitted := t.Meter.Blocked.Read(began), t.Meter.RecordsOut.Load()
+	if err := work(t.chain.head()); err != nil {
+		return err
+	}
+	ended := t.env.Clock.Mono()
+	took, waited := time.Duration(ended-began), time.Duration(t.Meter.Blocked.Read(ended)-blocked)
+	if t.Meter.RecordsOut.Load() > emitted { // otherwise the task has more likely waited for a CPU
+		t.firing = max(t.firing, took-waited)
+	}
+	t.intake.Observe(0, took, waited)
+	t.sinceGrant += took
+	return t.checkpoints.endRecords(encodes)
 }
 
 // alignBarrier records a barrier. After the last one the task captures its state and processes the items that

@@ -125,7 +125,7 @@ func (o *outputBuffer) add(i int, b operator.Batch) error {
 			if err := o.flushJoined(i); err != nil {
 				return err
 			}
-			return o.send(i, b, bytes)
+			return o.send(i, b, bytes, false)
 		}
 	}
 
@@ -192,13 +192,21 @@ func (o *outputBuffer) advance(watermark operator.Timestamp) error {
 	o.hasUnsent = true
 	for i := range o.pending {
 		o.pending[i] = m
-		if o.buffers[i] == nil {
+		if o.buffers[i] == nil && !o.expectsBatch(i) {
 			if err := o.flushChannel(i); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// expectsBatch reports whether a watermark for another host should wait for the next batch of its channel, which saves
+// a frame. While full batches come in, the buffers of an edge with keys are soon in use again.
+func (o *outputBuffer) expectsBatch(i int) bool {
+	c := o.channels[i]
+	return c.IsRemote() && !o.task.isDrained && c.InFlight().Batches > 0 && len(o.channels) > 1 &&
+		o.edge.Partitioning == plan.Hash
 }
 
 // sendMark sends a mark on all channels, behind all records and watermarks. It fails unless the output buffer has sent
@@ -286,12 +294,18 @@ func (o *outputBuffer) flushChannel(i int) error {
 
 // sendPending sends the watermark that waits for a channel, if there is one.
 func (o *outputBuffer) sendPending(i int) {
-	m := o.pending[i]
-	if m.Kind == channel.NoMark {
-		return
+	if m := o.takePending(i); m.Kind != channel.NoMark {
+		o.channels[i].SendMark(m)
 	}
-	o.pending[i], o.earlier[i] = channel.Mark{}, earlierMark{}
-	o.channels[i].SendMark(m)
+}
+
+// takePending removes the watermark that waits for a channel and returns it, or the zero Mark.
+func (o *outputBuffer) takePending(i int) channel.Mark {
+	m := o.pending[i]
+	if m.Kind != channel.NoMark {
+		o.pending[i], o.earlier[i] = channel.Mark{}, earlierMark{}
+	}
+	return m
 }
 
 // sendBuffer sends the records of a buffer from an index on. It splits the buffer if the receiver has granted smaller
@@ -299,12 +313,12 @@ func (o *outputBuffer) sendPending(i int) {
 func (o *outputBuffer) sendBuffer(i int, b operator.Batch, from int) error {
 	n, maxRecords := b.Len(), o.channels[i].MaxRecords()
 	if from == 0 && 0 < n && n <= maxRecords {
-		return o.send(i, b, b.Bytes())
+		return o.send(i, b, b.Bytes(), true)
 	}
 	for from < n {
 		part := o.edge.Shape.New()
 		from = o.edge.Shape.Copy(part, b, from, o.channels[i].MaxRecords()) // a new task soon takes more than one
-		if err := o.send(i, part, part.Bytes()); err != nil {
+		if err := o.send(i, part, part.Bytes(), from == n); err != nil {
 			return err
 		}
 	}
@@ -312,8 +326,9 @@ func (o *outputBuffer) sendBuffer(i int, b operator.Batch, from int) error {
 	return nil
 }
 
-// send sends a batch as soon as there is credit for its bytes.
-func (o *outputBuffer) send(i int, b operator.Batch, bytes int) error {
+// send sends a batch as soon as there is credit for its bytes. If it is the last one of the channel's buffer, it takes
+// the pending watermark along.
+func (o *outputBuffer) send(i int, b operator.Batch, bytes int, isLast bool) error {
 	c := o.channels[i]
 	for !c.ReserveCredit(bytes) {
 		if err := o.awaitCredit(o.channels[i : i+1]); err != nil {
@@ -324,7 +339,11 @@ func (o *outputBuffer) send(i int, b operator.Batch, bytes int) error {
 	c.Records += int64(b.Len())
 	o.sent.Add(int64(b.Len()))
 	o.timeSent(b.Len())
-	if err := c.SendBatch(b, bytes); err != nil {
+	var behind channel.Mark
+	if isLast && c.MaySendWatermark() {
+		behind = o.takePending(i)
+	}
+	if err := c.SendBatch(b, bytes, behind); err != nil {
 		return message.AtStep(err, o.task.env.Plan.Graph.Steps[o.edge.Step].Name, message.User)
 	}
 	return nil

@@ -36,6 +36,7 @@ type persister struct {
 
 	bytesPerSecond float64 // limit for writing; 0 for none
 	pacedUntil     int64   // when the limit ends, monotonic
+	nextWrite      int64   // when the limit allows the next block, monotonic
 }
 
 // encode asks a task to encode the next slice of a checkpoint.
@@ -48,7 +49,8 @@ type persisted struct {
 	endedAt     int64 // monotonic
 	segments    []snapshot.Ref
 	commits     []snapshot.PendingCommit
-	storeTime   int64 // nanoseconds
+	storeTime   int64         // nanoseconds
+	paused      time.Duration // to keep the pace
 	slowestSink stats.PartTime
 }
 
@@ -134,12 +136,29 @@ func (p *persister) writeBlocks(w *snapshot.Writer, r *persisted) error {
 		}
 		r.segments = append(r.segments, ref)
 
-		left := p.pacedUntil - p.env.Clock.Mono()
-		if p.bytesPerSecond > 0 && left > 0 && !p.env.Conditions.Hurries.Load() {
-			pause := time.Duration(float64(len(b.block.Data)) / p.bytesPerSecond * float64(time.Second))
-			env.Wait(p.env.Ctx, min(pause, time.Duration(left)))
-		}
+		r.paused += p.pause(began, len(b.block.Data))
 	}
+}
+
+// minPause is the shortest pause of a persister. Shorter ones add up until they are worth a timer.
+const minPause = 2 * time.Millisecond
+
+// pause keeps the writing within its limit, after a block whose write began at a monotonic time. It returns the time
+// that it has waited. There is no limit while the job waits for the checkpoint, or once the task has waited for the
+// persister.
+func (p *persister) pause(began int64, bytes int) time.Duration {
+	c := p.env.Conditions
+	if p.bytesPerSecond <= 0 || c.Hurries.Load() || c.Full.Load() || p.queue.isAwaited.Load() {
+		return 0
+	}
+	p.nextWrite = max(p.nextWrite, began-int64(minPause)) + int64(float64(bytes)/p.bytesPerSecond*1e9)
+	now := p.env.Clock.Mono()
+	wait := time.Duration(min(p.nextWrite, p.pacedUntil) - now)
+	if wait < minPause {
+		return 0
+	}
+	env.Wait(p.env.Ctx, wait)
+	return time.Duration(p.env.Clock.Mono() - now)
 }
 
 func (p *persister) writeBlock(w *snapshot.Writer, q queuedBlock) (snapshot.Ref, error) {

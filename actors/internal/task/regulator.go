@@ -69,6 +69,16 @@ func (r *regulator) control() {
 	r.policy.Step(&r.observation, &r.decision)
 
 	r.grant()
+	for _, in := range r.task.inputs {
+		if !in.joins {
+			in.Report() // a slow step may hold credit back for long
+		}
+	}
+	for _, o := range r.task.chain.outputs {
+		for _, c := range o.channels {
+			c.KeepsUp.Store(r.decision.KeepsUp)
+		}
+	}
 	if r.task.source != nil {
 		r.task.source.rate.SetRate(r.decision.Rate)
 	}
@@ -88,6 +98,8 @@ func (r *regulator) observe(now int64) {
 	o.Blocked = grown(&before.blocked, m.Blocked.Read(now))
 	o.Dry = grown(&before.idle, t.idle.at(now))
 	o.LongestDry = min(o.Dry, time.Duration(reset(&t.idle.longest)))
+
+	o.Firing, t.firing = t.firing, 0
 
 	o.Checkpoint = r.observeCheckpoint(now)
 	o.Checkpoint.Capture = grown(&before.capture, m.Capture.Load())
@@ -133,22 +145,24 @@ func (r *regulator) observeCheckpoint(now int64) governor.Checkpoint {
 // observeChannels observes the channels, and resets their counts for the next period.
 func (r *regulator) observeChannels() {
 	t, o := r.task, &r.observation
-	o.Batches = 0
+	o.Batches, o.IsLinked = 0, false
 	if t.source != nil {
 		o.Batches = reset(&t.source.emittedBatches)
 	}
 	o.Channels = o.Channels[:0]
 	for _, in := range t.inputs {
 		c := governor.Channel{
-			InFlight: in.Account.InFlight(in.Sent.Load()), Starved: in.Starved.Swap(false),
+			InFlight: in.Account.InFlight(in.Sent.Load()), Starved: in.Starved.Swap(false), KeepsUp: in.KeepsUp.Load(), IsRemote: in.IsRemote(),
 			Records: reset(&in.Records), Batches: reset(&in.Batches),
 		}
 		o.Channels = append(o.Channels, c)
 		o.Batches += c.Batches
+		o.IsLinked = o.IsLinked || c.IsRemote
 	}
 	for i, out := range t.chain.outputs {
 		o.Outputs[i].Records = reset(&out.emitted)
 		for j, c := range out.channels {
+			o.IsLinked = o.IsLinked || c.IsRemote()
 			o.Outputs[i].Channels[j] = governor.OutputChannel{
 				Records: reset(&c.Records), Rate: math.Float64frombits(c.Rate.Load()),
 			}

@@ -54,6 +54,8 @@ type Task struct {
 	owedReplays int // inputs whose rows of a shared table must arrive before any record
 	intake      estimate.Intake
 	sinceGrant  time.Duration // for which the task has processed records
+	firing      time.Duration // longest time for the results of one watermark or alarm in the control period
+	isDrained   bool          // the latest batch was not full, so more input is not to be expected at once
 	wake        chan struct{} // has an item when an output channel has credit again
 	source      *source       // nil for a task with inputs
 	move        move
@@ -132,7 +134,7 @@ func (t *Task) control() (err error) {
 // CPU time.
 func (t *Task) handleMeasured(msg any, began int64) (ended int64) {
 	kind := meter.OtherWork
-	if d, ok := msg.(*channel.Delivery); ok && d.Mark.Kind == channel.NoMark {
+	if d, ok := msg.(*channel.Delivery); ok && d.HasBatch() {
 		kind = meter.RecordWork
 	}
 	t.Meter.Busy.Begin(began)
@@ -163,6 +165,9 @@ func (t *Task) work(msg any) (err error) {
 	}
 	if err == nil && t.source != nil && t.isRunning() {
 		err = t.source.shareTime()
+	}
+	if err == nil && t.sendsAtOnce() {
+		err = t.chain.flushIdle()
 	}
 	if err == nil {
 		t.Meter.Alarm.Store(int64(t.nextAlarm()))
@@ -296,8 +301,13 @@ func (t *Task) tick(m Tick) error {
 		}
 	}
 	t.checkpoints.tick(now)
-	if err := t.chain.head().wake(now); err != nil || m.KeepsBatches {
-		return err
+	if t.chain.nextAlarm() <= now {
+		if err := t.fire(func(head *stage) error { return head.wake(now) }); err != nil {
+			return err
+		}
+	}
+	if m.KeepsBatches {
+		return nil
 	}
 	return t.chain.flush()
 }
@@ -311,12 +321,7 @@ func (t *Task) nextAlarm() operator.Timestamp {
 	if !t.isOpen { // an operator has no alarm before it is open
 		return next
 	}
-	for _, s := range t.chain.stages {
-		if s.alarm != nil {
-			next = min(next, s.alarm.Next())
-		}
-	}
-	return next
+	return min(next, t.chain.nextAlarm())
 }
 
 // hasWaitingRecords reports whether records wait on an input that is not blocked.

@@ -25,6 +25,7 @@ const maxHotspots = 3
 var whyFuncs = template.FuncMap{
 	"line":    func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
 	"hottest": hottest,
+	"firings": firings,
 	"exact":   func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
 
@@ -40,7 +41,7 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 	fields := map[string]any{
 		"flow": s.Flow, "window": why.Measured.Seconds(), "chains": why.Paths, "checkpoint": why.Checkpoint,
 		"attempt": s.Attempt, "failure": s.Failure, "checkpointFailure": s.Checkpoints.Failure,
-		"hotspots": s.Hotspots(), "state": s.StateBySteps(),
+		"hotspots": s.Hotspots(), "state": s.StateBySteps(), "firings": firings(s),
 	}
 	if t := s.Tuning; t != nil {
 		fields["tuning"] = map[string]any{"mode": t.Mode, "doing": t.Doing, "advice": t.Advice, "steps": t.Steps}
@@ -65,6 +66,16 @@ func hottest(s stats.Job) []stats.Hotspot {
 	})
 	slices.SortStableFunc(all, func(a, b stats.Hotspot) int { return cmp.Compare(b.Share, a.Share) })
 	return all[:min(len(all), maxHotspots)]
+}
+
+// firings returns the words for each step whose firing makes the latency goal impossible.
+func firings(s stats.Job) (words []stats.Words) {
+	for _, f := range s.Judge(stats.Record{}).Findings {
+		if f.Kind == stats.LongFiring {
+			words = append(words, s.Words(f))
+		}
+	}
+	return words
 }
 
 // Workload returns the estimates of all tasks with keys, and the moves so far, for encoding as JSON.

@@ -124,11 +124,11 @@ func TestEveryFieldIsSent(t *testing.T) {
 // TestEnumerations compares the last constant of each enumeration with the schema, which notices an insertion.
 func TestEnumerations(t *testing.T) {
 	r := encode(&governor.Reason{WindowBound: governor.BoundFloor}, &nodev1.GovernorStats_Reason{})
-	s := encode(&governor.Proposal{Bound: governor.IntervalExpiry, Conflict: governor.MemoryBelowState},
+	s := encode(&governor.Proposal{Bound: governor.IntervalExpiry, Conflict: governor.LatencyBelowFiring},
 		&nodev1.JobStats_Schedule{})
 	got := fmt.Sprint(r.RateBound, r.WindowBound, r.Conflict, s.Bound, s.Conflict)
 	const want = "FLOW_LIMIT_NONE FLOW_LIMIT_FLOOR GOAL_CONFLICT_NONE INTERVAL_RULE_EXPIRY " +
-		"GOAL_CONFLICT_MEMORY_BELOW_STATE"
+		"GOAL_CONFLICT_LATENCY_BELOW_FIRING"
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -200,6 +200,8 @@ const (
 	GoalConflict_GOAL_CONFLICT_RECOVERY_BELOW_COST GoalConflict = 5
 	// Memory outside the windows exceeds the memory goal.
 	GoalConflict_GOAL_CONFLICT_MEMORY_BELOW_STATE GoalConflict = 6
+	// The firing of windows or timers takes longer than the latency goal.
+	GoalConflict_GOAL_CONFLICT_LATENCY_BELOW_FIRING GoalConflict = 7
 )
 
 // Enum value maps for GoalConflict.
@@ -212,6 +214,7 @@ var (
 		4: "GOAL_CONFLICT_RECOVERY_BELOW_RESTORE",
 		5: "GOAL_CONFLICT_RECOVERY_BELOW_COST",
 		6: "GOAL_CONFLICT_MEMORY_BELOW_STATE",
+		7: "GOAL_CONFLICT_LATENCY_BELOW_FIRING",
 	}
 	GoalConflict_value = map[string]int32{
 		"GOAL_CONFLICT_UNSPECIFIED":            0,
@@ -221,6 +224,7 @@ var (
 		"GOAL_CONFLICT_RECOVERY_BELOW_RESTORE": 4,
 		"GOAL_CONFLICT_RECOVERY_BELOW_COST":    5,
 		"GOAL_CONFLICT_MEMORY_BELOW_STATE":     6,
+		"GOAL_CONFLICT_LATENCY_BELOW_FIRING":   7,
 	}
 )
 
@@ -2804,8 +2808,10 @@ type GovernorStats_Reason struct {
 	Share       float64   `protobuf:"fixed64,5,opt,name=share,proto3" json:"share,omitempty"`
 	WindowBound FlowLimit `protobuf:"varint,6,opt,name=window_bound,json=windowBound,proto3,enum=node.v1.FlowLimit" json:"window_bound,omitempty"`
 	// Expected time for which the due checkpoint holds records up.
-	StallNanos    int64        `protobuf:"varint,7,opt,name=stall_nanos,json=stallNanos,proto3" json:"stall_nanos,omitempty"`
-	Conflict      GoalConflict `protobuf:"varint,8,opt,name=conflict,proto3,enum=node.v1.GoalConflict" json:"conflict,omitempty"`
+	StallNanos int64        `protobuf:"varint,7,opt,name=stall_nanos,json=stallNanos,proto3" json:"stall_nanos,omitempty"`
+	Conflict   GoalConflict `protobuf:"varint,8,opt,name=conflict,proto3,enum=node.v1.GoalConflict" json:"conflict,omitempty"`
+	// Time that the task has lately worked for one watermark or alarm, as when windows close.
+	FiringNanos   int64 `protobuf:"varint,9,opt,name=firing_nanos,json=firingNanos,proto3" json:"firing_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2894,6 +2900,13 @@ func (x *GovernorStats_Reason) GetConflict() GoalConflict {
 		return x.Conflict
 	}
 	return GoalConflict_GOAL_CONFLICT_UNSPECIFIED
+}
+
+func (x *GovernorStats_Reason) GetFiringNanos() int64 {
+	if x != nil {
+		return x.FiringNanos
+	}
+	return 0
 }
 
 // Window is the credit of a channel.
@@ -4589,7 +4602,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\tevictions\x18\n" +
 	" \x01(\x03R\tevictions\x12\x18\n" +
 	"\awritten\x18\v \x01(\x03R\awritten\x12!\n" +
-	"\fwaited_nanos\x18\f \x01(\x03R\vwaitedNanos\"\x8e\v\n" +
+	"\fwaited_nanos\x18\f \x01(\x03R\vwaitedNanos\"\xb1\v\n" +
 	"\rGovernorStats\x125\n" +
 	"\x06reason\x18\x01 \x01(\v2\x1d.node.v1.GovernorStats.ReasonR\x06reason\x12\x12\n" +
 	"\x04rate\x18\x02 \x01(\x01R\x04rate\x12\x18\n" +
@@ -4606,7 +4619,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\bforecast\x18\f \x01(\v2!.node.v1.GovernorStats.PredictionR\bforecast\x12?\n" +
 	"\tpredicted\x18\r \x01(\v2!.node.v1.GovernorStats.PredictionR\tpredicted\x12\x14\n" +
 	"\x05dirty\x18\x0e \x01(\x03R\x05dirty\x12\x14\n" +
-	"\x05state\x18\x0f \x01(\x03R\x05state\x1a\xa6\x02\n" +
+	"\x05state\x18\x0f \x01(\x03R\x05state\x1a\xc9\x02\n" +
 	"\x06Reason\x121\n" +
 	"\n" +
 	"rate_bound\x18\x01 \x01(\x0e2\x12.node.v1.FlowLimitR\trateBound\x12\x14\n" +
@@ -4617,7 +4630,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\fwindow_bound\x18\x06 \x01(\x0e2\x12.node.v1.FlowLimitR\vwindowBound\x12\x1f\n" +
 	"\vstall_nanos\x18\a \x01(\x03R\n" +
 	"stallNanos\x121\n" +
-	"\bconflict\x18\b \x01(\x0e2\x15.node.v1.GoalConflictR\bconflict\x1a8\n" +
+	"\bconflict\x18\b \x01(\x0e2\x15.node.v1.GoalConflictR\bconflict\x12!\n" +
+	"\ffiring_nanos\x18\t \x01(\x03R\vfiringNanos\x1a8\n" +
 	"\x06Window\x12\x18\n" +
 	"\abatches\x18\x01 \x01(\x03R\abatches\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x1a\x83\x02\n" +
@@ -4831,7 +4845,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x15INTERVAL_RULE_MAXIMUM\x10\x05\x12\x17\n" +
 	"\x13INTERVAL_RULE_FIXED\x10\x06\x12\x17\n" +
 	"\x13INTERVAL_RULE_SHARE\x10\a\x12\x18\n" +
-	"\x14INTERVAL_RULE_EXPIRY\x10\b*\x8a\x02\n" +
+	"\x14INTERVAL_RULE_EXPIRY\x10\b*\xb2\x02\n" +
 	"\fGoalConflict\x12\x1d\n" +
 	"\x19GOAL_CONFLICT_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12GOAL_CONFLICT_NONE\x10\x01\x12%\n" +
@@ -4839,7 +4853,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"!GOAL_CONFLICT_LATENCY_BELOW_BATCH\x10\x03\x12(\n" +
 	"$GOAL_CONFLICT_RECOVERY_BELOW_RESTORE\x10\x04\x12%\n" +
 	"!GOAL_CONFLICT_RECOVERY_BELOW_COST\x10\x05\x12$\n" +
-	" GOAL_CONFLICT_MEMORY_BELOW_STATE\x10\x06B8Z6github.com/flyball-stream/flyball/proto/node/v1;nodev1b\x06proto3"
+	" GOAL_CONFLICT_MEMORY_BELOW_STATE\x10\x06\x12&\n" +
+	"\"GOAL_CONFLICT_LATENCY_BELOW_FIRING\x10\aB8Z6github.com/flyball-stream/flyball/proto/node/v1;nodev1b\x06proto3"
 
 var (
 	file_node_v1_stats_proto_rawDescOnce sync.Once

@@ -1,0 +1,29 @@
+package governor
+
+import "time"
+
+// firings remembers how long a task has lately worked for one watermark, as when the
+// windows of all keys close. Their last row waits for that long, and so do the records
+// behind the watermark.
+//
+// Windows may close rarely, so the time is not averaged. It is the second longest of the
+// current span of time and the one before. The longest may have been a pause of the process.
+type firings struct {
+	current, previous [2]time.Duration // the longest of a span, and the second longest
+	elapsed           time.Duration    // of the current span
+}
+
+// firingSpan is the least time for which a firing counts.
+const firingSpan = 30 * time.Second
+
+func (f *firings) observe(obs *Observation) {
+	if f.elapsed += obs.Period; f.elapsed > firingSpan {
+		*f = firings{previous: f.current}
+	}
+	f.current = [2]time.Duration{max(f.current[0], obs.Firing), max(f.current[1], min(f.current[0], obs.Firing))}
+}
+
+// usual returns the time of a firing.
+func (f *firings) usual() time.Duration {
+	return max(f.current[1], f.previous[1], min(f.current[0], f.previous[0]))
+}
