@@ -7,6 +7,7 @@
 //
 // The documentation and the code use these words:
 //
+//   - The capacity of an operator is its throughput with fixed windows when records are always due.
 //   - A setting is an operator with the size of its state, its checkpoints and its input.
 //   - A trial is one run of a setting with one policy, in a new process.
 //   - A section has the settings of one table, such as saturated; README.md lists them.

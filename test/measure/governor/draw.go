@@ -8,7 +8,7 @@ import (
 )
 
 // draw writes a picture of the ratios of each section. For the first trials of each saturated setting it writes one
-// over time for each policy, and a chart that compares the governor with fixed windows.
+// over time for each policy. For the first trials at 70 % load, a chart compares the governor with fixed windows.
 func draw(dir string, results []result) error {
 	for _, of := range []section{saturated, batches} {
 		path := filepath.Join(dir, fmt.Sprintf("ratios-%s.svg", of))
@@ -17,15 +17,15 @@ func draw(dir string, results []result) error {
 		}
 	}
 	for _, r := range results {
-		if r.Section != saturated || r.Run != 0 {
-			continue
-		}
-		path := filepath.Join(dir, fmt.Sprintf("time-%s-%s.svg", r.Operator, r.Policy))
-		if err := timePicture(r).Draw(path); err != nil {
-			return err
+		if r.Section == saturated && r.Run == 0 {
+			path := filepath.Join(dir, fmt.Sprintf("time-%s-%s.svg", r.Operator, r.Policy))
+			if err := timePicture(r).Draw(path); err != nil {
+				return err
+			}
 		}
 		fixed := having(results, r.setting, nonePolicy)
-		if r.Policy != ourPolicy || len(r.Series) == 0 || len(fixed) == 0 || len(fixed[0].Series) == 0 {
+		if r.Section != due || r.Load != 70 || r.Policy != ourPolicy || len(r.Series) == 0 || len(fixed) == 0 ||
+			len(fixed[0].Series) == 0 {
 			continue
 		}
 		if err := drawChart(filepath.Join(dir, "latency-"+r.Operator+".svg"), fixed[0], r); err != nil {

@@ -68,8 +68,8 @@ func (o *options) flags() {
 
 func (s *survey) flags() {
 	flag.IntVar(&s.runs, "runs", 5,
-		"trials of each setting and policy, saturated and in batches of all lengths; half of them of each goal")
-	flag.IntVar(&s.openRuns, "open", 1, "trials of each setting and policy, at a rate and in the grid")
+		"trials of each setting and policy, but see -open; half of them of each goal")
+	flag.IntVar(&s.openRuns, "open", 1, "trials of each setting and policy, in the sections open and grid")
 	flag.DurationVar(&s.warm, "warm", 3*time.Second, "before anything is measured; more with more state")
 	flag.DurationVar(&s.measured, "for", 9*time.Second, "how long each trial is measured")
 	flag.DurationVar(&s.interval, "interval", time.Second, "between checkpoints")
@@ -84,7 +84,9 @@ func (s *survey) flags() {
 	flag.StringVar(&s.inputs.Words, "text", "", "a text; empty is the sample")
 }
 
-var allSections = []section{saturated, batches, open, lengths, grid, goals, hosts, spilled, nodes, nodesSpilled}
+var allSections = []section{
+	due, hop, saturated, batches, open, lengths, grid, goals, hosts, spilled, nodes, nodesSpilled,
+}
 
 func findSection(name string) (section, error) {
 	if !slices.Contains(allSections, section(name)) {

@@ -203,7 +203,7 @@ func TestProbe(t *testing.T) {
 	if rows, ranks := r.sink.counts(); rows != 100 || ranks != 4950 {
 		t.Errorf("got %d rows of sum %d, want 100 of 4950", rows, ranks)
 	}
-	if _, ok := r.sink.look(); ok {
+	if _, _, ok := r.sink.look(); ok {
 		t.Error("rows of records that have not left were timed")
 	}
 }

@@ -58,8 +58,8 @@ type comparison struct {
 	speed, latency, saving measure.Spread
 }
 
-// compare compares the governor with the other policies in each setting. It uses the latency inside or, for
-// micro-batches, their delay.
+// compare compares the governor with the other policies in each setting. It uses the latency since due if the input
+// has a rate, the delay of micro-batches, and otherwise the latency inside.
 func compare(results []result) (all []comparison) {
 	var settings []setting
 	for _, r := range results {
@@ -79,7 +79,7 @@ func compare(results []result) (all []comparison) {
 			}
 			all = append(all, comparison{
 				setting: s, with: with, speed: against(result.perSecond), latency: against(p99),
-				saving: against(func(r result) float64 { return measure.Median(saves([]result{r})) }),
+				saving: against(saving),
 			})
 		}
 	}
@@ -90,8 +90,14 @@ func p99(r result) float64 {
 	if r.Mode == batched {
 		return r.Batches.Delay.P99
 	}
+	if r.Shape != "" {
+		return r.Due.P99
+	}
 	return r.Inside.P99
 }
+
+// saving returns the median duration of a checkpoint.
+func saving(r result) float64 { return measure.Median(saves([]result{r})) }
 
 func having(results []result, s setting, p policy) (some []result) {
 	for _, r := range results {

@@ -18,10 +18,10 @@ type probe struct {
 	whole  bool // a row needs records of all splits
 	stalls stalls
 
-	mu          sync.Mutex
-	rows, ranks int64 // number of rows, and the sum of their ranks
-	due, inside measure.Latency
-	period      measure.Latency // latency inside since the last sample
+	mu                sync.Mutex
+	rows, ranks       int64 // number of rows, and the sum of their ranks
+	due, inside       measure.Latency
+	period, periodDue measure.Latency // latency inside and since due, since the last sample
 }
 
 // timed is the number of rows of a batch that are measured.
@@ -31,6 +31,7 @@ func newProbe(p *replay.Player, whole bool) *probe {
 	return &probe{
 		player: p, whole: whole,
 		due: measure.NewLatency(), inside: measure.NewLatency(), period: measure.NewLatency(),
+		periodDue: measure.NewLatency(),
 	}
 }
 
@@ -65,6 +66,7 @@ func (p *probe) Write(ctx context.Context, b *operator.Records[operators.Row]) e
 func (p *probe) time(now time.Time, at operator.Timestamp) {
 	if due, ok := p.player.Due(at); ok {
 		p.due.Record(now.Sub(due))
+		p.periodDue.Record(now.Sub(due))
 	}
 	if left, ok := p.player.Left(at, p.whole); ok {
 		p.inside.Record(now.Sub(left))
@@ -78,16 +80,19 @@ func (p *probe) begin() {
 	defer p.mu.Unlock()
 	p.due.Reset()
 	p.inside.Reset()
+	p.periodDue.Reset()
 	p.period.Reset()
 }
 
-// look returns the p99 since the last sample in milliseconds, and false if there was no row.
-func (p *probe) look() (p99 float64, ok bool) {
+// look returns the p99 inside and since due, since the last sample and in milliseconds. It returns false if there was
+// no row.
+func (p *probe) look() (inside, due float64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p99, ok = p.period.Quantile(99), p.period.Rows() > 0
+	inside, due, ok = p.period.Quantile(99), p.periodDue.Quantile(99), p.period.Rows() > 0
 	p.period.Reset()
-	return p99, ok
+	p.periodDue.Reset()
+	return inside, due, ok
 }
 
 // counts returns the number of rows so far, and the sum of their ranks.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -74,6 +75,24 @@ func (s *survey) operator(ctx context.Context, op operators.Operator) error {
 		Section: saturated, Operator: op.Name, Mode: continuous, State: s.state / op.Share,
 		Interval: s.interval, Batch: updates,
 	}
+	if slices.Contains(s.sections, due) {
+		if err := s.atLoads(ctx, home); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(s.sections, hop) && op.Name == "running" {
+		if err := s.atLowRates(ctx, home); err != nil {
+			return err
+		}
+	}
+	if !slices.ContainsFunc(s.sections, func(of section) bool { return of != due && of != hop }) {
+		return nil
+	}
+	return s.atCapacity(ctx, home)
+}
+
+// atCapacity runs section saturated, and the sections that take the capacity from it.
+func (s *survey) atCapacity(ctx context.Context, home setting) error {
 	runs := s.runs
 	if !slices.Contains(s.sections, saturated) {
 		runs = 0
@@ -257,7 +276,7 @@ func (s *survey) trial(at setting, law policy, number int, capacity float64) tri
 		Warm: warming(s.warm, at.State), For: s.measured, StateMemory: s.stateMemory,
 	}
 	if at.Shape != "" {
-		t.Rate = s.load * capacity
+		t.Rate = cmp.Or(float64(at.Load)/100, s.load) * capacity
 	}
 	// A trial with checkpoints needs several of them, a trial with micro-batches needs enough of them after its
 	// policy has learned, and a trial with a shape needs whole periods.

@@ -51,9 +51,9 @@ var (
 	steadiness = []measure.Column[row]{
 		metric("variation", func(r result) float64 { return r.Variation }, 1, 2), goalMillis, goalKept,
 	}
-	inside = latencies("inside", func(r result) quantiles { return r.Inside })
-	due    = latencies("since due", func(r result) quantiles { return r.Due })
-	delays = []measure.Column[row]{
+	inside   = latencies("inside", func(r result) quantiles { return r.Inside })
+	sinceDue = latencies("since due", func(r result) quantiles { return r.Due })
+	delays   = []measure.Column[row]{
 		measure.NewColumn("B, K", func(r row) string { return fmt.Sprintf("%v, %d", r.Batch, r.Every) }),
 		metric("p50 delay ms", func(r result) float64 { return r.Batches.Delay.P50 }, 1, 0),
 		metric("p99", func(r result) float64 { return r.Batches.Delay.P99 }, 1, 0),
@@ -110,6 +110,7 @@ func intervalText(d time.Duration) string {
 // tables returns the report in Markdown.
 func tables(results []result) string {
 	var b strings.Builder
+	dueTable(&b, results)
 	all := rows(results)
 	metrics := slices.Concat(inside, steadiness, checkpoints, memories)
 	for _, t := range []struct {
@@ -124,7 +125,8 @@ func tables(results []result) string {
 		{nodesSpilled, continuous, "Three nodes, spilled", slices.Concat(what, metrics, onDisk)},
 		{hosts, continuous, "One host and two", slices.Concat(what, metrics)},
 		{batches, batched, "Micro-batches", slices.Concat(what, delays, memories)},
-		{open, continuous, "At a rate", slices.Concat(what, shaped, due, metrics)},
+		{open, continuous, "At a rate", slices.Concat(what, shaped, sinceDue, metrics)},
+		{hop, continuous, "One hop at a low load", hopColumns},
 		{goals, continuous, "Goals", slices.Concat(what, wanted, inside, checkpoints)},
 		{grid, continuous, "Other states and intervals", slices.Concat(where, what, metrics)},
 		{lengths, batched, "Micro-batches in shifts", slices.Concat(what, delays, memories)},
@@ -141,7 +143,7 @@ func tables(results []result) string {
 			b.WriteByte('\n')
 		}
 	}
-	comparisons(&b, compare(results))
+	comparisons(&b, slices.DeleteFunc(compare(results), func(c comparison) bool { return c.Section == due }))
 	return b.String()
 }
 
@@ -151,7 +153,7 @@ func comparisons(b *strings.Builder, all []comparison) {
 		return
 	}
 	b.WriteString("## The governor against the others\n\nRatios: throughput the more the better, " +
-		"p99 (inside, or delay) and a checkpoint's duration the less.\n\n" +
+		"p99 (since due, inside, or delay) and a checkpoint's duration the less.\n\n" +
 		"| setting | operator | against | throughput | p99 | checkpoint |\n|---|---|---|---|---|---|\n")
 	var of []string // settings without the operator
 	for _, c := range all {

@@ -42,6 +42,8 @@ const (
 	lengths   section = "lengths"   // micro-batches of all lengths
 	hosts     section = "hosts"     // on one host and on two
 	soak      section = "soak"
+	due       section = "due" // at shares of the capacity
+	hop       section = "hop" // at low rates, without a goal
 
 	spilled      section = "spilled"       // saturated, with memory for half of the entries
 	nodes        section = "nodes"         // saturated, on three hosts
@@ -56,6 +58,8 @@ type setting struct {
 	State    int64         // bytes, when encoded
 	Interval time.Duration // between checkpoints; negative for none
 	Shape    string        // of the input; empty means that records are always due
+	// Load is the mean rate: in section due in percent of the capacity, in section hop in records per second.
+	Load int
 	// Batch is the interval of micro-batches, or 0. Every is the number of batches for one checkpoint, or 0 for none.
 	Batch time.Duration
 	Every int
@@ -96,8 +100,9 @@ type trial struct {
 type result struct {
 	trial
 	Seconds         float64
-	Records         int64 // taken by the operator
-	Rows            int64 // at the sink
+	CPU             float64 // seconds
+	Records         int64   // taken by the operator
+	Rows            int64   // at the sink
 	Due             quantiles
 	Inside          quantiles
 	Variation       float64 // standard deviation over mean of the records in 100 ms
@@ -136,7 +141,7 @@ type saved struct {
 type sample struct {
 	Seconds  float64
 	Records  int64   // since the last sample
-	P99      float64 // latency inside in milliseconds; 0 without rows
+	P99      float64 // latency in milliseconds, since due if the input has a rate; 0 without rows
 	InFlight int64
 	RSS      int64
 	Saving   bool // a checkpoint was in progress
@@ -155,5 +160,5 @@ func (t trial) String() string {
 	if t.Times > 0 {
 		s += fmt.Sprintf("  goal %v", t.Goal)
 	}
-	return s + fmt.Sprintf("  checkpoints %s %s", intervalText(t.Interval), t.Shape)
+	return s + fmt.Sprintf("  checkpoints %s %s %.0f", intervalText(t.Interval), t.Shape, t.Rate)
 }

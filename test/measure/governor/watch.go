@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -14,8 +15,9 @@ type watch struct {
 	*running
 	warm   bool // the time to warm up has passed
 	began  time.Time
-	last   int64 // records taken by the operator at the last sample
-	first  int64 // and at the start of the measurement
+	last   int64   // records taken by the operator at the last sample
+	first  int64   // and at the start of the measurement
+	cpu    float64 // seconds at the start of the measurement
 	each   []float64
 	kept   int
 	p99    []float64 // of periods with rows, in milliseconds
@@ -38,6 +40,7 @@ func (w *watch) begin() {
 	s := w.job.Stats()
 	w.first = w.taken(&s)
 	w.last, w.began, w.warm = w.first, time.Now(), true
+	w.cpu, _ = measure.CPUTime() // 0 without /proc
 	w.sink.begin()
 	w.heard.listen(true)
 }
@@ -56,8 +59,8 @@ func (w *watch) look() {
 	}
 	w.last = taken
 	w.each = append(w.each, float64(m.Records))
-	if p99, ok := w.sink.look(); ok {
-		m.P99 = p99
+	if p99, sinceDue, ok := w.sink.look(); ok {
+		m.P99 = cmp.Or(sinceDue, p99)
 		w.p99 = append(w.p99, p99)
 		w.Periods++
 		if w.Goal == 0 || p99 <= millis(w.Goal) {
@@ -79,6 +82,8 @@ func (w *watch) finish() {
 	w.heard.listen(false)
 	s := w.job.Stats()
 	w.Records, w.Seconds = w.taken(&s)-w.first, time.Since(w.began).Seconds()
+	cpu, _ := measure.CPUTime()
+	w.CPU = cpu - w.cpu
 	w.Due, w.Inside = w.sink.latencies()
 	w.Variation, w.Worst = variation(w.each), worst(w.p99)
 	if w.Periods > 0 {

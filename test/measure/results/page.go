@@ -98,8 +98,9 @@ func (v survey) draw(name, dir string, parts map[string]string) error {
 		return flinkChart(parts[name]).Draw(filepath.Join(dir, "flink.svg"))
 	case "governor":
 		return cmp.Or(governorChart(parts[name], "throughput").Draw(filepath.Join(dir, "governor-throughput.svg")),
-			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")),
-			copyFile(filepath.Join(dir, "governor.svg"), v.path(name, "latency-running.svg")))
+			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")))
+	case "governor-due":
+		return copyFile(filepath.Join(dir, "governor.svg"), v.path(name, "latency-running.svg"))
 	case "tune":
 		return copyFile(filepath.Join(dir, "tuning.svg"), v.path(name, "tuning.svg"))
 	}

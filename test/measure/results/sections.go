@@ -29,6 +29,10 @@ var sections = []section{
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
 	{"failover", 4, "make measure NAME=failover N=%s", "20", "3", "", tables},
+	{"governor-due", 18, target("governor"), "-section due -runs 3 -warm 1500ms -for 3s",
+		"-section due -quick" + quickGovernor, "governor.md", tables},
+	{"hop", 1, target("governor"), "-section hop -operator running -runs 5 -warm 1s -for 3s",
+		"-section hop" + quickGovernor, "governor.md", tables},
 	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
 		"-section saturated" + quickGovernor, "governor.md", governorDigest},
 
