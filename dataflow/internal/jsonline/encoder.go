@@ -10,83 +10,93 @@ import (
 	"encoding"
 	"encoding/json"
 	"math"
+	"math/bits"
 	"reflect"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
-// An Encoder encodes values of one struct type.
-type Encoder struct{ fields []field }
+// An Encoder encodes values of one struct type. Only one goroutine at a time may use it.
+type Encoder struct {
+	pointer reflect.Type // to the struct
+	fields  []field
+}
 
 // A field is a member of the JSON object.
 type field struct {
 	prefix string // the comma or brace before the member, its name and a colon
-	index  []int
+	offset uintptr
 	append appendFunc
 }
 
-// An appendFunc appends the value of a field. It returns false if encoding/json must encode the record.
-type appendFunc func(b []byte, v reflect.Value) ([]byte, bool)
+// An appendFunc appends the value of the field at p. It returns false if encoding/json must encode the record.
+type appendFunc func(b []byte, p unsafe.Pointer) ([]byte, bool)
 
 // Append appends the JSON of the value that v points to, as encoding/json writes it without escaping HTML. It returns
 // false, and the bytes after dst are invalid, if encoding/json must encode the value.
 func (e *Encoder) Append(dst []byte, v any) (_ []byte, ok bool) {
-	record := reflect.ValueOf(v).Elem()
+	record := reflect.ValueOf(v).UnsafePointer()
+	if reflect.TypeOf(v) != e.pointer || record == nil {
+		return dst, false
+	}
 	for i := range e.fields {
 		f := &e.fields[i]
-		value := record.Field(f.index[0])
-		for _, at := range f.index[1:] {
-			value = value.Field(at)
-		}
-
 		dst = append(dst, f.prefix...)
-		if dst, ok = f.append(dst, value); !ok {
+		if dst, ok = f.append(dst, unsafe.Add(record, f.offset)); !ok {
 			return dst, false
 		}
 	}
 	return append(dst, '}'), true
 }
 
-func appendInt(b []byte, v reflect.Value) ([]byte, bool) {
-	return strconv.AppendInt(b, v.Int(), 10), true
+func appendInt[T int8 | int16 | int32 | int64](b []byte, p unsafe.Pointer) ([]byte, bool) {
+	return strconv.AppendInt(b, int64(*(*T)(p)), 10), true
 }
 
-func appendUint(b []byte, v reflect.Value) ([]byte, bool) {
-	return strconv.AppendUint(b, v.Uint(), 10), true
+func appendUint[T uint8 | uint16 | uint32 | uint64](b []byte, p unsafe.Pointer) ([]byte, bool) {
+	return strconv.AppendUint(b, uint64(*(*T)(p)), 10), true
 }
 
-func appendBool(b []byte, v reflect.Value) ([]byte, bool) {
-	return strconv.AppendBool(b, v.Bool()), true
+func appendBool(b []byte, p unsafe.Pointer) ([]byte, bool) {
+	return strconv.AppendBool(b, *(*bool)(p)), true
 }
 
 // appendFloat refuses numbers that may have an exponent, and those that JSON cannot represent.
-func appendFloat(b []byte, v reflect.Value) ([]byte, bool) {
-	f := v.Float()
+func appendFloat[T float32 | float64](b []byte, p unsafe.Pointer) ([]byte, bool) {
+	f := float64(*(*T)(p))
 	if size := math.Abs(f); f != 0 && !(size > 1e-5 && size < 1e20) {
 		return b, false
 	}
-	return strconv.AppendFloat(b, f, 'f', -1, v.Type().Bits()), true
+	return strconv.AppendFloat(b, f, 'f', -1, 8*int(unsafe.Sizeof(T(0)))), true
 }
 
-// appendTime refuses times that RFC 3339 cannot represent.
-func appendTime(b []byte, v reflect.Value) ([]byte, bool) {
-	t := v.Addr().Interface().(*time.Time)
-	if _, offset := t.Zone(); offset <= -24*60*60 || offset >= 24*60*60 {
-		return b, false
+// A lastTime is the latest time of a field, with its JSON. The rows of a window all have the same times.
+type lastTime struct {
+	time time.Time
+	text []byte // empty if there is none
+}
+
+// append refuses times that RFC 3339 cannot represent.
+func (l *lastTime) append(b []byte, p unsafe.Pointer) ([]byte, bool) {
+	if t := *(*time.Time)(p); t != l.time || len(l.text) == 0 { // Equal would ignore the zone
+		text, err := t.AppendText(append(l.text[:0], '"'))
+		if err != nil {
+			l.text = nil
+			return b, false
+		}
+		l.time, l.text = t, append(text, '"')
 	}
-	b = append(b, '"')
-	year := len(b)
-	b = t.AppendFormat(b, time.RFC3339Nano)
-	return append(b, '"'), b[year+len("2006")] == '-'
+	return append(b, l.text...), true
 }
 
 // appendText refuses strings with characters that JSON escapes, and strings that are not UTF-8.
-func appendText(b []byte, v reflect.Value) ([]byte, bool) {
-	text := v.String()
+func appendText(b []byte, p unsafe.Pointer) ([]byte, bool) {
+	text := *(*string)(p)
 	ascii := true
 	for i := range len(text) {
 		c := text[i]
@@ -130,13 +140,13 @@ func For(t reflect.Type) *Encoder {
 		if f.Anonymous || appendValue == nil || !isPlainName(name) || names[name] {
 			return nil
 		}
-		members = append(members, field{start + `"` + name + `":`, f.Index, appendValue})
+		members = append(members, field{start + `"` + name + `":`, f.Offset, appendValue})
 		start, names[name] = ",", true
 	}
 	if len(members) == 0 {
 		return nil
 	}
-	return &Encoder{members}
+	return &Encoder{reflect.PointerTo(t), members}
 }
 
 // isPlainName reports whether a tag or a field's name is the name of the member. Other tags have options.
@@ -148,7 +158,7 @@ func isPlainName(name string) bool {
 func appendFuncFor(t reflect.Type) appendFunc {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
-		return appendTime
+		return new(lastTime).append
 	case hasOwnForm(t) || t == reflect.TypeFor[json.Number]():
 		return nil
 	}
@@ -159,13 +169,18 @@ func appendFuncFor(t reflect.Type) appendFunc {
 	case reflect.Bool:
 		return appendBool
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return appendInt
+		return ofSize(t, appendInt[int8], appendInt[int16], appendInt[int32], appendInt[int64])
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return appendUint
+		return ofSize(t, appendUint[uint8], appendUint[uint16], appendUint[uint32], appendUint[uint64])
 	case reflect.Float32, reflect.Float64:
-		return appendFloat
+		return ofSize(t, nil, nil, appendFloat[float32], appendFloat[float64])
 	}
 	return nil
+}
+
+// ofSize returns the function for a type, among those for 1, 2, 4 and 8 bytes.
+func ofSize(t reflect.Type, funcs ...appendFunc) appendFunc {
+	return funcs[bits.TrailingZeros(uint(t.Size()))]
 }
 
 // hasOwnForm reports whether a type encodes itself.

@@ -54,6 +54,18 @@ func TestAppend(t *testing.T) {
 	}
 }
 
+// TestRepeatedTimes encodes the same instant again, in the same zone and in another, and after a refusal.
+func TestRepeatedTimes(t *testing.T) {
+	e, at := For(reflect.TypeFor[record]()), time.Unix(1e9, 0).UTC()
+	far, east := at.AddDate(9000, 0, 0), at.In(time.FixedZone("", 3600))
+	for _, start := range []time.Time{{}, at, at, east, at, far, far, at} {
+		got, ok := e.Append(nil, &record{Start: start})
+		if want, err := marshal(&record{Start: start}); ok != (err == nil) || ok && !bytes.Equal(got, want) {
+			t.Errorf("%v: got %s, %v, want %s, %v", start, got, ok, want, err)
+		}
+	}
+}
+
 // marshal encodes a value as Append must.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
