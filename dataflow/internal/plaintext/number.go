@@ -50,6 +50,9 @@ func newFloatSetter(bits int, n notation) setFunc {
 	}
 }
 
+// newIntSetter is not inlined, because the compiler would then inline no calls in the function that it returns.
+//
+//go:noinline
 func newIntSetter(bits int, n notation) setFunc {
 	return func(p unsafe.Pointer, b []byte) error {
 		v, ok := parseSmallInt(b)

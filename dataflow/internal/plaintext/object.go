@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"math/bits"
 	"reflect"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ type objectDecoder []member
 // A member is a field of a struct as a member of an object.
 type member struct {
 	name   string
+	key    []byte // the name in quotes, and a colon
 	offset uintptr
 	set    func(p unsafe.Pointer, value []byte) bool
 }
@@ -33,12 +35,12 @@ func newObjectDecoder(t reflect.Type) (d objectDecoder) {
 	for _, f := range fields.Of(t, "json", fields.Whole) {
 		name, options, _ := strings.Cut(f.Spec, ",")
 		name = cmp.Or(name, f.Name)
-		m := member{name, f.Offset, newMemberSetter(f.Type)}
+		m := member{name, []byte(`"` + name + `":`), f.Offset, newMemberSetter(f.Type)}
 		isPlain := strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
 		switch {
 		case f.Err != nil:
 			continue // as in encoding/json
-		case f.Anonymous || m.set == nil || !isPlain || options != "" && options != "omitempty" || d.find(name) != nil:
+		case f.Anonymous || m.set == nil || !isPlain || options != "" && options != "omitempty" || d.find(name) >= 0:
 			return nil
 		}
 		d = append(d, m)
@@ -52,112 +54,139 @@ func hasOwnForm(t reflect.Type) bool {
 	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(unmarshalerType)
 }
 
-// find returns the member whose name differs at most in its case, or nil.
-func (d objectDecoder) find(name string) *member {
+// find returns the index of the member whose name differs at most in its case, or -1.
+func (d objectDecoder) find(name string) int {
 	for i := range d {
 		if strings.EqualFold(d[i].name, name) {
-			return &d[i]
+			return i
 		}
 	}
-	return nil
+	return -1
 }
 
 // decode sets the fields of the record at p, which is zero. If it returns false, it may have set some of them.
 func (d objectDecoder) decode(text []byte, p unsafe.Pointer) bool {
 	rest, ok := cutByte(text, '{')
-	for i := 0; ok; i++ {
-		var name, value []byte
-		if name, rest, ok = cutScalar(rest); !ok || name[0] != '"' {
-			return false
-		}
-		name = name[1 : len(name)-1]
-		if rest, ok = cutByte(rest, ':'); !ok {
-			return false
-		}
-		if value, rest, ok = cutScalar(rest); !ok {
-			return false
-		}
-
+	for next := 0; ok; {
 		// Most objects have their members in the order of the fields.
-		var m *member
-		if i < len(d) && d[i].name == string(name) {
-			m = &d[i]
-		} else if m = d.find(string(name)); m != nil && m.name != string(name) {
-			return false
-		}
-		if m != nil && !m.set(unsafe.Add(p, m.offset), value) {
+		at := next
+		if rest = skipSpaces(rest); at < len(d) && bytes.HasPrefix(rest, d[at].key) {
+			rest = rest[len(d[at].key):]
+		} else if at, rest, ok = d.cutName(rest); !ok {
 			return false
 		}
 
-		if end, isLast := cutByte(rest, '}'); isLast {
-			return len(end) == 0
+		rest = skipSpaces(rest)
+		n := scalarLen(rest)
+		if n == 0 || at >= 0 && !d[at].set(unsafe.Add(p, d[at].offset), rest[:n]) {
+			return false
 		}
-		rest, ok = cutByte(rest, ',')
+		if at >= 0 {
+			next = at + 1
+		}
+
+		if rest, ok = cutByte(rest[n:], ','); !ok {
+			return string(rest) == "}"
+		}
 	}
 	return false
 }
 
-// cutByte removes a byte from the start of a string, and spaces before it.
-func cutByte(text []byte, c byte) ([]byte, bool) {
+// cutName removes a name and its colon from the start of a string. It returns the index of the member, or -1.
+func (d objectDecoder) cutName(text []byte) (at int, rest []byte, ok bool) {
+	n := scalarLen(text)
+	if n == 0 || text[0] != '"' {
+		return 0, nil, false
+	}
+	name := text[1 : n-1]
+	at = d.find(string(name))
+	rest, ok = cutByte(text[n:], ':')
+	return at, rest, ok && (at < 0 || d[at].name == string(name))
+}
+
+func skipSpaces(text []byte) []byte {
 	for len(text) > 0 && text[0] == ' ' {
 		text = text[1:]
 	}
-	if len(text) == 0 || text[0] != c {
+	return text
+}
+
+// cutByte removes spaces from the start of a string, and a byte if it follows them.
+func cutByte(text []byte, c byte) ([]byte, bool) {
+	if text = skipSpaces(text); len(text) == 0 || text[0] != c {
 		return text, false
 	}
 	return text[1:], true
 }
 
-// cutScalar returns the string, number or bool at the start of a string. It returns false for other values, and for
-// strings with escapes.
-func cutScalar(text []byte) (value, rest []byte, ok bool) {
-	for len(text) > 0 && text[0] == ' ' {
-		text = text[1:]
+// scalarLen returns the length of the string, number or bool at the start of a string. It returns 0 for other values,
+// and for strings with escapes.
+func scalarLen(text []byte) int {
+	switch {
+	case len(text) == 0:
+		return 0
+	case text[0] == '"':
+		return stringLen(text)
+	case text[0] <= '9':
+		return numberLen(text)
+	case bytes.HasPrefix(text, []byte("true")):
+		return len("true")
+	case bytes.HasPrefix(text, []byte("false")):
+		return len("false")
 	}
-	if len(text) == 0 {
-		return nil, nil, false
-	}
+	return 0
+}
 
-	if text[0] != '"' {
-		n := bytes.IndexAny(text, ",} ")
-		if n < 0 {
-			return nil, nil, false
+// stringLen is scalarLen for a text that begins with a quote.
+func stringLen(text []byte) int {
+	var all uint64 // has the bits of all bytes so far
+	for at := 1; at < len(text); at += 8 {
+		word := wordAt(text, at)
+		all |= word
+		controls := equalBytes(word&bytesOf(0xe0), 0)
+		found := equalBytes(word, bytesOf('"')) | equalBytes(word, bytesOf('\\')) | controls
+		if found == 0 {
+			continue
 		}
-		value = text[:n]
-		return value, text[n:], string(value) == "true" || string(value) == "false" || isPlainNumber(value)
-	}
-	isASCII := true
-	for i, c := range text[1:] {
-		switch {
-		case c == '"':
-			value = text[:i+2]
-			return value, text[i+2:], isASCII || utf8.Valid(value)
-		case c < ' ' || c == '\\':
-			return nil, nil, false
+		end := at + bits.TrailingZeros64(found)/8
+		if end < len(text) && text[end] == '"' && (all&bytesOf(utf8.RuneSelf) == 0 || utf8.Valid(text[:end])) {
+			return end + 1
 		}
-		isASCII = isASCII && c < utf8.RuneSelf
+		break
 	}
-	return nil, nil, false
+	return 0
+}
+
+// numberLen returns the length of the number of JSON at the start of a string, without an exponent, or 0.
+func numberLen(text []byte) int {
+	first := 0
+	if len(text) > 0 && text[0] == '-' {
+		first = 1
+	}
+	end := skipDigits(text, first)
+	if end == first || text[first] == '0' && end > first+1 {
+		return 0
+	}
+	if end < len(text) && text[end] == '.' {
+		if last := skipDigits(text, end+1); last > end+1 {
+			return last
+		}
+	}
+	return end
+}
+
+// skipDigits returns the index of the first byte in text[at:] that is not a digit.
+func skipDigits(text []byte, at int) int {
+	for at < len(text) && text[at]-'0' <= 9 {
+		at++
+	}
+	return at
 }
 
 // isPlainNumber reports whether a string is a number of JSON without an exponent.
-func isPlainNumber(text []byte) bool {
-	digits := bytes.TrimPrefix(text, []byte{'-'})
-	whole, decimals, hasPoint := bytes.Cut(digits, []byte{'.'})
-	if len(whole) == 0 || whole[0] == '0' && len(whole) > 1 || hasPoint && len(decimals) == 0 {
-		return false
-	}
-	for _, part := range [2][]byte{whole, decimals} {
-		for _, c := range part {
-			if c < '0' || c > '9' {
-				return false
-			}
-		}
-	}
-	return true
-}
+func isPlainNumber(text []byte) bool { return len(text) > 0 && numberLen(text) == len(text) }
 
-// newMemberSetter returns a function that sets a field to a value of cutScalar, or nil for other types.
+// newMemberSetter returns a function that sets a field to a value of scalarLen, or nil for other types.
 func newMemberSetter(t reflect.Type) func(unsafe.Pointer, []byte) bool {
 	if t == timeType {
 		return func(p unsafe.Pointer, value []byte) bool { return (*time.Time)(p).UnmarshalJSON(value) == nil }

@@ -95,11 +95,14 @@ func wordAt(text []byte, at int) uint64 {
 	if len(text) >= 8 {
 		return binary.LittleEndian.Uint64(text[len(text)-8:]) >> (8 * (at + 8 - len(text)))
 	}
-	word := uint64(0)
-	for i, c := range text[at:] {
-		word |= uint64(c) << (8 * i)
+	// The parts may overlap.
+	text = text[at:]
+	if n := len(text); n >= 4 {
+		return uint64(binary.LittleEndian.Uint32(text)) | uint64(binary.LittleEndian.Uint32(text[n-4:]))<<(8*(n-4))
+	} else if n > 0 {
+		return uint64(text[0]) | uint64(text[n/2])<<(8*(n/2)) | uint64(text[n-1])<<(8*(n-1))
 	}
-	return word
+	return 0
 }
 
 // bytesOf returns a word whose eight bytes are all c.
