@@ -114,7 +114,7 @@ func (s *elementScanner) readInto(ctx context.Context, r *reader, in intake, may
 		}
 
 		r.Raw, r.Scanner.Last, r.Scanner.Pos, r.Scanner.Line = e.text, e.begin, e.end.Pos, e.end.Line
-		if _, err := r.Add(in, r.Decoder, e.text); err != nil {
+		if _, err := r.Add.Line(in, r.Decoder, e.text); err != nil {
 			in.Refuse(r.LineError(e.text, err))
 		}
 		if mayWait {

@@ -23,7 +23,7 @@ type source struct {
 	path       string
 	cfg        config
 	newDecoder func(*config) decoder
-	add        lines.AddFunc
+	add        lines.Adder
 	stdin      *pump
 	watch      follow.Watch
 	awaited    awaited
@@ -33,7 +33,7 @@ type source struct {
 // standard is the path of standard input and output.
 const standard = "-"
 
-func newSource(path string, newDecoder func(*config) decoder, add lines.AddFunc) *source {
+func newSource(path string, newDecoder func(*config) decoder, add lines.Adder) *source {
 	s := &source{
 		path: path, cfg: defaults(), newDecoder: withEncoding(newDecoder), add: add,
 		stdin: newPump(os.Stdin), watch: follow.NewWatch(),

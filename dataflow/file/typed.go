@@ -32,9 +32,9 @@ type intake interface {
 	ReachEnd(time.Time)
 }
 
-// adderOf returns the function that adds records, for intakes and decoders of T.
-func adderOf[T any]() lines.AddFunc {
-	return func(to lines.Intake, d decoder, line []byte) (bool, error) {
+// adderOf returns the adder for intakes and decoders of T.
+func adderOf[T any]() lines.Adder {
+	add := func(to lines.Intake, d decoder, line []byte) (bool, error) {
 		in := to.(*operator.Intake[T])
 		record := &in.Slots(1)[0]
 		var zero T
@@ -48,6 +48,12 @@ func adderOf[T any]() lines.AddFunc {
 		}
 		return in.Full(), nil
 	}
+	slots := func(to lines.Intake, n int) unsafe.Pointer {
+		records := to.(*operator.Intake[T]).Slots(n)
+		clear(records)
+		return unsafe.Pointer(&records[0])
+	}
+	return lines.Adder{Line: add, Slots: slots, RecordBytes: int(unsafe.Sizeof(*new(T)))}
 }
 
 // A typedSource is the [dataflow.Source] of a source that was made for T.

@@ -193,8 +193,9 @@ func (in *Intake[T]) Slots(n int) []T {
 }
 
 // Take adds the first n records of Slots, as Append does for records without an
-// event time. A reader with an Origin adds one record at a time, because a refused
-// record gets the position that the reader is at.
+// event time. A refused record gets the position that the reader is at. So a reader
+// with an Origin adds one record at a time, or finds the record by Len, which
+// includes it during the call of Origin.
 func (in *intake) Take(n int) {
 	t, values := in.view.Value, &in.records.Values
 	slots := t.Sub(*values, values.Len, values.Len+n)

@@ -47,7 +47,8 @@ func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container
 	d.Reader = Reader{
 		Scanner: text.Scanner{MaxLine: maxRecord, Pos: at.Byte, Line: at.Row}, End: math.MaxInt64,
 		FromStart: func() (text.Input, error) { return openText(f, format, 0) },
-		Decoder:   &funcDecoder{decode: c.Decode}, Add: addOne, MeasureRow: d.measureRow, Caller: plaintext.Format,
+		Decoder:   &funcDecoder{decode: c.Decode}, Add: Adder{Line: addOne}, MeasureRow: d.measureRow,
+		Caller: plaintext.Format,
 	}
 	if c.NewCSV != nil {
 		d.CSV, d.Scanner.Ends = c.NewCSV(), text.Undecided

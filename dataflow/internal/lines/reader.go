@@ -1,6 +1,7 @@
 // Package lines turns lines into records.
 //
-//   - A [Reader] is the one decoder of lines. The sources of package file use it, and so does Format.
+//   - A [Reader] is the one decoder of lines. The sources of package file use it, and so does Format. It decodes
+//     plain lines in blocks if it has a [BlockDecoder], and all others one by one.
 //   - [Format] and [Delimited] are the formats of files whose records follow each other: as lines, or each behind its
 //     length. Lines may be compressed with gzip or zstd.
 package lines
@@ -46,9 +47,14 @@ type Intake interface {
 	Refuse(error)
 }
 
-// An AddFunc adds the record in a line to an intake, and reports whether the intake is full then. Its
-// error is that of the decoder.
-type AddFunc func(in Intake, d Decoder, line []byte) (isFull bool, err error)
+// An Adder adds records of one type to intakes.
+type Adder struct {
+	// Line adds the record in a line, and reports whether the intake is full then. Its error is that of the decoder.
+	Line func(in Intake, d Decoder, line []byte) (isFull bool, err error)
+	// Slots returns the array of [operator.Intake.Slots], set to zero. It is nil if the intake takes no blocks.
+	Slots       func(in Intake, n int) unsafe.Pointer
+	RecordBytes int // the size of a slot
+}
 
 // A Kind says how much of a text can be read again.
 type Kind byte
@@ -76,7 +82,7 @@ type Reader struct {
 	FromStart func() (text.Input, error)
 
 	Decoder Decoder
-	Add     AddFunc
+	Add     Adder
 	CSV     *plaintext.CSVDecoder        // that Decoder is or wraps; nil for other formats
 	Recode  func([]byte) ([]byte, error) // converts a line for CSV as Decoder does; nil for UTF-8
 	// MeasureRow calls [text.Scanner.MeasureRow] for CSV. The owner decides how long it waits for more text.
@@ -95,6 +101,7 @@ type Reader struct {
 	linesBefore int64    // lines of the text before the first one of the Scanner; -1 if not counted yet
 	sampled     int64    // bytes at the start of the text that learnMarks has passed on
 	hasSampled  bool     // learnMarks will not find more
+	blocks      blocks
 }
 
 // Start reads what the Scanner has passed by: the line ends and the header. If the text is cut, the Scanner counts
@@ -102,6 +109,9 @@ type Reader struct {
 func (r *Reader) Start(ctx context.Context, isCut, resumed bool) error {
 	if isCut {
 		r.linesBefore = -1
+	}
+	if r.Add.Slots != nil {
+		r.blocks.decoder, _ = r.Decoder.(BlockDecoder)
 	}
 	r.hasHeader = !r.Decoder.WantsHeader()
 	if r.Kind == Followed {
@@ -172,11 +182,17 @@ func (r *Reader) Read(ctx context.Context, in Intake, size int) (left int, err e
 // addLines is the loop of Read that runs for each record. It also returns after a line that it has not added.
 func (r *Reader) addLines(ctx context.Context, in Intake, size int) (int, error) {
 	for isFull := false; !isFull && size > 0; {
+		// At least one line follows each block, because the block may have stopped before it.
+		if r.blocks.decoder != nil && r.blocks.left == 0 && r.hasHeader {
+			if size -= r.addBlock(in, size); size == 0 || in.Full() {
+				break
+			}
+		}
 		if r.Scanner.Pos >= r.End {
 			return size, io.EOF
 		}
 		line, ok, err := r.Scanner.Next()
-		size -= len(line)
+		size, r.blocks.left = size-len(line), max(0, r.blocks.left-len(line))
 		if !ok {
 			return size, r.handleScanError(line, err, in)
 		}
@@ -186,7 +202,7 @@ func (r *Reader) addLines(ctx context.Context, in Intake, size int) (int, error)
 				return size, err
 			}
 		}
-		if isFull, err = r.Add(in, r.Decoder, line); err != nil {
+		if isFull, err = r.Add.Line(in, r.Decoder, line); err != nil {
 			return size, r.handleDecodeError(ctx, line, err, in)
 		}
 	}
@@ -221,7 +237,7 @@ func (r *Reader) handleDecodeError(ctx context.Context, line []byte, err error, 
 		if err := r.learnMarks(ctx); err != nil {
 			return err
 		}
-		if _, err = r.Add(in, r.Decoder, line); err == nil {
+		if _, err = r.Add.Line(in, r.Decoder, line); err == nil {
 			return nil
 		}
 	}
@@ -407,6 +423,7 @@ func (r *Reader) learn(line []byte) {
 
 // Origin returns the place of the latest line, without the name of the file.
 func (r *Reader) Origin() operator.Origin {
+	r.scanTaken()
 	line, _ := r.lineNumber() // 0 is unknown; the offset is enough to find the line
 	return operator.Origin{Line: line, Offset: r.Scanner.Last.Pos, Raw: r.Raw}
 }

@@ -3,6 +3,8 @@
 //   - [CSVDecoder] and [CSVEncoder] convert rows, and [Rows] splits them. The [Column] values of a
 //     struct type say which field belongs to which column.
 //   - [JSON] and [JSONEncoder] convert values like encoding/json, but never replace text.
+//   - [CSVDecoder.DecodeBlock] and [JSON.DecodeBlock] decode many lines in one call. On amd64 the first finds the
+//     separators with AVX2, unless the build has the tag purego.
 //
 // A CSVDecoder belongs to one text, because it learns the header and the notation of numbers from
 // it. A JSONEncoder belongs to one writer. Several goroutines may use all others at the same time.

@@ -174,6 +174,25 @@ func (s *Scanner) Take(n int) []byte {
 	return line
 }
 
+// WholeLines returns the unread lines within size bytes, each with its line feed, without regard to quotes. It returns
+// none where Next must do more than to remove the line end. The bytes are valid until the next Fill.
+func (s *Scanner) WholeLines(size int) []byte {
+	if s.Ends != Feeds || s.Pos == 0 || s.scanned > s.start || s.start < s.nulEnd && !s.AllowNUL {
+		return nil
+	}
+	b := s.Unread()
+	b = b[:max(0, min(len(b), size, s.MaxLine))]
+	return b[:bytes.LastIndexByte(b, '\n')+1]
+}
+
+// SkipTo consumes one or more lines of WholeLines, which end at m, and returns the last one.
+func (s *Scanner) SkipTo(m Mark) []byte {
+	size := int(m.Pos - s.Pos)
+	before := bytes.LastIndexByte(s.Unread()[:size-1], '\n') + 1
+	s.start, s.Pos, s.Line = s.start+before, s.Pos+int64(before), m.Line-1
+	return s.Take(size - before)
+}
+
 // MeasureRow buffers the rest of a row of CSV by calling fill, and returns its length. It returns 0 if a quoted column
 // is not closed properly within the limit for a line.
 func (s *Scanner) MeasureRow(
