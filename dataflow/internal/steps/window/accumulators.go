@@ -63,13 +63,18 @@ func (g *accumulators) reset(acc unsafe.Pointer) {
 	g.init(acc)
 }
 
-// combine stores the merger of a and b in to, which is neither of them, and leaves both unchanged.
-func (g *accumulators) combine(to, a, b unsafe.Pointer) {
+// set makes to an accumulator with the records of a. Later merges into it leave a unchanged.
+func (g *accumulators) set(to, a unsafe.Pointer) {
 	if g.shares {
 		g.reset(to)
 		g.merge(to, a)
 	} else {
 		g.Copy(to, a)
 	}
+}
+
+// combine stores the merger of a and b in to, which is neither of them, and leaves both unchanged.
+func (g *accumulators) combine(to, a, b unsafe.Pointer) {
+	g.set(to, a)
 	g.merge(to, b)
 }

@@ -31,6 +31,7 @@ type slider struct {
 	inBack int32              // panes in back
 	stride uint16             // 0 if each element of front has its aggregate
 	stale  bool               // panes have changed, so that all must be unfolded again
+	busy   bool               // front and back have aggregates though windows have few panes; see busyPanes
 }
 
 const (
@@ -57,6 +58,7 @@ type paneAccess struct {
 	suffixes  *raw.Type
 	accOffset uintptr        // in a suffix
 	scratch   unsafe.Pointer // an accumulator
+	spare     unsafe.Pointer // another one
 	sizer     *codec.Sizer   // of accumulators; nil if they point at nothing
 	boxed     int64          // bytes of a back outside of its slider
 	pane      func(start operator.Timestamp) unsafe.Pointer
@@ -65,7 +67,7 @@ type paneAccess struct {
 func newPaneAccess(g *accumulators, suffix reflect.Type, pane func(operator.Timestamp) unsafe.Pointer) *paneAccess {
 	return &paneAccess{
 		accumulators: g, suffixes: raw.TypeOf(suffix), accOffset: suffix.Field(1).Offset, scratch: g.New(),
-		sizer: codec.SizerOf(g.Reflect()), boxed: footprint.Boxed(g.Type), pane: pane,
+		spare: g.New(), sizer: codec.SizerOf(g.Reflect()), boxed: footprint.Boxed(g.Type), pane: pane,
 	}
 }
 

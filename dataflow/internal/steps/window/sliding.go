@@ -13,6 +13,7 @@ import (
 // sliding aggregates windows that overlap. The state has one accumulator for each key and pane, so a record costs one
 // update however many windows it belongs to. When windows fire, they are combined from their panes by a slider or, if
 // the aggregate can subtract, by a running total. The total is the back of a slider whose front stays empty.
+// Windows of few panes are combined directly; see [fewPanes].
 type sliding struct {
 	aggregation
 	line     timeline[slider]
@@ -20,6 +21,8 @@ type sliding struct {
 	access   *paneAccess   // to the panes of member
 	member   *member[slider]
 	current  raw.Slice // has the key of member, which errors show
+
+	hasFewPanes bool // and no running total
 }
 
 func newSliding(a aggregation) windower {
@@ -27,6 +30,7 @@ func newSliding(a aggregation) windower {
 		a.agg.subtract = nil
 	}
 	o := &sliding{aggregation: a}
+	o.hasFewPanes = a.agg.subtract == nil && !a.spec.cumulative && a.spec.Size/a.spec.pane <= fewPanes
 	o.line = newTimeline(a.spec, a.keys, paneHandler[slider](o))
 	o.access = newPaneAccess(a.agg, fieldType(a.types.stored, "Suffix"), o.cell)
 	return o
@@ -71,7 +75,7 @@ func (o *sliding) addGroups(groups []int) {
 				m := o.line.member(o.keys.At(cells.keys, int(c.key)), c.hash)
 				m.order, next = c.word, max(next, c.word+1)
 				o.line.add(m, o.line.pane(operator.Timestamp(c.part)))
-				if m.active {
+				if m.active && !o.isDirect(m) {
 					o.line.bytes += m.data.measure(o.access)
 				}
 			}
@@ -82,6 +86,9 @@ func (o *sliding) addGroups(groups []int) {
 
 // fetchEntered fetches those of some cells that go into sliders as soon as they are added.
 func (o *sliding) fetchEntered(cells []listed) {
+	if o.hasFewPanes {
+		return
+	}
 	for _, c := range cells {
 		start := operator.Timestamp(c.part)
 		if o.spec.paneEnd(start) <= o.line.lastFired && o.spec.lastWindowEnd(start) > o.line.lastFired {
@@ -176,10 +183,10 @@ func (o *sliding) amend(
 	switch {
 	case o.agg.subtract != nil:
 		o.agg.add(o.agg.In(&m.data.back), value)
-	case o.agg.commutative && !m.data.stale:
-		m.data.amend(p.start, value, o.access)
-	default:
+	case !o.agg.commutative:
 		m.data.stale = true
+	case !o.isDirect(m) && !m.data.stale:
+		m.data.amend(p.start, value, o.access)
 	}
 }
 
@@ -231,12 +238,14 @@ func (o *sliding) advance(out operator.Outbox) (err error) {
 
 // enter adds a pane to the key's running aggregate.
 func (o *sliding) enter(m *member[slider], start operator.Timestamp) {
-	g := o.panesOf(m)
-	if o.agg.subtract == nil {
-		m.data.push(start, g)
-		return
+	switch {
+	case o.isDirect(m):
+		m.data.note(start, start == m.newest)
+	case o.agg.subtract == nil:
+		m.data.push(start, o.panesOf(m))
+	default:
+		m.data.mergeBack(start, o.panesOf(m))
 	}
-	m.data.mergeBack(start, g)
 }
 
 // fire emits one key's window. If there is a running total, it subtracts the pane that the next window does not have.
@@ -244,11 +253,9 @@ func (o *sliding) fire(
 	m *member[slider], start, end operator.Timestamp, out operator.Outbox,
 ) error {
 	g := o.panesOf(m)
-	if o.agg.subtract == nil && m.data.evict(start, g) {
-		m.data.unfold(m.panesIn(start, end), g)
-	}
+	acc := o.slide(m, start, end, g)
 	if !o.groupTimes.Passed(m.hash, end) {
-		if err := o.emit(o.line.keyOf(m), start, end, m.data.read(g), out); err != nil {
+		if err := o.emit(o.line.keyOf(m), start, end, acc, out); err != nil {
 			return err
 		}
 	}
@@ -258,8 +265,10 @@ func (o *sliding) fire(
 		m.data = slider{}
 		return nil
 	}
-	o.line.bytes += m.data.measure(g)
-	if o.agg.subtract != nil && !o.spec.cumulative {
+	if !o.isDirect(m) {
+		o.line.bytes += m.data.measure(g)
+	}
+	if o.maySubtract(m) {
 		if c := o.cell(start); c != nil {
 			o.agg.subtract(g.In(&m.data.back), c)
 			m.data.inBack--
@@ -268,13 +277,31 @@ func (o *sliding) fire(
 	return nil
 }
 
-// prefetch fetches panes. A window that fires needs all its panes only if the slider must unfold.
+// maySubtract reports whether m has a running total that may lose a pane when its window fires. With a single pane, the
+// total stays until its last window.
+func (o *sliding) maySubtract(m *member[slider]) bool {
+	return o.agg.subtract != nil && !o.spec.cumulative && m.data.inBack > 1
+}
+
+// slide moves a key on to the window [start, end) and returns its aggregate; see [slider.read].
+func (o *sliding) slide(m *member[slider], start, end operator.Timestamp, g *paneAccess) unsafe.Pointer {
+	if o.isDirect(m) {
+		return m.data.mergePanes(start, m.panesIn(start, end), g)
+	}
+	if o.agg.subtract == nil && m.data.evict(start, g) {
+		m.data.unfold(m.panesIn(start, end), g)
+	}
+	return m.data.read(g)
+}
+
+// prefetch fetches panes. A window that fires from a slider needs all its panes only if the slider must unfold.
 func (o *sliding) prefetch(ms []*member[slider], next method, start operator.Timestamp) {
 	for _, m := range ms {
 		switch {
-		case next != fireMethod || o.agg.subtract != nil:
+		case next == enterMethod && o.isDirect(m):
+		case next != fireMethod || o.maySubtract(m):
 			o.cells.willNeed(m.hash, uint64(start))
-		case m.data.mustUnfold(start, o.access):
+		case o.isDirect(m) || o.agg.subtract == nil && m.data.mustUnfold(start, o.access):
 			for _, at := range m.panes {
 				if at >= start {
 					o.cells.willNeed(m.hash, uint64(at))
