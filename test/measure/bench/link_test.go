@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"net"
@@ -35,7 +36,7 @@ type receiverConfig struct {
 }
 
 // BenchmarkLink sends frames to another process under credits. The limit sends as many bytes over TCP, each frame
-// after its length.
+// after its length. If the link has TLS, the limit has package crypto/tls.
 func BenchmarkLink(b *testing.B) {
 	ca := authority.New(b)
 	files := func(name string) *link.Files {
@@ -65,6 +66,9 @@ func benchmarkLink(b *testing.B, files *link.Files, other receiverConfig) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	if files != nil {
+		bare = tls.Server(bare, bareTLS(files))
+	}
 	<-s.joined
 	compare(b, func() time.Duration { return sendBare(b, bare) }, s.send)
 	b.ReportMetric(float64(s.credits.Load())/float64(s.batches), "credits/batch")
@@ -73,7 +77,17 @@ func benchmarkLink(b *testing.B, files *link.Files, other receiverConfig) {
 	child.Wait(b, &struct{}{})
 }
 
-// sendBare sends a round over TCP and waits for the answer.
+// bareTLS returns the link's settings for either end of the limit.
+func bareTLS(f *link.Files) *tls.Config {
+	c, err := f.Read()
+	if err != nil {
+		panic(err)
+	}
+	c.ServerName = "b"
+	return c
+}
+
+// sendBare sends a round over a connection and waits for the answer.
 func sendBare(b *testing.B, to net.Conn) time.Duration {
 	frame := binary.LittleEndian.AppendUint32(nil, frameBytes)
 	frame = append(frame, make([]byte, frameBytes)...)
@@ -185,6 +199,9 @@ func runReceiver(t receiverConfig) (struct{}, bool) {
 	bare, err := net.Dial("tcp", t.Bare)
 	if err != nil {
 		panic(err)
+	}
+	if t.TLS != nil {
+		bare = tls.Client(bare, bareTLS(t.TLS))
 	}
 	frame := make([]byte, 4+frameBytes)
 	for i := 1; ; i++ {

@@ -87,7 +87,7 @@ func benchDigest(out string) string {
 		{"Snapshot/save", "saving a million entries of 100 bytes, against a file written in sequence"},
 		{"Snapshot/restore", "restoring them, against reading that file into a Go map"},
 		{"Link/plain", "frames of 64 KiB over a link to another process, against bare TCP"},
-		{"Link/tls", "the link with TLS, against bare TCP without"},
+		{"Link/tls", "the link with TLS, against bare `crypto/tls`"},
 	} {
 		s := metric(out, b[0], "ratio")
 		s.Least, s.Most = metric(out, b[0], "ratio-min").Least, metric(out, b[0], "ratio-max").Most
