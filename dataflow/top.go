@@ -2,10 +2,13 @@ package dataflow
 
 import (
 	"fmt"
+	"reflect"
 	"strconv"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Ranked is a record with its rank among the records of its key.
@@ -42,7 +45,7 @@ func Top[K comparable, T any](
 	return Process(k, name, func() *top[K, T] {
 		best := NewValue[[]T]("best",
 			process.WithProperty("ranks", strconv.Itoa(n)), process.WithProperty("order", "compare"))
-		return &top[K, T]{best, n, compare}
+		return &top[K, T]{best, n, compare, make([][]T, 0, spareLists((*T)(nil)))}
 	}, opts...)
 }
 
@@ -50,6 +53,7 @@ type top[K comparable, T any] struct {
 	best    Value[[]T] // the n greatest, the greatest first
 	n       int
 	compare func(a, b T) int
+	spare   [][]T // empty lists that keys have outgrown, for new keys; its capacity stays
 }
 
 // Process inserts v at its rank and emits the ranks that have changed.
@@ -91,7 +95,28 @@ func (t *top[K, T]) grow(best []T) []T {
 	if len(best) < cap(best) {
 		return best
 	}
-	return append(make([]T, 0, min(t.n, max(fewRanks, 3*len(best)))), best...)
+	if last := len(t.spare) - 1; len(best) == 0 && last >= 0 {
+		best, t.spare[last], t.spare = t.spare[last], nil, t.spare[:last]
+		return best
+	}
+	larger := append(make([]T, 0, min(t.n, max(fewRanks, 3*len(best)))), best...)
+	if len(best) == fewRanks && len(t.spare) < cap(t.spare) {
+		clear(best)
+		t.spare = append(t.spare, best[:0])
+	}
+	return larger
+}
+
+// spareLists returns how many first lists Top keeps for reuse, given a pointer to a record: about as much memory as a
+// batch has. Lists of records without pointers are in the arenas of the state, whose memory is never reused.
+//
+//go:noinline
+func spareLists(record any) int {
+	t := raw.TypeOf(reflect.TypeOf(record).Elem())
+	if !t.HasPointers() {
+		return 0
+	}
+	return min(256, operator.BatchBytes/(fewRanks*int(t.Size())))
 }
 
 // Improving lets a record pass if its score is greater than the scores of all earlier

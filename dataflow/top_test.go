@@ -81,6 +81,19 @@ func TestTopAsModelled(t *testing.T) {
 	}
 }
 
+// TestTopWithKeysThatComeAndGo has new keys that get the lists which others have outgrown.
+func TestTopWithKeysThatComeAndGo(t *testing.T) {
+	all, s := worths(9, 90), script()
+	for i, v := range all {
+		all[i] = fmt.Sprintf("%c%s", int(v[0])+i/8, v[1:])
+		s.At(time.Duration(i)*sec, all[i])
+	}
+	dataflowtest.Operator(t, s, func(s dataflow.Stream[string]) {
+		out := dataflow.Top(dataflow.KeyBy(s, "by-letter", first), "top", 6, higher)
+		dataflowtest.Expect(out, "out", ranking(6, all)...)
+	})
+}
+
 func TestTopOfNone(t *testing.T) {
 	f := dataflow.Define("flow", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		s := dataflowtest.FromSlice(g, "in", []string{"a"})
