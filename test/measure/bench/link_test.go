@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bufio"
 	"crypto/tls"
 	"encoding/binary"
 	"io"
@@ -67,7 +68,7 @@ func benchmarkLink(b *testing.B, files *link.Files, other receiverConfig) {
 		b.Fatal(err)
 	}
 	if files != nil {
-		bare = tls.Server(bare, bareTLS(files))
+		bare = tls.Server(gather(bare), bareTLS(files))
 	}
 	<-s.joined
 	compare(b, func() time.Duration { return sendBare(b, bare) }, s.send)
@@ -85,6 +86,24 @@ func bareTLS(f *link.Files) *tls.Config {
 	}
 	c.ServerName = "b"
 	return c
+}
+
+// gathering is a connection that writes several records of TLS at once, as a link does. Without it the limit would be
+// slower than the link.
+type gathering struct {
+	net.Conn
+	out *bufio.Writer
+}
+
+func gather(c net.Conn) net.Conn { return gathering{c, bufio.NewWriterSize(c, 2*frameBytes)} }
+
+func (g gathering) Write(b []byte) (int, error) { return g.out.Write(b) }
+
+func (g gathering) Read(b []byte) (int, error) {
+	if err := g.out.Flush(); err != nil {
+		return 0, err
+	}
+	return g.Conn.Read(b)
 }
 
 // sendBare sends a round over a connection and waits for the answer.
@@ -201,7 +220,7 @@ func runReceiver(t receiverConfig) (struct{}, bool) {
 		panic(err)
 	}
 	if t.TLS != nil {
-		bare = tls.Client(bare, bareTLS(t.TLS))
+		bare = tls.Client(gather(bare), bareTLS(t.TLS))
 	}
 	frame := make([]byte, 4+frameBytes)
 	for i := 1; ; i++ {
