@@ -244,6 +244,9 @@ measure/compile: ## Time the compiler on flows
 measure/nexmark: ## Measure the queries of Nexmark, in out/nexmark (half an hour)
 	$(call program,nexmark) -n 3000000 -long 20000000 $(FLAGS)
 
+measure/hand: ## Compare queries of Nexmark with hand-written programs that take checkpoints, in out/hand (3 minutes)
+	$(call program,hand) $(FLAGS)
+
 measure/flink: ## Compare queries of Nexmark with Apache Flink, in out/flink.md (15 minutes); needs Java and Maven
 	@mkdir -p out
 	$(call program,flink) $(FLAGS) | tee out/flink.md

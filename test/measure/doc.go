@@ -21,11 +21,12 @@
 //	bin/measure/nexmark -query q0,q5
 //	bin/measure/replica -section copying,syncs
 //
-// Command governor compares policies. Command nexmark compares the queries of Nexmark with hand-written loops. Command
-// replica compares replicas of state on another node with calls that carry one block each. Command balance compares a
-// spatial flow that balances itself with a static grid. Command spill measures state that is larger than memory, and
-// command tiers the error of predictions for it. Commands flink and kafka compare Flyball with Apache Flink. Command
-// results runs the others for docs/results.md. Their documentation has the details:
+// Command governor compares policies. Command nexmark compares the queries of Nexmark with hand-written loops, and
+// command hand with programs that have the guarantees of flows. Command replica compares replicas of state on another
+// node with calls that carry one block each. Command balance compares a spatial flow that balances itself with a static
+// grid. Command spill measures state that is larger than memory, and command tiers the error of predictions for it.
+// Commands flink and kafka compare Flyball with Apache Flink. Command results runs the others for docs/results.md.
+// Their documentation has the details:
 //
 //	go doc -C test/measure ./replica
 //

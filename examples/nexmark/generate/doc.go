@@ -3,7 +3,7 @@
 //
 //   - A [Config] describes a stream. The zero Config is the benchmark's own stream.
 //   - [Read] is the source of a flow. Its [Pace] sets the speed.
-//   - A [Generator] generates the same events for a plain loop.
+//   - A [Generator] generates the same events for a plain loop, or those of one split.
 //
 // This adds a stream of a million events, distributed over the splits of the source:
 //

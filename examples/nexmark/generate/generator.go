@@ -37,6 +37,24 @@ func New(cfg Config, n int64) (*Generator, error) {
 	return newGenerator(cfg, newPart(&cfg, n, 0, 1)), nil
 }
 
+// NewSplit returns a generator of one of the cfg.Splits parts of the first n events, as a source reads it. It starts at
+// position 0, or at one that [Generator.Position] has returned for the same arguments.
+func NewSplit(cfg Config, n int64, split int, position int64) (*Generator, error) {
+	g, err := New(cfg, n)
+	if err != nil {
+		return nil, err
+	}
+	g.part, g.pos = newPart(&g.cfg, g.part.count, int64(split), int64(g.cfg.Splits)), position
+	if split < 0 || split >= g.cfg.Splits || position < 0 || position > g.part.end {
+		return nil, fmt.Errorf("configure the generator: its %d splits have no split %d with a position %d",
+			g.cfg.Splits, split, position)
+	}
+	return g, nil
+}
+
+// Position returns the position of the next event.
+func (g *Generator) Position() int64 { return g.pos }
+
 // checked returns the number of events for the argument n.
 func checked(n int64) (int64, error) {
 	if n > maxEvents {

@@ -282,6 +282,25 @@ func textBytes(all []event.Event) (n float64) {
 	return n
 }
 
+// TestNewSplit checks that a split has every third event of the stream, also if it continues from a position.
+func TestNewSplit(t *testing.T) {
+	cfg := Config{Splits: 3}
+	all, position := events(t, cfg, 200), int64(0)
+	for i := 1; i < len(all); i += 3 {
+		g, err := NewSplit(cfg, 200, 1, position)
+		got := make([]event.Event, 1)
+		if err != nil || g.Fill(got) != 1 || !reflect.DeepEqual(got[0], all[i]) {
+			t.Fatalf("got %+v and the error %v, want event %d", got, err, i)
+		}
+		position = g.Position()
+	}
+	for split, position := range map[int]int64{-1: 0, 0: -1, 1: position + 1, 3: 0} {
+		if _, err := NewSplit(cfg, 200, split, position); err == nil {
+			t.Errorf("no error for split %d at position %d", split, position)
+		}
+	}
+}
+
 func BenchmarkFill(b *testing.B) {
 	for mode, name := range []string{"drawn", "copied", "shared"} {
 		b.Run(name, func(b *testing.B) {

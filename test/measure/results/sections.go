@@ -28,6 +28,7 @@ var sections = []section{
 	{"kafka", 13, target("kafka"), "-rounds 5", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
+	{"hand", 3, target("hand"), "-pairs 5", "-pairs 1 -scale 0.02", "hand.md", tables},
 	{"failover", 4, "make measure NAME=failover N=%s", "20", "3", "", tables},
 	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
 		"-section saturated" + quickGovernor, "governor.md", governorDigest},
