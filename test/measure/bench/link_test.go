@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"bufio"
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"net"
@@ -35,7 +37,7 @@ type receiverConfig struct {
 }
 
 // BenchmarkLink sends frames to another process under credits. The limit sends as many bytes over TCP, each frame
-// after its length.
+// after its length. If the link has TLS, the limit has package crypto/tls.
 func BenchmarkLink(b *testing.B) {
 	ca := authority.New(b)
 	files := func(name string) *link.Files {
@@ -65,6 +67,9 @@ func benchmarkLink(b *testing.B, files *link.Files, other receiverConfig) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	if files != nil {
+		bare = tls.Server(gather(bare), bareTLS(files))
+	}
 	<-s.joined
 	compare(b, func() time.Duration { return sendBare(b, bare) }, s.send)
 	b.ReportMetric(float64(s.credits.Load())/float64(s.batches), "credits/batch")
@@ -73,7 +78,35 @@ func benchmarkLink(b *testing.B, files *link.Files, other receiverConfig) {
 	child.Wait(b, &struct{}{})
 }
 
-// sendBare sends a round over TCP and waits for the answer.
+// bareTLS returns the link's settings for either end of the limit.
+func bareTLS(f *link.Files) *tls.Config {
+	c, err := f.Read()
+	if err != nil {
+		panic(err)
+	}
+	c.ServerName = "b"
+	return c
+}
+
+// gathering is a connection that writes several records of TLS at once, as a link does. Without it the limit would be
+// slower than the link.
+type gathering struct {
+	net.Conn
+	out *bufio.Writer
+}
+
+func gather(c net.Conn) net.Conn { return gathering{c, bufio.NewWriterSize(c, 2*frameBytes)} }
+
+func (g gathering) Write(b []byte) (int, error) { return g.out.Write(b) }
+
+func (g gathering) Read(b []byte) (int, error) {
+	if err := g.out.Flush(); err != nil {
+		return 0, err
+	}
+	return g.Conn.Read(b)
+}
+
+// sendBare sends a round over a connection and waits for the answer.
 func sendBare(b *testing.B, to net.Conn) time.Duration {
 	frame := binary.LittleEndian.AppendUint32(nil, frameBytes)
 	frame = append(frame, make([]byte, frameBytes)...)
@@ -185,6 +218,9 @@ func runReceiver(t receiverConfig) (struct{}, bool) {
 	bare, err := net.Dial("tcp", t.Bare)
 	if err != nil {
 		panic(err)
+	}
+	if t.TLS != nil {
+		bare = tls.Client(gather(bare), bareTLS(t.TLS))
 	}
 	frame := make([]byte, 4+frameBytes)
 	for i := 1; ; i++ {
