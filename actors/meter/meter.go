@@ -31,8 +31,9 @@ type Meter struct {
 	CPU           CPUMeter     // of the task
 	Readers       CPUMeter     // of the readers of a source
 
-	Timing Timing
-	Calls  Calls
+	Timing  Timing
+	Calls   Calls
+	Latency Latency
 
 	Entries     atomic.Int64           // of keyed state
 	State       atomic.Int64           // bytes of keyed state in memory
@@ -73,7 +74,7 @@ func New() *Meter {
 // CopyTo sets the measured fields of a task's stats.
 func (m *Meter) CopyTo(s *stats.Task) {
 	s.RecordsIn, s.RecordsOut = m.RecordsIn.Load(), m.RecordsOut.Load()
-	s.Written = m.Written.Load()
+	s.Written, s.Latency = m.Written.Load(), m.Latency.Read()
 	s.BytesIn, s.BytesOut = m.BytesIn.Load(), m.BytesOut.Load()
 	s.Blocked = time.Duration(m.Blocked.total.Load())
 	s.Busy = max(0, time.Duration(m.Busy.total.Load())-s.Blocked)

@@ -119,7 +119,8 @@ type Task struct {
 	Lately      Lately
 	Workload    *Workload // nil for a task without keys
 	Timing      Timing
-	Costs       []Cost // of each of Steps
+	Latency     Latencies // since arrival, of the records that its sinks have written
+	Costs       []Cost    // of each of Steps
 	Backlog     Backlog
 	PendingCall PendingCall
 	// Outputs has the tasks to which each output sends, as indexes in [Job.Tasks].
@@ -147,6 +148,7 @@ func (t *Task) Add(before *Task) {
 	t.BytesOut += before.BytesOut
 	t.Busy += before.Busy
 	t.Blocked += before.Blocked
+	t.Latency = t.Latency.Plus(before.Latency)
 	t.States = AddCounts(t.States, before.States)
 }
 

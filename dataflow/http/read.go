@@ -93,5 +93,6 @@ type typedReader[T any] struct{ *reader }
 func (r typedReader[T]) Read(ctx context.Context, in *operator.Intake[Webhook[T]]) error {
 	return r.read(ctx, in.Full, func(q *request) {
 		in.Append(Webhook[T]{q.id, q.received, q.header, *q.body.(*T)}, operator.MinTimestamp)
+		in.Arrived(q.received)
 	})
 }

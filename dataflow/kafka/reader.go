@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -70,12 +71,24 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 		}
 	}
 
+	if in.Len() > 0 && r.source.Grows() {
+		in.Arrived(drawTimestamp(records[:taken]))
+	}
 	r.feed.removeRead(taken)
 	in.Trim()
 	if r.isAtEnd() {
 		return io.EOF
 	}
 	return nil
+}
+
+// drawTimestamp returns the timestamp of a random record with content, of which there must be one.
+func drawTimestamp(records []*kgo.Record) time.Time {
+	for {
+		if r := records[rand.IntN(len(records))]; !r.Attrs.IsControl() {
+			return r.Timestamp
+		}
+	}
 }
 
 // eventTime converts the timestamp of a record, which may have none.

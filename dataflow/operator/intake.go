@@ -58,6 +58,8 @@ type Fetch struct {
 	// Polling asks the reader of a [Poller] to set AtEnd when it is at the end of its split.
 	Polling bool
 	AtEnd   time.Time
+	// Arrival is when a random one of the records arrived, or 0; see [Intake.Arrived].
+	Arrival Timestamp
 }
 
 // Release returns the batches to their pools. It is for a Fetch that will not be
@@ -108,6 +110,7 @@ type intake struct {
 	refusedBytes int       // memory of the refused pieces
 	limit        int       // number of pieces that make it full
 	nextMeasure  int       // number of pieces at which the memory is measured again
+	dated        int       // number of records at the last call of Arrived
 }
 
 // NewIntake makes an intake for one reader. The function origin returns the
@@ -124,7 +127,7 @@ func NewIntake[T any](clock EventClock[T], origin func() Origin) *Intake[T] {
 // Begin starts to fill f, whose batch must be a *Records[T].
 func (in *intake) Begin(f *Fetch) {
 	in.fetch, in.records, in.refusedBytes, in.nextMeasure = f, in.view.Records(f.Batch), 0, 0
-	in.limit = BatchSize
+	in.limit, in.dated = BatchSize, 0
 	if f.Most > 0 {
 		in.limit = min(in.limit, f.Most)
 	}

@@ -53,7 +53,9 @@ func (r *reader) readStream() error {
 		if !s.isOpen && r.in.Len() > 0 && !r.fits(&s.queue) {
 			return nil
 		}
-		if err := r.applyQueue(); err != nil {
+		err := r.applyQueue()
+		r.in.Arrived(s.time)
+		if err != nil {
 			return err
 		}
 		if !s.isOpen && (isContinued && r.at.Open == 0 || r.at.Loading && r.unread() != nil) {

@@ -25,6 +25,7 @@ type Delivery struct {
 	Mark  Mark // NoMark for a batch
 
 	Arrived operator.Timestamp // processing time at which it was put into the mailbox
+	Arrival operator.Timestamp // of a record of the batch at the source of the flow; 0 if unknown
 
 	batch operator.Batch
 	frame []byte // encoded batch from another host, in place of batch
@@ -35,6 +36,7 @@ type Mark struct {
 	Kind    MarkKind
 	At      operator.Timestamp // event time of a WatermarkMark
 	Own     operator.Timestamp // the same without the time that it has from following other sources
+	Arrival operator.Timestamp // as in Delivery, of the batch that has raised the watermark
 	Barrier message.Barrier
 	Batch   uint64 // micro-batch that has ended
 }
@@ -160,15 +162,15 @@ func New(port int, w governor.Window) (*Out, *In) {
 }
 
 // SendBatch sends a batch for which the sender has reserved credit. The batch belongs to the channel then.
-func (o *Out) SendBatch(b operator.Batch, bytes int) error {
+func (o *Out) SendBatch(b operator.Batch, bytes int, arrival operator.Timestamp) error {
 	if invariants.Enabled {
 		o.checkReserved(bytes)
 	}
 	if o.remote != nil {
-		return o.remote.sendBatch(b, bytes, o.Starved.Swap(false))
+		return o.remote.sendBatch(b, bytes, arrival, o.Starved.Swap(false))
 	}
 	d := o.to.newDelivery()
-	d.batch, d.Bytes = b, bytes
+	d.batch, d.Bytes, d.Arrival = b, bytes, arrival
 	o.to.Mailbox.Send(d)
 	return nil
 }

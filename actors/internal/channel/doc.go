@@ -9,7 +9,7 @@
 // The sender reserves credit and sends a batch. The receiver processes it and releases the credit:
 //
 //	if out.ReserveCredit(bytes) {
-//		err := out.SendBatch(batch, bytes)
+//		err := out.SendBatch(batch, bytes, arrival)
 //	}
 //
 //	batch, err := in.Decode(&delivery)

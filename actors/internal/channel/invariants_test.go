@@ -16,7 +16,7 @@ func TestWrongCredit(t *testing.T) {
 		want string
 		f    func(*Out, *In)
 	}{
-		{"was reserved", func(o *Out, _ *In) { _ = o.SendBatch(nil, 11) }},
+		{"was reserved", func(o *Out, _ *In) { _ = o.SendBatch(nil, 11, 0) }},
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(11) }},
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(-1) }},
 		{"is released", func(_ *Out, i *In) { i.ReleaseCredit(5); i.ReleaseCredit(5) }},

@@ -29,12 +29,16 @@ func NewOut(w governor.Window, to wire.Peer, header wire.Frame, s operator.Shape
 	return &Out{counters: newCounters(w), remote: &sender{peer: to, header: header, link: link}}, err
 }
 
+// arrivalBytes is the length of the arrival behind an encoded batch.
+const arrivalBytes = 8
+
 // sendBatch encodes a batch and sends it. Starved says that the channel has been out of credit.
-func (s *sender) sendBatch(b operator.Batch, bytes int, starved bool) error {
+func (s *sender) sendBatch(b operator.Batch, bytes int, arrival operator.Timestamp, starved bool) error {
 	body, err := s.link.Append(wire.Body(s.bodySize), b)
 	if err != nil {
 		return err
 	}
+	body = binary.LittleEndian.AppendUint64(body, uint64(arrival))
 	s.bodySize = len(body) + len(body)/8
 	b.Release()
 	s.send(wire.Batch, body, bytes, starved)
@@ -52,7 +56,7 @@ func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 }
 
 // markBytes is the length of an encoded mark.
-const markBytes = 50
+const markBytes = 58
 
 // The flags of a barrier share a byte with its extent.
 const (
@@ -74,7 +78,8 @@ func (m *Mark) append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Durable)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Assignment)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Batch)
-	return binary.LittleEndian.AppendUint64(dst, uint64(m.Own))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Own))
+	return binary.LittleEndian.AppendUint64(dst, uint64(m.Arrival))
 }
 
 func parseMark(b []byte) (Mark, error) {
@@ -90,6 +95,7 @@ func parseMark(b []byte) (Mark, error) {
 			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0,
 		},
 		Batch: binary.LittleEndian.Uint64(b[34:]), Own: operator.Timestamp(binary.LittleEndian.Uint64(b[42:])),
+		Arrival: operator.Timestamp(binary.LittleEndian.Uint64(b[50:])),
 	}, nil
 }
 
@@ -145,9 +151,14 @@ func (i *In) Arrive(f *wire.Frame) error {
 	if !sent.Below(limit) {
 		return fmt.Errorf("a batch arrived without credit: %+v were sent before it, and the limit is %+v", sent, limit)
 	}
+	end := len(f.Body) - arrivalBytes
+	if end < 0 {
+		return fmt.Errorf("invalid batch % x", f.Body)
+	}
 	i.Sent.store(sent.Plus(1, int64(f.Charge)))
 	d := i.newDelivery()
-	d.frame, d.Bytes = f.Body, int(f.Charge)
+	d.frame, d.Bytes = f.Body[:end], int(f.Charge)
+	d.Arrival = operator.Timestamp(binary.LittleEndian.Uint64(f.Body[end:]))
 	i.Mailbox.Send(d)
 	return nil
 }

@@ -49,6 +49,10 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 
 	size, began := b.Len(), s.workTime()
 	s.received += int64(size)
+	if s.caller != nil { // Emit sets the arrival of earlier records
+		s.calling.add(s.task.arrival, size)
+		defer func(own operator.Timestamp) { s.task.arrival = own }(s.task.arrival)
+	}
 	before, outer := s.enter(), s.meter.Calls.Swap(meter.NewCall(s.env.Conditions.Now.Load(), size))
 	if s.sink != nil {
 		err = s.callWrite(b)
@@ -68,6 +72,7 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 	if err := s.checkState(err); err != nil {
 		return err
 	}
+	s.measureLatency(size)
 	return s.announceWatermark()
 }
 

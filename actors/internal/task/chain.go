@@ -144,6 +144,7 @@ type stage struct {
 	probes
 
 	caller   operator.Caller // op, if it calls a service in the background
+	calling  arrivals        // of the records in its calls; it emits one result or failure for each, in order
 	service  meter.Service
 	funnel   estimate.Funnel
 	received int64 // records since the funnel was told
@@ -224,6 +225,9 @@ func (s *stage) copyKept(port int, b operator.Batch) error {
 func (s *stage) Emit(port int, b operator.Batch) error {
 	if err := s.checkState(nil); err != nil {
 		return err
+	}
+	if s.caller != nil {
+		s.task.arrival = s.calling.take(b.Len())
 	}
 	if port > 0 {
 		s.keepFailures(port, b)

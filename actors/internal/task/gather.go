@@ -40,6 +40,7 @@ func (t *Task) gathers(records int) bool {
 // gather adds a batch to the next call, and makes the calls that are full. The batch's credit has been released.
 func (t *Task) gather(port int, b operator.Batch, arrived operator.Timestamp) error {
 	g, shape := &t.gathered, t.chain.head().shapes[port]
+	t.gathering.add(t.arrival, b.Len())
 	if g.port != port {
 		if err := t.flushGathered(); err != nil {
 			return err
@@ -95,7 +96,7 @@ func (t *Task) flushGathered() error {
 	if g.batch == nil {
 		return nil
 	}
-	t.gathered.batch = nil
+	t.gathered.batch, t.arrival = nil, t.gathering.take(g.batch.Len())
 	if err := t.processRecords(g.port, g.batch, g.arrived); err != nil {
 		return err
 	}

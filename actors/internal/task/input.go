@@ -59,6 +59,7 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 			return err
 		}
 	}
+	t.setArrival(&d)
 	switch d.Mark.Kind {
 	case channel.NoMark:
 		return t.processBatch(in, d)
@@ -158,6 +159,7 @@ func (t *Task) mergeWatermarks() error {
 	if t.gathered.batch != nil || !t.merger.merge(t.inputs) {
 		return nil
 	}
+	t.setArrivalOfRise()
 	t.Meter.Watermark.Store(int64(t.merger.watermark))
 	return t.chain.head().advance(t.merger.watermark)
 }

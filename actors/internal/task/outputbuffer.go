@@ -33,6 +33,7 @@ type outputBuffer struct {
 	received       int64              // records in all
 	sent           atomic.Int64       // records in all, for other goroutines
 	held           heldRecords
+	arrivals       arrivals // of the held records
 }
 
 func newOutputBuffer(t *Task, e *plan.Edge, channels []*channel.Out) *outputBuffer {
@@ -183,7 +184,7 @@ func (o *outputBuffer) addByKey(b operator.Batch) error {
 // advance announces a watermark to the next tasks, unless they have a later one from an idle time. Behind records that
 // wait in a buffer, the announcement also waits. A later one replaces it, so watermarks do not make batches smaller.
 func (o *outputBuffer) advance(watermark operator.Timestamp) error {
-	m := channel.Mark{Kind: channel.WatermarkMark, At: max(watermark, o.watermark)}
+	m := channel.Mark{Kind: channel.WatermarkMark, At: max(watermark, o.watermark), Arrival: o.task.arrival}
 	m.Own = min(m.At, o.task.ownTime())
 	if m.At == o.watermark && m.Own <= o.own {
 		return nil
@@ -324,7 +325,7 @@ func (o *outputBuffer) send(i int, b operator.Batch, bytes int) error {
 	c.Records += int64(b.Len())
 	o.sent.Add(int64(b.Len()))
 	o.timeSent(b.Len())
-	if err := c.SendBatch(b, bytes); err != nil {
+	if err := c.SendBatch(b, bytes, o.arrivals.take(b.Len())); err != nil {
 		return message.AtStep(err, o.task.env.Plan.Graph.Steps[o.edge.Step].Name, message.User)
 	}
 	return nil

@@ -69,6 +69,7 @@ type Totals struct {
 	Records, written                int64
 	sent                            []int64 // records, by output
 	states                          []stats.State
+	latency                         stats.Latencies
 	services                        []service // by step
 	Steps                           []int64   // samples in which the step was at work
 	Waits                           [][]int64 // nanoseconds without credit, by output and channel
@@ -101,7 +102,7 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 		Busy: m.Busy.Read(now), Blocked: m.Blocked.Read(now), Saving: m.Capture.Load() + m.Encode.Load(),
 		Aligning: m.Aligning.Read(now), Ahead: m.PausedByDrift.Read(now), limited: m.Limited.Read(now),
 		cpu: m.CPU.Read(), readers: m.Readers.Read(), Records: m.RecordsIn.Load(),
-		written: m.Written.Load(), Steps: append([]int64(nil), steps...),
+		written: m.Written.Load(), Steps: append([]int64(nil), steps...), latency: m.Latency.Read(),
 	}
 	for _, o := range t.chain.outputs {
 		s.sent = append(s.sent, o.sent.Load())
@@ -126,7 +127,7 @@ func (t *Task) Totals(now int64, steps []int64) Totals {
 
 // Counts returns only the records, since the start of the task.
 func (t *Totals) Counts() stats.Lately {
-	return stats.Lately{Records: t.Records, Sent: t.sent, Written: t.written}
+	return stats.Lately{Records: t.Records, Sent: t.sent, Written: t.written, Latency: t.latency}
 }
 
 // Since returns the shares of the task's activities in a window that began with from.
@@ -138,7 +139,7 @@ func (t *Totals) Since(from *Totals, window time.Duration) (l stats.Lately) {
 	l.Aligning = share(t.Aligning, from.Aligning)
 	l.PausedByDrift, l.Limited = share(t.Ahead, from.Ahead), share(t.limited, from.limited)
 	l.Records, l.Spilling = t.Records-from.Records, stats.SpillingSince(from.states, t.states, window)
-	l.Written = t.written - from.written
+	l.Written, l.Latency = t.written-from.written, t.latency.Since(from.latency)
 	for i, n := range t.sent {
 		l.Sent = append(l.Sent, n-from.sent[i])
 	}

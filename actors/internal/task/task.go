@@ -59,6 +59,10 @@ type Task struct {
 	move        move
 	wiring      atomic.Pointer[wiring]
 
+	arrival   operator.Timestamp // at the source, of the input that is being handled; see arrival.go
+	gathering arrivals           // of the gathered records
+	ahead     channel.Mark       // latest watermark with an arrival that the task has yet to reach, if any
+
 	chain       chain
 	checkpoints checkpoints
 	goroutines  goroutines
@@ -158,6 +162,7 @@ func (t *Task) handleMeasured(msg any, began int64) (ended int64) {
 // work handles a message, and then asks the operators what they wait for. They may read state for that.
 func (t *Task) work(msg any) (err error) {
 	defer state.CatchRead(&err)
+	t.arrival = 0
 	if err = t.handle(msg); err == nil {
 		err = t.endGathering()
 	}

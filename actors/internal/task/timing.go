@@ -40,6 +40,7 @@ func (o *outputBuffer) timeReceived(records int) {
 		records *= len(o.channels)
 	}
 	o.hold(int64(records))
+	o.arrivals.add(o.task.arrival, records)
 }
 
 func (o *outputBuffer) timeSent(records int) {

@@ -125,9 +125,21 @@ func addPresent(t *nodev1.Tiles, m *nodev1.Status) {
 			t.LagRecords = proto.Float64(t.GetLagRecords() + g.Value)
 		}
 	}
+	t.Latency = latencyOf(m)
 	t.CheckpointIntervalSeconds = max(0, seconds(s.Checkpoints.GetIntervalNanos()))
 	bound := status.Bound(m)
 	t.MemoryBytes, t.MemoryBoundBytes = s.Process.GetMemory(), cmp.Or(m.NodeMemoryBound, bound.Allowed(t.StateBytes))
+}
+
+// latencyOf returns the highest recent latency since arrival, or nil if the job has never had one.
+func latencyOf(m *nodev1.Status) *nodev1.Tiles_Latency {
+	if !slices.ContainsFunc(m.Stats.Tasks, func(t *nodev1.TaskStats) bool { return len(t.Latency.GetCounts()) > 0 }) {
+		return nil
+	}
+	if recent := status.Stats(m).RecentLatencies(); len(recent) > 0 {
+		return &nodev1.Tiles_Latency{Vertex: recent[0].Vertex, P50Seconds: recent[0].P50, P99Seconds: recent[0].P99}
+	}
+	return &nodev1.Tiles_Latency{}
 }
 
 // isLag reports whether a gauge has the records that a source has yet to read.

@@ -271,3 +271,24 @@ func TestHotKeyOfHealthyJob(t *testing.T) {
 		t.Errorf("with a bottleneck: got %s", why)
 	}
 }
+
+// TestLatencyTile shows the vertex with the highest recent latency, and no figure once the input is quiet.
+func TestLatencyTile(t *testing.T) {
+	s := newSample(3, 2)
+	if l := Of(s.status()).Tiles.Latency; l != nil {
+		t.Errorf("got %v without arrivals", l)
+	}
+	for task, d := range map[int]time.Duration{2: 3 * time.Millisecond, 3: 1100 * time.Millisecond, 4: time.Second / 2} {
+		s.Tasks[task].Latency.Add(d, 10)
+		s.Tasks[task].Lately.Latency.Add(d, 10)
+	}
+	if text := Text(Of(s.status())); !strings.Contains(text, " p50 3ms, p99 1.12s from arrival to s1\n") {
+		t.Errorf("got\n%s", text)
+	}
+	for i := range s.Tasks {
+		s.Tasks[i].Lately.Latency = stats.Latencies{}
+	}
+	if o := Of(s.status()); o.Tiles.Latency == nil || strings.Contains(Text(o), "latency") {
+		t.Errorf("got %v on a quiet input, and\n%s", o.Tiles.Latency, Text(o))
+	}
+}

@@ -81,6 +81,10 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 	if lag := lagOf(t); lag != "" {
 		rows.row("lag", lag)
 	}
+	if l := t.Latency; l.GetVertex() != "" {
+		rows.row("latency", fmt.Sprintf("p50 %s, p99 %s from arrival to %s", duration(l.P50Seconds),
+			duration(l.P99Seconds), l.Vertex))
+	}
 	if t.CheckpointAgeSeconds != nil {
 		rows.row("checkpoint", fmt.Sprintf("%d, %s ago, took %s", t.Checkpoint, duration(*t.CheckpointAgeSeconds),
 			duration(t.CheckpointDurationSeconds)))

@@ -70,6 +70,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 
 	sendStates(m, &s)
+	for vertex, h := range s.Latencies() {
+		m.labels = prometheus.Labels{"flow": s.Flow, "step": vertex}
+		sendLatencies(m, h)
+	}
 
 	m.prefix = "flyball_task_"
 	for i := range s.Tasks {
@@ -143,6 +147,21 @@ func sendDurations(m metricSet, d stats.Durations) {
 	desc := prometheus.NewDesc("flyball_checkpoint_duration_seconds",
 		"Time from the trigger of a checkpoint to its publication.", nil, m.labels)
 	m.ch <- prometheus.MustNewConstHistogram(desc, total, d.Sum.Seconds(), buckets)
+}
+
+// latencyBuckets is the number of buckets of the latency's histogram. Their bounds double, up to 37 hours.
+const latencyBuckets = 31
+
+func sendLatencies(m metricSet, h stats.Latencies) {
+	buckets := map[float64]uint64{}
+	for octave := range latencyBuckets {
+		last := octave * stats.LatencyOctave
+		below := stats.Latencies{Counts: h.Counts[:min(len(h.Counts), last+1)]}
+		buckets[stats.LatencyBound(last)] = uint64(below.Records())
+	}
+	desc := prometheus.NewDesc("flyball_arrival_latency_seconds",
+		"Time from the arrival of input at its source until a sink has written a result.", nil, m.labels)
+	m.ch <- prometheus.MustNewConstHistogram(desc, uint64(h.Records()), h.Seconds, buckets)
 }
 
 func (c *collector) sendTask(m metricSet, t *stats.Task) {

@@ -102,3 +102,25 @@ func TestStateOnDiskIsShown(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	golden.Compare(t, "metrics.txt", show(t, newSpillingJob(), "/metrics"))
 }
+
+func TestLatencyIsShown(t *testing.T) {
+	j := newJob()
+	task := &j.stats.Tasks[0]
+	task.Lately.Latency.Add(3*time.Millisecond, 90)
+	task.Lately.Latency.Add(1100*time.Millisecond, 10)
+	task.Latency.Add(100*time.Hour, 1)
+	task.Latency.Add(4*time.Millisecond, 2)
+	task.Latency = task.Latency.Plus(task.Lately.Latency)
+
+	_, whyJSON := Explain(j.stats)
+	text, labels := show(t, j, "/why")+whyJSON+show(t, j, "/metrics"), `{flow="`+j.stats.Flow+`",step="`+task.Vertex+`"`
+	for _, want := range []string{
+		"\nlatency: p50 3ms, p99 1.12s from arrival to " + task.Vertex + "\n", `"Records":100,"P50":0.003`,
+		"\nflyball_arrival_latency_seconds_bucket" + labels + `,le="0.002"} 0` + "\n", `,le="0.004"} 92` + "\n",
+		`,le="134217.728"} 102` + "\n", "_sum" + labels + "} 360011.278\n", "_count" + labels + "} 103\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("there is no %q in:\n%s", want, text)
+		}
+	}
+}

@@ -25,6 +25,7 @@ const maxHotspots = 3
 var whyFuncs = template.FuncMap{
 	"line":    func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
 	"hottest": hottest,
+	"seconds": func(s float64) string { return Duration(time.Duration(s * float64(time.Second))) },
 	"exact":   func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
 
@@ -41,6 +42,9 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 		"flow": s.Flow, "window": why.Measured.Seconds(), "chains": why.Paths, "checkpoint": why.Checkpoint,
 		"attempt": s.Attempt, "failure": s.Failure, "checkpointFailure": s.Checkpoints.Failure,
 		"hotspots": s.Hotspots(), "state": s.StateBySteps(),
+	}
+	if latencies := s.RecentLatencies(); latencies != nil {
+		fields["latency"] = latencies
 	}
 	if t := s.Tuning; t != nil {
 		fields["tuning"] = map[string]any{"mode": t.Mode, "doing": t.Doing, "advice": t.Advice, "steps": t.Steps}

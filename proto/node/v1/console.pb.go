@@ -990,7 +990,10 @@ type Tiles struct {
 	// The same by step and reason, the largest first; at most 10.
 	Drops []*JobStats_Counter `protobuf:"bytes,17,rep,name=drops,proto3" json:"drops,omitempty"`
 	// Share of time in which the busiest subtask works.
-	Busy          float64 `protobuf:"fixed64,18,opt,name=busy,proto3" json:"busy,omitempty"`
+	Busy float64 `protobuf:"fixed64,18,opt,name=busy,proto3" json:"busy,omitempty"`
+	// Recent time from the arrival of input until its result was written, for the vertex with the highest p99. It is
+	// unset if no source has told when its records arrived, and has no vertex if no such result was written recently.
+	Latency       *Tiles_Latency `protobuf:"bytes,19,opt,name=latency,proto3" json:"latency,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1149,6 +1152,13 @@ func (x *Tiles) GetBusy() float64 {
 		return x.Busy
 	}
 	return 0
+}
+
+func (x *Tiles) GetLatency() *Tiles_Latency {
+	if x != nil {
+		return x.Latency
+	}
+	return nil
 }
 
 // VertexFigures sums up the subtasks of a vertex.
@@ -2178,6 +2188,66 @@ func (x *PlanLayout_Point) GetY() int32 {
 	return 0
 }
 
+type Tiles_Latency struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Vertex        string                 `protobuf:"bytes,1,opt,name=vertex,proto3" json:"vertex,omitempty"`
+	P50Seconds    float64                `protobuf:"fixed64,2,opt,name=p50_seconds,json=p50Seconds,proto3" json:"p50_seconds,omitempty"`
+	P99Seconds    float64                `protobuf:"fixed64,3,opt,name=p99_seconds,json=p99Seconds,proto3" json:"p99_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tiles_Latency) Reset() {
+	*x = Tiles_Latency{}
+	mi := &file_node_v1_console_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tiles_Latency) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tiles_Latency) ProtoMessage() {}
+
+func (x *Tiles_Latency) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_console_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tiles_Latency.ProtoReflect.Descriptor instead.
+func (*Tiles_Latency) Descriptor() ([]byte, []int) {
+	return file_node_v1_console_proto_rawDescGZIP(), []int{9, 0}
+}
+
+func (x *Tiles_Latency) GetVertex() string {
+	if x != nil {
+		return x.Vertex
+	}
+	return ""
+}
+
+func (x *Tiles_Latency) GetP50Seconds() float64 {
+	if x != nil {
+		return x.P50Seconds
+	}
+	return 0
+}
+
+func (x *Tiles_Latency) GetP99Seconds() float64 {
+	if x != nil {
+		return x.P99Seconds
+	}
+	return 0
+}
+
 type GetVertexResponse_Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2194,7 +2264,7 @@ type GetVertexResponse_Step struct {
 
 func (x *GetVertexResponse_Step) Reset() {
 	*x = GetVertexResponse_Step{}
-	mi := &file_node_v1_console_proto_msgTypes[25]
+	mi := &file_node_v1_console_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2276,7 @@ func (x *GetVertexResponse_Step) String() string {
 func (*GetVertexResponse_Step) ProtoMessage() {}
 
 func (x *GetVertexResponse_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[25]
+	mi := &file_node_v1_console_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2349,7 @@ type GetVertexResponse_HotKey struct {
 
 func (x *GetVertexResponse_HotKey) Reset() {
 	*x = GetVertexResponse_HotKey{}
-	mi := &file_node_v1_console_proto_msgTypes[26]
+	mi := &file_node_v1_console_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2291,7 +2361,7 @@ func (x *GetVertexResponse_HotKey) String() string {
 func (*GetVertexResponse_HotKey) ProtoMessage() {}
 
 func (x *GetVertexResponse_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[26]
+	mi := &file_node_v1_console_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2418,7 @@ type GetVertexResponse_Partition struct {
 
 func (x *GetVertexResponse_Partition) Reset() {
 	*x = GetVertexResponse_Partition{}
-	mi := &file_node_v1_console_proto_msgTypes[27]
+	mi := &file_node_v1_console_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2360,7 +2430,7 @@ func (x *GetVertexResponse_Partition) String() string {
 func (*GetVertexResponse_Partition) ProtoMessage() {}
 
 func (x *GetVertexResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[27]
+	mi := &file_node_v1_console_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2491,7 @@ type ListSubtasksResponse_Subtask struct {
 
 func (x *ListSubtasksResponse_Subtask) Reset() {
 	*x = ListSubtasksResponse_Subtask{}
-	mi := &file_node_v1_console_proto_msgTypes[28]
+	mi := &file_node_v1_console_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2503,7 @@ func (x *ListSubtasksResponse_Subtask) String() string {
 func (*ListSubtasksResponse_Subtask) ProtoMessage() {}
 
 func (x *ListSubtasksResponse_Subtask) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[28]
+	mi := &file_node_v1_console_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2632,7 @@ type ListSplitsResponse_Split struct {
 
 func (x *ListSplitsResponse_Split) Reset() {
 	*x = ListSplitsResponse_Split{}
-	mi := &file_node_v1_console_proto_msgTypes[29]
+	mi := &file_node_v1_console_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2574,7 +2644,7 @@ func (x *ListSplitsResponse_Split) String() string {
 func (*ListSplitsResponse_Split) ProtoMessage() {}
 
 func (x *ListSplitsResponse_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[29]
+	mi := &file_node_v1_console_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2722,7 @@ type GetClusterResponse_JobSummary struct {
 
 func (x *GetClusterResponse_JobSummary) Reset() {
 	*x = GetClusterResponse_JobSummary{}
-	mi := &file_node_v1_console_proto_msgTypes[30]
+	mi := &file_node_v1_console_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2734,7 @@ func (x *GetClusterResponse_JobSummary) String() string {
 func (*GetClusterResponse_JobSummary) ProtoMessage() {}
 
 func (x *GetClusterResponse_JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[30]
+	mi := &file_node_v1_console_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2715,7 +2785,7 @@ type GetClusterResponse_NodeSummary struct {
 
 func (x *GetClusterResponse_NodeSummary) Reset() {
 	*x = GetClusterResponse_NodeSummary{}
-	mi := &file_node_v1_console_proto_msgTypes[31]
+	mi := &file_node_v1_console_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2727,7 +2797,7 @@ func (x *GetClusterResponse_NodeSummary) String() string {
 func (*GetClusterResponse_NodeSummary) ProtoMessage() {}
 
 func (x *GetClusterResponse_NodeSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_console_proto_msgTypes[31]
+	mi := &file_node_v1_console_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2926,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSEVERITY_NOTE\x10\x01\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x02\x12\x12\n" +
-	"\x0eSEVERITY_ERROR\x10\x03\"\xbb\x06\n" +
+	"\x0eSEVERITY_ERROR\x10\x03\"\xd2\a\n" +
 	"\x05Tiles\x12&\n" +
 	"\x0fread_per_second\x18\x01 \x01(\x01R\rreadPerSecond\x12,\n" +
 	"\x12written_per_second\x18\x02 \x01(\x01R\x10writtenPerSecond\x12!\n" +
@@ -2881,7 +2951,14 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\rspilled_bytes\x18\x0f \x01(\x03R\fspilledBytes\x12\x18\n" +
 	"\adropped\x18\x10 \x01(\x03R\adropped\x12/\n" +
 	"\x05drops\x18\x11 \x03(\v2\x19.node.v1.JobStats.CounterR\x05drops\x12\x12\n" +
-	"\x04busy\x18\x12 \x01(\x01R\x04busyB\x0e\n" +
+	"\x04busy\x18\x12 \x01(\x01R\x04busy\x120\n" +
+	"\alatency\x18\x13 \x01(\v2\x16.node.v1.Tiles.LatencyR\alatency\x1ac\n" +
+	"\aLatency\x12\x16\n" +
+	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x1f\n" +
+	"\vp50_seconds\x18\x02 \x01(\x01R\n" +
+	"p50Seconds\x12\x1f\n" +
+	"\vp99_seconds\x18\x03 \x01(\x01R\n" +
+	"p99SecondsB\x0e\n" +
 	"\f_lag_secondsB\x0e\n" +
 	"\f_lag_recordsB\x19\n" +
 	"\x17_checkpoint_age_seconds\"\xbc\x03\n" +
@@ -3051,7 +3128,7 @@ func file_node_v1_console_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_console_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_console_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_node_v1_console_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_node_v1_console_proto_goTypes = []any{
 	(Verdict)(0),                           // 0: node.v1.Verdict
 	(Finding_Severity)(0),                  // 1: node.v1.Finding.Severity
@@ -3081,89 +3158,91 @@ var file_node_v1_console_proto_goTypes = []any{
 	(*PlanLayout_Box)(nil),                 // 25: node.v1.PlanLayout.Box
 	(*PlanLayout_Line)(nil),                // 26: node.v1.PlanLayout.Line
 	(*PlanLayout_Point)(nil),               // 27: node.v1.PlanLayout.Point
-	(*GetVertexResponse_Step)(nil),         // 28: node.v1.GetVertexResponse.Step
-	(*GetVertexResponse_HotKey)(nil),       // 29: node.v1.GetVertexResponse.HotKey
-	(*GetVertexResponse_Partition)(nil),    // 30: node.v1.GetVertexResponse.Partition
-	(*ListSubtasksResponse_Subtask)(nil),   // 31: node.v1.ListSubtasksResponse.Subtask
-	(*ListSplitsResponse_Split)(nil),       // 32: node.v1.ListSplitsResponse.Split
-	(*GetClusterResponse_JobSummary)(nil),  // 33: node.v1.GetClusterResponse.JobSummary
-	(*GetClusterResponse_NodeSummary)(nil), // 34: node.v1.GetClusterResponse.NodeSummary
-	(*Plan)(nil),                           // 35: node.v1.Plan
-	(*timestamppb.Timestamp)(nil),          // 36: google.protobuf.Timestamp
-	(*Job)(nil),                            // 37: node.v1.Job
-	(*JobStats_Gauge)(nil),                 // 38: node.v1.JobStats.Gauge
-	(*JobStats_Counter)(nil),               // 39: node.v1.JobStats.Counter
-	(*BalanceStats_Grid)(nil),              // 40: node.v1.BalanceStats.Grid
-	(*TunerStatus)(nil),                    // 41: node.v1.TunerStatus
-	(*JobStats_Wait)(nil),                  // 42: node.v1.JobStats.Wait
-	(*StateStats)(nil),                     // 43: node.v1.StateStats
-	(*WorkloadStats_Partition)(nil),        // 44: node.v1.WorkloadStats.Partition
-	(*Node)(nil),                           // 45: node.v1.Node
+	(*Tiles_Latency)(nil),                  // 28: node.v1.Tiles.Latency
+	(*GetVertexResponse_Step)(nil),         // 29: node.v1.GetVertexResponse.Step
+	(*GetVertexResponse_HotKey)(nil),       // 30: node.v1.GetVertexResponse.HotKey
+	(*GetVertexResponse_Partition)(nil),    // 31: node.v1.GetVertexResponse.Partition
+	(*ListSubtasksResponse_Subtask)(nil),   // 32: node.v1.ListSubtasksResponse.Subtask
+	(*ListSplitsResponse_Split)(nil),       // 33: node.v1.ListSplitsResponse.Split
+	(*GetClusterResponse_JobSummary)(nil),  // 34: node.v1.GetClusterResponse.JobSummary
+	(*GetClusterResponse_NodeSummary)(nil), // 35: node.v1.GetClusterResponse.NodeSummary
+	(*Plan)(nil),                           // 36: node.v1.Plan
+	(*timestamppb.Timestamp)(nil),          // 37: google.protobuf.Timestamp
+	(*Job)(nil),                            // 38: node.v1.Job
+	(*JobStats_Gauge)(nil),                 // 39: node.v1.JobStats.Gauge
+	(*JobStats_Counter)(nil),               // 40: node.v1.JobStats.Counter
+	(*BalanceStats_Grid)(nil),              // 41: node.v1.BalanceStats.Grid
+	(*TunerStatus)(nil),                    // 42: node.v1.TunerStatus
+	(*JobStats_Wait)(nil),                  // 43: node.v1.JobStats.Wait
+	(*StateStats)(nil),                     // 44: node.v1.StateStats
+	(*WorkloadStats_Partition)(nil),        // 45: node.v1.WorkloadStats.Partition
+	(*Node)(nil),                           // 46: node.v1.Node
 }
 var file_node_v1_console_proto_depIdxs = []int32{
-	35, // 0: node.v1.GetPlanResponse.plan:type_name -> node.v1.Plan
+	36, // 0: node.v1.GetPlanResponse.plan:type_name -> node.v1.Plan
 	7,  // 1: node.v1.GetPlanResponse.layout:type_name -> node.v1.PlanLayout
 	25, // 2: node.v1.PlanLayout.boxes:type_name -> node.v1.PlanLayout.Box
 	26, // 3: node.v1.PlanLayout.lines:type_name -> node.v1.PlanLayout.Line
-	36, // 4: node.v1.GetOverviewRequest.at:type_name -> google.protobuf.Timestamp
+	37, // 4: node.v1.GetOverviewRequest.at:type_name -> google.protobuf.Timestamp
 	10, // 5: node.v1.GetOverviewResponse.overview:type_name -> node.v1.Overview
-	37, // 6: node.v1.GetOverviewResponse.job:type_name -> node.v1.Job
-	36, // 7: node.v1.Overview.time:type_name -> google.protobuf.Timestamp
+	38, // 6: node.v1.GetOverviewResponse.job:type_name -> node.v1.Job
+	37, // 7: node.v1.Overview.time:type_name -> google.protobuf.Timestamp
 	0,  // 8: node.v1.Overview.verdict:type_name -> node.v1.Verdict
 	11, // 9: node.v1.Overview.findings:type_name -> node.v1.Finding
 	12, // 10: node.v1.Overview.tiles:type_name -> node.v1.Tiles
 	13, // 11: node.v1.Overview.vertices:type_name -> node.v1.VertexFigures
 	14, // 12: node.v1.Overview.edges:type_name -> node.v1.EdgeFigures
-	38, // 13: node.v1.Overview.gauges:type_name -> node.v1.JobStats.Gauge
+	39, // 13: node.v1.Overview.gauges:type_name -> node.v1.JobStats.Gauge
 	1,  // 14: node.v1.Finding.severity:type_name -> node.v1.Finding.Severity
-	36, // 15: node.v1.Tiles.watermark:type_name -> google.protobuf.Timestamp
-	39, // 16: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
-	36, // 17: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
-	13, // 18: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
-	28, // 19: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
-	29, // 20: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
-	40, // 21: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
-	30, // 22: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
-	2,  // 23: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
-	31, // 24: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
-	32, // 25: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
-	36, // 26: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
-	41, // 27: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
-	33, // 28: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
-	34, // 29: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
-	27, // 30: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
-	27, // 31: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
-	39, // 32: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
-	38, // 33: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
-	42, // 34: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
-	43, // 35: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
-	44, // 36: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
-	36, // 37: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
-	36, // 38: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
-	37, // 39: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
-	10, // 40: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
-	45, // 41: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
-	3,  // 42: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
-	5,  // 43: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
-	8,  // 44: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
-	15, // 45: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
-	17, // 46: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
-	19, // 47: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
-	21, // 48: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
-	23, // 49: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
-	4,  // 50: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
-	6,  // 51: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
-	9,  // 52: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
-	16, // 53: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
-	18, // 54: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
-	20, // 55: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
-	22, // 56: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
-	24, // 57: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
-	50, // [50:58] is the sub-list for method output_type
-	42, // [42:50] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	37, // 15: node.v1.Tiles.watermark:type_name -> google.protobuf.Timestamp
+	40, // 16: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
+	28, // 17: node.v1.Tiles.latency:type_name -> node.v1.Tiles.Latency
+	37, // 18: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
+	13, // 19: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
+	29, // 20: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
+	30, // 21: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
+	41, // 22: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
+	31, // 23: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
+	2,  // 24: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
+	32, // 25: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
+	33, // 26: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
+	37, // 27: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
+	42, // 28: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
+	34, // 29: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
+	35, // 30: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
+	27, // 31: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
+	27, // 32: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
+	40, // 33: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
+	39, // 34: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
+	43, // 35: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
+	44, // 36: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
+	45, // 37: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
+	37, // 38: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
+	37, // 39: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
+	38, // 40: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
+	10, // 41: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
+	46, // 42: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
+	3,  // 43: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
+	5,  // 44: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
+	8,  // 45: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
+	15, // 46: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
+	17, // 47: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
+	19, // 48: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
+	21, // 49: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
+	23, // 50: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
+	4,  // 51: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
+	6,  // 52: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
+	9,  // 53: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
+	16, // 54: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
+	18, // 55: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
+	20, // 56: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
+	22, // 57: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
+	24, // 58: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
+	51, // [51:59] is the sub-list for method output_type
+	43, // [43:51] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_console_proto_init() }
@@ -3175,14 +3254,14 @@ func file_node_v1_console_proto_init() {
 	file_node_v1_stats_proto_init()
 	file_node_v1_status_proto_init()
 	file_node_v1_console_proto_msgTypes[9].OneofWrappers = []any{}
-	file_node_v1_console_proto_msgTypes[29].OneofWrappers = []any{}
+	file_node_v1_console_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_console_proto_rawDesc), len(file_node_v1_console_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -725,7 +725,9 @@ type TaskStats struct {
 	// Set for a source that waits for such sources.
 	AwaitsPreload bool `protobuf:"varint,36,opt,name=awaits_preload,json=awaitsPreload,proto3" json:"awaits_preload,omitempty"`
 	// Set if its input has ended, and it has sent all its output.
-	Ended         bool `protobuf:"varint,37,opt,name=ended,proto3" json:"ended,omitempty"`
+	Ended bool `protobuf:"varint,37,opt,name=ended,proto3" json:"ended,omitempty"`
+	// Of the records that its sinks have written.
+	Latency       *Latencies `protobuf:"bytes,38,opt,name=latency,proto3" json:"latency,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1019,6 +1021,13 @@ func (x *TaskStats) GetEnded() bool {
 	return false
 }
 
+func (x *TaskStats) GetLatency() *Latencies {
+	if x != nil {
+		return x.Latency
+	}
+	return nil
+}
+
 // RecentStats tells how a task has spent the time JobStats.measured_nanos, in shares of it.
 type RecentStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1049,7 +1058,9 @@ type RecentStats struct {
 	// Records for each of TaskStats.outputs.
 	Sent []int64 `protobuf:"varint,14,rep,packed,name=sent,proto3" json:"sent,omitempty"`
 	// Records that its sinks have written.
-	Written       int64 `protobuf:"varint,15,opt,name=written,proto3" json:"written,omitempty"`
+	Written int64 `protobuf:"varint,15,opt,name=written,proto3" json:"written,omitempty"`
+	// Of those of them whose input has a time of arrival.
+	Latency       *Latencies `protobuf:"bytes,16,opt,name=latency,proto3" json:"latency,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1189,6 +1200,68 @@ func (x *RecentStats) GetWritten() int64 {
 	return 0
 }
 
+func (x *RecentStats) GetLatency() *Latencies {
+	if x != nil {
+		return x.Latency
+	}
+	return nil
+}
+
+// Latencies is a histogram of the times from the arrival of input at its source until a sink has written a result.
+type Latencies struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Count i has the records up to 125 µs × 2^(i/4) that no earlier count has.
+	Counts []int64 `protobuf:"varint,1,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	// Sum over the records.
+	Seconds       float64 `protobuf:"fixed64,2,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Latencies) Reset() {
+	*x = Latencies{}
+	mi := &file_node_v1_stats_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Latencies) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Latencies) ProtoMessage() {}
+
+func (x *Latencies) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Latencies.ProtoReflect.Descriptor instead.
+func (*Latencies) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Latencies) GetCounts() []int64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Latencies) GetSeconds() float64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
 // StateStats describes one state of a step in one task.
 type StateStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1219,7 +1292,7 @@ type StateStats struct {
 
 func (x *StateStats) Reset() {
 	*x = StateStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[5]
+	mi := &file_node_v1_stats_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1231,7 +1304,7 @@ func (x *StateStats) String() string {
 func (*StateStats) ProtoMessage() {}
 
 func (x *StateStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[5]
+	mi := &file_node_v1_stats_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1244,7 +1317,7 @@ func (x *StateStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateStats.ProtoReflect.Descriptor instead.
 func (*StateStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StateStats) GetStep() string {
@@ -1365,7 +1438,7 @@ type GovernorStats struct {
 
 func (x *GovernorStats) Reset() {
 	*x = GovernorStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1450,7 @@ func (x *GovernorStats) String() string {
 func (*GovernorStats) ProtoMessage() {}
 
 func (x *GovernorStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1463,7 @@ func (x *GovernorStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats.ProtoReflect.Descriptor instead.
 func (*GovernorStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GovernorStats) GetReason() *GovernorStats_Reason {
@@ -1517,7 +1590,7 @@ type WorkloadStats struct {
 
 func (x *WorkloadStats) Reset() {
 	*x = WorkloadStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1602,7 @@ func (x *WorkloadStats) String() string {
 func (*WorkloadStats) ProtoMessage() {}
 
 func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1615,7 @@ func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats.ProtoReflect.Descriptor instead.
 func (*WorkloadStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WorkloadStats) GetLoad() float32 {
@@ -1599,7 +1672,7 @@ type BalanceStats struct {
 
 func (x *BalanceStats) Reset() {
 	*x = BalanceStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1611,7 +1684,7 @@ func (x *BalanceStats) String() string {
 func (*BalanceStats) ProtoMessage() {}
 
 func (x *BalanceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1624,7 +1697,7 @@ func (x *BalanceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats.ProtoReflect.Descriptor instead.
 func (*BalanceStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BalanceStats) GetContinuous() bool {
@@ -1696,7 +1769,7 @@ type CheckpointStats struct {
 
 func (x *CheckpointStats) Reset() {
 	*x = CheckpointStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1781,7 @@ func (x *CheckpointStats) String() string {
 func (*CheckpointStats) ProtoMessage() {}
 
 func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1794,7 @@ func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats.ProtoReflect.Descriptor instead.
 func (*CheckpointStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CheckpointStats) GetCompleted() int64 {
@@ -1828,7 +1901,7 @@ type TunerStatus struct {
 
 func (x *TunerStatus) Reset() {
 	*x = TunerStatus{}
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1913,7 @@ func (x *TunerStatus) String() string {
 func (*TunerStatus) ProtoMessage() {}
 
 func (x *TunerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1926,7 @@ func (x *TunerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus.ProtoReflect.Descriptor instead.
 func (*TunerStatus) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TunerStatus) GetMode() string {
@@ -1945,7 +2018,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2030,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2080,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2019,7 +2092,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2133,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2145,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2193,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2205,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2259,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2271,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2275,7 +2348,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2287,7 +2360,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2431,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2370,7 +2443,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2483,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2495,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2531,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2543,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2525,7 +2598,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2610,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2679,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2691,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2684,7 +2757,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2769,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2756,7 +2829,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2841,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2885,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +2897,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2910,7 @@ func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Reason.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Reason) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 0}
 }
 
 func (x *GovernorStats_Reason) GetRateBound() FlowLimit {
@@ -2907,7 +2980,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2919,7 +2992,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2932,7 +3005,7 @@ func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Window.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Window) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 1}
 }
 
 func (x *GovernorStats_Window) GetBatches() int64 {
@@ -2968,7 +3041,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2980,7 +3053,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2993,7 +3066,7 @@ func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Prediction.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Prediction) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 2}
 }
 
 func (x *GovernorStats_Prediction) GetAlignNanos() int64 {
@@ -3062,7 +3135,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3147,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3160,7 @@ func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Measurement.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 3}
 }
 
 func (x *GovernorStats_Measurement) GetDirty() int64 {
@@ -3145,7 +3218,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3230,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3243,7 @@ func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_HotKey.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_HotKey) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
 }
 
 func (x *WorkloadStats_HotKey) GetKey() string {
@@ -3210,7 +3283,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3222,7 +3295,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3235,7 +3308,7 @@ func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_Partition.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_Partition) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
 }
 
 func (x *WorkloadStats_Partition) GetColumn() int64 {
@@ -3300,7 +3373,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3312,7 +3385,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3325,7 +3398,7 @@ func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_KeyedStep.ProtoReflect.Descriptor instead.
 func (*BalanceStats_KeyedStep) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *BalanceStats_KeyedStep) GetName() string {
@@ -3363,7 +3436,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3448,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3461,7 @@ func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_Grid.ProtoReflect.Descriptor instead.
 func (*BalanceStats_Grid) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
 }
 
 func (x *BalanceStats_Grid) GetColumns() int64 {
@@ -3447,7 +3520,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3532,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3545,7 @@ func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_HotKeys.ProtoReflect.Descriptor instead.
 func (*BalanceStats_HotKeys) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
 }
 
 func (x *BalanceStats_HotKeys) GetSplit() bool {
@@ -3509,7 +3582,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3594,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3607,7 @@ func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Durations.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Durations) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 0}
 }
 
 func (x *CheckpointStats_Durations) GetCounts() []int64 {
@@ -3581,7 +3654,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3593,7 +3666,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3606,7 +3679,7 @@ func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Bucket.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Bucket) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *CheckpointStats_Bucket) GetAddress() string {
@@ -3705,7 +3778,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3790,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3803,7 @@ func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Completed.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Completed) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
 }
 
 func (x *CheckpointStats_Completed) GetId() uint64 {
@@ -3797,7 +3870,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3809,7 +3882,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3822,7 +3895,7 @@ func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_PartTime.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_PartTime) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
 }
 
 func (x *CheckpointStats_PartTime) GetTookNanos() int64 {
@@ -3870,7 +3943,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +3955,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +3968,7 @@ func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Knob.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Knob) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 0}
 }
 
 func (x *TunerStatus_Knob) GetName() string {
@@ -3965,7 +4038,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4050,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4063,7 @@ func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Counts.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Counts) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 1}
 }
 
 func (x *TunerStatus_Counts) GetTrials() int64 {
@@ -4059,7 +4132,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4144,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4157,7 @@ func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Step.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Step) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 2}
 }
 
 func (x *TunerStatus_Step) GetAt() *timestamppb.Timestamp {
@@ -4164,7 +4237,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4249,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4262,7 @@ func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Measurement.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 3}
 }
 
 func (x *TunerStatus_Measurement) GetRate() float64 {
@@ -4263,7 +4336,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4275,7 +4348,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +4361,7 @@ func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Point.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Point) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 4}
 }
 
 func (x *TunerStatus_Point) GetAt() *timestamppb.Timestamp {
@@ -4340,7 +4413,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +4425,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +4438,7 @@ func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Rejection.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Rejection) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 5}
 }
 
 func (x *TunerStatus_Rejection) GetAt() *timestamppb.Timestamp {
@@ -4472,7 +4545,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\amachine\x18\x04 \x01(\x01R\amachine\x12!\n" +
 	"\fmachine_cpus\x18\x05 \x01(\x03R\vmachineCpus\x12\x1c\n" +
 	"\tcollector\x18\x06 \x01(\x01R\tcollector\x12\x16\n" +
-	"\x06memory\x18\a \x01(\x03R\x06memory\"\xf4\r\n" +
+	"\x06memory\x18\a \x01(\x03R\x06memory\"\xa2\x0e\n" +
 	"\tTaskStats\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x14\n" +
 	"\x05steps\x18\x02 \x03(\tR\x05steps\x12\x14\n" +
@@ -4518,7 +4591,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"preloading\x18# \x01(\bR\n" +
 	"preloading\x12%\n" +
 	"\x0eawaits_preload\x18$ \x01(\bR\rawaitsPreload\x12\x14\n" +
-	"\x05ended\x18% \x01(\bR\x05ended\x1a\xc0\x01\n" +
+	"\x05ended\x18% \x01(\bR\x05ended\x12,\n" +
+	"\alatency\x18& \x01(\v2\x12.node.v1.LatenciesR\alatency\x1a\xc0\x01\n" +
 	"\x06Timing\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x03R\arecords\x12!\n" +
 	"\fstayed_nanos\x18\x02 \x01(\x03R\vstayedNanos\x12\x12\n" +
@@ -4542,7 +4616,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\arecords\x18\x02 \x01(\x03R\arecords\x12#\n" +
 	"\rcalling_nanos\x18\x03 \x01(\x03R\fcallingNanos\x12\x16\n" +
 	"\x06called\x18\x04 \x01(\x03R\x06called\x12\x16\n" +
-	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xcf\x06\n" +
+	"\x06unsent\x18\x05 \x01(\x03R\x06unsent\"\xfd\x06\n" +
 	"\vRecentStats\x12\x18\n" +
 	"\aworking\x18\x01 \x01(\x01R\aworking\x12\x16\n" +
 	"\x06saving\x18\x02 \x01(\x01R\x06saving\x12\x18\n" +
@@ -4560,7 +4634,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x11blocked_by_output\x18\f \x03(\v2\x1b.node.v1.RecentStats.OutputR\x0fblockedByOutput\x126\n" +
 	"\acalling\x18\r \x01(\v2\x1c.node.v1.RecentStats.CallingR\acalling\x12\x12\n" +
 	"\x04sent\x18\x0e \x03(\x03R\x04sent\x12\x18\n" +
-	"\awritten\x18\x0f \x01(\x03R\awritten\x1a\x9f\x01\n" +
+	"\awritten\x18\x0f \x01(\x03R\awritten\x12,\n" +
+	"\alatency\x18\x10 \x01(\v2\x12.node.v1.LatenciesR\alatency\x1a\x9f\x01\n" +
 	"\aCalling\x12\x16\n" +
 	"\x06waited\x18\x01 \x01(\x01R\x06waited\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12 \n" +
@@ -4574,7 +4649,10 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x04step\x18\x04 \x01(\tR\x04step\x12\x14\n" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x1a \n" +
 	"\x06Output\x12\x16\n" +
-	"\x06shares\x18\x01 \x03(\x01R\x06shares\"\xb3\x02\n" +
+	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
+	"\tLatencies\x12\x16\n" +
+	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
@@ -4854,7 +4932,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -4864,121 +4942,124 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*ProcessStats)(nil),              // 5: node.v1.ProcessStats
 	(*TaskStats)(nil),                 // 6: node.v1.TaskStats
 	(*RecentStats)(nil),               // 7: node.v1.RecentStats
-	(*StateStats)(nil),                // 8: node.v1.StateStats
-	(*GovernorStats)(nil),             // 9: node.v1.GovernorStats
-	(*WorkloadStats)(nil),             // 10: node.v1.WorkloadStats
-	(*BalanceStats)(nil),              // 11: node.v1.BalanceStats
-	(*CheckpointStats)(nil),           // 12: node.v1.CheckpointStats
-	(*TunerStatus)(nil),               // 13: node.v1.TunerStatus
-	nil,                               // 14: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Schedule)(nil),         // 15: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 16: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 17: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 18: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 19: node.v1.JobStats.Wait
-	(*TaskStats_Timing)(nil),          // 20: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 21: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 22: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 23: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 24: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 25: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 26: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 27: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 28: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 29: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 30: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 31: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 32: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 33: node.v1.WorkloadStats.Partition
-	nil,                               // 34: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 35: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 36: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 37: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 38: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 39: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 40: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 41: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 42: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 43: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 44: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 45: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 46: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 47: node.v1.TunerStatus.Rejection
-	nil,                               // 48: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 49: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 50: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 51: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 52: google.protobuf.Timestamp
+	(*Latencies)(nil),                 // 8: node.v1.Latencies
+	(*StateStats)(nil),                // 9: node.v1.StateStats
+	(*GovernorStats)(nil),             // 10: node.v1.GovernorStats
+	(*WorkloadStats)(nil),             // 11: node.v1.WorkloadStats
+	(*BalanceStats)(nil),              // 12: node.v1.BalanceStats
+	(*CheckpointStats)(nil),           // 13: node.v1.CheckpointStats
+	(*TunerStatus)(nil),               // 14: node.v1.TunerStatus
+	nil,                               // 15: node.v1.JobStats.ProcessesEntry
+	(*JobStats_Schedule)(nil),         // 16: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 17: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 18: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 19: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 20: node.v1.JobStats.Wait
+	(*TaskStats_Timing)(nil),          // 21: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 22: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 23: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 24: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 25: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 26: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 27: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 28: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 29: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 30: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 31: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 32: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 33: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 34: node.v1.WorkloadStats.Partition
+	nil,                               // 35: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 36: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 37: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 38: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 39: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 40: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 41: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 42: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 43: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 44: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 45: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 46: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 47: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 48: node.v1.TunerStatus.Rejection
+	nil,                               // 49: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 50: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 51: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 52: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 53: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
-	11, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
-	12, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	15, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	12, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
+	13, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
+	16, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
-	14, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	16, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	17, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	18, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	19, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
-	13, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
+	15, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
+	17, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	18, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	19, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	20, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	14, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	8,  // 12: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	9,  // 13: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	9,  // 12: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	10, // 13: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
 	7,  // 14: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	10, // 15: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	20, // 16: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	21, // 17: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	22, // 18: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	23, // 19: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	24, // 20: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	26, // 21: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	27, // 22: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	25, // 23: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	28, // 24: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	29, // 25: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	30, // 26: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	31, // 27: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	30, // 28: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	30, // 29: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	32, // 30: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	33, // 31: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	34, // 32: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	40, // 33: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	41, // 34: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	39, // 35: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	38, // 36: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	42, // 37: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	43, // 38: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	44, // 39: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	46, // 40: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	47, // 41: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 42: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	1,  // 43: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 44: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	52, // 45: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	0,  // 46: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 47: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 48: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	35, // 49: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	36, // 50: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	37, // 51: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	52, // 52: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	41, // 53: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	52, // 54: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	48, // 55: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	49, // 56: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	45, // 57: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	45, // 58: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	52, // 59: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	52, // 60: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	50, // 61: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	51, // 62: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	63, // [63:63] is the sub-list for method output_type
-	63, // [63:63] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	11, // 15: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	21, // 16: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	22, // 17: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	23, // 18: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	24, // 19: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	25, // 20: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	8,  // 21: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
+	27, // 22: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	28, // 23: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	26, // 24: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	8,  // 25: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
+	29, // 26: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	30, // 27: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	31, // 28: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	32, // 29: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	31, // 30: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	31, // 31: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	33, // 32: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	34, // 33: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	35, // 34: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	41, // 35: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	42, // 36: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	40, // 37: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	39, // 38: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	43, // 39: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	44, // 40: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	45, // 41: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	47, // 42: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	48, // 43: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 44: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	1,  // 45: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 46: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	53, // 47: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	0,  // 48: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 49: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 50: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	36, // 51: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	37, // 52: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	38, // 53: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	53, // 54: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	42, // 55: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	53, // 56: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	49, // 57: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	50, // 58: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	46, // 59: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	46, // 60: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	53, // 61: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	53, // 62: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	51, // 63: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	52, // 64: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	65, // [65:65] is the sub-list for method output_type
+	65, // [65:65] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -4992,7 +5073,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,4 +1,4 @@
-<!-- @component The five main figures, each with its last five minutes. -->
+<!-- @component The main figures, most with their last five minutes. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
 	import { age, amount, bytes, duration, exact, moment, none, num, rate } from '../lib/format';
@@ -39,6 +39,16 @@
 		return { value, note: t.watermark ? `watermark at ${moment(t.watermark)}` : 'no watermark' };
 	});
 
+	const latency = $derived(
+		t.latency?.vertex
+			? {
+					value: duration(t.latency.p99Seconds),
+					unit: 'p99',
+					note: `p50 ${duration(t.latency.p50Seconds)}, from arrival to ${t.latency.vertex}`,
+				}
+			: { value: none, note: 'no recent results' },
+	);
+
 	const checkpoint = $derived.by(() => {
 		if (t.checkpointAgeSeconds === undefined) {
 			return { value: none, note: overview.planVersion ? 'none yet' : 'see Checkpoints' };
@@ -64,6 +74,7 @@
 	<Tile title="Lag" {...lag} href={timeline}>
 		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
 	</Tile>
+	{#if t.latency}<Tile title="Latency" {...latency} />{/if}
 	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
 		<Sparkline values={trend('checkpoint_duration')} />
 	</Tile>
