@@ -25,6 +25,7 @@ type Delivery struct {
 	Mark  Mark // behind the batch, if there is one
 
 	Arrived operator.Timestamp // processing time at which it was put into the mailbox
+	Arrival operator.Timestamp // of a record of the batch at the source of the flow; 0 if unknown
 
 	batch operator.Batch
 	frame []byte // encoded batch from another host, in place of batch
@@ -38,6 +39,7 @@ type Mark struct {
 	Kind    MarkKind
 	At      operator.Timestamp // event time of a WatermarkMark
 	Own     operator.Timestamp // the same without the time that it has from following other sources
+	Arrival operator.Timestamp // as in Delivery, of the batch that has raised the watermark
 	Barrier message.Barrier
 	Batch   uint64 // micro-batch that has ended
 }
@@ -165,7 +167,7 @@ func New(port int, w governor.Window) (*Out, *In) {
 
 // SendBatch sends a batch for which the sender has reserved credit. The batch belongs to the channel then. A watermark
 // that follows the batch travels with it; behind is the zero Mark if there is none.
-func (o *Out) SendBatch(b operator.Batch, bytes int, behind Mark) error {
+func (o *Out) SendBatch(b operator.Batch, bytes int, arrival operator.Timestamp, behind Mark) error {
 	if invariants.Enabled {
 		o.checkReserved(bytes)
 	}
@@ -173,10 +175,10 @@ func (o *Out) SendBatch(b operator.Batch, bytes int, behind Mark) error {
 		o.WatermarksSent.Add(1)
 	}
 	if o.remote != nil {
-		return o.remote.sendBatch(b, bytes, trailer{behind, o.KeepsUp.Load()}, o.Starved.Swap(false))
+		return o.remote.sendBatch(b, bytes, trailer{arrival, behind, o.KeepsUp.Load()}, o.Starved.Swap(false))
 	}
 	d := o.to.newDelivery()
-	d.batch, d.Bytes, d.Mark = b, bytes, behind
+	d.batch, d.Bytes, d.Arrival, d.Mark = b, bytes, arrival, behind
 	o.to.Mailbox.Send(d)
 	return nil
 }

@@ -42,11 +42,15 @@ func (s *sender) sendBatch(b operator.Batch, bytes int, t trailer, starved bool)
 	return nil
 }
 
-// A trailer is the end of a batch's frame: the mark if there is one, and then a byte with the flags.
+// A trailer is the end of a batch's frame: the mark if there is one, the arrival, and a byte with the flags.
 type trailer struct {
+	arrival operator.Timestamp
 	mark    Mark // behind the batch
 	keepsUp bool
 }
+
+// trailerBytes is the length of a trailer without a mark.
+const trailerBytes = 9
 
 // The flags of a trailer.
 const (
@@ -62,21 +66,22 @@ func (t *trailer) append(dst []byte) []byte {
 	if t.keepsUp {
 		flags |= keepsUpFlag
 	}
-	return append(dst, flags)
+	return append(binary.LittleEndian.AppendUint64(dst, uint64(t.arrival)), flags)
 }
 
 // cutTrailer returns the encoded batch of a frame, and its trailer.
 func cutTrailer(body []byte) (batch []byte, t trailer, err error) {
-	last := len(body) - 1
-	end := last
+	last, fixed := len(body)-1, len(body)-trailerBytes
+	end := fixed
 	if last >= 0 && body[last]&markFlag != 0 {
 		end -= markBytes
 	}
 	if end < 0 || body[last]&^(markFlag|keepsUpFlag) != 0 {
 		return nil, t, fmt.Errorf("invalid batch of %d bytes", len(body))
 	}
-	if t.keepsUp = body[last]&keepsUpFlag != 0; end < last {
-		t.mark, err = parseMark(body[end:last])
+	t.arrival, t.keepsUp = operator.Timestamp(binary.LittleEndian.Uint64(body[fixed:])), body[last]&keepsUpFlag != 0
+	if end < fixed {
+		t.mark, err = parseMark(body[end:fixed])
 	}
 	return body[:end], t, err
 }
@@ -92,7 +97,7 @@ func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 }
 
 // markBytes is the length of an encoded mark.
-const markBytes = 50
+const markBytes = 58
 
 // The flags of a barrier share a byte with its extent.
 const (
@@ -114,7 +119,8 @@ func (m *Mark) append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Durable)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Assignment)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Batch)
-	return binary.LittleEndian.AppendUint64(dst, uint64(m.Own))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Own))
+	return binary.LittleEndian.AppendUint64(dst, uint64(m.Arrival))
 }
 
 func parseMark(b []byte) (Mark, error) {
@@ -130,6 +136,7 @@ func parseMark(b []byte) (Mark, error) {
 			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0,
 		},
 		Batch: binary.LittleEndian.Uint64(b[34:]), Own: operator.Timestamp(binary.LittleEndian.Uint64(b[42:])),
+		Arrival: operator.Timestamp(binary.LittleEndian.Uint64(b[50:])),
 	}, nil
 }
 
@@ -195,7 +202,7 @@ func (i *In) acceptBatch(f *wire.Frame, d *Delivery) error {
 	if err != nil {
 		return err
 	}
-	d.frame, d.Bytes, d.Mark = batch, int(f.Charge), t.mark
+	d.frame, d.Bytes, d.Arrival, d.Mark = batch, int(f.Charge), t.arrival, t.mark
 	i.KeepsUp.Store(t.keepsUp)
 	i.Sent.store(sent.Plus(1, int64(f.Charge)))
 	return nil

@@ -84,9 +84,9 @@ func TestLazyCredit(t *testing.T) {
 			if sent < batches && random.IntN(4) > 0 && l.out.ReserveCredit(8) {
 				sent++
 				l.out.KeepsUp.Store(sent%2 == 0)
-				b := pool.Get()
+				b, at := pool.Get(), operator.Timestamp(sent)
 				b.Append(sent, 0)
-				if err := l.out.SendBatch(b, 8, Mark{Kind: WatermarkMark, At: operator.Timestamp(sent)}); err != nil {
+				if err := l.out.SendBatch(b, 8, at, Mark{Kind: WatermarkMark, At: at}); err != nil {
 					t.Fatal(err)
 				}
 				if l.in.KeepsUp.Load() != (sent%2 == 0) {
@@ -96,7 +96,8 @@ func TestLazyCredit(t *testing.T) {
 				d := l.mailbox[0].Unpack()
 				l.mailbox, got = l.mailbox[1:], got+1
 				b, err := l.in.Decode(&d)
-				if err != nil || b.(*operator.Records[int64]).Values[0] != got || int64(d.Mark.At) != got {
+				if err != nil || b.(*operator.Records[int64]).Values[0] != got || int64(d.Mark.At) != got ||
+					d.Arrival != d.Mark.At {
 					t.Fatalf("window %d: batch %d is %v with %+v: %v", size, got, b, d.Mark, err)
 				}
 				l.in.ReleaseCredit(d.Bytes)
@@ -116,7 +117,7 @@ func FuzzTrailer(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte{1, 2, 200})
 	f.Add((&trailer{}).append([]byte("batch")))
-	f.Add((&trailer{Mark{Kind: WatermarkMark, At: 7}, true}).append([]byte("batch")))
+	f.Add((&trailer{5, Mark{Kind: WatermarkMark, At: 7}, true}).append([]byte("batch")))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if batch, end, err := cutTrailer(body); err == nil && !bytes.Equal(end.append(bytes.Clone(batch)), body) {
 			t.Errorf("% x is read as % x and %+v", body, batch, end)

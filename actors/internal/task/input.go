@@ -55,6 +55,7 @@ func (t *Task) receive(d *channel.Delivery) error {
 
 func (t *Task) processItem(in *input, d channel.Delivery) error {
 	if d.HasBatch() {
+		t.arrival = d.Arrival
 		if err := t.processBatch(in, d); err != nil || d.Mark.Kind == channel.NoMark {
 			return err
 		}
@@ -64,6 +65,7 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 			return err
 		}
 	}
+	t.setArrivalOfMark(&d.Mark)
 	switch d.Mark.Kind {
 	case channel.WatermarkMark:
 		in.CountWatermark()
@@ -162,6 +164,7 @@ func (t *Task) mergeWatermarks() error {
 	if t.gathered.batch != nil || !t.merger.merge(t.inputs) {
 		return nil
 	}
+	t.setArrivalOfRise()
 	t.Meter.Watermark.Store(int64(t.merger.watermark))
 	return t.fire(func(head *stage) error { return head.advance(t.merger.watermark) })
 }

@@ -320,6 +320,7 @@ func (s *source) emit(split *openSplit) error {
 	split.isAtEnd = !f.AtEnd.IsZero()
 	s.countFull(f)
 	s.chain.task.isDrained = isShort(b.Len(), f.Most, b.Bytes())
+	s.chain.task.arrival = s.arrivalOf(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
 	hasCaughtUp := f.Loading && (isLast || f.CaughtUp)
 	if !isLast {
