@@ -51,6 +51,9 @@ type IndexSpec[E any] struct {
 	// Width, if positive, makes items wait without an order, in buckets of this length of time, until their bucket is
 	// due. That is cheaper if most items are outdated by then; see [TimeIndex.Drain].
 	Width int64
+	// Ascending says that the items usually come as a few interleaved sequences that are each in order. The index is
+	// then faster, but [TimeIndex.Upcoming] leaves most items out.
+	Ascending bool
 	// Shared says that the items belong to no key group, so that they stay when key groups leave.
 	Shared bool
 }
@@ -80,7 +83,7 @@ type TimeIndex[E any] struct {
 
 // NewTimeIndex returns an index that follows the key groups of a backend.
 func NewTimeIndex[E any](b *Backend, spec IndexSpec[E]) *TimeIndex[E] {
-	x := &TimeIndex[E]{b: b, spec: spec, items: newTimeQueue[E](spec.Width), horizon: never, checkAt: math.MaxInt}
+	x := &TimeIndex[E]{b: b, spec: spec, items: newTimeQueue(spec), horizon: never, checkAt: math.MaxInt}
 	d := Derivation{Memory: x.memory}
 	if !spec.Shared {
 		d.Remove = func(_ []int, leaves func(hash uint64) bool) {
@@ -185,7 +188,7 @@ func (x *TimeIndex[E]) Drain(now int64, f func([]Timed[E])) {
 }
 
 // Clear removes all items of an index without a table, and frees their memory.
-func (x *TimeIndex[E]) Clear() { x.items = newTimeQueue[E](x.spec.Width) }
+func (x *TimeIndex[E]) Clear() { x.items = newTimeQueue(x.spec) }
 
 // refill replaces all items by those of the table's entries.
 func (x *TimeIndex[E]) refill() {

@@ -83,6 +83,7 @@ func TestTimeIndexAgainstModel(t *testing.T) {
 		limit, width, span := []int64{0, 1, 40 << 10}[seed%3], int64(seed%2*7), int64(1)<<r.IntN(10)
 		disk := &shelf{}
 		a := newAgenda(t, disk.limited(Config{Groups: 3, Owned: AllGroups(3)}, limit), width)
+		a.index.items.hasLanes = seed%8 >= 5
 		model, now := map[int64]int64{}, int64(-100)
 		for round := range 25 {
 			for range r.IntN(150) {

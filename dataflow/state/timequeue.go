@@ -14,6 +14,10 @@ type timeQueue[E any] struct {
 	nearEnd int64 // items before this time go to near
 	count   int
 
+	// Invariant: if a lane has items, near has one that is not after them.
+	lanes    []lane[E]
+	hasLanes bool // see IndexSpec.Ascending
+
 	width    int64
 	buckets  map[int64][]Timed[E]   // by their starts
 	starts   heap.Heap[bucketStart] // keys of buckets
@@ -25,14 +29,18 @@ type bucketStart int64
 
 func (a bucketStart) Before(b bucketStart) bool { return a < b }
 
-func newTimeQueue[E any](width int64) timeQueue[E] {
-	return timeQueue[E]{width: width, nearEnd: math.MinInt64, buckets: map[int64][]Timed[E]{}}
+func newTimeQueue[E any](spec IndexSpec[E]) timeQueue[E] {
+	return timeQueue[E]{
+		width: spec.Width, hasLanes: spec.Ascending, nearEnd: math.MinInt64, buckets: map[int64][]Timed[E]{},
+	}
 }
 
 func (q *timeQueue[E]) push(x Timed[E]) {
 	q.count++
 	if q.width <= 0 || x.At < q.nearEnd {
-		q.pushNear(x)
+		if !q.pushToLane(x) {
+			q.pushNear(x)
+		}
 		return
 	}
 	start := x.At - (x.At%q.width+q.width)%q.width
@@ -140,7 +148,8 @@ func (q *timeQueue[E]) pop() Timed[E] {
 		q.siftDown(0, last)
 	}
 	q.count--
-	if n < cap(q.near)/4 && cap(q.near) > keptItems {
+	q.feedNear()
+	if len(q.near) < cap(q.near)/4 && cap(q.near) > keptItems {
 		q.near = slices.Clone(q.near)
 	}
 	return first
@@ -185,11 +194,12 @@ func (q *timeQueue[E]) reuse(items []Timed[E]) {
 func (q *timeQueue[E]) clear() {
 	clear(q.buckets)
 	clear(q.near)
-	q.near, q.starts, q.count, q.reserved = q.near[:0], q.starts[:0], 0, 0
+	q.near, q.lanes, q.starts, q.count, q.reserved = q.near[:0], nil, q.starts[:0], 0, 0
 }
 
 // deleteFunc removes the items for whose positions del returns true.
 func (q *timeQueue[E]) deleteFunc(del func(Due) bool) {
+	q.mergeLanes()
 	isDeleted := func(x Timed[E]) bool { return del(x.Due) }
 	q.near = slices.DeleteFunc(q.near, isDeleted)
 	for i := len(q.near)/2 - 1; i >= 0; i-- {
@@ -218,6 +228,7 @@ func (q *timeQueue[E]) median() Due {
 			some = append(some, items[i].Due)
 		}
 	}
+	q.mergeLanes()
 	sample(q.near)
 	for _, b := range q.buckets {
 		sample(b)
@@ -227,4 +238,10 @@ func (q *timeQueue[E]) median() Due {
 }
 
 // capacity returns the number of items that the queue has memory for.
-func (q *timeQueue[E]) capacity() int { return cap(q.near) + q.reserved + cap(q.spare) }
+func (q *timeQueue[E]) capacity() int {
+	n := cap(q.near) + q.reserved + cap(q.spare)
+	for _, l := range q.lanes {
+		n += cap(l.items)
+	}
+	return n
+}
