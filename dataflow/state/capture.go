@@ -33,6 +33,9 @@ import (
 //   - It makes the group evict, which rebuilds it. Entries may then move behind the cursor of the walk. So
 //     rebuild starts the walk again, and the marks of encoded entries keep them from being written twice.
 //
+// Young entries. Capture only notes where the [Log] of a table ends. The entries up to there become pending when they
+// move into the table, which they do before the step reads them and before the walk begins.
+//
 // Eviction. The pages of an extent never change, so a capture cannot mark an evicted entry as encoded; it marks whole
 // extents. That suffices because entries are encoded whenever they cross between memory and the disk: a pending entry
 // before it is evicted (encodeVictim), an entry of a pending extent before it is read back or deleted (copyCold), and

@@ -26,8 +26,8 @@ type cold struct {
 	nextOrder   uint64   // above the Due.Order of all entries
 }
 
-// count returns the number of entries of the group, with the evicted ones.
-func (g *group) count() int { return g.live + g.evicted() }
+// count returns the number of entries of the group, with the evicted and the young ones.
+func (g *group) count() int { return g.live + g.young + g.evicted() }
 
 func (g *group) evicted() int {
 	if g.cold == nil {

@@ -31,6 +31,11 @@
 // strings, and the garbage collector would follow each of their pointers in each collection. So a group copies strings
 // into an arena if the types allow it, see [TableSpec]. The GC then scans neither strings nor entries.
 //
+// # Young entries
+//
+// Records that wait for a watermark are usually gone before the next checkpoint. A table with a [Log] keeps them in the
+// order of their arrival, and inserts only those that stay.
+//
 // # State larger than memory
 //
 // A backend with a [Disk] evicts the entries that have not been used for long, as extents of pages that never change.

@@ -14,6 +14,7 @@ const (
 // entry.
 func (t *Table) capture(full bool) {
 	full = full || t.schemaChanged
+	t.log.freeze()
 	for i, g := range t.owned {
 		g.plan = t.planOf(i, t.b.captures, full)
 		g.frozen = full || g.hasChanges(t.b.epoch)
@@ -75,7 +76,7 @@ func (g *group) capturedEntries() int {
 // hasChanges reports whether the group has changed since the last capture, or has entries that no run has yet. Epoch is
 // the current epoch.
 func (g *group) hasChanges(epoch uint32) bool {
-	return g.attached || g.isBehind || len(g.dirty) > 0 || g.cold != nil && g.cold.changed > 0 ||
+	return g.attached || g.isBehind || len(g.dirty) > 0 || g.young > 0 || g.cold != nil && g.cold.changed > 0 ||
 		g.deleted.countAfter(epoch-1) > 0
 }
 
@@ -232,6 +233,9 @@ func (g *group) resetBlock() {
 
 // encode writes frozen entries, group by group, until it has spent the budget; see encodeGroup.
 func (t *Table) encode(budget int) (spent int, done bool, err error) {
+	if spent = t.log.ageFrozen(max(budget, 1)); spent >= max(budget, 1) {
+		return spent, false, t.b.err
+	}
 	for _, g := range t.owned {
 		if !g.frozen {
 			continue
@@ -347,6 +351,7 @@ func (t *Table) complete() {
 // abort ends a capture whose checkpoint has failed. The changes and deletions since the capture before it get the
 // current epoch, so that the next capture writes them. Those on the disk keep their epochs; see group.isBehind.
 func (t *Table) abort() {
+	t.log.thaw()
 	for _, g := range t.owned {
 		for _, pos := range g.captured {
 			p := g.meta(int(pos))

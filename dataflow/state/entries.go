@@ -84,11 +84,7 @@ func (t *Table) Put(key unsafe.Pointer, hash uint64, value unsafe.Pointer) (crea
 	if invariants.Enabled {
 		t.valueType.Check(value)
 	}
-	if t.valueShape == nil {
-		t.valueType.Copy(to, value)
-	} else {
-		t.store(g, to, value)
-	}
+	t.setValue(g, to, value)
 	if t.spills {
 		if created {
 			t.measureEntry(g, unsafe.Add(to, -int(t.valueOffset)))

@@ -9,7 +9,8 @@ type group struct {
 	// Invariant: a group is in at most one table.
 	isOwned invariants.Value[bool]
 	number  int
-	live    int // entries in memory
+	live    int // entries in memory, without the young ones
+	young   int // entries in the log of the table
 
 	arena arena // contents of strings and slices in entries; only used if the table has shapes
 

@@ -183,6 +183,15 @@ func (t *Table) disown(g *group) {
 	g.isOwned.Set(false)
 }
 
+// checkPut checks the arguments of [Log.Put]. It does not look for the key on the disk.
+func (l *Log) checkPut(number uint64, key unsafe.Pointer, hash uint64, value unsafe.Pointer) {
+	t := l.t
+	t.valueType.Check(value)
+	if number < l.next || t.find(t.group(hash), key, uint32(hash)) >= 0 {
+		t.failf("the young entry with number %d is not new", number)
+	}
+}
+
 // checkHorizon checks the invariants of an index that has just read some key groups. It leaves out the evicted entries,
 // because reads of the disk are counted and may fail.
 func (x *TimeIndex[E]) checkHorizon(groups []int) {

@@ -41,6 +41,7 @@ func (b *Backend) PrepareDetach(groups []int) {
 func (b *Backend) EncodeGroups(groups []int) (err error) {
 	defer CatchRead(&err)
 	for _, t := range b.tables {
+		t.log.ageFrozen(math.MaxInt)
 		for _, number := range groups {
 			for g := t.groups[number]; g.frozen && b.err == nil; {
 				t.encodeGroup(g, math.MaxInt)
@@ -51,7 +52,7 @@ func (b *Backend) EncodeGroups(groups []int) (err error) {
 }
 
 // Detach removes key groups from all tables and derivations, so that [Backend.Attach] can add them to another backend.
-// It does not look at their entries. If a capture is in progress, it must have written the entries of these groups, and
+// It looks only at young entries. If a capture is in progress, it must have written the entries of these groups, and
 // still includes them; see [Backend.EncodeGroups].
 func (b *Backend) Detach(groups []int) (_ *Detached, err error) {
 	defer CatchRead(&err)
@@ -65,6 +66,7 @@ func (b *Backend) Detach(groups []int) (_ *Detached, err error) {
 	}
 
 	b.switchLoading(nil, nil)
+	b.drainLogs()
 	b.removeDerived(groups)
 	leaves := func(g *group) bool { return slices.Contains(groups, g.number) }
 	d := &Detached{groups: slices.Clone(groups), tables: map[string]detachedTable{}}
@@ -95,6 +97,7 @@ func (b *Backend) Detach(groups []int) (_ *Detached, err error) {
 // come from [Backend.Decode].
 func (b *Backend) Attach(all ...*Detached) (err error) {
 	defer CatchRead(&err)
+	b.drainLogs() // the entries that come may have the numbers of young ones
 	var groups []int
 	for _, d := range all {
 		if err := b.attach(d); err != nil {

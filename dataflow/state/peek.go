@@ -31,7 +31,7 @@ func (b *Backend) Observe(f func()) (err error) {
 	return nil
 }
 
-// Peek is [Table.Get] for an observer.
+// Peek is [Table.Get] for an observer. Only Scan sees the entries in a [Log].
 func (t *Table) Peek(key unsafe.Pointer, hash uint64) unsafe.Pointer {
 	g := t.group(hash)
 	if pos := t.find(g, key, uint32(hash)); pos >= 0 {
@@ -59,6 +59,11 @@ func (t *Table) Peek(key unsafe.Pointer, hash uint64) unsafe.Pointer {
 // arguments of wants are as those of [Presenter.KeyOf], and are valid only during the call.
 func (t *Table) Scan(group int, wants func(key, value unsafe.Pointer) bool, f func(key, value unsafe.Pointer)) int {
 	g := t.groups[group]
+	t.log.each(g, func(key, value unsafe.Pointer) {
+		if wants(key, value) {
+			f(key, value)
+		}
+	})
 	for pos := range g.len() {
 		if g.hasEntry(pos) && wants(g.entry(pos), g.value(pos)) {
 			f(g.entry(pos), g.value(pos))

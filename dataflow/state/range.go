@@ -12,6 +12,7 @@ func (t *Table) Range(f func(key, value unsafe.Pointer) bool) { t.RangeGroups(t.
 
 // RangeGroups is Range for the entries of some key groups, which the table must have.
 func (t *Table) RangeGroups(groups []int, f func(key, value unsafe.Pointer) bool) {
+	t.log.drain()
 	for _, number := range groups {
 		g := t.groups[number]
 		if s := &t.b.spill; s.isDeriving {
@@ -73,6 +74,7 @@ func (t *Table) eachEvicted(g *group, f func(*coldEntry) bool) (all bool) {
 //
 // It begins with the extents that have the earliest entries, so that the horizon soon rules out the rest.
 func (t *Table) rangeDue(groups []int, horizon *Due, f func(key, value unsafe.Pointer) bool) (nextOrder uint64) {
+	t.log.drain()
 	var extents []*extent
 	for _, number := range groups {
 		if c := t.groups[number].cold; c != nil {

@@ -57,7 +57,7 @@ func (t *Table) sizes() (next, all int64) {
 		for _, r := range g.runs[len(g.runs)-p.replaces:] {
 			rewritten += r.puts - r.outdated
 		}
-		changed := len(g.dirty)
+		changed := len(g.dirty) + g.young
 		if g.cold != nil {
 			changed += g.cold.changed
 		}
@@ -178,7 +178,7 @@ func (t *Table) estimate() int64 {
 			n += g.cold.memory()
 		}
 	}
-	return int64(n) + t.entryMemory()
+	return int64(n) + t.entryMemory() + t.log.memory()
 }
 
 // entryMemory estimates the memory that evicting all entries would free.

@@ -86,10 +86,13 @@ func (b *Backend) trim() {
 		return
 	}
 	has := b.account()
-	excess := has - (b.spill.limit - 2*b.spill.credit)
-	if excess <= 0 {
+	if has <= b.spill.limit-2*b.spill.credit {
 		return
 	}
+	if b.drainLogs() {
+		has = b.account()
+	}
+	excess := has - (b.spill.limit - 2*b.spill.credit)
 	for excess > 0 {
 		t, own := b.largestTable()
 		if t == nil {

@@ -49,7 +49,8 @@ type KeyCodec interface {
 //
 // Keys and values are passed by pointer, so that the code is compiled once and not for each pair of types; [Keyed] adds
 // the types. The arguments do not escape to the heap. Pointers into the table are valid until the next call that adds
-// or deletes an entry, and until the next capture.
+// or deletes an entry, and until the next capture. If the table has a [Log], each call of the log or of the backend may
+// add entries.
 //
 // In a backend with a [Disk], each call may move the table's entries, but never those of another table. A pointer from
 // Get then stays readable unless the table is PutOnly, but no longer shows changes. Each call may panic with a
@@ -66,7 +67,7 @@ type Table struct {
 	totalGroups   uint64   // key groups of the flow
 	sharesMemory  bool     // values share memory with their copies, so that a caller of Get may change them
 	schemaChanged bool     // stored entries have another schema, so that the next run must be a base
-	live          int      // entries, with the evicted ones
+	live          int      // entries, with the evicted and the young ones
 	moves         uint64   // see Moves
 	putOnly       bool
 	isScratch     bool     // see OpenScratch
@@ -99,6 +100,7 @@ type Table struct {
 	decodedKey           unsafe.Pointer // the last key that a restore has decoded
 	decodedValue         unsafe.Pointer // value that a restore decodes before it copies it to an entry
 
+	log     *Log // nil unless OpenLog was called
 	fetched recentHashes
 	retired invariants.Value[retiredSlabs] // invariant: nothing writes to them
 
@@ -252,6 +254,15 @@ func (t *Table) prepareDelete(g *group, pos int) {
 	}
 	if p := g.meta(pos); p.saved&flagStored != 0 {
 		t.addDeletion(g, t.keepError(t.key.Append(g.deleted.keys, g.entry(pos))), p.changed)
+	}
+}
+
+// setValue replaces the value at to, in an entry of the group, by a copy of the value at from.
+func (t *Table) setValue(g *group, to, from unsafe.Pointer) {
+	if t.valueShape == nil {
+		t.valueType.Copy(to, from)
+	} else {
+		t.store(g, to, from)
 	}
 }
 
