@@ -28,7 +28,8 @@ type index struct {
 	keys    *codec.KeyType
 	copier  keylist.Copier
 	members map[uint64]*member
-	spare   *member // members without records, whose memory is used again
+	recent  [256]*member // by the low byte of the hash; in many streams few keys have most records
+	spare   *member      // members without records, whose memory is used again
 	spares  int
 
 	peak    int   // highest number of members
@@ -55,10 +56,15 @@ func (x *index) memoryOf(m *member) int64 {
 
 // get returns the member of a key, or nil.
 func (x *index) get(key unsafe.Pointer, hash uint64) *member {
+	recent := &x.recent[uint8(hash)]
+	if m := *recent; m != nil && m.hash == hash && x.keys.Equal(x.keys.In(&m.key), key) {
+		return m
+	}
 	m := x.members[hash]
 	for m != nil && !x.keys.Equal(x.keys.In(&m.key), key) {
 		m = m.next
 	}
+	*recent = m
 	return m
 }
 
@@ -90,6 +96,9 @@ func (x *index) remove(m *member) {
 		x.members[m.hash] = m.next
 	default:
 		delete(x.members, m.hash)
+	}
+	if recent := &x.recent[uint8(m.hash)]; *recent == m {
+		*recent = nil
 	}
 	x.bytes -= x.memoryOf(m)
 	x.keys.Zero(x.keys.In(&m.key))
