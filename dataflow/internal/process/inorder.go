@@ -27,6 +27,7 @@ type sorter struct {
 type heldInput struct {
 	*processorInput
 	table *state.Table // from ticket to a struct of event time, key and record
+	young *state.Log   // of table, by the Seq of the tickets
 	queue *state.TimeIndex[struct{}]
 	seq   uint64    // of the next ticket, unless key groups with later ones have come
 	rows  *heldRows // nil unless the records are the updates of a table
@@ -108,9 +109,10 @@ func (h *heldInput) open(b *state.Backend, name string) (err error) {
 	if err != nil {
 		return err
 	}
+	h.young = h.table.OpenLog()
 	h.present()
 	h.queue = state.NewTimeIndex(b, state.IndexSpec[struct{}]{
-		Table: h.table, Item: func(_, _ unsafe.Pointer) struct{} { return struct{}{} },
+		Table: h.table, Ascending: true, Item: func(_, _ unsafe.Pointer) struct{} { return struct{}{} },
 	})
 	return nil
 }
@@ -140,7 +142,7 @@ func (h *heldInput) add(in *operator.UntypedKeyed, i int, at operator.Timestamp)
 	*(*operator.Timestamp)(h.scratch) = at
 	h.Key.Copy(unsafe.Add(h.scratch, h.keyOffset), h.Key.At(in.Keys, i))
 	h.Value.Copy(unsafe.Add(h.scratch, h.recordOffset), h.Value.At(in.Values, i))
-	h.table.Put(unsafe.Pointer(&t), t.EntryHash(), h.scratch)
+	h.young.Put(t.Seq, unsafe.Pointer(&t), t.EntryHash(), h.scratch)
 	h.queue.Push(state.Due{At: int64(at), Order: t.Seq, Hash: t.Hash}, struct{}{})
 	if h.rows != nil {
 		h.rows.add(t.Hash, h.Value.At(in.Values, i), at)
@@ -149,9 +151,14 @@ func (h *heldInput) add(in *operator.UntypedKeyed, i int, at operator.Timestamp)
 
 // take moves a record from the table to scratch, and returns its event time.
 func (h *heldInput) take(t ticket) operator.Timestamp {
-	hash := t.EntryHash()
-	h.entry.Copy(h.scratch, h.table.Get(unsafe.Pointer(&t), hash))
-	h.table.Delete(unsafe.Pointer(&t), hash)
+	if entry := h.young.Get(t.Seq); entry != nil {
+		h.entry.Copy(h.scratch, entry)
+		h.young.Delete(t.Seq)
+	} else {
+		hash := t.EntryHash()
+		h.entry.Copy(h.scratch, h.table.Get(unsafe.Pointer(&t), hash))
+		h.table.Delete(unsafe.Pointer(&t), hash)
+	}
 	if h.rows != nil {
 		h.rows.remove(t.Hash, unsafe.Add(h.scratch, h.recordOffset))
 	}
@@ -188,8 +195,9 @@ func (o *sorter) takeDue(s *Scope, before operator.Timestamp) []dueRecord {
 	for _, h := range o.inputs {
 		n := 0
 		for i := range o.due {
-			if r := &o.due[i]; r.from == h {
-				keys[i], entries[n] = r.Hash, r.EntryHash()
+			r := &o.due[i]
+			if keys[i] = r.Hash; r.from == h && !h.young.Fetch(r.Seq) {
+				entries[n] = r.EntryHash()
 				n++
 			}
 		}

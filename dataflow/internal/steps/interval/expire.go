@@ -81,14 +81,10 @@ func (x *expiry) expireSide(m *member, port int) error {
 		if n == 0 {
 			break
 		}
-		if s.table.HasEvicted() {
-			s.fetch(m, moments[:n], operator.MaxTimestamp)
-		}
+		s.fetch(m, moments[:n], operator.MaxTimestamp)
 		for _, due := range moments[:n] {
-			for number := range due.records {
-				if err := x.remove(m, port, place{due.at, number}); err != nil {
-					return err
-				}
+			if err := s.each(m, due, func(r ref) error { return x.remove(m, port, r) }); err != nil {
+				return err
 			}
 		}
 		x.index.moments -= times.dropFirst(n)
@@ -97,21 +93,23 @@ func (x *expiry) expireSide(m *member, port int) error {
 }
 
 // remove removes a record. If it has had no pair, it emits its result.
-func (x *expiry) remove(m *member, port int, at place) error {
+func (x *expiry) remove(m *member, port int, r ref) error {
 	s := &x.sides[port]
-	entry, hash := s.locate(m, at)
-	stored, hasResult := s.table.Get(entry, hash), false
+	stored, _ := s.get(m, r)
+	hasResult := false
 	if !*s.isPaired(stored) {
 		x.side, x.record = s, stored
-		hasResult = x.call(entry, port, stored, nil)
+		hasResult = x.call(s.keys.In(&m.key), port, stored, nil)
 		x.record = nil
 	}
-	s.table.Delete(entry, hash)
+	if !s.young.Delete(r.number) {
+		s.table.Delete(s.locate(m, r.place))
+	}
 	if !hasResult {
 		return nil
 	}
 
 	// The watermark matters only if the bounds are narrower than when the record was stored.
-	end := max(at.At, at.At.Add(s.last), x.groups.Watermark(m.hash, x.watermark))
+	end := max(r.At, r.At.Add(s.last), x.groups.Watermark(m.hash, x.watermark))
 	return x.join.out.Put(x.result, min(end, operator.MaxTimestamp-1), x.out)
 }

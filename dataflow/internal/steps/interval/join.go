@@ -1,12 +1,15 @@
 // Package interval has the operator of dataflow.Within, the interval join.
 //
 // Each side has a table with an entry for each record, so a checkpoint writes a record once, and
-// once more if it gets its first pair later. From the tables the operator derives the event times
-// of each key in order, and a queue of the keys by the time at which their first record leaves.
-// With a disk, both move into a table that evicts when they take too much memory.
+// once more if it gets its first pair later. Young records are in the table's [state.Log].
+//
+// From the tables the operator derives the event times of each key in order, and a queue of the
+// keys by the time at which their first record leaves. With a disk, both move into a table that
+// evicts when they take too much memory.
 package interval
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -74,7 +77,7 @@ func (j *join) OpenState(b *state.Backend) error {
 		return err
 	}
 	for port, name := range []string{"left", "right"} {
-		if err := j.sides[port].open(b, name, j.spec.Hash); err != nil {
+		if err := j.sides[port].open(b, name, keys, j.spec.Hash); err != nil {
 			return err
 		}
 	}
@@ -118,7 +121,7 @@ func (j *join) listStored(groups []int) {
 				m = j.index.add(entry, hash)
 			}
 			listed := j.list(m, port, at.At)
-			listed.records = max(listed.records, at.Number+1)
+			listed.records = max(listed.records, uint32(at.Number)+1)
 			j.park(m)
 			return true
 		})
@@ -183,6 +186,8 @@ func (j *join) processAll(port int, in *operator.UntypedKeyed, out operator.Outb
 	return err
 }
 
+var errCrowded = errors.New("a key has more than 4 billion records with one event time; use finer keys or times")
+
 // process pairs a record that is not late, and stores it if further partners may come.
 func (j *join) process(a *arrival, watermark operator.Timestamp, out operator.Outbox) error {
 	s, m := &j.sides[a.port], j.memberOf(a.key, a.hash)
@@ -203,9 +208,10 @@ func (j *join) process(a *arrival, watermark operator.Timestamp, out operator.Ou
 		m = j.index.add(a.key, a.hash)
 	}
 	listed := j.list(m, a.port, a.at)
-	entry, hash := s.locate(m, place{a.at, listed.records})
-	listed.records++
-	s.put(entry, hash, a.record, a.isPaired)
+	if listed.records == math.MaxUint32 {
+		return errCrowded
+	}
+	s.add(m, listed, a.record, a.isPaired)
 	j.park(m)
 	return nil
 }
@@ -216,17 +222,13 @@ func (j *join) pairWithStored(a *arrival, m *member, out operator.Outbox) error 
 	last := a.at.Add(s.last)
 	for n, i := times.find(a.at.Add(s.first)); n < len(times.leaves); n, i = n+1, 0 {
 		moments := times.leaves[n][i:]
-		if other.table.HasEvicted() {
-			other.fetch(m, moments, last)
-		}
+		other.fetch(m, moments, last)
 		for _, x := range moments {
 			if x.at > last {
 				return nil
 			}
-			for number := range x.records {
-				if err := j.pair(a, m, place{x.at, number}, out); err != nil {
-					return err
-				}
+			if err := other.each(m, x, func(r ref) error { return j.pair(a, m, r, out) }); err != nil {
+				return err
 			}
 		}
 	}
@@ -234,18 +236,20 @@ func (j *join) pairWithStored(a *arrival, m *member, out operator.Outbox) error 
 }
 
 // pair pairs a record with a stored one.
-func (j *join) pair(a *arrival, m *member, at place, out operator.Outbox) error {
+func (j *join) pair(a *arrival, m *member, r ref, out operator.Outbox) error {
 	other := &j.sides[1-a.port]
-	entry, hash := other.locate(m, at)
-	stored := other.table.Get(entry, hash)
+	stored, isYoung := other.get(m, r)
 	if !j.call(a.key, a.port, a.record, stored) {
 		return nil
 	}
 	a.isPaired = true
-	if !*other.isPaired(stored) {
-		other.put(entry, hash, stored, true)
+	if isYoung {
+		*other.isPaired(stored) = true
+	} else if !*other.isPaired(stored) {
+		entry, hash := other.locate(m, r.place)
+		other.table.Put(entry, hash, other.valueOf(stored, true))
 	}
-	return j.out.Put(j.result, max(a.at, at.At), out)
+	return j.out.Put(j.result, max(a.at, r.At), out)
 }
 
 // call calls the user's function with copies of a record from a port and of its partner, which may be nil.

@@ -85,7 +85,7 @@ func (j *join) memberOf(key unsafe.Pointer, hash uint64) *member {
 	for port, moments := range [2][]moment{p.Left, p.Right} {
 		for _, x := range moments {
 			listed, allocated := m.times[port].add(x.at)
-			listed.records, j.index.moments = x.records, j.index.moments+allocated
+			*listed, j.index.moments = x, j.index.moments+allocated
 		}
 	}
 	return m

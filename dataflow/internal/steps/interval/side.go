@@ -1,10 +1,12 @@
 package interval
 
 import (
+	"math"
 	"reflect"
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -25,6 +27,12 @@ type side struct {
 	value       unsafe.Pointer // a value of the table
 	pairedAt    uintptr        // offset in a value
 
+	// The note of a young record is the field last that its moment had before it.
+	young   *state.Log
+	next    uint64   // number of the next record in young
+	numbers []uint64 // see youngOf
+	keys    *codec.KeyType
+
 	argument unsafe.Pointer // a record for the user's function
 }
 
@@ -39,7 +47,7 @@ func (p place) hash(key uint64) uint64 {
 }
 
 // open opens the table. The bounds are no part of its meaning, so they may change between runs.
-func (s *side) open(b *state.Backend, name string, hash func(key unsafe.Pointer) uint64) (err error) {
+func (s *side) open(b *state.Backend, name string, keys *codec.KeyType, hash func(unsafe.Pointer) uint64) (err error) {
 	entry := reflect.StructOf([]reflect.StructField{
 		{Name: "Key", Type: s.Key.Reflect()},
 		{Name: "At", Type: reflect.TypeFor[operator.Timestamp]()}, {Name: "Number", Type: reflect.TypeFor[int64]()},
@@ -49,14 +57,14 @@ func (s *side) open(b *state.Backend, name string, hash func(key unsafe.Pointer)
 	})
 	s.entry, s.placeOffset = reflect.New(entry).UnsafePointer(), entry.Field(1).Offset
 	s.stored, s.pairedAt = raw.TypeOf(value), value.Field(1).Offset
-	s.value, s.argument = s.stored.New(), s.Value.New()
+	s.value, s.argument, s.keys = s.stored.New(), s.Value.New(), keys
 	s.table, err = state.OpenTable(b, state.TableSpec{
 		Name: name, Group: "records", Key: entry, Value: value, PutOnly: true,
 		Hash:    func(entry unsafe.Pointer) uint64 { return s.placeOf(entry).hash(hash(entry)) },
 		Meaning: []state.Property{{Name: "kind", Value: "interval join"}},
 	})
 	if err == nil {
-		s.table.Presenter().Items = present
+		s.young, s.table.Presenter().Items = s.table.OpenLog(), present
 	}
 	return err
 }
@@ -79,19 +87,87 @@ func (s *side) locate(m *member, at place) (unsafe.Pointer, uint64) {
 	return s.entry, at.hash(m.hash)
 }
 
-// put stores a record, which may be that of its entry.
-func (s *side) put(entry unsafe.Pointer, hash uint64, record unsafe.Pointer, isPaired bool) {
+// valueOf returns a value of the table. It is valid until the next call.
+func (s *side) valueOf(record unsafe.Pointer, isPaired bool) unsafe.Pointer {
 	s.Value.Copy(s.value, record)
 	*s.isPaired(s.value) = isPaired
-	s.table.Put(entry, hash, s.value)
+	return s.value
 }
 
-// fetch announces the records of some moments to the disk.
-func (s *side) fetch(m *member, moments []moment, last operator.Timestamp) {
-	var hashes [state.LocateSize]uint64
-	n := 0
-	for ; n < min(len(moments), len(hashes)) && moments[n].at <= last; n++ {
-		hashes[n] = place{At: moments[n].at}.hash(m.hash)
+// add stores a record as the last one of a moment.
+func (s *side) add(m *member, x *moment, record unsafe.Pointer, isPaired bool) {
+	entry, hash := s.locate(m, place{x.at, int64(x.records)})
+	s.young.Put(s.next, entry, hash, s.valueOf(record, isPaired))
+	if _, note := s.young.Note(s.next); note != nil {
+		*note = x.last
 	}
-	s.table.Fetch(hashes[:n])
+	x.records, x.last = x.records+1, uint32(s.next)
+	s.next++
+}
+
+// A ref refers to a stored record.
+type ref struct {
+	place
+	number uint64 // in the log, or notYoung
+}
+
+const notYoung = math.MaxUint64
+
+// numberOf returns the latest number in the log that has a low half.
+func (s *side) numberOf(link uint32) uint64 { return s.next - uint64(uint32(s.next)-link) }
+
+// youngOf returns the numbers in the log of a moment's young records, the last one first. They are valid until the next
+// call.
+//
+// Invariant: the records of a moment age in their order, because the log ages its oldest entries first, and because
+// they are read in this order. A link may be outdated and lead to any record, so each is checked.
+func (s *side) youngOf(m *member, x moment) []uint64 {
+	s.numbers = s.numbers[:0]
+	for link, n := x.last, int64(x.records)-1; n >= 0; n-- {
+		number := s.numberOf(link)
+		entry, note := s.young.Note(number)
+		if entry == nil || *s.placeOf(entry) != (place{x.at, n}) || !s.keys.Equal(entry, s.keys.In(&m.key)) {
+			break
+		}
+		s.numbers, link = append(s.numbers, number), *note
+	}
+	return s.numbers
+}
+
+// each calls f for the records of a moment in their order, until it fails.
+func (s *side) each(m *member, x moment, f func(ref) error) error {
+	young := s.youngOf(m, x)
+	for n := range int64(x.records) {
+		r := ref{place{x.at, n}, notYoung}
+		if later := int64(x.records) - 1 - n; later < int64(len(young)) {
+			r.number = young[later]
+		}
+		if err := f(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// get returns the value of a stored record, and whether it is in the log. Only there it may be changed in place.
+func (s *side) get(m *member, r ref) (value unsafe.Pointer, isYoung bool) {
+	if value = s.young.Get(r.number); value != nil {
+		return value, true
+	}
+	return s.table.Get(s.locate(m, r.place)), false
+}
+
+// fetch requests a record of each of some moments up to a time, from the log or from the disk.
+func (s *side) fetch(m *member, moments []moment, last operator.Timestamp) {
+	n := 0
+	for ; n < min(len(moments), state.LocateSize) && moments[n].at <= last; n++ {
+		s.young.Fetch(s.numberOf(moments[n].last))
+	}
+	if s.table.HasEvicted() {
+		var hashes [state.LocateSize]uint64
+		for i, x := range moments[:n] {
+			hashes[i] = place{At: x.at}.hash(m.hash)
+		}
+		s.table.Fetch(hashes[:n])
+	}
 }

@@ -10,7 +10,8 @@ import (
 // numbered from 0, and leave together.
 type moment struct {
 	at      operator.Timestamp
-	records int64
+	records uint32
+	last    uint32 // low half of the number that the last record got in the log; see side.youngOf
 }
 
 // A timeline has the moments of one key and side in ascending order, in a tree of two levels. No

@@ -169,7 +169,7 @@ func (j *joiner) apply(s *side, in *operator.UntypedKeyed, out operator.Outbox) 
 	defer operator.GuardUntyped(&err, &i, s.in.Value, &in.Values)
 	for ; i < len(in.Times); i++ {
 		if s.table.mustFetch(i) {
-			j.fetchNew(s, ahead(in.Hashes, i))
+			j.windows.fetchKeys(ahead(in.Hashes, i))
 		}
 
 		value := s.in.Value.At(in.Values, i)
@@ -197,15 +197,6 @@ func (j *joiner) apply(s *side, in *operator.UntypedKeyed, out operator.Outbox) 
 		}
 	}
 	return nil
-}
-
-// fetchNew requests the memory in which the next records will be stored, unless one of them is late.
-func (j *joiner) fetchNew(s *side, hashes []uint64) {
-	j.windows.fetchKeys(hashes)
-	for i, hash := range hashes {
-		s.table.willNeed(hash, j.number+uint64(i))
-	}
-	s.table.fetch()
 }
 
 // Watermark matches the windows that have ended and deletes the records that no window needs any more.

@@ -15,6 +15,8 @@ type side struct {
 	in         operator.View
 	key, value reflect.Type // of table
 	table      table
+	young      *state.Log     // of table, by the numbers of the records
+	stamped    unsafe.Pointer // a value of table
 	late       lateOutlet
 	scratch    raw.Slice
 	numbers    []uint64 // of willNeed
@@ -34,16 +36,20 @@ func newSide(t joinTypes, port int) side {
 }
 
 func (s *side) open(b *state.Backend, name string, k *keys, spec layout) error {
-	return s.table.open(b, k, state.TableSpec{
+	err := s.table.open(b, k, state.TableSpec{
 		Name: name, Key: s.key, Value: s.value, Meaning: spec.meaning(), Group: "records",
 	}, state.Presenter{Items: presentRecord})
+	if err == nil {
+		s.young, s.stamped = s.table.entries.OpenLog(), reflect.New(s.value).UnsafePointer()
+	}
+	return err
 }
 
 // put stores the record that value points at, as a stamped record under its key and number.
 func (s *side) put(a arrival, value unsafe.Pointer) {
-	v, _ := s.table.update(a.key, a.hash, a.number)
-	*(*operator.Timestamp)(v) = a.at
-	s.in.Value.Copy(s.table.lastField(v), value)
+	*(*operator.Timestamp)(s.stamped) = a.at
+	s.in.Value.Copy(s.table.lastField(s.stamped), value)
+	s.young.Put(a.number, s.table.keyOf(a.key, a.number), state.SubHash(a.hash, a.number), s.stamped)
 }
 
 // gather returns copies of the numbered records of the stream's key that key points at. The result is a new slice if
@@ -54,7 +60,11 @@ func (s *side) gather(key unsafe.Pointer, hash uint64, numbers []uint64, newSlic
 	}
 	for i, n := range numbers {
 		s.fetch(hash, numbers, i)
-		s.in.Value.Append(&s.scratch, s.table.lastField(s.table.get(key, hash, n)))
+		stamped := s.young.Get(n)
+		if stamped == nil {
+			stamped = s.table.get(key, hash, n)
+		}
+		s.in.Value.Append(&s.scratch, s.table.lastField(stamped))
 	}
 	return s.scratch
 }
@@ -84,7 +94,9 @@ func (s *side) willNeed(hash uint64, list *numberList) {
 	}
 	s.numbers = list.appendFirst(s.numbers[:0], n)
 	for _, number := range s.numbers {
-		s.table.willNeed(hash, number)
+		if !s.young.Fetch(number) {
+			s.table.willNeed(hash, number)
+		}
 	}
 }
 
@@ -105,6 +117,8 @@ func (s *side) fetchAll(hash uint64, numbers []uint64) {
 func (s *side) drop(key unsafe.Pointer, hash uint64, numbers []uint64) {
 	for i, n := range numbers {
 		s.fetch(hash, numbers, i)
-		s.table.delete(key, hash, n)
+		if !s.young.Delete(n) {
+			s.table.delete(key, hash, n)
+		}
 	}
 }

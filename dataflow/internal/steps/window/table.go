@@ -69,24 +69,25 @@ func (t *table) lastField(value unsafe.Pointer) unsafe.Pointer {
 	return unsafe.Add(value, t.lastOffset)
 }
 
-// get returns the value of a part of a key, or nil; see [state.Table.Get]. Hash is that of the key.
-func (t *table) get(key unsafe.Pointer, hash, part uint64) unsafe.Pointer {
+// keyOf returns the key of the entry for a part of a key. It is valid until the next call.
+func (t *table) keyOf(key unsafe.Pointer, part uint64) unsafe.Pointer {
 	t.keys.Copy(t.probe, key)
 	*t.part(t.probe) = part
-	return t.entries.Get(t.probe, state.SubHash(hash, part))
+	return t.probe
+}
+
+// get returns the value of a part of a key, or nil; see [state.Table.Get]. Hash is that of the key.
+func (t *table) get(key unsafe.Pointer, hash, part uint64) unsafe.Pointer {
+	return t.entries.Get(t.keyOf(key, part), state.SubHash(hash, part))
 }
 
 // update returns the value of a part of a key for change; see [state.Table.Update].
 func (t *table) update(key unsafe.Pointer, hash, part uint64) (value unsafe.Pointer, created bool) {
-	t.keys.Copy(t.probe, key)
-	*t.part(t.probe) = part
-	return t.entries.Update(t.probe, state.SubHash(hash, part))
+	return t.entries.Update(t.keyOf(key, part), state.SubHash(hash, part))
 }
 
 func (t *table) delete(key unsafe.Pointer, hash, part uint64) {
-	t.keys.Copy(t.probe, key)
-	*t.part(t.probe) = part
-	t.entries.Delete(t.probe, state.SubHash(hash, part))
+	t.entries.Delete(t.keyOf(key, part), state.SubHash(hash, part))
 }
 
 // each calls f for the entries of some key groups. The pointers are valid during the call, and f must not call the
