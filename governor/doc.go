@@ -29,6 +29,10 @@
 // number of records that the task sends on each output channel for a record that it
 // reads.
 //
+// While the sources keep up with their input, windows are wide and checkpoints are spread
+// over the interval, in the time that records leave. The rest of this section is about
+// overload.
+//
 // The model gives the rate at which the task can take in records. This is the task's
 // own speed, or the rate that downstream tasks grant, divided by the records sent for
 // each record read, if that is lower.
@@ -36,7 +40,8 @@
 // The window of all channels together is this rate multiplied by a time (Little's law).
 // The time is just long enough that the task never runs out of input; the governor
 // finds it by trial. It is at most the task's part of the latency goal, minus the time
-// for which the next checkpoint will hold records up and the error of that prediction.
+// of a firing, the time for which the next checkpoint will hold records up, and the error
+// of that prediction.
 //
 // The channels share the window by max-min fairness, and each gets at least one batch.
 // So each task decides only about its own inputs, and a limit travels upstream with the
@@ -50,7 +55,8 @@
 //
 // If tasks share CPUs, a task also waits while others run. With a latency goal,
 // tasks therefore run for short time slices. A task that runs out of input gets a longer queue
-// only if a CPU was idle.
+// only if a CPU was idle. A task with a channel between hosts has no time slices, and a
+// queue of most of its part of the goal.
 //
 // # Measurements by package actors
 //
@@ -75,6 +81,8 @@
 //   - Checkpoint.Last: the cost of the task's latest durable checkpoint, from the first
 //     barrier on, with the checkpoint's ID.
 //   - Channel.Starved: the sender had no credit at some time in the period.
+//   - Channel.KeepsUp: the sender's Decision.KeepsUp, which travels with its batches.
+//   - Firing: the longest time for the results of one watermark or alarm.
 //   - CPUShare: the CPU time used by the process, divided by the available time.
 //   - Outputs: the records emitted on each edge, and for each of its channels the records
 //     sent and the latest [Grant.Rate] of the receiver, which travels with the window.
@@ -83,8 +91,8 @@
 //
 //   - Grants: set the window of each channel. Credit that has been used is not revoked.
 //   - Rate: limit the speed of a source. For [PID], this is the regulator. [Governor] sets
-//     it, with a latency goal, to at least twice the rate that credit admits, so it can be
-//     ignored.
+//     it under overload, with a latency goal, to at least twice the rate that credit
+//     admits, so it can be ignored.
 //   - Batch: limit the number of records that senders put into a batch, and that a source
 //     reads at a time.
 //   - TimeSlice: after this time, let another task use the CPU.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/markdown"
 )
 
@@ -86,6 +87,7 @@ func testClone(t *testing.T, repository string) {
 
 // TestRelease makes a release in a scratch repository, and gets each module by its number.
 func TestRelease(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	repository := commitWorkingTree(t)
 	changelog := filepath.Join(repository, "CHANGELOG.md")
