@@ -84,7 +84,12 @@ func TestCheckpointIsSpread(t *testing.T) {
 	if p := pace(400e6); relativeTo(p.Share, 1.0/3) > 0.2 || relativeTo(p.BytesPerSecond, 400e6/6) > 0.01 {
 		t.Errorf("got %+v, want a third of the time and 400 MB in 6 s", p)
 	}
-	b.obs.Checkpoint.Writing = true
+	before := b.g.firings
+	b.obs.Firing = 40 * ms
+	if p := pace(100e6); p != (Pace{Share: maxEncodeShare}) {
+		t.Errorf("with long firings: got %+v, want full speed", p)
+	}
+	b.g.firings, b.obs.Firing, b.obs.Checkpoint.Writing = before, 0, true
 	if p := b.keepUp(61, 1e5).Pace; p != (Pace{Share: maxEncodeShare}) {
 		t.Errorf("after its time: got %+v, want full speed", p)
 	}

@@ -68,7 +68,8 @@ const (
 // and takes time from records only as far as it must to finish in time.
 func (g *Governor) spread(dirty int64, next estimate.Prediction) Pace {
 	available := spreadShare * g.interval.Seconds()
-	if g.writing.Seconds() > available {
+	// A long firing would have to encode whatever it removes, and so take longer still.
+	if g.writing.Seconds() > available || g.firings.usual().Seconds() >= g.maxStay() {
 		return Pace{Share: maxEncodeShare}
 	}
 	missing := next.Encode.Seconds()/available - (1 - g.flow.busy - g.flow.blocked)
