@@ -78,7 +78,7 @@ func (t *Table) OpenLog() *Log {
 }
 
 // Put adds an entry, and copies key and value as [Table.Put] does. The key must be new to the table. The number must be
-// above all that the caller has used or will ask for, also those of restored entries and of attached key groups.
+// above the numbers of all earlier entries, including restored and attached ones.
 func (l *Log) Put(number uint64, key unsafe.Pointer, hash uint64, value unsafe.Pointer) {
 	t := l.t
 	if invariants.Enabled {
