@@ -26,6 +26,13 @@ func isShort(records, full, bytes int) bool {
 	return records < max(full, 2) && bytes < operator.BatchBytes/2
 }
 
+// isShort is the same for a batch of a reader. It does not measure one that is full by the number of its records.
+func (f *fetched) isShort() bool {
+	n := f.Batch.Len()
+	b, ok := f.Batch.(interface{ Full() bool })
+	return n < max(f.Most, 2) && !(ok && b.Full()) && isShort(n, f.Most, f.Batch.Bytes())
+}
+
 // sendsAtOnce reports whether the task should not wait for its batches to fill.
 func (t *Task) sendsAtOnce() bool {
 	e := t.env

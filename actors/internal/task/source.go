@@ -319,7 +319,7 @@ func (s *source) emit(split *openSplit) error {
 	reached := max(f.reached, s.reachedAtEnd(&f.Fetch))
 	split.isAtEnd = !f.AtEnd.IsZero()
 	s.countFull(f)
-	s.chain.task.isDrained = isShort(b.Len(), f.Most, b.Bytes())
+	s.chain.task.isDrained = f.isShort()
 	s.chain.task.arrival = s.arrivalOf(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
 	hasCaughtUp := f.Loading && (isLast || f.CaughtUp)
