@@ -129,8 +129,16 @@ func TestFiringCountsInTheGoal(t *testing.T) {
 	if r := b.d.Reason; r.Conflict != LatencyBelowFiring || r.Firing != 500*ms {
 		t.Errorf("with firings of 500 ms: got %v, want the conflict", r)
 	}
-	if r := b.steps(700, 1e5).Reason; r.Conflict != NoConflict || r.Firing != 0 {
-		t.Errorf("a minute later: got %v, want no firing", r)
+	b.obs.Firing = ms
+	if r := b.steps(101, 1e5).Reason; r.Conflict != NoConflict || r.Firing != ms {
+		t.Errorf("after ten seconds of quick firings: got %v, want no conflict", r)
+	}
+	for range 3 {
+		fire(600 * ms)
+		b.steps(36_000, 1e5)
+	}
+	if r := b.d.Reason; r.Conflict != LatencyBelowFiring || r.Firing != 600*ms {
+		t.Errorf("with a firing each hour: got %v, want the conflict", r)
 	}
 }
 

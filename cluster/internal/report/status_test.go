@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/governor"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/golden"
 )
@@ -121,6 +122,21 @@ func TestLatencyIsShown(t *testing.T) {
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("there is no %q in:\n%s", want, text)
+		}
+	}
+}
+
+func TestLongFiringIsShown(t *testing.T) {
+	s := newSpillingJob().stats
+	s.Phase = stats.Running
+	s.Tasks[0].Governed.Reason = governor.Reason{Conflict: governor.LatencyBelowFiring, Firing: 80 * time.Millisecond}
+	text, jsonText := Explain(s)
+	for _, want := range []string{
+		" works for 80ms when its windows or timers fire, which is longer than the goal\n→ what would help: more",
+		`"firings":[{"Step":"count","Seconds":0.08,`,
+	} {
+		if !strings.Contains(text+jsonText, want) {
+			t.Errorf("there is no %q in:\n%s%s", want, text, jsonText)
 		}
 	}
 }

@@ -72,14 +72,20 @@ func hottest(s stats.Job) []stats.Hotspot {
 	return all[:min(len(all), maxHotspots)]
 }
 
-// firings returns the words for each step whose firing makes the latency goal impossible.
-func firings(s stats.Job) (words []stats.Words) {
+// A firing is a step whose windows or timers make the latency goal impossible.
+type firing struct {
+	Step    string
+	Seconds float64
+	stats.Words
+}
+
+func firings(s stats.Job) (all []firing) {
 	for _, f := range s.Judge(stats.Record{}).Findings {
 		if f.Kind == stats.LongFiring {
-			words = append(words, s.Words(f))
+			all = append(all, firing{f.Step, s.Tasks[f.Task].Governed.Reason.Firing.Seconds(), s.Words(f)})
 		}
 	}
-	return words
+	return all
 }
 
 // Workload returns the estimates of all tasks with keys, and the moves so far, for encoding as JSON.
