@@ -115,7 +115,7 @@ func (c *Control) propose(command *controlv1.Command) *controlv1.Answer {
 		return newAnswer(0, err)
 	}
 	f := c.raft.Apply(data, 0)
-	if err := f.Error(); err != nil {
+	if err := c.await(f); err != nil {
 		return newAnswer(0, remoteError{ErrNoLeader, err.Error()})
 	}
 	err, _ = f.Response().(error)

@@ -213,6 +213,19 @@ func (c *Control) Close() error {
 	return errors.Join(err, c.stop())
 }
 
+// await returns the error of a request to raft. Raft may queue a request while it shuts down and never answer it, so
+// await also returns after the shutdown. Only a goroutine is left behind then.
+func (c *Control) await(f raft.Future) error {
+	answer := make(chan error, 1)
+	go func() { answer <- f.Error() }()
+	select {
+	case err := <-answer:
+		return err
+	case <-c.ctx.Done():
+		return raft.ErrRaftShutdown
+	}
+}
+
 // stop ends everything but raft.
 func (c *Control) stop() error {
 	c.cancel()

@@ -454,3 +454,17 @@ type ignorer struct{ wire.Receiver }
 
 func (ignorer) Joined(string)      {}
 func (ignorer) Lost(string, error) {}
+
+// TestHandOverAfterShutdown has a draining leader that names its heir while it closes. Raft queues half of such
+// requests and answers none of those. Their goroutines stay, so the test cannot run in virtual time.
+func TestHandOverAfterShutdown(t *testing.T) {
+	w := newTestCluster(t)
+	a := w.start("a", 1, true)
+	w.kill("a")
+	self, heir := Node{Draining: true}, Node{Name: "b", ID: "b", Server: true}
+	for range 30 {
+		if ok, err := a.leaveLeadership([]raft.Server{{ID: "b"}}, []Node{self, heir}, 0); !ok || err == nil {
+			t.Fatalf("got %v, %v, want a failed attempt", ok, err)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func (c *Control) leaveLeadership(now []raft.Server, known []Node, index uint64)
 		err = c.change(change{addVoter, server}, index)
 	}
 	if err == nil {
-		err = c.raft.LeadershipTransferToServer(server.ID, server.Address).Error()
+		err = c.await(c.raft.LeadershipTransferToServer(server.ID, server.Address))
 	}
 	if err != nil {
 		err = fmt.Errorf("let node %s lead the cluster: %w", heir.Name, err)

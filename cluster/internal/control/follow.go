@@ -136,7 +136,7 @@ func (c *Control) TransferLeadership() error {
 	if c.raft.State() != raft.Leader {
 		return nil
 	}
-	if err := c.raft.LeadershipTransfer().Error(); err != nil {
+	if err := c.await(c.raft.LeadershipTransfer()); err != nil {
 		return fmt.Errorf("have another server lead the cluster: %w", err)
 	}
 	return nil
@@ -179,7 +179,7 @@ func (c *Control) update() (warning string, err error) {
 		return warning, c.electSelf(servers, leader)
 	}
 	if _, leads := c.Leader(); !leads { // the node has just been elected; its state is up to date after a barrier
-		if err := c.raft.Barrier(0).Error(); err != nil {
+		if err := c.await(c.raft.Barrier(0)); err != nil {
 			return warning, err
 		}
 		c.setLeader(c.Name, true)
@@ -278,5 +278,5 @@ func (c *Control) change(to change, index uint64) error {
 	case addFollower:
 		f = c.raft.AddNonvoter(to.ID, to.Address, index, 0)
 	}
-	return f.Error()
+	return c.await(f)
 }
