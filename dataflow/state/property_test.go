@@ -461,7 +461,10 @@ func runTrials[V any](t *testing.T, seeds, steps int, v mutable[V], spills bool)
 			t.Logf("the last seed was %d", seed)
 		}
 	}()
-	for ; seed < uint64(seeds); seed++ {
+	kinds := []string{"replaces -1", "replaces 0", "replaces 1", "abort", "restore", "move"}
+	isRare := func(k string) bool { return stats[k] < 5 }
+	// The order of maps changes the course of a seed, so a few seeds may not be enough for each kind.
+	for ; seed < uint64(seeds) || seed < 5*uint64(seeds) && slices.ContainsFunc(kinds, isRare); seed++ {
 		x := newTrial(t, seed, v, spills)
 		for range steps {
 			x.step()
@@ -476,8 +479,8 @@ func runTrials[V any](t *testing.T, seeds, steps int, v mutable[V], spills bool)
 			stats[k] += n
 		}
 	}
-	for _, k := range []string{"replaces -1", "replaces 0", "replaces 1", "abort", "restore", "move"} {
-		if stats[k] < 5 {
+	for _, k := range kinds {
+		if isRare(k) {
 			t.Errorf("the trials saw %q %d times, want it tried", k, stats[k])
 		}
 	}
