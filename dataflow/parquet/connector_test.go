@@ -100,16 +100,18 @@ func TestRemedies(t *testing.T) {
 		Region string `parquet:"-"`
 	}
 	dir := t.TempDir()
-	writeFile(t, dir+"/region=a%2Fb/1.parquet", []byte("N\n1\n"))
-	writeFile(t, dir+"/region=a%2Fb/2.parquet", encode(t, wide{1}, wide{300}, wide{3}))
 	opts := []dataflow.ReadOption[narrow]{FromPartition("region", func(v *narrow, region string) { v.Region = region })}
 	for _, c := range []struct {
+		file   string
+		data   []byte
 		want   string
 		remedy dataflow.ReadOption[narrow]
 	}{
-		{`1.parquet": the file does not end like Parquet`, SkipUnreadable[narrow]()},
-		{`2.parquet": row 2: column "N", field narrow.N: a int8 cannot`, dataflow.OnError[narrow](dataflow.Drop)},
+		{"1.parquet", []byte("N\n1\n"), `1.parquet": the file does not end like Parquet`, SkipUnreadable[narrow]()},
+		{"2.parquet", encode(t, wide{1}, wide{300}, wide{3}),
+			`2.parquet": row 2: column "N", field narrow.N: a int8 cannot`, dataflow.OnError[narrow](dataflow.Drop)},
 	} {
+		writeFile(t, dir+"/region=a%2Fb/"+c.file, c.data) // one at a time, because files are read side by side
 		err := run(t, func(g *dataflow.Graph) { dataflowtest.Collect(Read(g, "in", dir, opts...), "out") })
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Fatalf("got %v, want %s", err, c.want)
