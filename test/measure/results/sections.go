@@ -16,7 +16,7 @@ func target(name string) string { return "make measure NAME=" + name + " FLAGS='
 
 const (
 	queries       = "-query q0,q5,q8,q9,q18,q19,q20"
-	places        = "-section spilled,nodes,nodes-spilled"
+	places        = "-section spilled,nodes-spilled"
 	quickFlink    = " -processes 1 -pairs 1 -warm 400000 -events 500000"
 	quickGovernor = " -operator running -runs 1 -warm 1s -for 1s"
 )
@@ -34,10 +34,12 @@ var sections = []section{
 		"-section due -quick" + quickGovernor, "governor.md", tables},
 	{"hop", 1, target("governor"), "-section hop -operator running -runs 5 -warm 1s -for 3s",
 		"-section hop" + quickGovernor, "governor.md", tables},
-	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
+	{"governor", 5, target("governor"), "-section saturated -runs 5 -warm 1500ms -for 3s",
 		"-section saturated" + quickGovernor, "governor.md", governorDigest},
 
-	{"governor-places", 10, target("governor"), places + " -runs 2 -warm 2s -for 4s", places + quickGovernor,
+	{"governor-nodes", 5, target("governor"), "-section nodes -runs 5 -warm 1500ms -for 2s",
+		"-section nodes" + quickGovernor, "governor.md", governorDigest},
+	{"governor-places", 7, target("governor"), places + " -runs 2 -warm 2s -for 4s", places + quickGovernor,
 		"governor.md", governorDigest},
 	{"flink-verbs", 4, target("flink"), "-query asof,within,pattern -processes 1 -pairs 3 -events 2000000",
 		"-query within" + quickFlink, "", tables},
