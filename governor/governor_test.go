@@ -484,12 +484,14 @@ func TestGovernorShrinksWindowBeforeBarrier(t *testing.T) {
 }
 
 // TestWindowOfMostlyIdleTask has a task that runs dry because its sender waits for many receivers in turn, and for this
-// one, too. Its window must grow.
+// one, too. Its window must grow, unless the sender has no more records.
 func TestWindowOfMostlyIdleTask(t *testing.T) {
-	b := newBench(Config{Goals: Goals{Latency: time.Second}}, 1)
-	b.idle = 80 * ms
-	first := b.steps(3, 10_240).Grants[0].Window.Batches
-	if last := b.steps(47, 10_240).Grants[0].Window.Batches; first > 2 || last < 10 {
-		t.Errorf("the window has grown from %d to %d batches, want from at most 2 to at least 10", first, last)
+	batches := func(enough bool) int {
+		b := newBench(Config{Goals: Goals{Latency: time.Second}}, 1)
+		b.idle, b.enough = 80*ms, enough
+		return b.steps(50, 10_240).Grants[0].Window.Batches
+	}
+	if starved, content := batches(false), batches(true); starved < 10 || content > 2 {
+		t.Errorf("windows of %d batches with a sender that lacks credit, and %d without", starved, content)
 	}
 }
