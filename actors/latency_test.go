@@ -24,7 +24,7 @@ type timetable struct {
 	first time.Time
 	every time.Duration
 	n     int
-	told  *time.Time // what the source says; nil for the truth
+	told  *time.Time // the reported arrival; nil for the true one
 	stays bool       // the split does not end
 }
 

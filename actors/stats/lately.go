@@ -24,7 +24,7 @@ type Lately struct {
 	Records         int64       // received or, by a source, read
 	Sent            []int64     // records, by output
 	Written         int64       // records, by its sinks
-	Latency         Latencies   // of those of them that have an arrival
+	Latency         Latencies   // of the written records that have an arrival
 	Steps           []float64   // parts of Working, by step of the chain
 	BlockedByOutput [][]float64 // parts of Blocked, by output and channel
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // Latency since arrival is measured without a time for each record. A batch has the arrival of one of its records,
-// drawn at random, and a watermark has that of the batch that raised it. While a task handles either, Task.arrival has
-// that time, and all that the steps emit inherits it. A sink counts each record that it writes with it. So the
-// histogram is a sample of the results, and a stall counts for all records that have waited for it.
+// drawn at random, and a watermark inherits it from the batch that raised it. While a task handles either,
+// Task.arrival has that time, and the steps' output gets it, too. A sink counts each record that it writes with it. So
+// the histogram is a sample of the results, and a stall counts for all records that have waited for it.
 //
 // An arrival of 0 is unknown. Its records are not counted.
 

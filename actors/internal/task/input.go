@@ -169,8 +169,8 @@ func (t *Task) mergeWatermarks() error {
 	return t.fire(func(head *stage) error { return head.advance(t.merger.watermark) })
 }
 
-// fire does the work that a time makes due, such as closing windows. It counts like that of records: a step that holds
-// records back does nearly all of its work here.
+// fire does the work that a time makes due, such as closing windows. Its time earns encoding and limits the intake,
+// as a batch's does: a step that holds records back does nearly all of its work here.
 func (t *Task) fire(work func(head *stage) error) error {
 	began, encodes := t.env.Clock.Mono(), t.checkpoints.beginRecords()
 	blocked, emitted := t.Meter.Blocked.Read(began), t.Meter.RecordsOut.Load()

@@ -49,7 +49,7 @@ type Intake interface {
 
 // An Adder adds records of one type to intakes.
 type Adder struct {
-	// Line adds the record in a line, and reports whether the intake is full then. Its error is that of the decoder.
+	// Line adds the record in a line, and reports whether the intake is full then. It returns the decoder's error.
 	Line func(in Intake, d Decoder, line []byte) (isFull bool, err error)
 	// Slots returns the array of [operator.Intake.Slots], set to zero. It is nil if the intake takes no blocks.
 	Slots       func(in Intake, n int) unsafe.Pointer

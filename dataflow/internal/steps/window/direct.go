@@ -33,8 +33,8 @@ func (s *slider) note(start operator.Timestamp, isLatest bool) {
 	s.stale = s.stale || !isLatest
 }
 
-// mergePanes is evict, unfold and read for a slider without aggregates. Panes are those of the window that begins at
-// start, in ascending order. If it is time to unfold and the key is busy, mergePanes does so.
+// mergePanes is evict, unfold and read for a slider without aggregates. The window begins at start and has panes,
+// in ascending order. If it is time to unfold and the key is busy, mergePanes does so.
 func (s *slider) mergePanes(start operator.Timestamp, panes []operator.Timestamp, g *paneAccess) unsafe.Pointer {
 	if s.stale || s.oldest < start {
 		if s.busy = len(panes) >= busyPanes && g.Size() <= smallAccumulator; s.busy {
