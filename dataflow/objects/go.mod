@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261230030339-9b1cde09005e
+	github.com/flyball-stream/flyball v0.0.0-20261230030828-0140ed210cac
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
