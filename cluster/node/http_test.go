@@ -184,11 +184,13 @@ func testPages(t *testing.T) {
 		t.Errorf("when it has ended: got %d, %s", status, text)
 	}
 
-	tc.submit("a", "z", -1)
-	tc.savepoint("b", "z")
-	tc.stop("a") // which alone has a vote, so no other node leads the job
-	tc.await("b shows the job without its leader", func() (bool, any) {
-		status, text := call(t, tc.http, "GET http://"+tc.address("b")+"/jobs/z/", "")
+	voter := tc.leader("") // either node may have got the only vote
+	other := map[string]string{"a": "b", "b": "a"}[voter]
+	tc.submit(voter, "z", -1)
+	tc.savepoint(other, "z")
+	tc.stop(voter) // so no other node leads the job
+	tc.await(other+" shows the job without its leader", func() (bool, any) {
+		status, text := call(t, tc.http, "GET http://"+tc.address(other)+"/jobs/z/", "")
 		return status == 502 && strings.Contains(text, "waiting for "), text
 	})
 }
