@@ -175,7 +175,11 @@ func (s *spilling) kill(i int, mark int64, rnd *rand.Rand) {
 // never take an entry for missing.
 func TestSpillFailedReads(t *testing.T) {
 	t.Parallel()
-	const failure, perRun = "back from the disk", 4
+	const perRun = 4
+	failedReads := func(p *running) int { // the log does not repeat an error
+		said := p.Said()
+		return strings.Count(said, "back from the disk") + strings.Count(said, "failed again in the same way")
+	}
 	for n := cmp.Or(*trials*2/5, 2); n > 0; n -= perRun {
 		s := newSpilling(t, 8<<20, "value", "list", "ttl", "sessions", "join")
 		s.Records = 60_000
@@ -184,9 +188,9 @@ func TestSpillFailedReads(t *testing.T) {
 		for i := range min(n, perRun) {
 			s.awaitCheckpoint(p)
 			s.awaitSpilled(p)
-			failures := strings.Count(p.Said(), failure)
+			before := failedReads(p)
 			s.damage(p, i%2 == 0)
-			s.await(p, "a failed read", func() bool { return strings.Count(p.Said(), failure) > failures })
+			s.await(p, "a failed read", func() bool { return failedReads(p) > before })
 		}
 		s.awaitCheckpoint(p)
 		_ = p.Signal(os.Interrupt)
