@@ -15,11 +15,14 @@ import (
 // the records that are read, and checkpoints short.
 //
 // Only a source can tell the two apart: another task may be idle because its senders are
-// slow or paused. A source earns patience while it has time to spare, and uses it up while
+// slow or paused. A source keeps up while the records that it emits have arrived lately.
+// Many sources do not know that, and a time of arrival may be wrong, so a source also keeps
+// up while it has patience. It earns that while it has time to spare, and uses it up while
 // it is held back. It begins without any, because old input is an overload, too. Any other
 // task keeps up if all its senders do.
 type backlog struct {
 	patience time.Duration // of a source
+	isFresh  bool          // the source's latest records had waited for less than maxPatience
 	keepsUp  bool
 }
 
@@ -30,6 +33,9 @@ const (
 	patienceGain = 20
 	// spareTime is the share of a period without work from which on a source has time to spare.
 	spareTime = 0.05
+	// fullShare is the share of full batches above which a source has more input than it
+	// reads. Its idle time is then a wait for its readers, or for a CPU.
+	fullShare = 0.75
 )
 
 // observe adds a period, in which a source had a limit in records per second, or 0. A
@@ -45,10 +51,14 @@ func (b *backlog) observe(obs *Observation, limit float64) {
 	}
 	period, spare := obs.Period.Seconds(), (obs.Period - obs.Busy).Seconds()
 	isLimited := limit > 0 && headroom*float64(obs.Records) > limit*period
-	if isLimited || obs.Blocked.Seconds() > blockedLimit*period || spare < spareTime*period {
+	hasMore := float64(obs.FullBatches) > fullShare*float64(obs.Batches)
+	if isLimited || hasMore || obs.Blocked.Seconds() > blockedLimit*period || spare < spareTime*period {
 		b.patience = max(0, b.patience-obs.Period)
 	} else if obs.Records > 0 {
 		b.patience = min(maxPatience, b.patience+patienceGain*obs.Period)
 	}
-	b.keepsUp = b.patience > 0
+	if obs.Records > 0 {
+		b.isFresh = obs.Lag > 0 && obs.Lag < maxPatience
+	}
+	b.keepsUp = b.patience > 0 || b.isFresh
 }

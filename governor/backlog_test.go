@@ -47,6 +47,31 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
+// TestBacklogOfSource gives a source the same period for three seconds.
+func TestBacklogOfSource(t *testing.T) {
+	for name, c := range map[string]struct {
+		full         int64 // of 100 batches
+		blocked, lag time.Duration
+		want         bool
+	}{
+		"time to spare":                     {full: 50, want: true},
+		"full batches and a wait for a CPU": {full: 95},
+		"starts a second behind":            {full: 100, blocked: 80 * ms, lag: time.Second, want: true},
+		"starts an hour behind":             {full: 100, blocked: 80 * ms, lag: time.Hour},
+		"old times and time to spare":       {lag: time.Hour, want: true},
+	} {
+		var b backlog
+		for i := range 30 {
+			b.observe(&Observation{
+				Period: period, Busy: 10 * ms, Blocked: c.blocked, Records: 5e4, Batches: 100, FullBatches: c.full, Lag: c.lag,
+			}, 0)
+			if b.keepsUp != c.want {
+				t.Fatalf("%s: period %d: keeps up is %v", name, i, b.keepsUp)
+			}
+		}
+	}
+}
+
 // TestBacklogOfSenders has a task that is idle although a source is overloaded, and then a silent sender.
 func TestBacklogOfSenders(t *testing.T) {
 	obs := Observation{Period: period, Dry: period / 2, Records: 2, Channels: []Channel{
@@ -84,14 +109,16 @@ func TestCheckpointIsSpread(t *testing.T) {
 	if p := pace(400e6); relativeTo(p.Share, 1.0/3) > 0.2 || relativeTo(p.BytesPerSecond, 400e6/6) > 0.01 {
 		t.Errorf("got %+v, want a third of the time and 400 MB in 6 s", p)
 	}
-	before := b.g.firings
 	b.obs.Firing = 40 * ms
-	if p := pace(100e6); p != (Pace{Share: maxEncodeShare}) {
-		t.Errorf("with long firings: got %+v, want full speed", p)
+	if p := pace(100e6); p.Share > 0.05 {
+		t.Errorf("with long firings: got %+v, want records to go first", p)
 	}
-	b.g.firings, b.obs.Firing, b.obs.Checkpoint.Writing = before, 0, true
-	if p := b.keepUp(61, 1e5).Pace; p != (Pace{Share: maxEncodeShare}) {
-		t.Errorf("after its time: got %+v, want full speed", p)
+	b.obs.Firing, b.obs.Checkpoint.Writing = 0, true
+	if p := b.keepUp(75, 1e5).Pace; relativeTo(p.Share, 0.25) > 0.1 {
+		t.Errorf("late by a quarter: got %+v, want a quarter of the time", p)
+	}
+	if p := b.keepUp(100, 1e5).Pace; p.Share != maxEncodeShare {
+		t.Errorf("far too late: got %+v, want half of the time", p)
 	}
 }
 
@@ -139,6 +166,24 @@ func TestFiringCountsInTheGoal(t *testing.T) {
 	}
 	if r := b.d.Reason; r.Conflict != LatencyBelowFiring || r.Firing != 600*ms {
 		t.Errorf("with a firing each hour: got %v, want the conflict", r)
+	}
+}
+
+// TestSlowdownCountsOnce has a task at half of its speed while a checkpoint is written. Its rate already says that.
+func TestSlowdownCountsOnce(t *testing.T) {
+	b := newBench(Config{Goals: Goals{Latency: 200 * ms}}, 1)
+	c := &b.obs.Checkpoint
+	var before, during int
+	for range 5 {
+		c.Writing, c.Persist = false, 0
+		b.dry(40, 1e5)
+		before = b.inFlight()
+		c.Writing, c.Persist = true, period
+		b.dry(10, 5e4)
+		during = b.inFlight()
+	}
+	if relativeTo(float64(during), float64(before)/2) > 0.2 {
+		t.Errorf("%d records in flight before a checkpoint and %d during it, want half", before, during)
 	}
 }
 

@@ -215,11 +215,12 @@ func (g *Governor) checkpointDue(obs *Observation) bool {
 // records would wait for several times that in every queue.
 const maxTimeSlice = time.Millisecond
 
-// timeSlice returns how long the task should work at a time. An overloaded task with a
-// channel between hosts does not yield: the links would run after nearly each batch, and
-// make a system call for it.
+// timeSlice returns how long the task should work at a time, or 0 for no limit. Yielding
+// costs a few percent of the capacity. A task that keeps up works for long only on a
+// backlog, which would then last longer. A task with a channel between hosts would let the
+// links run after nearly each batch, and make a system call for it.
 func (g *Governor) timeSlice(obs *Observation) time.Duration {
-	if obs.IsLinked && !g.backlog.keepsUp {
+	if obs.IsLinked || g.backlog.keepsUp {
 		return 0
 	}
 	return min(maxTimeSlice, estimate.FromSeconds(g.maxStay()/4))

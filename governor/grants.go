@@ -153,8 +153,8 @@ func (g *Governor) stayAfterCheckpoint(obs *Observation, d *Decision, speed floa
 	return (stay - hold) * speed, hold
 }
 
-// checkpointSpeed returns the share of its speed that the task will have while the due
-// checkpoint is encoded and written. Records then wait longer, so fewer must be in
+// checkpointSpeed returns the share of its current speed that the task will have while
+// the due checkpoint is encoded and written. Records then wait longer, so fewer must be in
 // flight before the barrier arrives.
 func (g *Governor) checkpointSpeed(obs *Observation, d *Decision) float64 {
 	c := &obs.Checkpoint
@@ -166,7 +166,7 @@ func (g *Governor) checkpointSpeed(obs *Observation, d *Decision) float64 {
 	if due || c.Encode > 0 {
 		speed *= 1 - min(d.Pace.Share, d.Next.Encode.Seconds()/g.maxStay())
 	}
-	return speed
+	return min(1, speed/g.availableShare(obs))
 }
 
 // window returns the window for a number of records. It is at most the ceiling and at

@@ -65,16 +65,14 @@ const (
 // spread returns the pace for a task that keeps up, but has a considerable load.
 // Records go first: each moment that a checkpoint takes from them builds a backlog, which
 // delays all later records until it is gone. So the task encodes while it has no input,
-// and takes time from records only as far as it must to finish in time.
+// and takes time from records only as far as it must to finish in time. If it is late
+// nevertheless, it takes more and more.
 func (g *Governor) spread(dirty int64, next estimate.Prediction) Pace {
 	available := spreadShare * g.interval.Seconds()
-	// A long firing would have to encode whatever it removes, and so take longer still.
-	if g.writing.Seconds() > available || g.firings.usual().Seconds() >= g.maxStay() {
-		return Pace{Share: maxEncodeShare}
-	}
+	late := g.writing.Seconds()/available - 1
 	missing := next.Encode.Seconds()/available - (1 - g.flow.busy - g.flow.blocked)
 	return Pace{
-		Share:          min(maxEncodeShare, max(idleShare, missing)),
+		Share:          min(maxEncodeShare, max(idleShare, missing, late)),
 		BytesPerSecond: max(minSpreadSpeed, float64(dirty)/available), Within: estimate.FromSeconds(available),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
@@ -30,6 +31,22 @@ type regulator struct {
 
 // readings are the values of the meters at the end of a control period.
 type readings struct{ at, records, bytes, busy, blocked, idle, capture, encode, copied, writing int64 }
+
+// emitted describes the batches that a source has emitted in a control period.
+type emitted struct {
+	batches, full int64
+	lag           int64 // longest time since the arrival of a record, in nanoseconds; 0 if none is known
+}
+
+func (e *emitted) add(isFull bool, arrival operator.Timestamp, clock env.Clock) {
+	e.batches++
+	if isFull {
+		e.full++
+	}
+	if arrival != 0 {
+		e.lag = max(e.lag, 1, int64(clock.Now()-arrival))
+	}
+}
 
 // update sets a reading and returns the difference to the value before.
 func update(reading *int64, now int64) (grown int64) {
@@ -147,7 +164,8 @@ func (r *regulator) observeChannels() {
 	t, o := r.task, &r.observation
 	o.Batches, o.IsLinked = 0, false
 	if t.source != nil {
-		o.Batches = reset(&t.source.emittedBatches)
+		e := &t.source.emitted
+		o.Batches, o.FullBatches, o.Lag = reset(&e.batches), reset(&e.full), time.Duration(reset(&e.lag))
 	}
 	o.Channels = o.Channels[:0]
 	for _, in := range t.inputs {

@@ -51,11 +51,11 @@ type source struct {
 	following following
 	drift     drift
 
-	rate           meter.RateMeter
-	microBatch     microBatch
-	slice          timeSlice
-	emittedBatches int64  // in the current control period
-	captured       uint64 // latest checkpoint whose barrier the source has sent
+	rate       meter.RateMeter
+	microBatch microBatch
+	slice      timeSlice
+	emitted    emitted
+	captured   uint64 // latest checkpoint whose barrier the source has sent
 }
 
 // life says what a source still emits. It only advances:
@@ -374,7 +374,7 @@ func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 	}
 	split.recordActivity(s.env.Conditions.Up.Load())
 	s.meter.RecordsIn.Add(int64(n))
-	s.emittedBatches++
+	s.emitted.add(!s.chain.task.isDrained, s.chain.task.arrival, s.env.Clock)
 	s.rate.Take(n)
 	s.microBatch.count(n)
 

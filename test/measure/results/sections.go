@@ -30,11 +30,11 @@ var sections = []section{
 		"", tables},
 	{"hand", 3, target("hand"), "-pairs 5", "-pairs 1 -scale 0.02", "hand.md", tables},
 	{"failover", 4, "make measure NAME=failover N=%s", "20", "3", "", tables},
-	{"governor-due", 18, target("governor"), "-section due -runs 3 -warm 1500ms -for 3s",
+	{"governor-due", 30, target("governor"), "-section due -runs 5 -warm 1500ms -for 3s",
 		"-section due -quick" + quickGovernor, "governor.md", tables},
 	{"hop", 1, target("governor"), "-section hop -operator running -runs 5 -warm 1s -for 3s",
 		"-section hop" + quickGovernor, "governor.md", tables},
-	{"governor", 5, target("governor"), "-section saturated -runs 5 -warm 1500ms -for 3s",
+	{"governor", 11, target("governor"), "-section saturated -runs 5 -warm 3s -for 6s",
 		"-section saturated" + quickGovernor, "governor.md", governorDigest},
 
 	{"governor-nodes", 5, target("governor"), "-section nodes -runs 5 -warm 1500ms -for 2s",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -129,6 +130,9 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Record]) error {
 	for range due {
 		in.Append(r.player.Stream.At(r.split + r.next*step))
 		r.next++
+	}
+	if pace := r.player.Pace; pace.Paced() && due > 0 { // as a broker would tell
+		in.Arrived(r.began.Add(pace.Due(r.split + (r.next-1-rand.Int64N(due))*step)))
 	}
 	r.player.left.note(int(r.split), r.next)
 	if r.next >= r.end {
