@@ -113,7 +113,14 @@ func TestCheckpointIsSpread(t *testing.T) {
 	if p := pace(100e6); p.Share > 0.05 {
 		t.Errorf("with long firings: got %+v, want records to go first", p)
 	}
-	b.obs.Firing, b.obs.Checkpoint.Writing = 0, true
+	b.obs.Firing, b.keepsUp = 0, true
+	if p := b.steps(2, 1e5).Pace; p.BytesPerSecond == 0 {
+		t.Errorf("after a pause: got %+v, want it spread", p)
+	}
+	if p := b.steps(3, 1e5).Pace; p != (Pace{Share: maxEncodeShare}) {
+		t.Errorf("in a burst: got %+v, want full speed", p)
+	}
+	b.obs.Checkpoint.Writing = true
 	if p := b.keepUp(75, 1e5).Pace; relativeTo(p.Share, 0.25) > 0.1 {
 		t.Errorf("late by a quarter: got %+v, want a quarter of the time", p)
 	}

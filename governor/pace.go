@@ -60,6 +60,9 @@ const (
 	minSpreadSpeed = 32 << 20
 	// idleShare is the share of its time for which a task encodes if it should do so only when idle.
 	idleShare = 0.02
+	// lastingBacklog is the share of periods with a starved sender, four in a row, above which
+	// a backlog is more than the pause of a task.
+	lastingBacklog = 0.7
 )
 
 // spread returns the pace for a task that keeps up, but has a considerable load.
@@ -68,6 +71,11 @@ const (
 // and takes time from records only as far as it must to finish in time. If it is late
 // nevertheless, it takes more and more.
 func (g *Governor) spread(dirty int64, next estimate.Prediction) Pace {
+	if g.flow.starved > lastingBacklog {
+		// There is no idle time to wait for. The sooner the state is encoded, the fewer entries
+		// change before their turn, which costs more.
+		return Pace{Share: maxEncodeShare}
+	}
 	available := spreadShare * g.interval.Seconds()
 	late := g.writing.Seconds()/available - 1
 	missing := next.Encode.Seconds()/available - (1 - g.flow.busy - g.flow.blocked)
