@@ -13,7 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
-// keepingUp is a policy that counts the periods with records, and those of them in which the input kept up.
+// keepingUp is a policy that counts the periods with records, and how often the input kept up in them.
 type keepingUp struct {
 	governor.Policy
 	all, up *atomic.Int64

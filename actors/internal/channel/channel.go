@@ -310,7 +310,7 @@ func (i *In) checkCredit() {
 }
 
 // updateSender tells the sender its credit limit, and wakes it if it waits. Unless it is urgent, a sender on another
-// host is told only when enough credit has gathered; see [credit.IsWorthReport].
+// host is told only when there is enough new credit; see [credit.IsWorthReport].
 func (i *In) updateSender(isUrgent bool) {
 	if invariants.Enabled {
 		i.checkCredit()
