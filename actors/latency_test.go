@@ -185,7 +185,7 @@ func wantLatencies(t *testing.T, got stats.Latencies, all []float64) {
 	for _, seconds := range all {
 		sum += seconds
 	}
-	if math.Abs(got.Seconds/sum-1) > 0.2 {
+	if math.Abs(got.Seconds/sum-1) > 0.12 {
 		t.Errorf("the sum is %.4f s, want %.4f s", got.Seconds, sum)
 	}
 	for _, percent := range []int{50, 80} { // a sample may miss the rank, and a count its value

@@ -33,17 +33,51 @@ func (s *source) arrivalOf(f *fetched) operator.Timestamp {
 func (t *Task) setArrivalOfMark(m *channel.Mark) {
 	t.arrival = m.Arrival
 	if m.Arrival != 0 && m.At > t.merger.watermark {
-		t.ahead = *m
+		t.ahead = append(t.ahead[:min(len(t.ahead), maxAhead-1)], waitingArrival{m.At, m.Arrival})
 	}
 }
 
 // setArrivalOfRise is called when the watermark of the task has risen. An idle source task follows the others through
-// the leader, so its watermarks may come last, and have no arrival. Then the waiting watermark gives it.
+// the leader, so its watermarks may come last, and have no arrival. Then a waiting watermark gives it: one of
+// those that the task has now reached, or else the first.
 func (t *Task) setArrivalOfRise() {
-	t.arrival = cmp.Or(t.arrival, t.ahead.Arrival)
-	if t.ahead.At <= t.merger.watermark {
-		t.ahead = channel.Mark{}
+	var reached arrivalSample
+	waiting := t.ahead[:0]
+	for _, w := range t.ahead {
+		if w.watermark <= t.merger.watermark {
+			reached.add(w.at)
+		} else {
+			waiting = append(waiting, w)
+		}
 	}
+	t.arrival, t.ahead = cmp.Or(t.arrival, reached.at), waiting
+	if t.arrival == 0 && len(waiting) > 0 {
+		t.arrival = waiting[0].at
+	}
+}
+
+// A waitingArrival is the arrival of a watermark of one input.
+type waitingArrival struct{ watermark, at operator.Timestamp }
+
+// maxAhead limits Task.ahead. Beyond it a watermark replaces the one before.
+const maxAhead = 32
+
+// An arrivalSample draws one of the arrivals of watermarks that act as one. Each would have closed some of the windows,
+// so the latest would make them all look too early.
+type arrivalSample struct {
+	at operator.Timestamp
+	n  int
+}
+
+// add adds an arrival, and returns the one that is drawn so far.
+func (s *arrivalSample) add(at operator.Timestamp) operator.Timestamp {
+	if at == 0 {
+		return s.at
+	}
+	if s.n++; s.n == 1 || rand.IntN(s.n) == 0 {
+		s.at = at
+	}
+	return s.at
 }
 
 // measureLatency counts records that the step has just processed, if it is a sink or serves a table.

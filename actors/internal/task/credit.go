@@ -183,7 +183,7 @@ func (o *outputBuffer) advanceEarlier(i, sent int) {
 	e.behind -= sent
 	if e.Kind != channel.NoMark && e.behind <= 0 && c.MaySendWatermark() {
 		c.SendMark(e.Mark)
-		*e = earlierMark{}
+		*e, o.merged[i] = earlierMark{}, arrivalSample{}
 	}
 	if e.Kind == channel.NoMark && o.pending[i].Kind == channel.WatermarkMark {
 		*e = earlierMark{o.pending[i], o.waiting(i)}

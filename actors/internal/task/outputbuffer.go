@@ -18,6 +18,7 @@ type outputBuffer struct {
 	channels []*channel.Out   // in the order of the receiving subtasks; only one for a forward edge
 	buffers  []operator.Batch // records to be sent, by channel; nil if there are none
 	pending  []channel.Mark   // watermark to be sent behind the buffer, by channel
+	merged   []arrivalSample  // of the watermarks that pending stands for
 	earlier  []earlierMark    // by channel
 
 	// joined are the other output buffers of the task that lead to the same join. Their channels are in the same order.
@@ -49,6 +50,7 @@ func (o *outputBuffer) setChannels(channels []*channel.Out) {
 		o.task.wake = make(chan struct{}, 1)
 	}
 	o.buffers, o.pending = make([]operator.Batch, len(channels)), make([]channel.Mark, len(channels))
+	o.merged = make([]arrivalSample, len(channels))
 	o.earlier = make([]earlierMark, len(channels))
 	for _, c := range channels {
 		if c.Wake != o.task.wake { // the receiver reads it only while the sender is parked
@@ -193,6 +195,7 @@ func (o *outputBuffer) advance(watermark operator.Timestamp) error {
 	o.hasUnsent = true
 	for i := range o.pending {
 		o.pending[i] = m
+		o.pending[i].Arrival = o.merged[i].add(m.Arrival)
 		if o.buffers[i] == nil && !o.expectsBatch(i) {
 			if err := o.flushChannel(i); err != nil {
 				return err
@@ -304,7 +307,7 @@ func (o *outputBuffer) sendPending(i int) {
 func (o *outputBuffer) takePending(i int) channel.Mark {
 	m := o.pending[i]
 	if m.Kind != channel.NoMark {
-		o.pending[i], o.earlier[i] = channel.Mark{}, earlierMark{}
+		o.pending[i], o.earlier[i], o.merged[i] = channel.Mark{}, earlierMark{}, arrivalSample{}
 	}
 	return m
 }

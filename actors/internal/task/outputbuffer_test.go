@@ -61,6 +61,7 @@ func newTestOutputBuffer(out *channel.Out) *outputBuffer {
 	return &outputBuffer{
 		task:     &Task{env: &Environment{}, Meter: meter.New()},
 		channels: []*channel.Out{out}, buffers: make([]operator.Batch, 1), pending: make([]channel.Mark, 1),
+		merged:  make([]arrivalSample, 1),
 		earlier: make([]earlierMark, 1), watermark: operator.MinTimestamp,
 	}
 }

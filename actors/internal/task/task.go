@@ -63,7 +63,7 @@ type Task struct {
 
 	arrival   operator.Timestamp // at the source, of the input that is being handled; see arrival.go
 	gathering arrivals           // of the gathered records
-	ahead     channel.Mark       // latest watermark with an arrival that the task has yet to reach, if any
+	ahead     []waitingArrival   // of the watermarks that the task has yet to reach
 
 	chain       chain
 	checkpoints checkpoints
