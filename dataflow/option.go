@@ -29,6 +29,20 @@ func Alias(old string) Option {
 	return func(s *plan.Step) { s.Aliases = append(s.Aliases, old) }
 }
 
+// Version numbers the functions of a step, whose changes the engine cannot see. The default is 0. Give a step another
+// number when its functions give other results.
+//
+// A step that makes a table from others, or serves or writes one, is then rebuilt from the stored rows, and so are the
+// steps behind it. Another step that has state cannot be rebuilt: the flow starts only if it may drop that state.
+//
+//	net := dataflow.MapRows(orders, "net", withoutTax, dataflow.Version(2))
+func Version(n int) Option { return func(s *plan.Step) { s.Version = n } }
+
+// Fill gives all rows to a step that reads the updates of a table as a stream, such as a sink that appends. The rows
+// come as insertions without an event time, when the step is new, and again when the table is rebuilt. Without the
+// option the step gets only the changes that follow. Steps that take a [Table] are always filled.
+func Fill() Option { return func(s *plan.Step) { s.WantsRows = true } }
+
 // AnyOrder declares that the result of a step does not depend on the order of its
 // records, or that the difference does not matter. It suppresses the warning about a
 // source or a change of parallelism that loses the order.

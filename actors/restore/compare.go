@@ -295,6 +295,7 @@ func (c *comparison) isEndless(step string) bool {
 type Error struct {
 	Checkpoint uint64
 	Refusals   []Refusal
+	Changes    []Change // as in Restored
 }
 
 // A Refusal says why a flow cannot take over the contents of a step. The flow discards them if its configuration has

@@ -18,6 +18,7 @@ type Restored struct {
 	Elsewhere func(ref snapshot.Ref) ([]byte, error) // reads a segment from another host
 	Declared  declarations
 	Left      []Refusal // the reasons why contents were discarded
+	Changes   []Change  // of all steps of the graph, then of those that it no longer has
 }
 
 // New checks that the graph can resume from the manifest, which may be nil. With dropState, it discards the
@@ -34,7 +35,7 @@ func New(m *snapshot.Manifest, store *snapshot.Store, g *plan.Graph, dropState b
 	}
 	c.nameReserved()
 	if len(c.refusals) > 0 && !dropState {
-		return nil, operator.Permanent(&Error{m.ID, c.refusals}) // another attempt would fail in the same way
+		return nil, operator.Permanent(&Error{Checkpoint: m.ID, Refusals: c.refusals}) // another attempt would fail in the same way
 	}
 	return &Restored{Manifest: c.withoutRefused(), Store: store, Declared: c.declared, Left: c.refusals}, nil
 }

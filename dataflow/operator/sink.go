@@ -226,6 +226,8 @@ type Output struct {
 	Uncopied uint64
 	// Progress is the result of [Progressor.Progress] after an earlier call, or nil.
 	Progress []byte
+	// Fill says whether the checkpoint is part of a fill. CommitAll is then called even without tokens.
+	Fill Fill
 }
 
 // A Progressor is a [GroupCommitter] whose commit may take longer than a run. It keeps its

@@ -15,6 +15,14 @@ type Site struct {
 	Generation uint64
 	Restored   uint64
 	Kept       []uint64
+	// Renewal returns a number that changes whenever a step of the flow begins without its state. A source that keeps
+	// it in its offset can tell when to read a table again. It is nil without an engine.
+	Renewal func(step string) uint64
+	// Rereads has a label for each table of a [Rereader] that a user wants read again at this start. The source does so
+	// once for each label.
+	Rereads map[string]string
+	// Fill is the fill that a sink gets in this attempt, as of Restored.
+	Fill Fill
 	// Host is the name of the host, or empty if there is only one.
 	Host string
 	// Interval is the requested time between checkpoints, or 0 if the flow takes

@@ -17,7 +17,7 @@ func Describe(g *Graph) (map[string]string, error) {
 	ends := map[string]string{}
 	var errs []error
 	for _, s := range g.Steps {
-		d, ok := operator.As[operator.Describer](s.end())
+		d, ok := operator.As[operator.Describer](s.End())
 		if !ok {
 			continue
 		}

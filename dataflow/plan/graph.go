@@ -148,9 +148,17 @@ type Step struct {
 	KeyHash any
 	// HotKeys says whether the step splits hot keys, could do so, or cannot.
 	HotKeys HotKeys
-	// NeedsRows says that the step must get all updates of its tables, from the first one. It cannot be added behind a
-	// table that has rows.
+	// NeedsRows says that the state or the output of the step follows from the rows of its tables alone. If the step
+	// is new or has changed, it starts empty and is filled with these rows.
 	NeedsRows bool
+	// WantsRows says that a step that is new or starts empty is filled, although it reads updates as a stream.
+	WantsRows bool
+	// HasRows says that the first output is a table, and that the operator is an [operator.RowEmitter] for it.
+	HasRows bool
+	// PassesRows says that the step has state, but only delays or merges the updates of its input.
+	PassesRows bool
+	// Version numbers the functions of the step; see dataflow.Version.
+	Version int
 	// Served is nil unless the operator is an [operator.Server].
 	Served operator.RowText
 	// Settings has the options that only some verbs take, by the names of their functions, such as "InOrder". Takes
@@ -171,8 +179,8 @@ type Step struct {
 	OnRefused OnError
 }
 
-// end returns the source or the sink of a step, or nil if it is neither.
-func (s *Step) end() any {
+// End returns the source or the sink of a step, or nil if it is neither.
+func (s *Step) End() any {
 	if s.Source != nil {
 		return s.Source.Source
 	}
@@ -251,7 +259,7 @@ type Outside struct {
 // KeptOutside returns what the sources and sinks of a flow keep outside its checkpoints, in the order of the steps.
 func KeptOutside(g *Graph) (all []Outside) {
 	for _, s := range g.Steps {
-		if keeper, ok := operator.As[operator.Keeper](s.end()); ok {
+		if keeper, ok := operator.As[operator.Keeper](s.End()); ok {
 			for _, k := range keeper.Keeps() {
 				all = append(all, Outside{s.Name, k.What, k.IfLost, k.Path})
 			}

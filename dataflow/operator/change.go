@@ -1,0 +1,80 @@
+package operator
+
+import "context"
+
+// A Checker is a source or sink that can tell whether a run could start. The engine asks all of them before it changes
+// anything, and the command plan asks them, too.
+type Checker interface {
+	// Check returns an error, with a remedy, if the connector cannot go on from a checkpoint. It must change nothing
+	// and disturb no one: another process may be running the flow. It is called on one host, possibly without
+	// [Starter.Start].
+	//
+	// After an error of [Unavailable], a run that resumes an unchanged flow from its latest checkpoint starts all the
+	// same. So the connector must repeat its checks when it opens.
+	Check(ctx context.Context, t Trial) error
+}
+
+// A Trial describes a start to a [Checker].
+type Trial struct {
+	// Flow, State and Step are as in [Place]. State is empty if there is no state yet.
+	Flow, State, Step string
+	// Restored is the checkpoint that the run would resume from, or 0.
+	Restored uint64
+	// IsOwner says that the run has taken the state over. Until then another process may have taken checkpoints after
+	// Restored, and moved the service on. That is a reason to refuse only if GoesBack is set.
+	IsOwner bool
+	// GoesBack says that a user has chosen Restored, although there are later checkpoints.
+	GoesBack bool
+
+	// Positions has the splits of a source in the checkpoint.
+	Positions []Committed
+	// Resets reports whether a step would begin without its state, and Rereads is as in [Site].
+	Resets  func(step string) bool
+	Rereads map[string]string
+
+	// Tokens and Previous are as in the [Output] of a sink.
+	Tokens   [][]byte
+	Previous uint64
+	// IsFilled says that the sink would get all rows of its table. IsRefilled says that it has written rows before,
+	// which the table may no longer have.
+	IsFilled, IsRefilled bool
+}
+
+// Differs is returned by the [Checker] of a sink whose destination no longer equals its table, for example after a
+// restore from a backup. The engine then fills the sink, and checks it again. The text is the reason.
+type Differs string
+
+// Error returns the reason.
+func (d Differs) Error() string { return string(d) }
+
+// A Fill says that a sink is getting all rows of its table. The zero value means that it is not.
+//
+// From its first checkpoint to its last, a fill writes each row of the table at least once, and nothing else: no
+// source reads meanwhile. A row that is made of others may change or be deleted on the way.
+type Fill struct {
+	// ID is the same in all checkpoints of the fill, also after a restart. A fill that is given up has no last
+	// checkpoint, and another one follows with another ID.
+	ID uint64
+	// IsFirst says that the checkpoint was taken before the fill, which begins after it. Its tokens may be for a
+	// destination that [Differs].
+	IsFirst bool
+	// IsLast says that the sink has all rows with this checkpoint.
+	IsLast bool
+}
+
+// A RowEmitter is an operator that stores a table, and can emit it to fill new steps.
+type RowEmitter interface {
+	// EmitRows emits an insertion for each row that the operator has emitted so far for the keys of one key group, at
+	// [MinTimestamp]. It changes no state, and its memory does not grow with the group. The task does not touch the
+	// operator's state while Emit waits.
+	EmitRows(group int, out Outbox) error
+}
+
+// A Rereader is a source that can read tables again on request, and delete the rows that are gone.
+type Rereader interface {
+	// Tables returns the names that Reread takes. It must not do I/O.
+	Tables() []string
+	// Reread returns when a durable checkpoint has the request, and does not wait for the rows. It is called on each
+	// host while an attempt runs, and returns false at once on a host that does not read the tables.
+	Reread(ctx context.Context, tables []string) (isHere bool, err error)
+}
