@@ -182,7 +182,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 			Interval: cfg.CheckpointInterval, Timeout: cfg.CheckpointTimeout,
 			Tolerate: max(cfg.TolerateFailures, 0), Next: next,
 		},
-		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end,
+		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end, Stopping: a.checkpoints.uploads.Stop,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
 		Ran: cfg.Events.CheckpointRun,
@@ -203,6 +203,10 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 
 // awaitOutcome waits for the outcome. It passes requests to drain and to stop the flow to the leader.
 func (a *attempt) awaitOutcome(stop context.Context) lead.Outcome {
+	draining := a.job.draining.Done()
+	if a.order.Restored.IsFilling() { // the next attempt drains
+		draining = nil
+	}
 	select {
 	case o := <-a.outcome:
 		return o
@@ -212,7 +216,7 @@ func (a *attempt) awaitOutcome(stop context.Context) lead.Outcome {
 		o.Reassigns = o.Err == nil && o.Outgrown == nil
 		o.IsSaved = o.Reassigns
 		return o
-	case <-a.job.draining.Done():
+	case <-draining:
 		a.sendLeader(lead.Drain{})
 		select {
 		case o := <-a.outcome:

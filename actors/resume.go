@@ -26,6 +26,7 @@ type Resumption struct {
 	// do.
 	Manifest *snapshot.Manifest
 	Left     []restore.Refusal // the contents that the run would discard, as [Config.DropState] allows
+	Changes  []restore.Change  // what the run would do with each step
 	Damaged  []snapshot.Damage // newer checkpoints, and other damage, that the run would skip
 	Bucket   string            // URL of the bucket from which the run would download the checkpoint; "" for none
 }
@@ -95,7 +96,7 @@ func resumeFrom(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, 
 	}
 	restored, err := restore.New(m, store, g, cfg.DropState)
 	if err == nil {
-		r.Manifest, r.Left = restored.Manifest, restored.Left
+		r.Manifest, r.Left, r.Changes = restored.Manifest, restored.Left, restored.Changes
 	}
 	return r, err
 }

@@ -181,7 +181,9 @@ func (d *deployment) start(m message.Start) {
 	d.storeRoster(*d.order(), m.Stores)
 	d.env.Go(func() { d.runClock(d.env.Ctx) })
 	d.env.Go(func() { d.host.Memory.Steer(d.env.Ctx, d.env.Memory, d, d.env.ControlPeriod) })
-	d.startListing(d.order().Restored, true)
+	if from := d.order().Restored; !from.IsFilling() {
+		d.startListing(from, true)
+	}
 	close(d.env.Start)
 }
 

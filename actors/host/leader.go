@@ -55,7 +55,7 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 		return nil, err
 	}
 	return connector.Start(ctx, connector.Config{
-		Graph: h.graph, Site: at, Buffers: memory.ConnectorBuffers(p, settings.Goals.Memory),
+		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: memory.ConnectorBuffers(p, settings.Goals.Memory),
 		Dir: h.Dir, Log: h.Log, Now: h.Clock.Wall,
 	})
 }

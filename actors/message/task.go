@@ -117,9 +117,17 @@ type (
 		Persist      time.Duration  // from the last barrier until the part was durable
 		Paused       time.Duration  // the part of Persist in which the task's pace has held the writing back
 		Disk         stats.PartTime // the longest wait
-		Acknowledges bool           // the task has readers to tell, and sends [Committed] even without output
-		IsAwaited    bool           // one of these readers cannot wait for a bucket that is behind
+		Acknowledges bool           // the task sends [Committed] even without output, as it has readers to tell or fills
+		Unsent       []Unsent
+		IsAwaited    bool // one of these readers cannot wait for a bucket that is behind
 	}
+	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
+	Unsent struct {
+		Step   string
+		Groups []int
+	}
+	// RowsSent says that a task has no key groups left for a fill.
+	RowsSent struct{ Task TaskID }
 	// Declined says that a task's part of a checkpoint cannot be made durable.
 	Declined struct {
 		Task       TaskID

@@ -1,5 +1,14 @@
 package restore
 
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/state"
+)
+
 // A Change says what a start does with a step.
 type Change struct {
 	Step   string
@@ -19,3 +28,93 @@ const (
 	Remove Action = "remove" // the flow no longer has it, and its state is dropped
 	Refuse Action = "refuse" // the flow does not start
 )
+
+// losses returns the refusals that are left when the fill has rebuilt what it can. State that follows from the rows of
+// others is no loss, also in a step that has been removed.
+func (f *filler) losses() []Refusal {
+	left := slices.DeleteFunc(slices.Clone(f.refusals), func(r Refusal) bool {
+		if s := f.graph.Step(r.Step); s != nil {
+			return s.NeedsRows && r.State != ""
+		}
+		return f.manifest.Step(r.Step).IsDerived && !f.manifest.HasTokens(r.Step)
+	})
+	return append(left, f.lost...)
+}
+
+// changes returns what the start does with each step.
+func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
+	for i, s := range f.graph.Steps {
+		x, action := f.courses[i], Keep
+		switch {
+		case x.isFilled && f.isNeeded():
+			action = Fill
+		case x.isNew:
+			action = Add
+		case x.isEmpty:
+			action = Reset
+		}
+		if x.why == isNew && action == Add || givesKeys(s) {
+			x.why = ""
+		}
+		all = append(all, Change{s.Name, action, x.why})
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.contents)) {
+		if f.graph.Step(name) == nil {
+			all = append(all, Change{Step: name, Action: Remove})
+		}
+	}
+
+	for _, r := range losses {
+		i := slices.IndexFunc(all, func(c Change) bool { return c.Step == r.Step })
+		if i < 0 {
+			continue
+		}
+		c := &all[i]
+		if r.IsFinal || !dropState {
+			c.Action = Refuse
+		} else if c.Action == Keep {
+			c.Action = Reset
+		}
+		if c.Why == "" || r.IsFinal {
+			c.Why = r.Err.Error()
+		}
+	}
+	return all
+}
+
+// apply returns the manifest that the tasks restore: without the state that is dropped, and with the records of the
+// steps as they are now.
+func (f *filler) apply(m *snapshot.Manifest) *snapshot.Manifest {
+	m = editCopy(m, func(t *snapshot.TaskSnapshot) {
+		t.States = slices.DeleteFunc(t.States, func(s snapshot.StateSnapshot) bool {
+			return f.dropped[content{step: s.Step, state: s.State}]
+		})
+	})
+	m.Steps = recordsOf(f.graph)
+	id, isNeeded := newID(), f.isNeeded()
+	for i := range m.Steps {
+		r, x, before := &m.Steps[i], f.courses[i], f.manifest.Step(m.Steps[i].Name)
+		if r.Renewal = before.Renewal; x.isEmpty || x.isLossy {
+			r.Renewal = newID()
+		}
+		r.Passes = isNeeded && x.passes
+		switch {
+		case f.resumes:
+			r.Fill, r.Unsent = before.Fill, before.Unsent
+			if !x.emits { // the steps that it has filled are gone
+				r.Unsent = nil
+			}
+		case isNeeded && x.isFilled:
+			r.Fill, r.IsFirst = id, true
+		case before.IsLast: // the sink may have yet to commit it
+			r.Fill, r.IsLast = before.Fill, true
+		}
+		if x.emits && !f.resumes {
+			r.Unsent = state.AllGroups(f.graph.Groups)
+		}
+	}
+	return m
+}
+
+// newID returns a positive int64 that no earlier start has used, even one from the same checkpoint.
+func newID() uint64 { return rand.Uint64()>>1 | 1 }

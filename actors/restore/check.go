@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -11,30 +12,64 @@ import (
 )
 
 // Check asks each source and sink that is an [operator.Checker] whether the flow can start, and returns all their
-// errors. It changes nothing outside r. Of base it needs State, IsOwner, GoesBack and Rereads.
+// errors. It changes nothing outside r, which gets a fill for the sinks that differ from their tables. Of base it needs
+// State, IsOwner, GoesBack and Rereads.
 func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial) error {
-	var errs []error
-	for _, s := range g.Steps {
-		c, ok := operator.As[operator.Checker](s.End())
-		if !ok {
-			continue
+	differing, err := r.askCheckers(ctx, g, base)
+	if len(differing) == 0 {
+		return err
+	}
+	if err := r.plan(differing); err != nil {
+		return err
+	}
+	_, err = r.askCheckers(ctx, g, base)
+	return err
+}
+
+// askCheckers returns the sinks that need a fill and do not begin one yet, with the reason, and all other errors.
+func (r *Restored) askCheckers(
+	ctx context.Context, g *plan.Graph, base operator.Trial,
+) (differing map[string]string, all error) {
+	differing = map[string]string{}
+	for i, s := range g.Steps {
+		t := r.trialOf(g, i, base)
+		mayFill := r.fill != nil && s.NeedsRows && s.Sink != nil && !t.IsFilled
+		var err error
+		if c, ok := operator.As[operator.Checker](s.End()); ok {
+			err = operator.Call(func() error { return c.Check(ctx, t) })
+		} else if mayFill && t.GoesBack {
+			err = operator.Differs("the flow goes back to an earlier checkpoint")
 		}
-		t := base
-		t.Flow, t.Step, t.Restored = g.Flow, s.Name, r.ID()
-		t.Resets = func(string) bool { return false }
-		kind := message.Source
-		if s.Sink != nil {
-			kind = message.Sink
-		}
-		if m := r.Manifest; m != nil {
-			t.Positions, t.Tokens = message.CommittedOf(m.SplitsOf(s.Name)), m.TokensOf(s.Name)
-			t.Previous, _ = previousOutput(m, s.Name)
-		}
-		if err := operator.Call(func() error { return c.Check(ctx, t) }); err != nil {
-			errs = append(errs, &message.TaskError{
+
+		if why, ok := errors.AsType[operator.Differs](err); ok && mayFill {
+			differing[s.Name] = string(why)
+		} else if err != nil {
+			kind := message.Source
+			if s.Sink != nil {
+				kind = message.Sink
+			}
+			all = errors.Join(all, &message.TaskError{
 				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, kind), Err: fmt.Errorf("check: %w", err),
 			})
 		}
 	}
-	return errors.Join(errs...)
+	return differing, all
+}
+
+// trialOf describes the start for the source or sink of a step.
+func (r *Restored) trialOf(g *plan.Graph, step int, t operator.Trial) operator.Trial {
+	m, name := r.Manifest, g.Steps[step].Name
+	t.Flow, t.Step, t.Restored = g.Flow, name, r.ID()
+	t.Resets = func(name string) bool {
+		i := slices.Index(g.Steps, g.Step(name))
+		return r.fill != nil && i >= 0 && (r.fill.courses[i].isEmpty || r.fill.courses[i].isLossy)
+	}
+	if m == nil || g.Steps[step].End() == nil {
+		return t
+	}
+	t.Positions, t.Tokens = message.CommittedOf(m.SplitsOf(name)), m.TokensOf(name)
+	t.Previous, _ = previousOutput(m, name)
+	t.IsFilled = m.Step(name).IsFirst
+	t.IsRefilled = t.IsFilled && !r.fill.courses[step].isNew
+	return t
 }

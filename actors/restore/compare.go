@@ -56,9 +56,6 @@ func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
 			return nil, &message.TaskError{Flow: g.Flow, Step: s.Name, Kind: message.State, Err: err}
 		}
 	}
-	if m != nil {
-		c.refuseMissedRows()
-	}
 	return c, nil
 }
 
@@ -90,7 +87,7 @@ func (c *comparison) renameSteps(m *snapshot.Manifest) *snapshot.Manifest {
 	}
 
 	current := func(step string) string { return cmp.Or(names[step], step) }
-	return editCopy(m, func(t *snapshot.TaskSnapshot) {
+	renamed := editCopy(m, func(t *snapshot.TaskSnapshot) {
 		for i := range t.Steps {
 			t.Steps[i] = current(t.Steps[i])
 		}
@@ -104,6 +101,15 @@ func (c *comparison) renameSteps(m *snapshot.Manifest) *snapshot.Manifest {
 			t.States[i].Step = current(t.States[i].Step)
 		}
 	})
+	renamed.Steps = slices.Clone(m.Steps)
+	for i := range renamed.Steps {
+		r := &renamed.Steps[i]
+		r.Name, r.Inputs = current(r.Name), slices.Clone(r.Inputs)
+		for j := range r.Inputs {
+			r.Inputs[j].Step = current(r.Inputs[j].Step)
+		}
+	}
+	return renamed
 }
 
 // editCopy returns a copy of a manifest in which f has changed each task.
@@ -219,7 +225,7 @@ func (c *comparison) compareStep(s *plan.Step) error {
 		for _, related := range b.Related(name) {
 			contents = append(contents, content{step: s.Name, state: related})
 		}
-		c.refuse(Refusal{s.Name, name, refused[name]}, contents...)
+		c.refuse(Refusal{Step: s.Name, State: name, Err: refused[name]}, contents...)
 	}
 	if c.manifest == nil {
 		return nil
@@ -230,7 +236,7 @@ func (c *comparison) compareStep(s *plan.Step) error {
 	}
 	for _, x := range c.contents[s.Name] {
 		if x.kind == keyedState && !slices.Contains(c.declared[s.Name], x.state) {
-			c.refuse(Refusal{s.Name, x.state, errors.New("the step no longer has it")}, x)
+			c.refuse(Refusal{Step: s.Name, State: x.state, Err: errors.New("the step no longer has it")}, x)
 		}
 	}
 	return nil
@@ -299,11 +305,12 @@ type Error struct {
 }
 
 // A Refusal says why a flow cannot take over the contents of a step. The flow discards them if its configuration has
-// DropState.
+// DropState, unless the refusal is final.
 type Refusal struct {
-	Step  string
-	State string // "" if the refusal is not about a state
-	Err   error
+	Step    string
+	State   string // "" if the refusal is not about a state
+	Err     error
+	IsFinal bool
 }
 
 // Error names the step and the state.
@@ -359,21 +366,6 @@ func (c *comparison) nameReserved() {
 	}
 }
 
-// refuseMissedRows refuses new steps that need all rows of a table that has some already. A table is a stream of
-// updates, so such a step would never hear of the rows that do not change again.
-func (c *comparison) refuseMissedRows() {
-	for _, s := range c.graph.Steps {
-		if !s.NeedsRows || c.hasRun(s) {
-			continue
-		}
-		if from := c.rowsBefore(s); from != nil {
-			c.refuse(Refusal{Step: s.Name, Err: fmt.Errorf("the step is new, and would get only those rows of step %q "+
-				"that change from now on; to give it all rows, run the flow from the beginning with new state",
-				from.Name)})
-		}
-	}
-}
-
 // hasRun reports whether a step has taken part in the checkpoint, under any of its names.
 func (c *comparison) hasRun(s *plan.Step) bool {
 	return len(c.contents[s.Name]) > 0 || slices.ContainsFunc(c.manifest.Tasks, func(t snapshot.TaskSnapshot) bool {
@@ -381,22 +373,4 @@ func (c *comparison) hasRun(s *plan.Step) bool {
 			return name == s.Name || slices.Contains(s.Aliases, name)
 		})
 	})
-}
-
-// rowsBefore returns a step that has emitted rows of the tables that s reads, or nil. The rows come from the nearest
-// steps with state, or from sources. Latest has state, but only passes rows on.
-func (c *comparison) rowsBefore(s *plan.Step) *plan.Step {
-	for _, in := range s.Inputs {
-		from := c.graph.Steps[in.From]
-		if slices.ContainsFunc(c.contents[from.Name], func(x content) bool { return !c.refused[x] }) {
-			return from
-		}
-		if len(c.declared[from.Name]) > 0 && !strings.HasPrefix(from.Kind, "latest ") {
-			continue
-		}
-		if from = c.rowsBefore(from); from != nil {
-			return from
-		}
-	}
-	return nil
 }

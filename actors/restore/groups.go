@@ -29,7 +29,9 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
 			continue
 		}
 		previous, _ := previousOutput(m, s.Name)
-		o := operator.Output{Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous}
+		o := operator.Output{
+			Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous, Fill: FillOf(m, s.Name),
+		}
 		if i := slices.IndexFunc(m.Progress, func(p snapshot.Progress) bool { return p.Step == s.Name }); i >= 0 {
 			o.Progress = m.Progress[i].Data
 		}
@@ -47,9 +49,9 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
 	return groups
 }
 
-// HasTokens reports whether there is anything to commit.
-func (c CommitGroup) HasTokens() bool {
-	return slices.ContainsFunc(c, func(o operator.Output) bool { return len(o.Tokens) > 0 })
+// HasWork reports whether there is anything to commit: tokens, or a part of a fill.
+func (c CommitGroup) HasWork() bool {
+	return slices.ContainsFunc(c, func(o operator.Output) bool { return len(o.Tokens) > 0 || o.Fill.ID != 0 })
 }
 
 // Commit commits the outputs of a checkpoint.

@@ -19,6 +19,10 @@ type Restored struct {
 	Declared  declarations
 	Left      []Refusal // the reasons why contents were discarded
 	Changes   []Change  // of all steps of the graph, then of those that it no longer has
+
+	compared  *comparison
+	dropState bool
+	fill      *filler // nil without a checkpoint that has state
 }
 
 // New checks that the graph can resume from the manifest, which may be nil. With dropState, it discards the
@@ -34,10 +38,33 @@ func New(m *snapshot.Manifest, store *snapshot.Store, g *plan.Graph, dropState b
 		return nil, err
 	}
 	c.nameReserved()
-	if len(c.refusals) > 0 && !dropState {
-		return nil, operator.Permanent(&Error{Checkpoint: m.ID, Refusals: c.refusals}) // another attempt would fail in the same way
+	r := &Restored{Store: store, Declared: c.declared, compared: c, dropState: dropState}
+	if err := r.plan(nil); err != nil {
+		return nil, err
 	}
-	return &Restored{Manifest: c.withoutRefused(), Store: store, Declared: c.declared, Left: c.refusals}, nil
+	return r, nil
+}
+
+// plan decides what becomes of each step. Forced has sinks that need a fill, with the reason.
+func (r *Restored) plan(forced map[string]string) error {
+	c := r.compared
+	if c.manifest == nil {
+		return nil
+	}
+	r.Manifest = c.withoutRefused()
+	f := &filler{comparison: c, courses: make([]course, len(c.graph.Steps))}
+	if !c.manifest.Final { // otherwise there are no rows, and nothing runs
+		f = planFill(c, forced)
+		r.Manifest, r.fill = f.apply(r.Manifest), f
+	}
+	r.Left = f.losses()
+	r.Changes = f.changes(r.Left, r.dropState)
+
+	refusals := slices.DeleteFunc(slices.Clone(r.Left), func(x Refusal) bool { return r.dropState && !x.IsFinal })
+	if len(refusals) > 0 { // another attempt would fail in the same way
+		return operator.Permanent(&Error{c.manifest.ID, refusals, r.Changes})
+	}
+	return nil
 }
 
 // ID returns the number of the checkpoint, 0 if there is none.

@@ -173,6 +173,8 @@ type Manifest struct {
 	// CommittedOn is the store of the leader under which a job of a cluster has committed this, its last checkpoint.
 	// It is empty if that is not known.
 	CommittedOn string
+	// Steps is nil in a flow without tables and versions, and in a checkpoint of an earlier release.
+	Steps []StepRecord
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

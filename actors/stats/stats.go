@@ -84,6 +84,9 @@ type Spill struct {
 	Size int64 // with the free space between them
 }
 
+// RowsSent is the counter of a step for the stored rows that it has emitted to fill others.
+const RowsSent = "rows_sent"
+
 // CounterKey names a counter or gauge of a step.
 type CounterKey struct{ Step, Name string }
 

@@ -153,6 +153,8 @@ type Step struct {
 	NeedsRows bool
 	// WantsRows says that a step that is new or starts empty is filled, although it reads updates as a stream.
 	WantsRows bool
+	// StreamInputs is the number of inputs, from the first, that a fill leaves out.
+	StreamInputs int
 	// HasRows says that the first output is a table, and that the operator is an [operator.RowEmitter] for it.
 	HasRows bool
 	// PassesRows says that the step has state, but only delays or merges the updates of its input.
@@ -178,6 +180,9 @@ type Step struct {
 	// OnRefused is the policy for records that the service of a sink refuses: [Fail] or [Drop].
 	OnRefused OnError
 }
+
+// RowInputs returns the inputs on which a fill may bring rows to the step.
+func (s *Step) RowInputs() []Input { return s.RecordInputs()[s.StreamInputs:] }
 
 // End returns the source or the sink of a step, or nil if it is neither.
 func (s *Step) End() any {

@@ -23,6 +23,8 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
+	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/peek"
@@ -32,12 +34,13 @@ import (
 
 // Config configures a [Set].
 type Config struct {
-	Graph   *plan.Graph
-	Site    operator.Site    // the fields that are the same for all connectors
-	Buffers map[string]int64 // the result of [Buffers]
-	Dir     string           // state directory of the host
-	Log     *slog.Logger
-	Now     func() time.Time
+	Graph    *plan.Graph
+	Site     operator.Site      // the fields that are the same for all connectors
+	Restored *snapshot.Manifest // nil for none
+	Buffers  map[string]int64   // the result of [Buffers]
+	Dir      string             // state directory of the host
+	Log      *slog.Logger
+	Now      func() time.Time
 }
 
 // maxLogged is the number of dropped records that an attempt logs. All of them are counted.
@@ -70,6 +73,9 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 	for _, step := range cfg.Graph.Steps {
 		if err := s.start(Of(step), s.newSite(step)); err != nil {
 			return nil, err
+		}
+		if step.Source != nil && cfg.Restored.IsFilling() { // for as long as the attempt
+			s.addWait(stats.Wait{Step: step.Name, For: "the fill of changed steps with stored rows", Normal: true})
 		}
 	}
 	return s, nil
@@ -132,6 +138,8 @@ func RemoveFiles(dir string) error { return os.RemoveAll(filepath.Join(dir, file
 func (s *Set) newSite(step *plan.Step) operator.Site {
 	site := s.cfg.Site
 	site.Step, site.Buffers = step.Name, s.cfg.Buffers[step.Name]
+	site.Fill = restore.FillOf(s.cfg.Restored, step.Name)
+	site.Renewal = func(step string) uint64 { return s.cfg.Restored.Step(step).Renewal }
 	site.Log = s.cfg.Log.With("step", step.Name)
 	site.Dir = func() (string, error) {
 		// The name of a step may contain characters that are not allowed in file names.

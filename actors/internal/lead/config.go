@@ -34,6 +34,8 @@ type Config struct {
 	Context context.Context
 	// End receives the outcome of the attempt. The Leader calls it once.
 	End func(Outcome)
+	// Stopping is called before the final checkpoint of a fill, for which the job has not asked.
+	Stopping func()
 
 	Store Store
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.
@@ -114,7 +116,8 @@ type Outcome struct {
 	Kind message.Kind
 	// Retriable says that another attempt may succeed although this one was the first.
 	Retriable bool
-	// Reassigns says that the attempt has ended only so that another one can start with the target of the latest Move.
+	// Reassigns says that the attempt has ended only so that another one can start: with the target of the latest Move,
+	// or after a fill.
 	Reassigns bool
 	// IsSaved says that an attempt that reassigns has ended as a stop does, with a final checkpoint.
 	IsSaved bool

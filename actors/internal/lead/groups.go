@@ -33,7 +33,7 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 	g := l.cfg.Plan.Graph
 	l.groups.previous = restore.OutputsUpTo(g, m)
 	for _, group := range restore.CommitGroups(g, m) {
-		if !group.HasTokens() {
+		if !group.HasWork() {
 			continue
 		}
 		for i := range group {
@@ -57,7 +57,8 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 
 // handleCommitted records that a task has committed its output.
 func (l *Leader) handleCommitted(m message.Committed) {
-	if l.groups.running > 0 && slices.ContainsFunc(l.pending.parts[m.Task].Commits, l.isGrouped) {
+	isFill := l.cfg.Deploy.Restored.IsFilling() // then groups commit even without tokens, and all tasks answer
+	if l.groups.running > 0 && (isFill || slices.ContainsFunc(l.pending.parts[m.Task].Commits, l.isGrouped)) {
 		l.groups.kept = append(l.groups.kept, m)
 		return
 	}

@@ -43,6 +43,7 @@ type Leader struct {
 	knobs         message.Knobs    // of the latest [Tune]
 
 	groups   groupCommits
+	filling  filling
 	outgrown *message.StateOverLimit // see [Outcome]
 
 	notifying      int   // notifications of sources under way
@@ -64,6 +65,7 @@ type checkpoint struct {
 	started    time.Time
 	parts      map[message.TaskID]snapshot.TaskSnapshot
 	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
+	unsent     map[string][]int                   // key groups that are left of a fill, by step
 	manifest   *snapshot.Manifest                 // nil until it has all parts
 	runs       snapshot.Runs                      // the state with this checkpoint's changes, once it has all parts
 	alignment  time.Duration                      // the longest of a task
@@ -173,6 +175,8 @@ func (l *Leader) Receive(msg any) {
 	case message.SplitsFound, message.SplitsGone, message.SplitsRequested, message.EventTimeReached, message.CaughtUp,
 		message.WatermarkReached:
 		l.splits.Receive(msg)
+	case message.RowsSent:
+		l.handleRowsSent(m)
 	case message.BatchRead:
 		l.release(l.batcher.handleRead(l.mono(), m.Batch, m.Records))
 	case message.BatchPassed:
@@ -372,7 +376,7 @@ func (l *Leader) injectBarriers(c inject) {
 	l.cfg.Fault(env.BeforeInject)
 	l.pending = &checkpoint{
 		inject: c, started: l.cfg.Clock.Wall(), parts: map[message.TaskID]snapshot.TaskSnapshot{},
-		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(),
+		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(), unsent: map[string][]int{},
 	}
 	extent := message.Changed
 	switch {
@@ -404,6 +408,9 @@ func (l *Leader) handleAcked(m message.Acked) {
 		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
 		p.disk = stats.Slower(p.disk, m.Disk)
+		for _, u := range m.Unsent {
+			p.unsent[u.Step] = append(p.unsent[u.Step], u.Groups...)
+		}
 		p.alignment, p.paused = max(p.alignment, m.Alignment), max(p.paused, m.Paused)
 		if l.batcher != nil {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
@@ -422,7 +429,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 			Final: p.Final && len(l.active) == 0,
 		},
 		Flow: g.Flow, Fingerprint: l.cfg.Plan.Fingerprint, Attempt: l.cfg.Deploy.Attempt, KeyGroups: g.Groups,
-		PreviousOutputs: l.groups.previous,
+		PreviousOutputs: l.groups.previous, Steps: restore.NextSteps(g, l.cfg.Deploy.Restored, p.unsent, p.Final),
 	}
 	if p.Savepoint != nil {
 		m.Kind, m.Label = snapshot.Savepoint, p.Savepoint.Label
@@ -501,6 +508,7 @@ func (l *Leader) handleSaved(m saved) {
 			l.cfg.Log.Info("preloaded; the other sources start", "checkpoint", c.ID)
 			l.splits.endPreloading()
 		}
+		l.logFill(p.manifest)
 		l.notifySources(c.ID)
 		l.cfg.Go(l.collect)
 	}
@@ -583,6 +591,9 @@ func (l *Leader) end(o Outcome) {
 	l.phase = ended
 	if len(l.active) > 0 { // otherwise the flow has processed all its input, whatever the size of its state
 		o.Outgrown = l.outgrown
+	}
+	if l.filling.isDone && o.Err == nil && o.Outgrown == nil {
+		o.Reassigns, o.IsSaved = true, true
 	}
 
 	err := o.Err

@@ -13,6 +13,10 @@ import (
 
 // process processes a batch in calls of the size that the cost model chooses. The task can stop between two calls.
 func (s *stage) process(port int, b operator.Batch) error {
+	if port < s.fill.ignoredInputs {
+		b.Release()
+		return nil
+	}
 	size := b.Len()
 	// The model of the first step measures the whole chain, so its probes must pass later steps whole.
 	if size <= s.calls.Size() || s.index > 0 && size <= 2*s.calls.Size() {

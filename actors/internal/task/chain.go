@@ -56,7 +56,7 @@ func (c *chain) holdsRecords() bool {
 func (c *chain) nextAlarm() operator.Timestamp {
 	next := operator.MaxTimestamp
 	for _, s := range c.stages {
-		if s.alarm != nil {
+		if s.alarm != nil && !c.task.fill.isOn {
 			next = min(next, s.alarm.Next())
 		}
 	}
@@ -151,6 +151,7 @@ type stage struct {
 	kind    message.Kind      // of the errors of the step
 	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit or services
 	isTimed bool              // the latest call was long enough for an exact clock
+	fill    stageFill
 	backend
 	probes
 
@@ -273,7 +274,7 @@ func copyFor(c consumer, b operator.Batch) operator.Batch {
 
 // advance sets the watermark of the input. A lower watermark than before has no effect.
 func (s *stage) advance(watermark operator.Timestamp) error {
-	if watermark <= s.watermark {
+	if watermark <= s.watermark || s.task.fill.isOn {
 		return nil
 	}
 	if err := s.setWatermark(watermark); err != nil {
@@ -327,6 +328,11 @@ func (s *stage) firstHeld() (at operator.Timestamp, err error) {
 
 // releaseHeld emits the records that the operator holds back until a barrier.
 func (s *stage) releaseHeld() error {
+	if s.task.fill.isOn {
+		if err := s.releaseRows(); err != nil {
+			return err
+		}
+	}
 	if b, ok := s.op.(operator.Barrierer); ok {
 		if err := s.call(func() error { return b.Barrier(s) }); err != nil {
 			return err
@@ -357,7 +363,7 @@ func (s *stage) finish() error {
 
 // wake wakes the operators of the step and of the following steps if their alarms are due.
 func (s *stage) wake(now operator.Timestamp) error {
-	if s.alarm != nil && s.alarm.Next() <= now {
+	if s.alarm != nil && !s.task.fill.isOn && s.alarm.Next() <= now {
 		if err := s.call(func() error { return s.alarm.Wake(now, s) }); err != nil {
 			return err
 		}

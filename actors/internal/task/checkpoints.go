@@ -54,6 +54,7 @@ type part struct {
 	isEncoded   bool
 	isStateless bool // the checkpoint contains no state
 	splits      []snapshot.SplitOffset
+	unsent      []message.Unsent
 	readers     []acknowledgement
 	watermarks  []int64              // of the steps
 	groups      []snapshot.GroupTime // key groups ahead of the watermark
@@ -93,6 +94,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 	}
 
 	c.captured, c.isFilled, c.isUrgent = b.Checkpoint, false, false
+	c.task.fill.isOver = c.task.fill.isOver || b.Final
 	if b.Checkpoint > c.aborted {
 		if err := c.begin(b, splits); err != nil {
 			return err
@@ -124,7 +126,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 		capturedAt: began, memory: t.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
-	p.readers = t.source.acknowledgements()
+	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
@@ -150,7 +152,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	t.env.Fault(env.AfterCapture)
 	t.env.Go(persister.run)
 
-	if c.pace.Delay > 0 {
+	if c.pace.Delay > 0 && !t.fill.isOn {
 		c.encodeAt = t.env.Clock.Now().Add(c.pace.Delay)
 	} else {
 		t.Send(encode{p.id})
@@ -262,7 +264,8 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
 		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused, Disk: disk,
-		Acknowledges: len(p.readers) > 0, IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
+		Acknowledges: len(p.readers) > 0 || t.fill.isOn, Unsent: p.unsent,
+		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})
 }
 
@@ -317,7 +320,7 @@ func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
 	transactions := c.transactions
 	c.transactions = nil
 	acknowledge := t.source.acknowledge(c.withheld.pass(checkpoint, p.readers, uncopied))
-	if len(transactions) > 0 || len(p.readers) > 0 {
+	if len(transactions) > 0 || len(p.readers) > 0 || t.fill.isOn {
 		t.env.Go(func() {
 			acknowledge()
 			t.commitTransactions(checkpoint, transactions)

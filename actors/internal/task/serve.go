@@ -47,7 +47,7 @@ func (t *Task) readRow(m ReadRow) error {
 
 	for _, s := range t.chain.stages {
 		server, ok := s.op.(operator.Server)
-		if !ok || s.step.Name != m.Step {
+		if !ok || s.step.Name != m.Step || s.fill.isFilled {
 			continue
 		}
 		err := s.call(func() (err error) {

@@ -22,6 +22,7 @@ func New(env *Environment, a *plan.Assignment, id message.TaskID, stop <-chan st
 		ID: id, Vertex: v, Meter: meter.New(), env: env, subtask: id.Subtask, stop: stop, assignment: a,
 		log: env.Log.With("vertex", v.Name, "subtask", id.Subtask), move: move{joins: a.Version > 1},
 	}
+	t.fill.isOn = env.Restored.Manifest.IsFilling()
 	t.questions.waiting = make(chan *question, maxQuestions)
 	t.setGroups(members.Groups(members.Index(id.Number)))
 	t.chain.task, t.mayFollow = t, env.Plan.Graph.MayFollow(v.Steps[0])
@@ -83,7 +84,7 @@ func (t *Task) newStage(step *plan.Step) *stage {
 		kind: message.User, outputs: make([][]consumer, len(step.Outputs)),
 		watermark: operator.MinTimestamp, announced: operator.MinTimestamp, task: t, probes: t.newProbes(step),
 	}
-	s.calls = t.firstCalls(step.Name)
+	s.calls, s.fill = t.firstCalls(step.Name), t.planFill(s)
 
 	switch {
 	case t.move.joins: // the inputs, or the owners of its key groups, tell the event time

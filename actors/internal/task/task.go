@@ -59,6 +59,7 @@ type Task struct {
 	wake        chan struct{} // has an item when an output channel has credit again
 	source      *source       // nil for a task with inputs
 	move        move
+	fill        fill
 	wiring      atomic.Pointer[wiring]
 
 	arrival   operator.Timestamp // at the source, of the input that is being handled; see arrival.go
@@ -171,6 +172,9 @@ func (t *Task) work(msg any) (err error) {
 	if err == nil && t.source != nil && t.isRunning() {
 		err = t.source.shareTime()
 	}
+	if err == nil && t.fill.isOn {
+		t.continueFill()
+	}
 	if err == nil && t.sendsAtOnce() {
 		err = t.chain.flushIdle()
 	}
@@ -197,6 +201,8 @@ func (t *Task) handle(msg any) error {
 		return t.source.resume()
 	case encode:
 		return t.checkpoints.encodeNext(m.checkpoint)
+	case emitRows:
+		return t.emitGroup()
 	case *persisted:
 		t.checkpoints.acknowledge(m)
 
