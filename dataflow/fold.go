@@ -69,6 +69,7 @@ func Fold[K comparable, T, A, R any](
 			return tablesteps.NewFold[K](out, a)
 		}, opts)
 	markAggregation(s.port, a.Commutative)
+	k.g.plan.Steps[s.step].HasRows = true
 	return Table[K, R]{s, k.hash}
 }
 
@@ -76,7 +77,7 @@ func Fold[K comparable, T, A, R any](
 //
 //go:noinline
 func addTimedFold(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
-	s := &plan.Step{Name: name, Kind: "fold " + a.Name}
+	s := &plan.Step{Name: name, Kind: "fold " + a.Name, HasRows: true}
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewFold(spec, a) }, opts)
 }
 

@@ -26,6 +26,7 @@ type Graph struct {
 	built  bool                     // no more steps can be added
 
 	processors map[int]*process.Config // the steps of Process and Connect, by index
+	inner      map[int]bool            // the steps that a verb has added in front of the one with its name; see passOptions
 }
 
 func newGraph(flow string, guarantee Guarantee) *Graph {
@@ -33,7 +34,7 @@ func newGraph(flow string, guarantee Guarantee) *Graph {
 		plan: &plan.Graph{
 			Flow: flow, Guarantee: guarantee.String(), ExactlyOnce: guarantee == ExactlyOnce,
 		},
-		byName: map[string]plan.Position{}, processors: map[int]*process.Config{},
+		byName: map[string]plan.Position{}, processors: map[int]*process.Config{}, inner: map[int]bool{},
 	}
 	g.hiddenBuilder = process.Hide(builder{g})
 	return g
@@ -145,6 +146,7 @@ func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 		}
 	}
 
+	g.passOptions(s, s)
 	g.failIf(s.Name, checkHotKeys(s))
 	g.failIf(s.Name, checkSettings(s))
 	if err := process.CheckName(s.Name); err != nil {

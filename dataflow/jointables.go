@@ -78,12 +78,19 @@ func JoinBy[K, F comparable, A, B, U any](
 		return &matchRows[K, F, A, B, U]{NewMapState[K, A]("left", group), NewValue[B]("right", group), f}
 	}, readsRows(nil, joinByMatchKind)...)
 	takesRows(matches.port, left.rowHash(), process.OneRow)
+	g.inner[matches.step] = true
 
 	byKey := rekey(matches.port, name+"/key", func(pool *operator.KeyedPool[K, matched[K, F, U]]) operator.Operator {
 		return operator.KeyBy(pool, func(m matched[K, F, U]) K { return m.Key }, left.hash)
 	})
 	s := Process(keyedAt[K, matched[K, F, U]](byKey, left.hash), name, func() *mergeMatches[K, F, U] {
-		return &mergeMatches[K, F, U]{rows: NewValue[joinedRow[F, U]]("rows")}
+		m := &mergeMatches[K, F, U]{}
+		m.rows = NewValue[joinedRow[F, U]]("rows", process.WithRows(func(stored, row unsafe.Pointer) bool {
+			shown := m.shown((*joinedRow[F, U])(stored))
+			*(*U)(row) = shown.Row
+			return shown.There
+		}))
+		return m
 	}, readsRows(opts, "rows of join")...)
 	takesRows(s.port, func(m unsafe.Pointer) uint64 { return right.hash((*matched[K, F, U])(m).Result.Foreign) })
 	markJoinBy(matches.port, byKey, s.port)
@@ -96,16 +103,13 @@ const joinByMatchKind = "join by foreign key"
 func markJoinBy(match, byKey, last port) {
 	steps := last.g.plan.Steps
 	options := steps[last.step]
-	options.NeedsRows = false // it is new exactly if the match is
+	steps[match.step].HasRows = false // its output is no table
 	for _, s := range []*plan.Step{steps[match.step], steps[byKey.step]} {
 		s.Parallelism = options.Parallelism
 	}
 	steps[match.step].AnyOrder = options.AnyOrder
 	if options.ByEventTime {
 		last.g.putInOrder(match.step)
-	}
-	for _, old := range options.Aliases {
-		steps[match.step].Aliases = append(steps[match.step].Aliases, old+"/match")
 	}
 }
 

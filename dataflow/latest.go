@@ -90,5 +90,6 @@ func Latest[K comparable, T any](
 			return steps.Latest(out, hash, !when.atEnd)
 		}, opts)
 	markAggregation(latest.port, false)
+	s.g.plan.Steps[latest.step].PassesRows = true
 	return latest
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -47,6 +48,28 @@ func Fill() Option { return func(s *plan.Step) { s.WantsRows = true } }
 // records, or that the difference does not matter. It suppresses the warning about a
 // source or a change of parallelism that loses the order.
 func AnyOrder() Option { return func(s *plan.Step) { s.AnyOrder = true } }
+
+// passOptions gives the aliases and the version of a verb's step to the inner steps in front of step s. So all of them
+// are renamed and rebuilt together. A shared table has no version, because no function of the verb makes its rows.
+func (g *Graph) passOptions(verb, s *plan.Step) {
+	for _, in := range s.Inputs {
+		if !g.inner[in.From] || len(g.errs) > 0 { // the input may be of another flow
+			continue
+		}
+		to := g.plan.Steps[in.From]
+		part, isOwn := strings.CutPrefix(to.Name, verb.Name+"/")
+		if !isOwn {
+			continue
+		}
+		for _, old := range verb.Aliases {
+			to.Aliases = append(to.Aliases, old+"/"+part)
+		}
+		if !verb.SharesTable {
+			to.Version = verb.Version
+		}
+		g.passOptions(verb, to)
+	}
+}
 
 // A verbSetting is the value of an option that only some verbs take.
 type verbSetting struct {

@@ -100,11 +100,12 @@ type ProcessorOpener interface {
 func Process[K comparable, T, U any, P Processor[K, T, U]](
 	k Keyed[K, T], name string, new func() P, opts ...Option,
 ) Stream[U] {
-	timed := k.g.Need(name, "function", new) &&
-		inspect(k.g, name, func() any { return new() }, timerMethods[K, U]()...)
+	s := &plan.Step{Name: name, Kind: "process"}
+	if k.g.Need(name, "function", new) {
+		inspect(k.g, s, func() any { return new() }, typesOf[K, U]())
+	}
 
 	pool := operator.NewPool[U]()
-	s := &plan.Step{Name: name, Kind: "process", ByEventTime: timed}
 	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, k.hash)
@@ -120,12 +121,12 @@ func Process[K comparable, T, U any, P Processor[K, T, U]](
 func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 	left Keyed[K, A], name string, right Keyed[K, B], new func() P, opts ...Option,
 ) Stream[U] {
-	g := left.g
-	timed := g.Need(name, "function", new) &&
-		inspect(g, name, func() any { return new() }, timerMethods[K, U]()...)
+	s := &plan.Step{Name: name, Kind: "connect"}
+	if left.g.Need(name, "function", new) {
+		inspect(left.g, s, func() any { return new() }, typesOf[K, U]())
+	}
 
 	pool := operator.NewPool[U]()
-	s := &plan.Step{Name: name, Kind: "connect", ByEventTime: timed}
 	return Stream[U]{addProcessor(s, pool, func() *process.Operator {
 		p := new()
 		m, c := newProcessor(p, pool, left.hash)
@@ -174,20 +175,26 @@ type optionalMethod struct {
 	interfaceType reflect.Type // interface that a correct method satisfies
 }
 
-func timerMethods[K comparable, U any]() []optionalMethod {
-	return []optionalMethod{
+// processorTypes has the types that a processor must fit.
+type processorTypes struct {
+	key, result reflect.Type
+	optional    []optionalMethod
+}
+
+func typesOf[K comparable, U any]() processorTypes {
+	return processorTypes{reflect.TypeFor[K](), reflect.TypeFor[U](), []optionalMethod{
 		{"OnTimer", reflect.TypeFor[TimerProcessor[K, U]]()},
 		{"OnProcessingTimer", reflect.TypeFor[ProcessingTimerProcessor[K, U]]()},
 		{"Open", reflect.TypeFor[ProcessorOpener]()},
-	}
+	}}
 }
 
 // inspect creates two processors, as two subtasks would, and records mistakes in them:
 // state that could be lost or shared, and optional methods that have the wrong type and
-// would never be called. It reports whether the processors depend on event time, through
-// timers or state that expires.
-func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) (byEventTime bool) {
-	at := caller()
+// would never be called. It notes in s whether the processors have rows, and whether they
+// depend on event time, through timers or state that expires.
+func inspect(g *Graph, s *plan.Step, new func() any, types processorTypes) {
+	step, at := s.Name, caller()
 	defer func() {
 		if v := recover(); v != nil {
 			where, p := describePanic(v)
@@ -198,11 +205,11 @@ func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) 
 	first, second := new(), new()
 	if isNil(first) || isNil(second) {
 		g.Fail(step, errors.New("the function that makes processors returned nil"))
-		return false
+		return
 	}
 
 	expires, errs := process.CheckHandles(first, second)
-	for _, m := range optional {
+	for _, m := range types.optional {
 		has, ok := reflect.TypeOf(first).MethodByName(m.name)
 		if ok && !has.Type.In(0).Implements(m.interfaceType) {
 			want, _ := m.interfaceType.MethodByName(m.name)
@@ -215,5 +222,7 @@ func inspect(g *Graph, step string, new func() any, optional ...optionalMethod) 
 		g.Fail(step, err)
 	}
 	_, timers := reflect.TypeOf(first).MethodByName("OnTimer")
-	return timers || expires
+	hasRows, err := process.CheckRows(first, types.key, types.result)
+	g.failIf(step, err)
+	s.ByEventTime, s.HasRows = timers || expires, hasRows
 }

@@ -103,6 +103,7 @@ func (t *sharedTable) addReader(
 		New:     func() operator.Operator { return share.NewStore(t.layout, t.keyed, t.updates) },
 	}
 	stored := g.add(store, []port{t.byKey(s.Name + "/by-key")}, nil)
+	g.inner[stored] = true
 
 	s.SharesTable = true
 	s.New = func() operator.Operator {
@@ -111,8 +112,5 @@ func (t *sharedTable) addReader(
 	}
 	at := g.add(s, []port{records, {g: g, step: stored, partitioning: plan.Broadcast}}, opts)
 	store.Parallelism = s.Parallelism
-	for _, alias := range s.Aliases {
-		store.Aliases = append(store.Aliases, alias+"/rows")
-	}
 	return at
 }

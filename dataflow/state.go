@@ -35,6 +35,11 @@ func TTL(d time.Duration) StateOption { return process.WithTTL(d, false) }
 // ProcessingTTL is like [TTL], in processing time.
 func ProcessingTTL(d time.Duration) StateOption { return process.WithTTL(d, true) }
 
+// TableRows declares that a [Value] has the rows of the table that its processor makes; see [TableOf]. The value of
+// each key must be the After of its last update, and a key without a row must have none. The rows can then fill steps
+// that are added later. The option does not change the state, so it may be added between runs. It excludes a [TTL].
+func TableRows() StateOption { return process.WithRows(nil) }
+
 // declare returns the declaration of a handle for values of the type that value points at.
 func declare(name string, value any, opts []StateOption) process.Handle {
 	h := process.NewHandle(name, value)

@@ -35,13 +35,11 @@ const (
 // Table is a small value, like a [Stream].
 //
 // The functions and aggregates that make a table determine which rows later updates add
-// and which they take back. Their results must depend only on their arguments. They
-// should not change while their state exists, because a changed function makes different
-// rows from later records.
+// and which they take back. Their results must depend only on their arguments. When a
+// function changes between runs, give its step another [Version].
 //
-// A step that needs all rows, such as [Regroup], [Rank], a join or [Serve], cannot be added
-// behind a table that has rows from an earlier run: it would miss those that never change
-// again. A restore refuses that, unless it may drop state.
+// A step that takes a table, such as [Regroup], [Rank], a join or [Serve], may be added
+// between runs. It is filled with the stored rows before the flow reads on.
 //
 // Every record updates the tables downstream immediately and separately. So a row made
 // from two other rows can be emitted when only one of them has changed. To hide such
@@ -59,6 +57,9 @@ func (t Table[K, V]) Updates() Stream[Update[K, V]] { return t.updates }
 // TableOf makes a table from the updates that a step emits, such as a [Processor] that
 // keeps the rows. The updates of a key must be in order, and each Before must equal the
 // After of the key's previous update. Otherwise tables made from this one are wrong.
+//
+// A step that is added behind the table later needs its stored rows. Give the processor's
+// [Value] of rows the option [TableRows], or put [Upsert] behind the processor from the start.
 func TableOf[K comparable, V any](updates Stream[Update[K, V]]) Table[K, V] {
 	hash, err := codec.HashFor[K]()
 	err = about("key", err)
@@ -80,6 +81,7 @@ func rekey[K comparable, T any](
 		Name: name, Kind: "key by", Outputs: []operator.Shape{pool}, Parallelism: parallelismOf(in),
 		New: func() operator.Operator { return op(pool) },
 	}, []port{in}, nil)
+	in.g.inner[at] = true
 	return port{g: in.g, step: at, partitioning: plan.Hash}
 }
 
@@ -123,7 +125,7 @@ func groupRows[K, G comparable, V any](
 func readsRows(opts []Option, kind string) []Option {
 	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
 		s.Kind, s.Takes, s.NeedsRows, s.NeedsOrder, s.MakesOrder = kind, []string{inOrder}, true, false, true
-		s.TakesUntimed = true
+		s.TakesUntimed, s.HasRows = true, true
 	})
 }
 

@@ -30,6 +30,6 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 
 //go:noinline
 func addUpsert(in port, name string, spec *process.Spec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
-	s, byEventTime := &plan.Step{Name: name, Kind: "upsert"}, usesEventTime(opts)
+	s, byEventTime := &plan.Step{Name: name, Kind: "upsert", HasRows: true}, usesEventTime(opts)
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewUpsert(spec, f, byEventTime) }, opts)
 }

@@ -36,7 +36,8 @@ func WindowTable[K comparable, R any](
 		return operator.KeyBy(pool, Revision[K, R].ID, hash)
 	})
 	updates := Process(keyedAt[window.ID[K], Revision[K, R]](byID, hash), name, func() *windowRows[K, R] {
-		return &windowRows[K, R]{keep: keep, rows: NewValue[R]("rows", process.WithProperty("rows", "of windows"))}
+		rows := NewValue[R]("rows", process.WithProperty("rows", "of windows"), TableRows())
+		return &windowRows[K, R]{keep: keep, rows: rows}
 	}, windowTableOptions(opts, keep)...)
 	return Table[window.ID[K], R]{updates, hash}
 }

@@ -24,6 +24,8 @@ type Handle struct {
 	versions       bool             // see WithVersions
 	meaning        []state.Property // see WithProperty
 	group          string           // see WithGroup; empty: the handle has no group
+	hasRows        bool             // see WithRows
+	rowOf          RowOf            // see WithRows
 	mistake        error            // of an option
 	owner          *Scope           // scope of the processor that the handle is bound to
 }
@@ -85,6 +87,8 @@ func (h *Handle) Apply(option func(*Handle)) {
 }
 
 func (h *Handle) label() string { return h.name }
+
+func (h *Handle) declaration() *Handle { return h }
 
 // byEventTime reports whether the state expires in event time.
 func (h *Handle) byEventTime() bool { return h.ttl > 0 && !h.processingTime }
@@ -174,6 +178,7 @@ type stateOpener interface {
 type cell interface {
 	stateOpener
 	label() string
+	declaration() *Handle
 	check() error // returns the mistakes in the declaration
 	byEventTime() bool
 }

@@ -36,7 +36,9 @@ func (spec *Spec) newOperator(
 }
 
 // result returns the type of the records that the processor emits.
-func (spec *Spec) result() *raw.Type { return operator.ViewOf(spec.Out.New()).Value }
+func (spec *Spec) result() *raw.Type { return resultOf(spec.Out) }
+
+func resultOf(pool operator.Shape) *raw.Type { return operator.ViewOf(pool.New()).Value }
 
 // keyValues is the state of a processor that keeps one value for each key, such as a row or an accumulator.
 type keyValues struct {

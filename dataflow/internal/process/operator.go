@@ -27,6 +27,7 @@ type Operator struct {
 	User    any              // the typed processor, or nil
 	inputs  []processorInput // by port
 	hash    func(key unsafe.Pointer) uint64
+	pool    operator.Shape // of the results
 	scratch []byte
 	states  []stateOpener
 	sorter  *sorter // nil without InOrder
@@ -55,7 +56,7 @@ func New(
 	s *Scope, key unsafe.Pointer, hash func(key unsafe.Pointer) uint64, pool operator.Shape, user any,
 ) *Operator {
 	s.typedKey, s.to = key, operator.NewUntypedOutlet(pool, 0)
-	m := &Operator{s: s, User: user, hash: hash}
+	m := &Operator{s: s, User: user, hash: hash, pool: pool}
 	cells, _ := findHandles(user) // CheckHandles has reported the mistakes
 	for _, c := range cells {
 		m.states = append(m.states, c)

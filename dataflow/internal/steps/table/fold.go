@@ -15,13 +15,14 @@ import (
 func NewFold[K comparable, T, A, R any](
 	out *operator.Pool[table.Update[K, R]], a agg.Aggregate[T, A, R],
 ) operator.Operator {
-	return &fold[K, T, A, R]{out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil))}
+	return &fold[K, T, A, R]{pool: out, out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil))}
 }
 
 // A fold stores only the accumulator of each row and computes the previous value from it. Storing
 // the value as well would double the state where the value is much the same as the accumulator, as
 // for a maximum.
 type fold[K comparable, T, A, R any] struct {
+	pool operator.Shape
 	out  operator.Outlet[table.Update[K, R]]
 	agg  agg.Aggregate[T, A, R]
 	rows steps.Updater[K, A]
@@ -41,6 +42,13 @@ func (f *fold[K, T, A, R]) OpenState(b *state.Backend) (err error) {
 }
 
 func (f *fold[K, T, A, R]) Open(rt *operator.Runtime) error { return f.OpenState(rt.State) }
+
+func (f *fold[K, T, A, R]) EmitRows(group int, out operator.Outbox) error {
+	return EmitRows(f.rows.Table.Table(), group, f.pool, out, func(entry, acc, key, row unsafe.Pointer) (bool, error) {
+		*(*K)(key), *(*R)(row) = *(*K)(entry), f.agg.Result(*(*A)(acc))
+		return true, nil
+	})
+}
 
 func (f *fold[K, T, A, R]) Process(_ int, b operator.Batch, out operator.Outbox) error {
 	in := b.(*operator.Keyed[K, T])

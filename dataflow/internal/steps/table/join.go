@@ -2,6 +2,7 @@ package table
 
 import (
 	"reflect"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
@@ -18,11 +19,12 @@ func NewJoin[K comparable, A, B, U any](
 	out *operator.Pool[table.Update[K, U]], f func(k K, a *A, b *B) (U, bool),
 ) operator.Operator {
 	return &join[K, A, B, U]{
-		out: operator.NewOutlet(out, 0), f: f, keepsArguments: codec.HasReferences(reflect.TypeFor[U]()),
+		pool: out, out: operator.NewOutlet(out, 0), f: f, keepsArguments: codec.HasReferences(reflect.TypeFor[U]()),
 	}
 }
 
 type join[K comparable, A, B, U any] struct {
+	pool operator.Shape
 	out  operator.Outlet[table.Update[K, U]]
 	f    func(k K, a *A, b *B) (U, bool)
 	rows steps.Updater[K, joined[A, B, U]]
@@ -51,6 +53,14 @@ func (j *join[K, A, B, U]) OpenState(b *state.Backend) (err error) {
 }
 
 func (j *join[K, A, B, U]) Open(rt *operator.Runtime) error { return j.OpenState(rt.State) }
+
+func (j *join[K, A, B, U]) EmitRows(group int, out operator.Outbox) error {
+	return EmitRows(j.rows.Table.Table(), group, j.pool, out, func(entry, value, key, row unsafe.Pointer) (bool, error) {
+		x := (*joined[A, B, U])(value)
+		*(*K)(key), *(*U)(row) = *(*K)(entry), x.Row.Value
+		return x.Row.There, nil
+	})
+}
 
 func (j *join[K, A, B, U]) Process(port int, b operator.Batch, out operator.Outbox) error {
 	var err error

@@ -115,10 +115,13 @@ func (o *groupBy[K, G, V]) put(
 func NewRegroup[K, G comparable, V, A, R any](
 	out *operator.Pool[table.Update[G, R]], a agg.Aggregate[V, A, R],
 ) operator.Operator {
-	return &regroup[K, G, V, A, R]{out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil))}
+	return &regroup[K, G, V, A, R]{
+		pool: out, out: operator.NewOutlet(out, 0), agg: a, detacher: NewDetacher((*R)(nil)),
+	}
 }
 
 type regroup[K, G comparable, V, A, R any] struct {
+	pool   operator.Shape
 	out    operator.Outlet[table.Update[G, R]]
 	agg    agg.Aggregate[V, A, R]
 	groups steps.Updater[G, grouped[A, R]]
@@ -143,6 +146,13 @@ func (r *regroup[K, G, V, A, R]) OpenState(b *state.Backend) (err error) {
 }
 
 func (r *regroup[K, G, V, A, R]) Open(rt *operator.Runtime) error { return r.OpenState(rt.State) }
+
+func (r *regroup[K, G, V, A, R]) EmitRows(group int, out operator.Outbox) error {
+	return EmitRows(r.groups.Table.Table(), group, r.pool, out, func(entry, x, key, row unsafe.Pointer) (bool, error) {
+		*(*G)(key), *(*R)(row) = *(*G)(entry), (*grouped[A, R])(x).Row
+		return true, nil
+	})
+}
 
 func (r *regroup[K, G, V, A, R]) Process(_ int, b operator.Batch, out operator.Outbox) error {
 	in := b.(*operator.Keyed[G, table.Update[K, V]])

@@ -5,6 +5,7 @@
 //     updates to groups.
 //   - [NewJoin] combines the rows that two tables have for a key.
 //   - [NewMapRows] maps and filters rows.
+//   - [EmitRows] emits stored rows, which fill new steps.
 //   - [NewServer] keeps rows for requests from outside, whose keys and answers [Text] converts.
 //
 // The package must keep its name: schemas of stored state contain it, as in "table.row[int]".
@@ -86,9 +87,15 @@ type Detacher struct {
 //
 //go:noinline
 func NewDetacher(row any) *Detacher {
-	t := reflect.TypeOf(row).Elem()
+	if t := reflect.TypeOf(row).Elem(); !t.Comparable() {
+		return detacherOf(t)
+	}
+	return nil
+}
+
+func detacherOf(t reflect.Type) *Detacher {
 	c, err := codec.OfType(t)
-	if t.Comparable() || err != nil { // Build has reported the error
+	if err != nil { // Build has reported the error
 		return nil
 	}
 	d := &Detacher{row: raw.TypeOf(t), codec: c}
