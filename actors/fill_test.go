@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -123,9 +124,12 @@ func updatesOf(t intTable, name string) dataflow.Keyed[int, intUpdate] {
 func TestFill(t *testing.T) {
 	t.Parallel()
 	for name, cfg := range map[string]Config{
-		"one task":      {},
-		"hosts":         {Parallelism: 4, Hosts: 3},
-		"micro-batches": {Parallelism: 2, MicroBatch: &MicroBatch{Interval: 50 * time.Millisecond}},
+		"one task": {},
+		"hosts":    {Parallelism: 4, Hosts: 3},
+		"micro-batches": {Parallelism: 2, MicroBatch: &MicroBatch{
+			Interval: 50 * time.Millisecond, Every: 2,
+			Policy: func() governor.BatchPolicy { return governor.FixedBatch(500) },
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -150,9 +154,9 @@ func TestFill(t *testing.T) {
 					t.Errorf("of %d rows, %d were sent, %d written in %d portions, and %d appended", rows, sent,
 						added.writes, added.portions, len(filledLog.all()))
 				}
-				if len(log.all()) > 0 || kept.fills > 0 || got.Restarts > 0 {
+				if len(log.all()) > 0 || kept.fills > 0 || got.Restarts() > 0 {
 					t.Errorf("other sinks have got %d rows and %d fills; %d restarts", len(log.all()), kept.fills,
-						got.Restarts)
+						got.Restarts())
 				}
 
 				for _, r := range []struct{ least, version int }{{0, 0}, {60, 1}, {0, 0}} {
@@ -213,7 +217,10 @@ func TestChangeDuringFill(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s, added, sums := newShop(t, Config{Parallelism: 2}), newMirror(), newMirror()
 		s.deploy(func(intTable) {})
-		r := s.start(func(t intTable) { added.write(totals(t, 0, shopOrders), "added") })
+		r := s.start(func(t intTable) {
+			added.write(totals(t, 0, shopOrders), "added")
+			newMirror().write(t, "slow")
+		})
 		for len(added.table()) == 0 {
 			time.Sleep(time.Millisecond)
 		}
@@ -226,6 +233,7 @@ func TestChangeDuringFill(t *testing.T) {
 		s.deploy(func(t intTable) {
 			all := totals(t, 0, shopOrders)
 			added.write(all, "added")
+			newMirror().write(t, "slow")
 			sums.write(dataflow.Regroup(all, "all", func(int, int) int { return 0 }, agg.Sum(func(n int) int { return n })),
 				"sums")
 		})
@@ -286,7 +294,7 @@ func TestDrainAndRescaleDuringFill(t *testing.T) {
 	})
 }
 
-// TestFillBehindLatest has each kind of release between the table and the sink.
+// TestFillBehindLatest has a Latest between the table and the sink. One that is timed must be new, as it holds updates.
 func TestFillBehindLatest(t *testing.T) {
 	t.Parallel()
 	for _, when := range []dataflow.Release{dataflow.AtBarrier(), dataflow.Every(time.Second)} {
@@ -297,7 +305,11 @@ func TestFillBehindLatest(t *testing.T) {
 				dataflow.Write(updates, "log", log)
 				return dataflow.TableOf(updates)
 			}
-			s.deploy(func(t intTable) { latest(t) })
+			s.deploy(func(t intTable) {
+				if when == dataflow.AtBarrier() {
+					latest(t)
+				}
+			})
 			logged := len(log.all())
 			s.deploy(func(t intTable) { out.write(latest(t), "out") })
 			s.want(out, s.orders)

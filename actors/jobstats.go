@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -76,7 +77,7 @@ func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	j.job.Phase, j.job.Failure = stats.Restarting, j.lastFailure
 	j.job.LastFailure = message.FailureOf(err)
 	j.job.Recovering = true
-	j.job.Restarted = attempt - 1
+	j.job.Restarted = attempt - 1 - j.job.Fills
 	j.job.Trouble = stats.HadToRestart + j.lastFailure
 	j.mu.Unlock()
 	if j.events.Restarting != nil {
@@ -106,9 +107,12 @@ func (j *jobStats) record(r message.Report, isLast bool) {
 }
 
 // endAttempt adds the counts of the attempt to the sums of the earlier ones.
-func (j *jobStats) endAttempt() {
+func (j *jobStats) endAttempt(o lead.Outcome) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if o.IsFilled {
+		j.job.Fills++
+	}
 	table, counters := j.sums()
 	for i := range table.tasks {
 		t := &table.tasks[i]

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -52,7 +53,7 @@ func TestLateReport(t *testing.T) {
 	s.startAttempt(1, &plan.Plan{})
 	s.record(report(1, 100), true)
 	s.Reported(report(1, 90))
-	s.endAttempt()
+	s.endAttempt(lead.Outcome{})
 
 	s.startAttempt(2, &plan.Plan{})
 	s.Reported(report(2, 5))

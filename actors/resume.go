@@ -146,6 +146,10 @@ func (j *Job) prepareAttempt(
 	if err != nil {
 		return order, false, err
 	}
+	trial := operator.Trial{State: order.State, IsOwner: true, GoesBack: m != nil && m.ID < slices.Max(numbersOf(store))}
+	if err := r.Check(ctx, g, trial); err != nil && message.KindOf(err, message.State) != message.Unavailable {
+		return order, false, err
+	}
 	if err := l.bound.CheckRestored(r, len(l.hosts)); err != nil {
 		return order, false, err
 	}

@@ -134,7 +134,7 @@ func (j *Job) runTasks(stop context.Context, a *attempt, leadTasks func() lead.O
 		close(before.followed)
 	}
 	o := a.finish(stop, leadTasks())
-	j.stats.endAttempt()
+	j.stats.endAttempt(o)
 	if o.Err == nil {
 		j.forget(a.order.State)
 	}

@@ -76,7 +76,7 @@ func asOfStep(name string, table port, row any) *plan.Step {
 				"before all other sources", from.Name, from.At))
 		}
 	}
-	return &plan.Step{Name: name, Kind: asOfKind, TakesUntimed: true, WantsRows: true}
+	return &plan.Step{Name: name, Kind: asOfKind, TakesUntimed: true, WantsRows: true, StreamInputs: 1}
 }
 
 // asOfOptions returns the options of the step. Records wait unless no update has an event time. Updates

@@ -34,7 +34,7 @@ const (
 func (f *filler) losses() []Refusal {
 	left := slices.DeleteFunc(slices.Clone(f.refusals), func(r Refusal) bool {
 		if s := f.graph.Step(r.Step); s != nil {
-			return s.NeedsRows && r.State != ""
+			return r.State != "" && (s.NeedsRows || s.PassesRows && f.dropped[content{step: r.Step, state: r.State}])
 		}
 		return f.manifest.Step(r.Step).IsDerived && !f.manifest.HasTokens(r.Step)
 	})

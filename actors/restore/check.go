@@ -69,7 +69,8 @@ func (r *Restored) trialOf(g *plan.Graph, step int, t operator.Trial) operator.T
 	}
 	t.Positions, t.Tokens = message.CommittedOf(m.SplitsOf(name)), m.TokensOf(name)
 	t.Previous, _ = previousOutput(m, name)
-	t.IsFilled = m.Step(name).IsFirst
+	t.Fill = FillOf(m, name)
+	t.IsFilled = t.Fill.IsFirst
 	t.IsRefilled = t.IsFilled && !r.fill.courses[step].isNew
 	return t
 }

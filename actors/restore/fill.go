@@ -124,6 +124,9 @@ func (f *filler) courseOf(s *plan.Step) course {
 	case s.Sink != nil:
 		return f.courseOfSink(s, x, in)
 	case f.letsRowsPass(s):
+		if s.PassesRows { // it holds nothing, so its types may change
+			f.drop(s)
+		}
 		x.why = cmp.Or(f.changeOf(s, x), in.why)
 		x.isStale, x.ofTable = x.why != "", in.ofTable
 		x.breaks = in.breaks || in.ofTable && !x.isNew && f.newVersion(s) != ""
@@ -192,7 +195,7 @@ func (f *filler) courseOfStateful(s *plan.Step, x, in course) course {
 // letsRowsPass reports whether a step hands the rows of a fill on without keeping any.
 func (f *filler) letsRowsPass(s *plan.Step) bool {
 	if s.PassesRows { // updates that it holds are older than the rows
-		return s.Kind != "latest at end" && len(f.contents[s.Name]) == 0
+		return s.Kind == "latest at barrier" || s.Kind != "latest at end" && len(f.contents[s.Name]) == 0
 	}
 	return s.New != nil && len(f.declared[s.Name]) == 0
 }
@@ -231,12 +234,17 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 
 // unlistedError returns the error for a step that needs rows which another has emitted and cannot emit again.
 func unlistedError(from *plan.Step) error {
-	remedy := fmt.Sprintf("give step %q another dataflow.Version, so that it starts empty, too", from.Name)
-	if from.New == nil {
+	remedy := "give that step another dataflow.Version, so that it starts empty, too"
+	switch {
+	case from.New == nil:
 		remedy = "run the flow from the beginning with new state"
+	case from.PassesRows:
+		remedy = "use the table before it, or " + remedy
+	default:
+		remedy = "if a Value of its processor has the rows, add the option dataflow.TableRows; otherwise " + remedy
 	}
 	return fmt.Errorf("the step needs all rows of step %q, which cannot list them, and would get only those that "+
-		"change from now on; %s. A table of Upsert can list its rows", from.Name, remedy)
+		"change from now on; %s", from.Name, remedy)
 }
 
 // isNeeded reports whether the start needs an attempt for the fill.

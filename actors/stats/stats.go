@@ -30,6 +30,8 @@ type Job struct {
 	Attempt int // 1 for the first
 	// Restarted is the number of restarts, including those whose attempt could not begin.
 	Restarted int
+	// Fills is the number of attempts that have ended because they had filled steps. The next one is no restart.
+	Fills int
 	Failure   string // the reason why the last attempt failed, or what the next one waits for
 	// LastFailure is why the latest failed attempt has failed, or nil.
 	LastFailure *Failure
@@ -67,7 +69,7 @@ type Job struct {
 }
 
 // Restarts returns how often the job has restarted.
-func (s *Job) Restarts() int { return max(0, s.Attempt-1, s.Restarted) }
+func (s *Job) Restarts() int { return max(0, s.Attempt-1-s.Fills, s.Restarted) }
 
 // IsRecovering reports whether [Job.Trouble] is the latest failure, because the job has neither had a checkpoint since,
 // nor waits for something.

@@ -35,9 +35,10 @@ type Trial struct {
 	// Tokens and Previous are as in the [Output] of a sink.
 	Tokens   [][]byte
 	Previous uint64
-	// IsFilled says that the sink would get all rows of its table. IsRefilled says that it has written rows before,
-	// which the table may no longer have.
+	// IsFilled says that a fill of the sink would begin. IsRefilled says that it has written rows before, which the
+	// table may no longer have. Fill is as in the sink's Output for Restored.
 	IsFilled, IsRefilled bool
+	Fill                 Fill
 }
 
 // Differs is returned by the [Checker] of a sink whose destination no longer equals its table, for example after a

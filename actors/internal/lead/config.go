@@ -121,6 +121,8 @@ type Outcome struct {
 	Reassigns bool
 	// IsSaved says that an attempt that reassigns has ended as a stop does, with a final checkpoint.
 	IsSaved bool
+	// IsFilled says that the attempt has completed a fill.
+	IsFilled bool
 	// Outgrown is not nil if the keyed state has had no more room, and so ended the attempt.
 	Outgrown *message.StateOverLimit
 }

@@ -593,7 +593,7 @@ func (l *Leader) end(o Outcome) {
 		o.Outgrown = l.outgrown
 	}
 	if l.filling.isDone && o.Err == nil && o.Outgrown == nil {
-		o.Reassigns, o.IsSaved = true, true
+		o.Reassigns, o.IsSaved, o.IsFilled = true, true, true
 	}
 
 	err := o.Err

@@ -91,7 +91,7 @@ func (p *Picture) addCheckpoint(last stats.Checkpoint) {
 
 // addFailure adds a span if the job has restarted or a checkpoint has failed since the previous stats.
 func (p *Picture) addFailure(job *stats.Job, at time.Duration) {
-	count := int64(job.Attempt) + job.Checkpoints.Failed
+	count := int64(job.Attempt-job.Fills) + job.Checkpoints.Failed
 	if count > p.failureCount && p.failureCount > 0 { // the first attempt is no failure
 		p.failures = appendSpan(p.failures, span{at, at, shorten(job.Trouble)}, p.pixel())
 	}
