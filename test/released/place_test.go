@@ -41,7 +41,7 @@ func built(t *testing.T) {
 			return err
 		}
 		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-w",
-			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./suite", "./api/...")
+			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./suite", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}
@@ -55,11 +55,12 @@ func inModule(name string, args ...string) (string, error) {
 	return output(module, "env", append([]string{flags, name}, args...)...)
 }
 
-func flows(args ...string) program  { return inPlace("flows", args) }
-func second(args ...string) program { return inPlace("second", args) }
-func third(args ...string) program  { return inPlace("third", args) }
-func fifth(args ...string) program  { return inPlace("fifth", args) }
-func suite(args ...string) program  { return inPlace("suite", args) }
+func flows(args ...string) program   { return inPlace("flows", args) }
+func second(args ...string) program  { return inPlace("second", args) }
+func third(args ...string) program   { return inPlace("third", args) }
+func fifth(args ...string) program   { return inPlace("fifth", args) }
+func changes(args ...string) program { return inPlace("changes", args) }
+func suite(args ...string) program   { return inPlace("suite", args) }
 
 func inPlace(name string, args []string) program {
 	return program{path: filepath.Join(binaries, name), dir: place, args: args}

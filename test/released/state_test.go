@@ -15,7 +15,9 @@ import (
 )
 
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
-var bounded = []string{"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates"}
+var bounded = []string{
+	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills",
+}
 
 // hurry is the file that lets the flow tuned read its input at full speed.
 var hurry = filepath.Join(place, "tuned", "hurry")
@@ -41,6 +43,8 @@ func programOf(name string) func(args ...string) program {
 		return third
 	case "rates":
 		return fifth
+	case "fills":
+		return changes
 	}
 	return flows
 }

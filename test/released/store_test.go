@@ -19,7 +19,7 @@ import (
 var pace = map[string][]string{
 	"kinds": {"-rate", "125"}, "joins": {"-rate", "100"}, "windows": {"-rate", "300"}, "tables": {"-rate", "300"},
 	"files": {"-pace", "4ms"}, "follow": {"-pace", "7ms"}, "own": {"-pace", "14ms"}, "places": {"-rate", "100"},
-	"trades": {"-rate", "100"}, "rates": {"-rate", "120"},
+	"trades": {"-rate", "100"}, "rates": {"-rate", "120"}, "fills": {"-pace", "10ms"},
 }
 
 // TestStore builds a release and stores what later ones must keep; see README.md. It changes no file that exists.
@@ -117,6 +117,11 @@ func storeState(t *testing.T, name, how string) {
 			fmt.Fprintf(&log, "w%d %d first\n", i%10, i)
 		}
 		write(t, filepath.Join(place, "follow", "in", "app.log"), os.O_CREATE, log.String())
+	}
+	if name == "fills" { // it is left in the middle of the fill that follows
+		p := flow(name, "-first", "-interval", "250ms", "-rate", "700").start(t)
+		p.awaitCheckpoints(t, 8, name)
+		p.signal(t, syscall.SIGTERM)
 	}
 	p := flow(name, append([]string{"-interval", "250ms", "-parallelism", "2"}, pace[name]...)...).start(t)
 	checkpoints := 8
