@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -60,10 +59,7 @@ func (r *Restored) askCheckers(
 func (r *Restored) trialOf(g *plan.Graph, step int, t operator.Trial) operator.Trial {
 	m, name := r.Manifest, g.Steps[step].Name
 	t.Flow, t.Step, t.Restored = g.Flow, name, r.ID()
-	t.Resets = func(name string) bool {
-		i := slices.Index(g.Steps, g.Step(name))
-		return r.fill != nil && i >= 0 && (r.fill.courses[i].isEmpty || r.fill.courses[i].isLossy)
-	}
+	t.Renewal = func(step string) uint64 { return m.Step(step).Renewal }
 	if m == nil || g.Steps[step].End() == nil {
 		return t
 	}

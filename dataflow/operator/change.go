@@ -28,8 +28,8 @@ type Trial struct {
 
 	// Positions has the splits of a source in the checkpoint.
 	Positions []Committed
-	// Resets reports whether a step would begin without its state, and Rereads is as in [Site].
-	Resets  func(step string) bool
+	// Renewal and Rereads are as in [Site].
+	Renewal func(step string) uint64
 	Rereads map[string]string
 
 	// Tokens and Previous are as in the [Output] of a sink.
