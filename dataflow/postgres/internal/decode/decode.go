@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"reflect"
 	"slices"
 	"time"
@@ -64,13 +65,9 @@ func setterOf(t reflect.Type, oid uint32) setter {
 	case t.Kind() == reflect.Pointer:
 		return pointerSetter(t, oid)
 	case reflect.PointerTo(t).Implements(scanner):
-		return func(text []byte, p unsafe.Pointer) error {
-			v, err := driverValue(text, oid)
-			if err != nil {
-				return err
-			}
-			return reflect.NewAt(t, p).Interface().(sql.Scanner).Scan(v)
-		}
+		return scannerSetter(t, oid)
+	case schema.NeedsDriver(t, oid), t == reflect.TypeFor[netip.Prefix]() && oid == pgtype.InetOID:
+		return driverSetter(t, oid)
 	}
 
 	set := valueSetter(t, oid)
@@ -144,28 +141,6 @@ func only(suits bool, set setter) setter {
 		return nil
 	}
 	return set
-}
-
-// driverValue returns a value as a driver of database/sql passes it to a Scanner.
-func driverValue(text []byte, oid uint32) (any, error) {
-	if text == nil {
-		return nil, nil
-	}
-	switch oid {
-	case pgtype.BoolOID:
-		return parse[bool](setBool, text)
-	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID:
-		return parse[int64](setInt[int64], text)
-	case pgtype.Float4OID, pgtype.Float8OID:
-		return parse[float64](setFloat[float64], text)
-	case pgtype.ByteaOID:
-		return parse[[]byte](setBytea, text)
-	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID:
-		if !isInfinity(text) {
-			return parse[time.Time](setTime, text)
-		}
-	}
-	return string(text), nil
 }
 
 func parse[T any](set setter, text []byte) (v T, err error) {

@@ -16,6 +16,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 )
 
 // An appender appends the text of the value at p. For NULL it returns errNull.
@@ -59,6 +61,9 @@ func only(suits bool, a appender) appender {
 func appenderOf(t reflect.Type, oid uint32) appender {
 	if t.Kind() != reflect.Pointer && reflect.PointerTo(t).Implements(valuer) {
 		return valuerAppender(t, oid)
+	}
+	if schema.NeedsDriver(t, oid) {
+		return driverAppender(t, oid)
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -149,6 +154,19 @@ func valuerAppender(t reflect.Type, oid uint32) appender {
 			return a(dst, value.UnsafePointer())
 		}
 		return dst, fmt.Errorf("its method Value returns a %T, which does not suit the column", v)
+	}
+}
+
+// driverAppender appends the text that pgx has for a value.
+func driverAppender(t reflect.Type, oid uint32) appender {
+	return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
+		types := schema.Drivers.Get().(*pgtype.Map)
+		defer schema.Drivers.Put(types)
+		text, err := types.Encode(oid, pgtype.TextFormatCode, reflect.NewAt(t, p).Elem().Interface(), []byte{})
+		if text == nil && err == nil {
+			return dst, errNull
+		}
+		return append(dst, text...), err
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 	"unsafe"
 )
@@ -71,8 +72,15 @@ func appendBytea(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	return hex.AppendEncode(append(dst, `\x`...), *(*[]byte)(p)), nil
 }
 
+// appendStringAsBytea takes a string for the text of a bytea if it has that form, as when it was read from one. Any
+// other string is the bytes.
 func appendStringAsBytea(dst []byte, p unsafe.Pointer) ([]byte, error) {
-	return hex.AppendEncode(append(dst, `\x`...), []byte(*(*string)(p))), nil
+	s := *(*string)(p)
+	if digits, ok := strings.CutPrefix(s, `\x`); ok && len(digits)%2 == 0 &&
+		strings.TrimLeft(digits, "0123456789abcdefABCDEF") == "" {
+		return append(dst, s...), nil
+	}
+	return hex.AppendEncode(append(dst, `\x`...), []byte(s)), nil
 }
 
 func appendUUID(dst []byte, p unsafe.Pointer) ([]byte, error) {
