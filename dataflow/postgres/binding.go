@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 	"unsafe"
 
 	"github.com/jackc/pgx/v5"
@@ -37,11 +38,17 @@ type boundColumn struct {
 	decode decode.Func
 }
 
-// bindAll binds all tables of a source. Its error has the problems of all of them.
-func (s *source) bindAll(ctx context.Context, conn *pgx.Conn, server *catalog.Server) ([]*binding, error) {
+// bindAll binds all tables of a source, or only those of some earlier bindings. Its error has the problems of all of
+// them.
+func (s *source) bindAll(
+	ctx context.Context, conn *pgx.Conn, server *catalog.Server, only ...*binding,
+) ([]*binding, error) {
 	var all []*binding
 	var problems error
 	for i, t := range s.tables {
+		if len(only) > 0 && !slices.ContainsFunc(only, func(b *binding) bool { return b.index == i }) {
+			continue
+		}
 		b, err := t.bind(ctx, conn, server)
 		if operator.IsPermanent(err) {
 			problems = errors.Join(problems, err)
@@ -64,10 +71,8 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 	if err != nil {
 		return nil, err
 	}
-	if err := server.Check(table, catalog.Needs{
-		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0,
-		WholeRows: t.keepsRows && !t.hasFixedKeys,
-	}); err != nil {
+	needs := catalog.Needs{Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0}
+	if err := server.Check(table, needs); err != nil {
 		return nil, err
 	}
 
@@ -82,6 +87,18 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 		return nil, operator.Permanent(fmt.Errorf("table %s: %w", table.SQL, err))
 	}
 	return b, nil
+}
+
+// admit returns the reasons why the flow should not begin to follow some tables, which it has not read so far.
+func admit(added []*binding) (problems error) {
+	for _, b := range added {
+		var whole []schema.Column
+		if b.keepsRows && !b.hasFixedKeys {
+			whole = b.columns()
+		}
+		problems = errors.Join(problems, b.table.Admit(whole))
+	}
+	return problems
 }
 
 func bindColumns(fields []schema.Field, columns []schema.Column) (bound []boundColumn, err error) {
@@ -115,22 +132,42 @@ func isInteger(c schema.Column) bool {
 func (b *binding) shape(p *catalog.Publication) position.Shape {
 	s := position.Shape{
 		OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}, IsKept: b.keepsRows,
+		Toasts: map[uint32]uint32{},
 	}
 	for _, l := range b.table.Leaves {
 		s.Files[l.OID] = l.File
+		if l.Toast != 0 {
+			s.Toasts[l.OID] = l.Toast
+		}
+	}
+	for _, c := range b.table.Columns {
+		s.Names = append(s.Names, c.Name)
 	}
 	describe := func(columns []boundColumn) (all []position.Column) {
 		for _, c := range columns {
+			d := b.table.Details[c.Number]
 			all = append(all, position.Column{
-				Name: c.Name, Number: c.Number, Type: c.Type, Version: b.table.Details[c.Number].Version,
+				Name: c.Name, Number: c.Number, Type: c.Type, Version: d.Version,
 				Field: c.field.Name + " " + schemaOf(c.field.Type), IsInteger: isInteger(c.Column),
-				Labels: b.table.Details[c.Number].Labels,
+				Labels: d.Labels, Stored: c.field.Stored, Form: c.form(d), Default: d.Default,
 			})
 		}
 		return all
 	}
 	s.Key, s.Columns = describe(b.key), describe(b.row)
 	return s
+}
+
+// form is the same for the types of a column that give its field the same value for the same stored one.
+func (c boundColumn) form(d catalog.Detail) uint32 {
+	isTime := c.field.Type == reflect.TypeFor[time.Time]() || c.field.Type == reflect.TypeFor[*time.Time]()
+	switch {
+	case d.IsText:
+		return pgtype.TextOID
+	case isTime && c.Base == pgtype.TimestamptzOID: // without a zone it is read as UTC
+		return pgtype.TimestampOID
+	}
+	return position.FormOf(c.Base)
 }
 
 // schemaOf describes a type as the state of a flow does. Stored rows stay valid if a field becomes a pointer.

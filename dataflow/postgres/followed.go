@@ -41,6 +41,8 @@ func (t *followed) setType(change reflect.Type) (err error) {
 		return errors.New("option postgres.NoSnapshot is for ReadChanges; a table needs all its rows")
 	case t.skipsSnapshot && t.label != "":
 		return errors.New("options postgres.NoSnapshot and postgres.Reread exclude each other")
+	case t.keepsRows && hasTime(key.Type):
+		return errTimeInKey
 	case t.isKeyValue:
 		t.keyFields = []schema.Field{{Path: "Key", Type: key.Type}}
 	case key.Type.NumField() > 0:

@@ -29,6 +29,10 @@ func (r *reader) prepare() error {
 	if err != nil {
 		return err
 	}
+	isRead := func(b *binding) bool { return r.at.Tables[b.step] != nil }
+	if err := admit(slices.DeleteFunc(slices.Clone(all), isRead)); err != nil {
+		return err
+	}
 	p, isNew, err := r.publish(all)
 	if err != nil {
 		return err
@@ -104,7 +108,7 @@ func (r *reader) checkHistory() error {
 	return nil
 }
 
-func (r *reader) bindTables() ([]*binding, error) {
+func (r *reader) bindTables(only ...*binding) ([]*binding, error) {
 	c := r.session
 	if c.conn.PgConn().TxStatus() == 'I' { // a column's definition and the table's files must be of one moment
 		tx, err := c.conn.BeginTx(c.ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
@@ -113,7 +117,7 @@ func (r *reader) bindTables() ([]*binding, error) {
 		}
 		defer func() { _ = tx.Rollback(c.ctx) }() // a failure closes the connection
 	}
-	all, err := r.bindAll(c.ctx, c.conn, c.server)
+	all, err := r.bindAll(c.ctx, c.conn, c.server, only...)
 	if errors.Is(err, schema.ErrNoTable) && len(r.at.Tables) > 0 {
 		return nil, fmt.Errorf("%w; if the flow has read it and it was dropped: %s", err, forgetRemedy)
 	}
@@ -137,7 +141,7 @@ func (r *reader) publish(all []*binding) (p *catalog.Publication, isNew bool, er
 	if add == "" && withdraw == "" {
 		return p, false, nil
 	}
-	if err := c.server.CheckOwner(added); err != nil {
+	if err := c.server.CheckPublish(p, added); err != nil {
 		return nil, false, err
 	}
 
@@ -255,16 +259,16 @@ func (r *reader) awaitTransactions() (position.LSN, error) {
 
 // review compares the tables with the catalog, because the stream does not report all that happens to them.
 // A verdict counts only the second time, because a statement may have committed between the queries.
-func (r *reader) review() error {
-	err := r.reviewOnce()
+func (r *reader) review(only ...*binding) error {
+	err := r.reviewOnce(only)
 	if err != nil && r.awaited(err) == "" && r.session.conn.PgConn().TxStatus() != 'E' {
-		return r.reviewOnce()
+		return r.reviewOnce(only)
 	}
 	return err
 }
 
-func (r *reader) reviewOnce() error {
-	all, err := r.bindTables()
+func (r *reader) reviewOnce(only []*binding) error {
+	all, err := r.bindTables(only...)
 	if err != nil {
 		return err
 	}
@@ -277,7 +281,9 @@ func (r *reader) reviewOnce() error {
 
 // compare returns an error if the rows of the flow may no longer be those of a table, or its changes are not published.
 func (r *reader) compare(all []*binding, p *catalog.Publication) error {
-	r.monitor.isReviewDue.Store(false)
+	if len(all) == len(r.tables) {
+		r.monitor.isReviewDue.Store(false)
+	}
 	for _, b := range all {
 		t, now := r.at.Tables[b.step], b.shape(p)
 		if t != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 )
 
@@ -24,6 +25,7 @@ type relation struct {
 type layout struct {
 	*binding
 	keyAt, rowAt   []int
+	othersAt       []int    // all columns outside the key, if the table has partitions
 	keyErr, rowErr error    // why the key or the row cannot be read
 	oldKey, newKey [][]byte // of the current change
 }
@@ -34,35 +36,67 @@ func (r *reader) describe(message []byte) error {
 		return err
 	}
 	rel := &relation{name: m.Namespace + "." + m.RelationName, width: len(m.Columns)}
-	for _, b := range r.bindings {
-		if b.table.OID == m.RelationID {
-			l := &layout{binding: b, oldKey: make([][]byte, len(b.key)), newKey: make([][]byte, len(b.key))}
-			l.keyAt, l.keyErr = l.locate(b.key, &m, true)
-			l.rowAt, l.rowErr = l.locate(b.row, &m, false)
-			rel.layouts = append(rel.layouts, l)
-		}
-	}
-
 	_, isKnown := r.stream.relations[m.RelationID]
 	r.stream.relations[m.RelationID] = rel
-	if isKnown && len(rel.layouts) > 0 { // it may have been altered
-		return r.review()
+	for _, b := range r.bindings {
+		if b.table.OID != m.RelationID {
+			continue
+		}
+		l := newLayout(b, &m)
+		if isKnown || !l.isAsBound(&m) { // it may have been altered
+			if err := r.review(b); err != nil {
+				return err
+			}
+			l = newLayout(b, &m)
+		}
+		rel.layouts = append(rel.layouts, l)
 	}
 	return nil
+}
+
+func newLayout(b *binding, m *pglogrepl.RelationMessage) *layout {
+	l := &layout{binding: b, oldKey: make([][]byte, len(b.key)), newKey: make([][]byte, len(b.key))}
+	l.keyAt, l.keyErr = l.locate(b.key, m, true)
+	l.rowAt, l.rowErr = l.locate(b.row, m, false)
+	for i, x := range m.Columns {
+		isKey := slices.Contains(l.keyAt, i) ||
+			slices.ContainsFunc(b.table.Key, func(c schema.Column) bool { return c.Name == x.Name })
+		if b.table.Kind == 'p' && !isKey {
+			l.othersAt = append(l.othersAt, i)
+		}
+	}
+	return l
+}
+
+// isAsBound reports whether a relation has the columns of the row with their present names and types.
+func (l *layout) isAsBound(m *pglogrepl.RelationMessage) bool {
+	for i, at := range l.rowAt {
+		if at < 0 || m.Columns[at].Name != l.row[i].Name || m.Columns[at].DataType != l.row[i].Type {
+			return false
+		}
+	}
+	return true
 }
 
 // locate returns the places of columns in the changes of a relation. Keys, and the rows of a table without a snapshot,
 // may have had another type, if their text fits.
 func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isKey bool) (at []int, err error) {
 	for _, c := range columns {
-		i := slices.IndexFunc(m.Columns, func(x *pglogrepl.RelationMessageColumn) bool { return x.Name == c.Name })
+		// A former name comes first, because the present one may have been that of a column that is dropped by now.
+		known, i := l.progress.Shape.Column(c.Number), -1
+		for _, name := range append(slices.Clone(known.FormerNames), c.Name) {
+			if i < 0 {
+				i = slices.IndexFunc(m.Columns, func(x *pglogrepl.RelationMessageColumn) bool { return x.Name == name })
+			}
+		}
 		switch {
 		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
 			err = fmt.Errorf("column %s was not in the key; %s", c.SQL, forgetRemedy)
 		case i < 0 && l.skipsSnapshot:
 			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
 				c.SQL)
-		case i < 0 || !isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type:
+		case i < 0,
+			!isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type && !known.Had(m.Columns[i].DataType):
 			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, remove its field; %s",
 				c.SQL, rereadRemedy)
 		}
@@ -218,6 +252,11 @@ func (l *layout) decodeRow(c *wal.Change, head *changeHead, row unsafe.Pointer) 
 // decodeBefore decodes the old row, if the change has it and the flow does not.
 func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err error) {
 	if !c.IsWhole || l.keepsRows {
+		return 0, nil
+	}
+	// A partition that logs only its key passes for its table, which logs whole rows, with NULL in all other columns.
+	if len(l.othersAt) > 0 && len(l.table.Key) > 0 &&
+		!slices.ContainsFunc(l.othersAt, func(at int) bool { return c.Old[at].Text != nil }) {
 		return 0, nil
 	}
 	head.before = reflect.New(l.followed.row).UnsafePointer()

@@ -42,7 +42,7 @@ func (r *reader) startScan(b *binding) error {
 		s.snapshot, err = position.ParseSnapshot(snapshot)
 	}
 	if err == nil {
-		err = r.review()
+		err = r.review(b)
 	}
 	if err == nil {
 		_, s.end, err = catalog.Flush(c.ctx, c.stream.PgConn)

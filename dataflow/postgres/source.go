@@ -71,7 +71,7 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 // check returns an error if the tables cannot be published and read.
 func (s *source) check(c *session) error {
 	all, err := s.bindAll(c.ctx, c.conn, c.server)
-	if err != nil {
+	if err = errors.Join(err, admit(all)); err != nil {
 		return err
 	}
 	if s.publication == "" {

@@ -30,8 +30,8 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 		{"CREATE VIEW items AS SELECT 1 id, 1 n", "is a view"},
 		{"SELECT", "does not exist"},
 		{plain + "ALTER TABLE items REPLICA IDENTITY NOTHING",
-			"run: ALTER TABLE public.items REPLICA IDENTITY DEFAULT"},
-		{plain + "ALTER TABLE items SET UNLOGGED", "run: ALTER TABLE public.items SET LOGGED"},
+			"run: SET lock_timeout = '1s'; ALTER TABLE public.items REPLICA IDENTITY DEFAULT"},
+		{plain + "ALTER TABLE items SET UNLOGGED", "run: SET lock_timeout = '1s'; ALTER TABLE public.items SET LOGGED"},
 	} {
 		db.Exec("DROP SCHEMA public CASCADE; CREATE SCHEMA public;" + c.create)
 		f := newFeedFlow(t, db)

@@ -21,6 +21,9 @@ type Table struct {
 	Key     []schema.Column // of the replica identity, or else the primary key; it may be empty
 	Leaves  []Leaf          // the table itself, or its partitions
 	Details map[int16]Detail
+	// Narrow names a publication that lacks columns of the table, or is "". With REPLICA IDENTITY FULL the server
+	// would refuse each update.
+	Narrow string
 }
 
 type properties struct {
@@ -40,7 +43,8 @@ type Leaf struct {
 	SQL       string
 	Identity  byte
 	IsLogged  bool
-	HasToast  bool
+	Toast     uint32   // OID of the table for its large values, or 0
+	Key       []string // the columns that it logs, unless it logs whole rows
 }
 
 // A Detail has the properties of a column.
@@ -49,6 +53,8 @@ type Detail struct {
 	Version   uint32
 	CanToast  bool
 	IsVirtual bool
+	IsText    bool              // its type is one of strings
+	Default   uint32            // OID of its default, or 0
 	Labels    map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
 }
 
@@ -68,12 +74,16 @@ WITH RECURSIVE tree (oid) AS (
 	SELECT $1::oid UNION ALL SELECT inhrelid FROM tree JOIN pg_catalog.pg_inherits ON inhparent = tree.oid
 )
 SELECT c.oid, relfilenode, format('%I.%I', nspname, relname), relreplident, relpersistence = 'p' AND relkind = 'r',
-	reltoastrelid <> 0
+	reltoastrelid, ARRAY(SELECT attname::text FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute
+		ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+		WHERE indrelid = c.oid AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END)
 FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
 WHERE relkind <> 'p' ORDER BY 3`
 
 const describeDetails = `
-SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v', (
+SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v',
+	(SELECT typcategory = 'S' FROM pg_catalog.pg_type WHERE oid = atttypid),
+	coalesce((SELECT oid FROM pg_catalog.pg_attrdef WHERE adrelid = attrelid AND adnum = attnum), 0), (
 	WITH RECURSIVE types (oid) AS (
 		SELECT atttypid UNION SELECT greatest(typbasetype, typelem) FROM types JOIN pg_catalog.pg_type USING (oid)
 	)
@@ -95,6 +105,9 @@ func DescribeTable(ctx context.Context, conn *pgx.Conn, name string) (*Table, er
 	if t.Leaves, err = pgx.CollectRows(rows, pgx.RowToStructByPos[Leaf]); err != nil {
 		return nil, err
 	}
+	if t.Narrow, err = t.narrowPublication(ctx, conn); err != nil {
+		return nil, err
+	}
 	rows, _ = conn.Query(ctx, describeDetails, t.OID)
 	details, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Detail])
 	for _, d := range details {
@@ -110,63 +123,81 @@ func DescribeTable(ctx context.Context, conn *pgx.Conn, name string) (*Table, er
 
 // Needs says what a reader needs of a table.
 type Needs struct {
-	Columns   []schema.Column
-	Snapshot  bool
-	Key       bool
-	WholeRows bool // a row whose key changes must come with its large values
+	Columns  []schema.Column
+	Snapshot bool
+	Key      bool
 }
 
-// Check returns the reasons why a table cannot be followed. Some of them would make the application's statements fail
-// once the table is published.
+// problems collects the reasons why a table cannot be followed.
+type problems struct {
+	table *Table
+	err   error
+}
+
+func (p *problems) add(applies bool, format string, args ...any) {
+	if applies {
+		p.err = errors.Join(p.err, refuse("table %s %s", p.table.SQL, fmt.Sprintf(format, args...)))
+	}
+}
+
+// Check returns the reasons why the rows of a table cannot be had. It applies at each start, and while a flow runs.
 func (s *Server) Check(t *Table, n Needs) error {
-	var errs []error
-	problem := func(applies bool, format string, args ...any) {
-		if applies {
-			errs = append(errs, refuse("table %s %s", t.SQL, fmt.Sprintf(format, args...)))
-		}
-	}
-	problem(t.Kind != 'r' && t.Kind != 'p', "is a view or a foreign table, which has no changes")
-	if errs != nil {
-		return errs[0]
+	p := problems{table: t}
+	p.add(t.Kind != 'r' && t.Kind != 'p', "is a view or a foreign table, which has no changes")
+	if p.err != nil {
+		return p.err
 	}
 
-	problem(t.HasChildren, "has children by inheritance; read each of them by itself")
-	problem(n.Snapshot && !t.IsReadable, "may not be read; run: GRANT SELECT ON %s TO %s", t.SQL, s.User)
-	problem(n.Snapshot && t.HidesRows, "has row security, which would hide rows of the snapshot and none of the "+
-		"changes; run: ALTER ROLE %s BYPASSRLS", s.User)
-	problem(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
+	p.add(t.HasChildren, "has children by inheritance; read each of them by itself")
+	p.add(n.Snapshot && !t.IsReadable, "may not be read; run: GRANT SELECT ON %s TO %s", t.SQL, s.User)
+	p.add(n.Snapshot && t.HidesRows, "has row security, which would hide rows of the snapshot and none of the "+
+		"changes; if only the flow has this user, run: ALTER ROLE %s BYPASSRLS", s.User)
+	p.add(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
 		"the key anew without DEFERRABLE")
-	problem(len(t.Key) == 0 && n.Key && !t.IsDeferrable,
-		"has no primary key; run: ALTER TABLE %s ADD PRIMARY KEY (...)",
-		t.SQL)
-	problem(t.Identity == 'n', "logs no keys, so its updates would fail; run: ALTER TABLE %s REPLICA IDENTITY DEFAULT",
-		t.SQL)
-	problem(len(t.Key) == 0 && !n.Key && t.Identity != 'f' && t.Identity != 'n', "has no key, so its updates would "+
-		"fail; run: %s", t.logWholeRows())
+	p.add(len(t.Key) == 0 && n.Key && !t.IsDeferrable, "has no primary key; %s", schema.AddPrimaryKey)
+	p.add(t.Identity == 'n', "logs no keys, so its updates would fail; run: %s",
+		schema.Briefly("ALTER TABLE "+t.SQL+" REPLICA IDENTITY DEFAULT"))
+	p.add(len(t.Key) == 0 && !n.Key && t.Identity != 'f' && t.Identity != 'n', "has no key, so its updates would "+
+		"fail; give it a primary key%s", t.orWholeRows())
 	for _, l := range t.Leaves {
-		problem(!l.IsLogged, "is not in the WAL; run: ALTER TABLE %s SET LOGGED", l.SQL)
-		problem(l.Identity != t.Identity && l.Identity != 'f', "has a partition with another replica identity; run: "+
-			"ALTER TABLE %s REPLICA IDENTITY FULL", l.SQL)
+		p.add(!l.IsLogged, "is not in the WAL; when it may be locked for as long as a copy takes, run: %s",
+			schema.Briefly("ALTER TABLE "+l.SQL+" SET LOGGED"))
+		lacks := func(c schema.Column) bool { return !slices.Contains(l.Key, c.Name) }
+		p.add(len(l.Key) > 0 && slices.ContainsFunc(t.Key, lacks), "has the partition %s, which logs another key; "+
+			"give it the replica identity of the table%s", l.SQL, t.orWholeRows())
 	}
-
 	for _, c := range t.Columns {
-		isVirtual, isRead := t.Details[c.Number].IsVirtual, slices.Contains(n.Columns, c) || slices.Contains(t.Key, c)
-		problem(isRead && c.Generated && (isVirtual || s.Version < 18),
-			"has the generated column %s, which the server "+
-				"does not send; remove its field", c.SQL)
-		problem(isVirtual && t.Identity == 'f', "has the virtual column %s and REPLICA IDENTITY FULL, so its updates "+
-			"would fail; make the column STORED", c.SQL)
+		isRead := slices.Contains(n.Columns, c) || slices.Contains(t.Key, c)
+		p.add(isRead && c.Generated && (t.Details[c.Number].IsVirtual || s.Version < 18),
+			"has the generated column %s, which the server does not send; remove its field", c.SQL)
 	}
-	large := t.largeColumns(n.Columns)
-	problem(n.WholeRows && t.Identity != 'f' && len(large) > 0, "can have large values in %s, which the server leaves "+
-		"out when the key of their row changes; use the option postgres.FixedKeys if keys never change, or run: %s",
-		strings.Join(large, ", "), t.logWholeRows())
-	return errors.Join(errs...)
+	return p.err
+}
+
+// Admit returns the reasons why a flow should not begin to follow a table: the application's updates would fail once
+// it is published, or an update could lack a value of one of the columns whole. None of them makes a row wrong, so they
+// do not stop a flow that has the table.
+func (t *Table) Admit(whole []schema.Column) error {
+	p := problems{table: t}
+	isFull, hasPartial := t.Identity == 'f', t.Identity != 'f'
+	for _, l := range t.Leaves {
+		isFull, hasPartial = isFull || l.Identity == 'f', hasPartial || l.Identity != 'f'
+		p.add(l.Identity != 'f' && len(l.Key) == 0, "has the partition %s, which logs no key, so its updates would "+
+			"fail; give it the replica identity of the table%s", l.SQL, t.orWholeRows())
+	}
+	obstacle := t.obstacle()
+	p.add(isFull && obstacle != "", "has REPLICA IDENTITY FULL, so its updates fail in a publication while %s; "+
+		"change one of the two", obstacle)
+	large := t.largeColumns(whole)
+	p.add(hasPartial && len(large) > 0, "can have large values in %s, which the server leaves out when the key of "+
+		"their row changes; use the option postgres.FixedKeys if keys never change%s", strings.Join(large, ", "),
+		t.orWholeRows())
+	return p.err
 }
 
 // largeColumns returns those columns outside the key whose values may be stored apart from their rows.
 func (t *Table) largeColumns(columns []schema.Column) (names []string) {
-	if len(t.Leaves) > 0 && !slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return l.HasToast }) {
+	if len(t.Leaves) > 0 && !slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return l.Toast != 0 }) {
 		return nil
 	}
 	for _, c := range columns {
@@ -177,13 +208,42 @@ func (t *Table) largeColumns(columns []schema.Column) (names []string) {
 	return names
 }
 
-// logWholeRows returns the statements that have the server send the old row with each change.
-func (t *Table) logWholeRows() string {
-	statements := "ALTER TABLE " + t.SQL + " REPLICA IDENTITY FULL"
-	for _, l := range t.Leaves {
-		if l.OID != t.OID {
-			statements += "; ALTER TABLE " + l.SQL + " REPLICA IDENTITY FULL"
+// obstacle returns why the server would refuse the updates of the published table with REPLICA IDENTITY FULL, or "".
+func (t *Table) obstacle() string {
+	for _, c := range t.Columns {
+		if t.Details[c.Number].IsVirtual {
+			return "it has the virtual column " + c.SQL
 		}
 	}
-	return statements
+	if t.Narrow != "" {
+		return "publication " + t.Narrow + " has a list of its columns, or lacks its generated columns"
+	}
+	return ""
+}
+
+// orWholeRows ends a remedy with the statements that have the server send the old row with each change, or with the
+// reason why they would do harm.
+func (t *Table) orWholeRows() string {
+	if obstacle := t.obstacle(); obstacle != "" {
+		return ". REPLICA IDENTITY FULL would make its updates fail while " + obstacle
+	}
+	var statements []string
+	if t.Identity != 'f' {
+		statements = append(statements, "ALTER TABLE "+t.SQL+" REPLICA IDENTITY FULL")
+	}
+	for _, l := range t.Leaves {
+		if l.OID != t.OID && l.Identity != 'f' {
+			statements = append(statements, "ALTER TABLE "+l.SQL+" REPLICA IDENTITY FULL")
+		}
+	}
+	return ", or run: " + schema.Briefly(statements...)
+}
+
+// logsGenerated reports whether the replica identity of the table has a generated column.
+func (t *Table) logsGenerated() bool {
+	columns := t.Key
+	if t.Identity == 'f' || slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return l.Identity == 'f' }) {
+		columns = t.Columns
+	}
+	return slices.ContainsFunc(columns, func(c schema.Column) bool { return c.Generated })
 }

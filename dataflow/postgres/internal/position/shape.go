@@ -1,19 +1,26 @@
 package position
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // A Shape is the part of the catalog on which the rows of a flow depend. The stream does not report its changes.
 type Shape struct {
 	OID     uint32            `json:"oid"`
-	Member  uint32            `json:"member"` // OID of the entry that has it published
-	Files   map[uint32]uint32 `json:"files"`  // the file node of the table, or of each partition, by OID
+	Member  uint32            `json:"member"`           // OID of the entry that has it published
+	Files   map[uint32]uint32 `json:"files"`            // the file node of the table, or of each partition, by OID
+	Toasts  map[uint32]uint32 `json:"toasts,omitempty"` // the OID of the TOAST table of those that have one
 	Key     []Column          `json:"key"`
 	Columns []Column          `json:"columns"`        // that have fields
 	IsKept  bool              `json:"kept,omitempty"` // the flow stores the rows
+
+	Names []string `json:"-"` // of all columns of the table; only the present shape has them
 }
 
 // A Column is a column that the flow reads.
@@ -22,10 +29,46 @@ type Column struct {
 	Number    int16  `json:"number"`
 	Type      uint32 `json:"type"`
 	Version   uint32 `json:"version"` // the transaction that has last changed its definition
-	Field     string `json:"field"`   // the schema of its Go type
+	Field     string `json:"field"`   // the name of its field, and the schema of that type
 	IsInteger bool   `json:"integer,omitempty"`
 
 	Labels map[uint32]string `json:"labels,omitempty"` // of an enum, by OID
+
+	// Earlier releases have not stored the other fields.
+	Stored  string `json:"stored,omitempty"`  // the name of its field in the flow's state
+	Form    uint32 `json:"form,omitempty"`    // see [FormOf]
+	Default uint32 `json:"default,omitempty"` // OID
+
+	// The stream may still describe the column as it was before a harmless change.
+	FormerNames []string `json:"former_names,omitempty"`
+	FormerTypes []uint32 `json:"former_types,omitempty"`
+}
+
+// FormOf returns the same OID for built-in types that have the same text for the same stored value. Other changes
+// without a rewrite, as from cidr to inet, change the text.
+func FormOf(oid uint32) uint32 {
+	switch oid {
+	case pgtype.VarcharOID, pgtype.BPCharOID:
+		return pgtype.TextOID
+	case pgtype.BitOID:
+		return pgtype.VarbitOID
+	}
+	return oid
+}
+
+// Had reports whether the column has or had a type, with the values that it has now.
+func (c Column) Had(oid uint32) bool {
+	return oid == c.Type || FormOf(oid) == c.Form || slices.Contains(c.FormerTypes, oid)
+}
+
+// Column returns the column with a number, or the zero value if the flow does not read it.
+func (s *Shape) Column(number int16) Column {
+	for _, c := range slices.Concat(s.Columns, s.Key) {
+		if c.Number == number {
+			return c
+		}
+	}
+	return Column{}
 }
 
 // A Difference says how a table has changed. At most one field is set.
@@ -35,7 +78,8 @@ type Difference struct {
 	Suspect string // rows may have come or gone without a change
 }
 
-// Compare returns the gravest difference between a shape and the present one.
+// Compare returns the gravest difference between a shape and the present one. It enters the former names and types of
+// columns into now.
 func (s *Shape) Compare(now *Shape) Difference {
 	switch {
 	case now.OID != s.OID:
@@ -48,9 +92,12 @@ func (s *Shape) Compare(now *Shape) Difference {
 		return Difference{Stale: "the flow has not stored its rows so far"}
 	}
 
-	isRewritten := false
+	// ALTER TABLE makes a new TOAST table when it rewrites rows. VACUUM FULL and CLUSTER keep it.
+	isReplaced, isRewritten := false, false
 	for oid, node := range s.Files {
-		isRewritten = isRewritten || now.Files[oid] != 0 && now.Files[oid] != node
+		if now.Files[oid] != 0 && now.Files[oid] != node {
+			isReplaced, isRewritten = true, isRewritten || s.Toasts[oid] == 0 || s.Toasts[oid] != now.Toasts[oid]
+		}
 	}
 	for i, c := range now.Key {
 		// Reading the table again would add the new keys, and leave the old ones.
@@ -59,8 +106,8 @@ func (s *Shape) Compare(now *Shape) Difference {
 		}
 	}
 	for _, pair := range [][2][]Column{{s.Key, now.Key}, {s.Columns, now.Columns}} {
-		for _, c := range pair[1] {
-			if how := c.changeSince(pair[0], isRewritten); how != "" {
+		for i, c := range pair[1] {
+			if how := pair[1][i].succeed(pair[0], now, isRewritten); how != "" {
 				return Difference{Stale: fmt.Sprintf("column %q %s", c.Name, how)}
 			}
 		}
@@ -70,31 +117,56 @@ func (s *Shape) Compare(now *Shape) Difference {
 	case !maps.EqualFunc(s.Files, now.Files, func(_, _ uint32) bool { return true }):
 		return Difference{Suspect: "partitions have come or gone; the stream has neither the rows that were attached " +
 			"nor those that were detached"}
-	case isRewritten:
+	case isReplaced:
 		return Difference{Suspect: "files have been replaced; that is harmless after VACUUM FULL, but the stream " +
 			"does not report that a partition was truncated"}
 	}
 	return Difference{}
 }
 
-func (c Column) changeSince(before []Column, isRewritten bool) string {
-	i := slices.IndexFunc(before, func(old Column) bool { return old.Name == c.Name })
+// succeed finds the column among those of an earlier shape, and takes over its past. It says why the rows that the flow
+// has read do not have the column's values, or returns "".
+func (c *Column) succeed(all []Column, now *Shape, isRewritten bool) string {
+	i := slices.IndexFunc(all, func(old Column) bool { return old.Number == c.Number })
 	switch {
+	case i < 0 && slices.ContainsFunc(all, func(old Column) bool { return old.Name == c.Name }):
+		return "has been replaced"
 	case i < 0:
 		return "is new to the flow, so the rows that it has read lack the value"
-	case before[i].Number != c.Number:
-		return "has been replaced"
-	case before[i].Field != c.Field:
+	}
+
+	before := all[i]
+	isTaken := func(name string) bool { return slices.Contains(now.Names, name) }
+	c.FormerNames = slices.DeleteFunc(append(slices.Clone(before.FormerNames), before.Name), isTaken)
+	c.FormerTypes = slices.DeleteFunc(append(slices.Clone(before.FormerTypes), before.Type),
+		func(oid uint32) bool { return oid == c.Type })
+
+	oldName, oldSchema := before.field()
+	name, schema := c.field()
+	switch {
+	case before.Name != c.Name && isTaken(before.Name): // changes in the stream could be of either column
+		return fmt.Sprintf("was called %q, as another column is now", before.Name)
+	case oldSchema != schema:
 		return "has a field of another type"
-	case before[i].Type != c.Type:
+	case now.IsKept && cmp.Or(before.Stored, oldName) != c.Stored && (before.Stored != "" || oldName != name):
+		return fmt.Sprintf(`has another field; if that was only renamed, tag it flyball:%q`,
+			cmp.Or(before.Stored, oldName))
+	case before.Type != c.Type && cmp.Or(before.Form, FormOf(before.Type)) != c.Form:
 		return "has another type"
 	}
-	return c.valueChange(before[i], isRewritten)
+	return c.valueChange(before, isRewritten)
+}
+
+// field returns the two parts of Field. A tag with spaces makes the second begin early, which errs on the safe side.
+func (c Column) field() (name, schema string) {
+	name, schema, _ = strings.Cut(c.Field, " ")
+	return name, schema
 }
 
 // valueChange says why the values of a column may have changed without a message in the stream, or returns "".
 func (c Column) valueChange(before Column, isRewritten bool) string {
-	if isRewritten && before.Version != c.Version {
+	// Each rewrite gives a new version to the columns that were added with a default. ALTER TYPE replaces the default.
+	if isRewritten && before.Version != c.Version && (c.Default == 0 || c.Default != before.Default) {
 		return "has been rewritten"
 	}
 	for _, oid := range slices.Sorted(maps.Keys(before.Labels)) {

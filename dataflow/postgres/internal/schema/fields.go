@@ -19,6 +19,7 @@ type Field struct {
 	Path   string // such as "Order.Address.City", for errors
 	Type   reflect.Type
 	Offset uintptr // in the outermost struct
+	Stored string  // its name in the state of a flow
 }
 
 // Fields returns the exported fields of a struct and of the structs that it embeds, without those tagged db:"-".
@@ -34,7 +35,11 @@ func Fields(t reflect.Type) ([]Field, error) {
 		case f.IsEmbeddedPointer():
 			return nil, fmt.Errorf("field %s is an embedded pointer; embed the struct itself", path)
 		case f.IsExported() || f.Spec != "":
-			all = append(all, Field{cmp.Or(f.Spec, f.Name), f.Spec != "", path, f.Type, f.Offset})
+			stored, _, _ := strings.Cut(f.Tag.Get("flyball"), ",")
+			if stored == "" || f.Tag.Get("flyball") == "secret" {
+				stored = f.Name
+			}
+			all = append(all, Field{cmp.Or(f.Spec, f.Name), f.Spec != "", path, f.Type, f.Offset, stored})
 		}
 	}
 	if len(all) == 0 {

@@ -79,9 +79,13 @@ func (t *Table) onlyKeyColumn(ctx context.Context, conn *pgx.Conn) (string, erro
 		}
 	}
 	return "", operator.Permanent(fmt.Errorf("%s has no primary key of one column; name the column of the key in the "+
-		"field Key, make the key a struct with a field for each column, or run: ALTER TABLE %[1]s ADD PRIMARY KEY "+
-		"(COLUMN)", t.SQL))
+		"field Key, make the key a struct with a field for each column, or %s", t.SQL, AddPrimaryKey))
 }
+
+// AddPrimaryKey is the remedy for a table without a key. ADD PRIMARY KEY alone would lock the table while it builds the
+// index.
+const AddPrimaryKey = "add one with CREATE UNIQUE INDEX CONCURRENTLY, and then ALTER TABLE with ADD PRIMARY KEY " +
+	"USING INDEX"
 
 // CheckUnique returns a permanent error unless a unique index has exactly these columns. For upserts it may not be
 // deferrable.
@@ -95,9 +99,12 @@ func (t *Table) CheckUnique(ctx context.Context, conn *pgx.Conn, columns []Colum
 		return len(x.Columns) != len(columns) || slices.ContainsFunc(columns, lacks)
 	})
 	switch {
+	case len(indexes) == 0 && t.Kind == 'p':
+		return operator.Permanent(fmt.Errorf("table %s has no unique index on the key; create one on (%s) for each "+
+			"partition with CREATE UNIQUE INDEX CONCURRENTLY, and then one for the table", t.SQL, List(columns)))
 	case len(indexes) == 0:
-		return operator.Permanent(fmt.Errorf("table %s has no unique index on the key; run: CREATE UNIQUE INDEX ON "+
-			"%[1]s (%s)", t.SQL, List(columns)))
+		return operator.Permanent(fmt.Errorf("table %s has no unique index on the key; run: CREATE UNIQUE INDEX "+
+			"CONCURRENTLY ON %[1]s (%s)", t.SQL, List(columns)))
 	case upserts && slices.ContainsFunc(indexes, func(x uniqueIndex) bool { return x.IsDeferrable }):
 		return operator.Permanent(fmt.Errorf("the unique constraint on %s (%s) is deferrable, which upserts cannot "+
 			"use; drop it, and add it again without DEFERRABLE", t.SQL, List(columns)))

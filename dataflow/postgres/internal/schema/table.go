@@ -35,6 +35,7 @@ type Column struct {
 	NotNull   bool
 	Default   bool // it has a default, or is an identity or generated
 	Generated bool // it is computed from other columns
+	IsAlways  bool // it is an identity that no update may set
 }
 
 const describeTable = `
@@ -51,7 +52,7 @@ WITH RECURSIVE types (attnum, oid, modifier, depth) AS (
 )
 SELECT DISTINCT ON (attnum) attname, quote_ident(attname), attnum, atttypid, types.oid, modifier,
 	format_type(atttypid, atttypmod), attnotnull, atthasdef OR attidentity <> '' OR t.typdefault IS NOT NULL,
-	attgenerated <> ''
+	attgenerated <> '', attidentity = 'a'
 FROM pg_catalog.pg_attribute JOIN types USING (attnum) JOIN pg_catalog.pg_type t ON t.oid = atttypid
 WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
 ORDER BY attnum, depth DESC`
@@ -138,6 +139,12 @@ func Lacking(conn *pgx.Conn, table string, statements []string) error {
 	if len(statements) == 0 {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("user %s lacks privileges for %s; run: %s",
+	return operator.Permanent(fmt.Errorf("user %s lacks privileges for %s; if only the flow has this user, run: %s",
 		conn.Config().User, table, strings.Join(statements, "; ")))
+}
+
+// Briefly joins statements for users that lock a table. They give up if it is busy, because all other statements on
+// the table would wait behind them.
+func Briefly(statements ...string) string {
+	return "SET lock_timeout = '1s'; " + strings.Join(statements, "; ")
 }
