@@ -136,6 +136,9 @@ type Config struct {
 // A Bucket is a place for checkpoints from which a job resumes when its state directories are gone.
 type Bucket = bucket.Config
 
+// DefaultCheckpointTimeout is the default of [Config.CheckpointTimeout].
+const DefaultCheckpointTimeout = 10 * time.Minute
+
 const defaultLinger = 5 * time.Millisecond
 
 // MicroBatch makes a job work in batches, as Spark Streaming does. The job forms a batch in each Interval, of the
@@ -165,7 +168,7 @@ type Events struct {
 func (c Config) withDefaults() Config {
 	setDefault(&c.Parallelism, 1)
 	setDefault(&c.CheckpointInterval, 10*time.Second)
-	setDefault(&c.CheckpointTimeout, 10*time.Minute)
+	setDefault(&c.CheckpointTimeout, DefaultCheckpointTimeout)
 	setDefault(&c.TolerateFailures, 2)
 	setDefault(&c.Retain, 3)
 	setDefault(&c.Window, governor.DefaultWindow)

@@ -21,6 +21,10 @@ type Epoch struct {
 	// ConfirmDurable lets the cluster confirm that a checkpoint is durable: all hosts have their part of it, and the
 	// holders have its manifest. Sinks commit after that.
 	ConfirmDurable func(ctx context.Context, checkpoint uint64, holders []string) error
+	// ConfirmFill is called before ConfirmDurable for each checkpoint of a fill, if it is not nil.
+	ConfirmFill func(ctx context.Context, checkpoint uint64) error
+	// Defers reports whether periodic checkpoints must wait, if it is not nil. It must not wait itself.
+	Defers func() bool
 	// ChangeLeader lets another host lead the next epoch, or this one again if there is no other. The job calls it
 	// every two seconds while it cannot restore the latest checkpoint. The error says why no host can.
 	ChangeLeader func() error

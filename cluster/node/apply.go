@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -112,7 +113,7 @@ func (a application) apply(ctx context.Context, before *nodev1.Job) (*nodev1.App
 		return answer, nil
 	}
 
-	q, err := a.prepare(before)
+	q, err := a.prepare(ctx, before)
 	switch {
 	case err != nil:
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
@@ -125,7 +126,7 @@ func (a application) apply(ctx context.Context, before *nodev1.Job) (*nodev1.App
 // prepare returns the submission with what the job keeps: a parallelism from a rescale or the tuner, and its progress
 // since the checkpoint that its arguments name. It keeps each unless an argument for it changes. The error says why the
 // submission would be refused, as far as this node can tell while the job runs.
-func (a application) prepare(before *nodev1.Job) (*nodev1.SubmitJobRequest, error) {
+func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.SubmitJobRequest, error) {
 	q, n := proto.CloneOf(a.request), a.job.node
 	q.Job.Name, q.Parallelism, q.Since = a.name, 0, nil
 	if before == nil {
@@ -147,8 +148,16 @@ func (a application) prepare(before *nodev1.Job) (*nodev1.SubmitJobRequest, erro
 			q.Since = &before.Since
 		}
 	}
-	_, _, err = actors.BoundOf(f.graph, f.config)
-	return q, err
+	if _, _, err = actors.BoundOf(f.graph, f.config); err != nil || isOver(before) {
+		return q, err
+	}
+	if q.Since != nil && control.LatestCheckpoint(n.control.State().GetJobs()[a.name]).GetId() > *q.Since {
+		f.config.From = 0
+	}
+	if err := n.checkSubmission(ctx, a.name, f); err != nil {
+		return nil, fmt.Errorf("%w; job %s goes on with its old arguments", err, a.name)
+	}
+	return q, nil
 }
 
 // update stops a running job and submits it again. If that fails, the job goes on as it was.

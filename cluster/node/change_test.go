@@ -371,7 +371,10 @@ func testUnfitBuild(t *testing.T) {
 		}
 	}
 	tc.roll("a", otherSteps)
-	tc.roll("b", otherSteps)
+	tc.drain("b", "b")
+	tc.stop("b")
+	tc.start("b", withAnotherProgram(otherSteps))
+	tc.awaitNotReady("c", "is refused; keep c running")
 
 	checkRefused(t, errOf(tc.tryDrain("a", "c")), connect.CodeFailedPrecondition, "cannot go on", `"count"`)
 	tc.finishAfter("c", 0)

@@ -70,10 +70,12 @@ type epoch struct {
 
 	recorder *history.Recorder
 	resumes  bool // it is not the first epoch after a submission
+	trial    trial
 
 	mu          sync.Mutex
 	current     *nodev1.Job               // the record with the current nodes; replaced, never changed
 	next        *controlv1.StartRun       // the epoch for which this one stops, nil for none
+	nextBuild   string                    // the program of that epoch, "" for this one
 	changeError error                     // why the nodes do not change as they should
 	how         nodev1.StopJobRequest_How // how a user has asked the job to end; HOW_UNSPECIFIED if none has
 	superseded  bool                      // another epoch follows, or the job was ended without this node
@@ -144,7 +146,7 @@ func (j *job) newEpoch(record *nodev1.Job, f builtFlow, resumes bool) *epoch {
 		e.earlier = proto.CloneOf(e.earlier)
 		e.earlier.Restarts++
 	}
-	e.pace = report.NewPace(e.began)
+	e.pace, e.trial.epoch = report.NewPace(e.began), e
 	return e
 }
 
@@ -152,6 +154,7 @@ func (j *job) newEpoch(record *nodev1.Job, f builtFlow, resumes bool) *epoch {
 func (e *epoch) flowConfig(resumes bool) actors.Config {
 	cfg := e.job.node.withCluster(e.record(), e.built.config)
 	cfg.Resumes, cfg.PrepareHost, cfg.Cluster = resumes, e.ensureJoined, rescaler{e}
+	e.trial.configure(cfg.Epoch)
 	cfg.Events.Restored = func(id uint64, _ time.Time) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -194,6 +197,9 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	from, j := cfg.From, n.control.State().GetJobs()[r.Name]
 	cfg.Name, cfg.Dir = n.Link.Name, n.stateDir(r.Name, j.GetIdentity())
 	cfg.Exchange, cfg.Job, cfg.Since = n.exchange, hostID(r.Name, r.Run), r.Since
+	if back := place.WayBack(j); back != 0 && j.Trial.Build != n.build {
+		cfg.From, cfg.Since = back, j.Trial.Undoable
+	}
 	cfg.Others = place.Without(r.Nodes, []string{cfg.Name})
 	cfg.Gossip = n.members.Summary
 	cfg.Replicas = n.stores.Reader(j.GetIdentity())
@@ -327,9 +333,13 @@ func (e *epoch) run() {
 	})
 	n.running.Go(func() { e.retryRefusals(e.ctx) })
 	n.running.Go(func() { e.followNodes(e.ctx) })
+	n.running.Go(func() { e.trial.examine(e.ctx) })
 
 	e.startRecording()
 	err := e.flow.Run(e.ctx)
+	if why := e.trial.failure.Load(); why != nil && err != nil {
+		err = *why
+	}
 	e.stopRecording(err)
 	e.stop()
 	<-watched // it reads the store, which is about to be closed
@@ -350,9 +360,8 @@ func (e *epoch) run() {
 		if err == nil {
 			next = proto.CloneOf(next)
 			next.Figures = last.figures // the final checkpoint's stats may lack the last reports of other nodes
-			err = n.propose(&controlv1.Command{Decision: &controlv1.Command_StartRun{StartRun: next}})
 		}
-		if err != nil {
+		if err := e.proposeNext(next, err); err != nil {
 			j.log().Warn("the job goes on on its current nodes", "err", err)
 		}
 		j.forgetEpoch()
@@ -372,7 +381,7 @@ func (e *epoch) run() {
 	if record.State == nodev1.Job_STATE_ENDED {
 		record.Reason = remark
 	}
-	record.Figures, record.Build = last.figures, n.build
+	record.Figures = last.figures
 	record.Summary = report.Summary(last.stats, report.StateOf(record), n.clock.Wall().Sub(e.began))
 	j.logOutcome(record)
 	if j.finish(record) {
@@ -449,6 +458,7 @@ func outcome(record *nodev1.Job, how nodev1.StopJobRequest_How, err error) *node
 	}
 	if err != nil {
 		status.SetFailure(record, err)
+		record.Failure.Stopping = how != nodev1.StopJobRequest_HOW_UNSPECIFIED
 	}
 	return record
 }
@@ -456,7 +466,7 @@ func outcome(record *nodev1.Job, how nodev1.StopJobRequest_How, err error) *node
 // finish proposes to the cluster that the job is over. It returns false if the job goes on elsewhere, or was ended
 // without this epoch.
 func (j *job) finish(record *nodev1.Job) bool {
-	record.Ended = timestamppb.New(j.node.clock.Wall())
+	record.Ended, record.Build = timestamppb.New(j.node.clock.Wall()), j.node.build
 	if err := j.node.proposeEnd(record); err != nil {
 		j.log().Info("the job goes on, or was ended without this epoch", "err", err)
 		j.forgetEpoch()

@@ -216,13 +216,25 @@ func (n *Node) awaitChange(committed, members <-chan struct{}) {
 	}
 }
 
-// moveJobs proposes other nodes for jobs that have lost some, or that can use new ones. Only the leader of the
-// cluster calls it.
+// moveJobs proposes other nodes for jobs that have lost some, or that can use new ones, and verdicts on trials.
+// Only the leader of the cluster calls it.
 func (n *Node) moveJobs(state *controlv1.State, reached []place.Node) {
 	for _, j := range state.GetJobs() {
+		needed := j.Job.Nodes
+		if place.IsOnTrial(j) {
+			needed = slices.Concat(needed, j.Trial.OldNodes)
+		}
+		if !n.follow.met.Knows(place.Without(needed, place.Names(reached)), n.clock.Wall().Sub(n.started)) {
+			continue
+		}
+		if verdict := place.NextVerdict(j, reached); verdict != nil {
+			if err := n.propose(verdict); err != nil {
+				n.Log.Info("the trial of a job stays as it is", "job", j.Job.Name, "err", err)
+			}
+			continue
+		}
 		next := place.NextEpoch(j, reached)
-		missing := place.Without(j.Job.Nodes, place.Names(reached))
-		if next == nil || !n.follow.met.Knows(missing, n.clock.Wall().Sub(n.started)) {
+		if next == nil {
 			continue
 		}
 		onlyJoins := len(place.Without(j.Job.Nodes, next.Nodes)) == 0
@@ -255,7 +267,8 @@ func (n *Node) changeLeader(r *nodev1.Job, from uint64) error {
 	case errors.Is(why, stores.ErrLost):
 		failed := outcome(r, nodev1.StopJobRequest_HOW_UNSPECIFIED, why)
 		failed.Ended, failed.Summary = timestamppb.New(n.clock.Wall()), fmt.Sprintf("job %s failed", r.Name)
-		return n.propose(endCommand(failed))
+		failed.Build = n.build
+		return n.propose(n.failTrial(failed, endCommand(failed)))
 	case why != nil:
 		return why
 	}
@@ -268,6 +281,7 @@ func (n *Node) followJob(committed *controlv1.Job) {
 	j, record := n.job(committed.Job.Name), committed.Job
 	n.stores.StopReplaced(committed)
 	n.leaveOldEpoch(j, record)
+	j.logTrial(committed)
 
 	e, led := j.ledEpoch(), uint64(0)
 	if e != nil {

@@ -24,7 +24,8 @@ func (h health) Readiness() (warning string, err error) {
 	return warning, h.node.Ready()
 }
 
-// NodeReady returns nil if this node does its part, whatever the state of other nodes and of jobs.
+// NodeReady returns nil if this node does its part, whatever the state of other nodes and of jobs. Only the trial of
+// its program delays the first such answer.
 //
 // A rolling update stops the next node when this one is ready. The invariant that makes this safe: a node that belongs
 // to a cluster, or sees one, is ready only after it has applied an entry that a quorum has committed since its start,
@@ -55,7 +56,7 @@ func (h health) NodeReady() error {
 	if n.control.AwaitsVote() {
 		return fmt.Errorf("node %s is a server, and waits for its vote", n.Link.Name)
 	}
-	return nil
+	return n.checkRollout()
 }
 
 // awaitsFounders reports whether the node is a server that waits for others to begin a cluster. They may be started

@@ -16,8 +16,10 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/journal"
+	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -35,6 +37,8 @@ type job struct {
 	// applying is a semaphore for the one request that may stop the job and submit it again; see apply.go. It is
 	// acquired before lock.
 	applying chan struct{}
+	// trialState is the state of the job's trial that was last logged; see logTrial.
+	trialState controlv1.Trial_State
 
 	mu          sync.Mutex
 	record      *nodev1.Job   // replaced, never changed; without a flow if the job is unknown
@@ -174,6 +178,8 @@ func (e *epoch) withProgress(record *nodev1.Job, now measurement) *nodev1.Job {
 		record.State, record.Reason = nodev1.Job_STATE_WAITING, now.stats.Failure
 	} else if now.stats.Trouble != "" {
 		status.SetTrouble(record, &now.stats)
+	} else if text := place.DescribeTrial(e.committed(), j.node.reachableNodes()); text != "" {
+		record.Reason = text
 	} else if why := e.whyUnchanged(); why != nil {
 		record.Reason = why.Error()
 	}
@@ -185,7 +191,7 @@ func (j *job) checkReady() error {
 	if r := j.report(); r.State == nodev1.Job_STATE_WAITING {
 		return fmt.Errorf("job %s is %s", r.Name, r.Reason)
 	}
-	if e := j.ledEpoch(); e != nil {
+	if e := j.ledEpoch(); e != nil && !place.IsQuiet(e.committed()) { // a quiet trial takes no checkpoint
 		if trouble := e.flow.Stats().Trouble; trouble != "" {
 			return fmt.Errorf("job %s: %s", j.currentRecord().Name, trouble)
 		}

@@ -87,6 +87,8 @@ type Node struct {
 	follow   followState
 	disk     *disk
 	draining atomic.Bool
+	// hasRolledOut says that this node has let an update go on; see checkRollout.
+	hasRolledOut atomic.Bool
 
 	ctx     context.Context // ends when the node closes
 	cancel  context.CancelFunc
@@ -141,6 +143,7 @@ func (n *Node) start() (err error) {
 	n.serve()
 	n.meetNodes()
 	n.running.Go(n.followCluster)
+	n.running.Go(n.retryFailedJobs)
 	n.running.Go(n.keepReportingWorkload)
 	n.running.Go(n.watchLeader)
 	n.running.Go(func() { n.disk.watch(n.ctx) })
@@ -313,7 +316,7 @@ func (n *Node) checkCluster() error {
 			return err
 		}
 		r := j.Job
-		if r.State == nodev1.Job_STATE_RUNNING && slices.Contains(r.Nodes, n.Link.Name) &&
+		if r.State == nodev1.Job_STATE_RUNNING && slices.Contains(r.Nodes, n.Link.Name) && !place.IsQuiet(j) &&
 			!stores.HasCheckpoint(n.job(r.Name).currentStore(), control.LatestCheckpoint(j)) {
 			return fmt.Errorf("epoch %d of job %s has completed no checkpoint yet", r.Run, r.Name)
 		}

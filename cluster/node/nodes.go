@@ -46,7 +46,7 @@ func (n *Node) knownNodes() (nodes []place.Node) {
 		free := math.Round(min(float64(m.Load.Free), float64(m.Load.CPUs)-jobs[m.Name]))
 		node := place.Node{
 			Name: m.Name, Zone: m.Zone, Started: m.Started, Free: int(free), Full: m.Full, Draining: m.Draining,
-			Unreachable: strings.Split(m.Unreachable, "\n"), Build: m.Build,
+			Unreachable: strings.Split(m.Unreachable, "\n"), Build: m.Build, Tries: n.tries(m),
 		}
 		switch p, met := peers[m.Name]; {
 		case met && p.HasEnded():
@@ -67,6 +67,12 @@ func (n *Node) knownNodes() (nodes []place.Node) {
 	slices.SortFunc(nodes, func(a, b place.Node) int { return strings.Compare(a.Name, b.Name) })
 	return nodes
 }
+
+// tries returns [place.Node.Tries] for a member.
+func (n *Node) tries(m member.Node) bool { return m.Format >= control.TrialFormat && n.hasReplicas() }
+
+// hasReplicas reports whether the state of a job can reach other nodes than its own.
+func (n *Node) hasReplicas() bool { return n.Cluster.Copies > 0 || n.Cluster.CopiesDir != "" }
 
 // reachableNodes returns the nodes that can be reached, this one included, whatever program they run.
 func (n *Node) reachableNodes() []place.Node {

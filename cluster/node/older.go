@@ -118,7 +118,7 @@ func (n *Node) importOlderJob(r *nodev1.Job) error {
 		if put.Checkpoint != nil {
 			put.Checkpoint.Holders = r.Nodes
 		}
-		if err := n.proposeEpoch(put, 0); err != nil {
+		if err := n.proposeEpoch(put, 0, nil); err != nil {
 			return err
 		}
 		n.Log.Info("has taken over a job of an earlier release", "job", r.Name, "checkpoint", state.latest)

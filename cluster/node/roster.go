@@ -138,6 +138,7 @@ func (e *epoch) committed() *controlv1.Job {
 	j := e.job.node.control.State().GetJobs()[e.record().Name]
 	return &controlv1.Job{
 		Job: e.record(), Identity: j.GetIdentity(), Checkpoints: j.GetCheckpoints(), Refusals: j.GetRefusals(),
+		Trial: j.GetTrial(),
 	}
 }
 

@@ -36,12 +36,16 @@ func (n *Node) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.S
 
 	forget := how == nodev1.StopJobRequest_HOW_FORGET
 	r, err := n.committedJob(ctx, q.Name)
+	cancelsFailed := r.GetState() == nodev1.Job_STATE_FAILED && how >= nodev1.StopJobRequest_HOW_CANCEL
+	if cancelsFailed {
+		r, err = n.cancelFailed(ctx, r)
+	}
 	switch {
 	case err != nil:
 		return nil, err
 	case !isOver(r):
 		r, err = n.endJob(ctx, q.Name, min(how, nodev1.StopJobRequest_HOW_CANCEL))
-	case !forget:
+	case !forget && !cancelsFailed:
 		return nil, errNotRunning(r)
 	}
 	if forget && err == nil {
@@ -121,11 +125,17 @@ func endCommand(r *nodev1.Job) *controlv1.Command {
 	}}}
 }
 
-// proposeEnd proposes that a job is over. Without a leader it tries until the node closes.
+// proposeEnd proposes that a job is over. Without a leader it tries until the node closes. It returns an error if the
+// job goes back to its old program instead.
 func (n *Node) proposeEnd(r *nodev1.Job) error {
 	for {
-		err := n.propose(endCommand(r))
-		if !errors.Is(err, control.ErrNoLeader) || n.ctx.Err() != nil {
+		c := n.failTrial(r, endCommand(r))
+		switch err := n.propose(c); {
+		case err == nil && c.GetStartRun() != nil:
+			return errors.New(c.GetStartRun().Reason)
+		case errors.Is(err, control.ErrStale) && c.SetTrial != nil: // only the trial may have changed
+			continue
+		case !errors.Is(err, control.ErrNoLeader) || n.ctx.Err() != nil:
 			return err
 		}
 		env.Wait(n.ctx, time.Second)

@@ -44,6 +44,7 @@ func (v storesView) Members() (nodes []place.Node) {
 	for _, m := range v.n.members.Nodes() {
 		node := place.Node{
 			Name: m.Name, Zone: m.Zone, Build: m.Build, Full: m.Full, Draining: m.Draining, Started: m.Started,
+			Tries: v.n.tries(m),
 		}
 		if v.n.hasEnded(m.Name) {
 			node.Lost = "its process has ended"

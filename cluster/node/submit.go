@@ -32,7 +32,8 @@ import (
 //
 //  1. The node that is asked builds the flow and chooses the nodes for it. If it is not one of them, it passes the
 //     request on to the first one, which leads the job and begins again with this step.
-//  2. It proposes that the job runs on these nodes. The committed entry of the Raft log is the job's first epoch.
+//  2. It checks that the flow can resume from the job's state (check.go), and proposes that the job runs on these
+//     nodes. The committed entry of the Raft log is the job's first epoch.
 //  3. The leader opens its part of the state, and asks each other node once to take part. Each builds the flow,
 //     compares it with the leader's, and opens its own part. If a node refuses, the epoch is revoked.
 //  4. The leader runs the flow.
@@ -96,7 +97,7 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 	if err := j.checkFree(q.Job.Flow); err != nil {
 		return nil, connect.NewError(connect.CodeAlreadyExists, err)
 	}
-	if err := j.beginSubmission(ctx, submission{record, f, q.FromState, q.Since}); err != nil {
+	if err := j.beginSubmission(ctx, submission{record: record, flow: f, state: q.FromState, since: q.Since}); err != nil {
 		code := connect.CodeFailedPrecondition
 		if _, silent := errors.AsType[*noAnswerError](err); silent {
 			code = connect.CodeUnavailable
@@ -261,6 +262,8 @@ type submission struct {
 	flow   builtFlow
 	state  string  // directory of a flow that ran in one process, whose state the job takes over; "" for none
 	since  *uint64 // see [nodev1.SubmitJobRequest.Since]
+	// retries is the failed job that is tried again, nil if a user submits it. The job then keeps its trial.
+	retries *controlv1.Job
 }
 
 // beginSubmission begins the first epoch of a submission. If the job is refused, everything is as it was before. The
@@ -268,6 +271,9 @@ type submission struct {
 func (j *job) beginSubmission(ctx context.Context, s submission) error {
 	n, r := j.node, s.record
 	if err := j.leaveEpoch(); err != nil {
+		return err
+	}
+	if err := n.checkSubmission(ctx, r.Name, s.flow); err != nil {
 		return err
 	}
 	syncing, cancel := context.WithTimeout(ctx, proposalTime)
@@ -282,6 +288,9 @@ func (j *job) beginSubmission(ctx context.Context, s submission) error {
 	}
 
 	before := n.control.State().GetJobs()[r.Name]
+	if s.retries != nil && !proto.Equal(s.retries.Job, before.GetJob()) {
+		return errNoLongerFailed
+	}
 	// Until there is a later checkpoint, a restart resumes from the one that the submission names.
 	r.Since = control.LatestCheckpoint(before).GetId()
 	if s.since != nil {
@@ -299,7 +308,7 @@ func (j *job) beginSubmission(ctx context.Context, s submission) error {
 	case before == nil:
 		put.Identity = cmp.Or(inherited.identity, ulid.Make().String())
 	}
-	if err := n.proposeEpoch(put, inherited.epoch); err != nil {
+	if err := n.proposeEpoch(put, inherited.epoch, s.retries.GetTrial()); err != nil {
 		return errors.Join(err, moveBack())
 	}
 
@@ -341,16 +350,24 @@ func (j *job) beginCommitted(ctx context.Context, s submission) error {
 }
 
 // proposeEpoch proposes that a job runs, and sets the number of the epoch, Job.Run. It is at least lowest, and above
-// all numbers that the job has had, also before it was forgotten.
-func (n *Node) proposeEpoch(put *controlv1.PutJob, lowest uint64) error {
+// all numbers that the job has had, also before it was forgotten. The trial may be nil.
+func (n *Node) proposeEpoch(put *controlv1.PutJob, lowest uint64, t *controlv1.Trial) error {
 	for {
 		s := n.control.State()
 		put.Job.Run = max(lowest, s.GetForgotten()+1, s.GetJobs()[put.Job.Name].GetJob().GetRun()+1)
-		err := n.propose(&controlv1.Command{Decision: &controlv1.Command_PutJob{PutJob: put}})
-		if !errors.Is(err, control.ErrStale) {
+		if err := n.proposePut(put, t); !errors.Is(err, control.ErrStale) {
 			return err
 		}
 	}
+}
+
+// proposePut proposes a record of a job. The job then has a trial, which may be nil.
+func (n *Node) proposePut(put *controlv1.PutJob, t *controlv1.Trial) error {
+	c := &controlv1.Command{Decision: &controlv1.Command_PutJob{PutJob: put}}
+	if j := n.control.State().GetJobs()[put.Job.Name]; j != nil && t != nil {
+		c.SetTrial = place.SetTrial(j, t)
+	}
+	return n.propose(c)
 }
 
 // revokeEpoch takes back the first epoch of a submission, because a node has refused it. The job gets back the record
@@ -367,7 +384,7 @@ func (n *Node) revokeEpoch(record *nodev1.Job, before *controlv1.Job) error {
 	}
 	old := proto.CloneOf(before.Job)
 	old.Run = record.Run // a record that does not run takes back the epoch with its number
-	return n.propose(&controlv1.Command{Decision: &controlv1.Command_PutJob{PutJob: &controlv1.PutJob{Job: old}}})
+	return n.proposePut(&controlv1.PutJob{Job: old}, before.Trial)
 }
 
 // askNodes asks each other node of the epoch to take part, all at once. It returns the first refusal.

@@ -22,6 +22,8 @@ type Config struct {
 	CaptureAll bool
 
 	Checkpoints CheckpointConfig
+	// Defers reports whether periodic checkpoints must wait. It may be nil.
+	Defers func() bool
 	// Schedule adapts the checkpoint interval; nil keeps the configured one.
 	Schedule *governor.Schedule
 	// Batches configures micro-batches, nil for none.

@@ -37,6 +37,7 @@ type coordinator struct {
 	failures       int                     // in a row
 
 	isHeld     bool        // only switchAssignment starts a checkpoint
+	isDeferred bool        // no periodic checkpoint starts
 	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
 	isSwitch   bool        // the latest checkpoint puts another assignment in force
 	requested  bool        // a micro-batch or a full sink needs a checkpoint
@@ -125,7 +126,7 @@ func (c *coordinator) missing() (tasks []message.TaskID) {
 // nextDue returns the time at which the next checkpoint is due, or the zero time if none is scheduled. It may be in
 // the past while a checkpoint is under way.
 func (c *coordinator) nextDue() time.Time {
-	if c.cfg.Interval <= 0 || c.started.IsZero() || c.life >= finishing {
+	if c.cfg.Interval <= 0 || c.started.IsZero() || c.isDeferred || c.life >= finishing {
 		return time.Time{}
 	}
 	return c.started.Add(c.cfg.Interval)
@@ -231,7 +232,7 @@ func (c *coordinator) start() []command {
 	}
 
 	// The final checkpoint is due at once: then life is finishing, and not running.
-	due := c.isUrged || c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval
+	due := c.isUrged || !c.isDeferred && c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval
 	if len(c.savepoints) == 0 && c.life == running && !c.requested && c.holdsFrom == 0 && !due {
 		return nil
 	}

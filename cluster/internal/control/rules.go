@@ -13,7 +13,7 @@ import (
 )
 
 // MaxFormat is the latest version of the rules of commands that this program knows.
-const MaxFormat = 4
+const MaxFormat = 5
 
 // maxCheckpoints is the number of checkpoints that the state has of a job.
 const maxCheckpoints = 3
@@ -25,6 +25,8 @@ var ErrStale = errors.New("out of date")
 // older program understand as many commands as they can.
 func formatOf(c *controlv1.Command) uint32 {
 	switch {
+	case c.GetSetTrial() != nil:
+		return TrialFormat
 	case c.GetChangeJob() != nil:
 		return ChangeFormat
 	case isImport(c.GetPutJob()):
@@ -60,6 +62,8 @@ func NextState(before *controlv1.State, index uint64, c *controlv1.Command) (*co
 		return s, applyFormat3(s, c)
 	case 4:
 		return s, applyFormat4(s, c)
+	case 5:
+		return s, applyFormat5(s, c)
 	}
 	return s, fmt.Errorf("a command has format %d, and this program knows %d: update this node", c.Format,
 		MaxFormat)

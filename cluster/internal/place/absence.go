@@ -72,7 +72,8 @@ func SameProgram(j *controlv1.Job, all []Node) []Node {
 
 // buildOf returns the program of a job: the one that most of its nodes run, because these have its state. While nodes
 // get another program one after the other, the job follows when half of its nodes have it. If as many nodes of the job
-// run two programs, the one counts that more nodes of the cluster run.
+// run two programs, the one counts that more nodes of the cluster run. A job that has lost its nodes waits rather than
+// go to a program that its trial has rejected.
 func buildOf(j *controlv1.Job, all []Node) (build string) {
 	reached := slices.DeleteFunc(slices.Clone(all), func(n Node) bool { return n.Lost != "" })
 	ofJob, ofCluster := map[string]int{}, map[string]int{} // how many nodes run each program
@@ -86,6 +87,9 @@ func buildOf(j *controlv1.Job, all []Node) (build string) {
 		if cmp.Or(ofJob[n.Build]-ofJob[build], ofCluster[n.Build]-ofCluster[build]) > 0 {
 			build = n.Build
 		}
+	}
+	if t := j.GetTrial(); ofJob[build] == 0 && rejects(t) && build == t.Build {
+		return t.OldBuild
 	}
 	return build
 }

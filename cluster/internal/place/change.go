@@ -21,19 +21,24 @@ type Change struct {
 // them, or must wait: for a lost node, which [NextEpoch] replaces, or for a node to go to. Upgrades says whether the
 // job may go on with another program.
 //
-// Nodes join before others leave, and the leader leaves last.
+// Nodes join before others leave, and the leader leaves last. Before a trial the job leaves the draining nodes, so
+// that its way back needs only nodes that stay. While it has that way, nothing changes, because a change takes a
+// checkpoint.
 func NextChange(j *controlv1.Job, all []Node, upgrades bool) (Change, bool) {
 	r := j.Job
 	usable := WithFreeDisk(j, Connected(j, SameProgram(j, all)))
-	if len(Without(r.Nodes, Names(usable))) > 0 {
+	if len(Without(r.Nodes, Names(usable))) > 0 || canGoBack(j, all) {
 		return Change{}, false
 	}
-	if next := Successors(j, all); upgrades && len(next) > 0 {
-		return Change{Upgrade: Names(next)}, true
-	}
-
 	leaving := Without(r.Nodes, Names(staying(usable)))
 	remaining := Without(r.Nodes, leaving)
+	if next := Successors(j, all); upgrades && len(next) > 0 {
+		areStable := !slices.ContainsFunc(next, func(n Node) bool { return !n.Stable })
+		if !MayTry(j, all) || len(remaining) == 0 || len(leaving) == 0 && areStable {
+			return Change{Upgrade: Names(next)}, true
+		}
+	}
+
 	// A node with its own input or output joins only with an epoch. The replacement of a node need not be stable.
 	candidates := slices.DeleteFunc(staying(Accepting(j, usable)), func(n Node) bool {
 		return !slices.Contains(remaining, n.Name) && (r.Width == 0 || !n.Stable && len(leaving) == 0)
@@ -55,23 +60,27 @@ func staying(nodes []Node) []Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Draining })
 }
 
-// Successors returns the nodes with another program that should take over a job. They do so when a node of the job
-// is draining, too few nodes with the job's program would be left, and more nodes run the other program.
+// Successors returns the nodes with another program that should take over a job. They do so when too few nodes with the
+// job's program are left, and more nodes run the other one, unless that has failed its trial. A job that cannot have a
+// trial stays until one of its nodes drains.
 func Successors(j *controlv1.Job, all []Node) (most []Node) {
-	r, own := j.Job, SameProgram(j, all)
+	r, t, own := j.Job, j.Trial, SameProgram(j, all)
 	left := len(staying(Accepting(j, own)))
-	isLeaving := func(n Node) bool { return n.Draining && slices.Contains(r.Nodes, n.Name) }
-	if !slices.ContainsFunc(own, isLeaving) || r.Width > 0 && left >= int(r.Width) {
+	isLeaving := slices.ContainsFunc(own, func(n Node) bool { return n.Draining && slices.Contains(r.Nodes, n.Name) })
+	if len(own) == 0 || !isLeaving && !MayTry(j, all) || r.Width > 0 && left >= int(r.Width) {
 		return nil
 	}
 
 	byBuild := map[string][]Node{}
 	for _, n := range staying(all) {
-		if n.Lost != "" || n.Full || n.Build == own[0].Build {
+		if n.Lost != "" || n.Full || n.Build == own[0].Build || hasFailed(t, n.Build) {
 			continue
 		}
 		byBuild[n.Build] = append(byBuild[n.Build], n)
-		if same := byBuild[n.Build]; len(same) > max(left, len(most)) {
+		same := byBuild[n.Build]
+		// The nodes that an update has not reached yet do not get the job back merely because new ones are lost.
+		isRest := !isLeaving && t.GetState() == passed && n.Build == t.OldBuild && len(same) <= len(t.OldNodes)
+		if len(same) > max(left, len(most)) && !isRest {
 			most = same
 		}
 	}
@@ -94,14 +103,18 @@ func CheckDrain(j *controlv1.Job, all []Node) error {
 	if j.Job.Width == 0 {
 		usable = slices.DeleteFunc(usable, func(n Node) bool { return !slices.Contains(j.Job.Nodes, n.Name) })
 	}
-	if len(usable) == 0 && len(Successors(j, all)) == 0 {
-		return fmt.Errorf("no other node can run job %s; start one, or stop the job", j.Job.Name)
+	switch {
+	case len(usable) > 0 || len(Successors(j, all)) > 0:
+		return nil
+	case isRejected(j, all):
+		return fmt.Errorf("job %s: %s", j.Job.Name, DescribeTrial(j, all))
 	}
-	return nil
+	return fmt.Errorf("no other node can run job %s; start one, or stop the job", j.Job.Name)
 }
 
 // ReplicaNodes returns the nodes that should have the replicas of a job's state, in groups from the best to the worst.
-// Nodes of the job are best, because after a loss the remaining nodes then have all of the state.
+// Nodes of the job are best, because after a loss the remaining nodes then have all of the state. The nodes
+// that may have to run the job next come before them.
 func ReplicaNodes(j *controlv1.Job, all []Node, idle bool) (groups [][]Node) {
 	var own, others, draining []Node
 	for _, n := range all {
@@ -114,11 +127,15 @@ func ReplicaNodes(j *controlv1.Job, all []Node, idle bool) (groups [][]Node) {
 			others = append(others, n)
 		}
 	}
-	switch {
-	case idle: // its nodes may be gone for good
+	if idle { // its nodes may be gone for good
 		return [][]Node{own, others, draining}
-	case len(own) > 1 && len(draining) == 0:
+	}
+	next := Successors(j, all)
+	if IsOnTrial(j) {
+		next = withBuild(all, j.Trial.OldBuild)
+	}
+	if len(next) == 0 && len(own) > 1 && len(draining) == 0 {
 		return [][]Node{own}
 	}
-	return [][]Node{Successors(j, all), own, others, draining}
+	return [][]Node{next, own, others, draining}
 }

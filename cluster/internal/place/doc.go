@@ -21,6 +21,9 @@
 // [ChooseReplica] returns the node that gets a replica: of another zone, if there is one. While a job does not run,
 // [StoresToSend] says which node sends a state directory whose owner may have lost it.
 //
+// A job moves to another program for a trial, and goes back if that fails; see trial.go. An [Examiner] judges the
+// running job, and [NextVerdict] its nodes. [Retrier] says when a job that has failed is tried under another program.
+//
 // [Absences] says why a node does not take part in a job.
 //
 // # Elsewhere

@@ -22,6 +22,7 @@ type Node struct {
 	Draining    bool     // it hands its work to others
 	Unreachable []string // names of nodes that it does not reach
 	Build       string   // of its program
+	Tries       bool     // it knows the rules of trials, and state has replicas
 	Lost        string   // why it cannot be reached, "" if it can
 }
 

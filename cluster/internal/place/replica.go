@@ -77,11 +77,11 @@ func IsSaved(j *controlv1.Job) bool {
 }
 
 // CheckJob returns nil if a job runs on all nodes that it can use, counting new nodes, and has saved its state there.
-// Then it can lose another node. A job that does not run needs no nodes.
+// Then it can lose another node. A job that does not run needs no nodes. The error may be that of [CheckRollout].
 func CheckJob(j *controlv1.Job, all []Node) error {
 	r := j.Job
-	if r.State != nodev1.Job_STATE_RUNNING {
-		return nil
+	if _, err := CheckRollout(j, all); err != nil || r.State != nodev1.Job_STATE_RUNNING {
+		return err
 	}
 	for _, a := range Absences(j, all) {
 		if slices.Contains(r.Nodes, a.Node) {
@@ -100,7 +100,7 @@ func CheckJob(j *controlv1.Job, all []Node) error {
 				refusal.Reason)
 		}
 	}
-	if !IsSaved(j) {
+	if !IsSaved(j) && !IsQuiet(j) {
 		return fmt.Errorf("epoch %d of job %s has completed no checkpoint yet", r.Run, r.Name)
 	}
 	return nil

@@ -25,6 +25,69 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type Trial_State int32
+
+const (
+	Trial_STATE_UNSPECIFIED Trial_State = 0
+	// The program cannot resume the job, which has not stopped for it. The nodes are asked again.
+	Trial_STATE_REFUSED Trial_State = 1
+	// The job runs the program, and has not committed records yet.
+	Trial_STATE_TRYING Trial_State = 2
+	// The same, but only because no record has come. The update may go on.
+	Trial_STATE_QUIET Trial_State = 3
+	// The job keeps the program.
+	Trial_STATE_PASSED Trial_State = 4
+	// The job does not get the program again.
+	Trial_STATE_FAILED Trial_State = 5
+)
+
+// Enum value maps for Trial_State.
+var (
+	Trial_State_name = map[int32]string{
+		0: "STATE_UNSPECIFIED",
+		1: "STATE_REFUSED",
+		2: "STATE_TRYING",
+		3: "STATE_QUIET",
+		4: "STATE_PASSED",
+		5: "STATE_FAILED",
+	}
+	Trial_State_value = map[string]int32{
+		"STATE_UNSPECIFIED": 0,
+		"STATE_REFUSED":     1,
+		"STATE_TRYING":      2,
+		"STATE_QUIET":       3,
+		"STATE_PASSED":      4,
+		"STATE_FAILED":      5,
+	}
+)
+
+func (x Trial_State) Enum() *Trial_State {
+	p := new(Trial_State)
+	*p = x
+	return p
+}
+
+func (x Trial_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Trial_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_control_v1_control_proto_enumTypes[0].Descriptor()
+}
+
+func (Trial_State) Type() protoreflect.EnumType {
+	return &file_control_v1_control_proto_enumTypes[0]
+}
+
+func (x Trial_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Trial_State.Descriptor instead.
+func (Trial_State) EnumDescriptor() ([]byte, []int) {
+	return file_control_v1_control_proto_rawDescGZIP(), []int{2, 0}
+}
+
 type Answer_Refusal int32
 
 const (
@@ -64,11 +127,11 @@ func (x Answer_Refusal) String() string {
 }
 
 func (Answer_Refusal) Descriptor() protoreflect.EnumDescriptor {
-	return file_control_v1_control_proto_enumTypes[0].Descriptor()
+	return file_control_v1_control_proto_enumTypes[1].Descriptor()
 }
 
 func (Answer_Refusal) Type() protoreflect.EnumType {
-	return &file_control_v1_control_proto_enumTypes[0]
+	return &file_control_v1_control_proto_enumTypes[1]
 }
 
 func (x Answer_Refusal) Number() protoreflect.EnumNumber {
@@ -77,7 +140,7 @@ func (x Answer_Refusal) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Answer_Refusal.Descriptor instead.
 func (Answer_Refusal) EnumDescriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{13, 0}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // State is the result of all committed commands. Each node has a replica, which may be slightly out of date.
@@ -182,7 +245,9 @@ type Job struct {
 	// The latest durable checkpoints, oldest first.
 	Checkpoints []*Checkpoint `protobuf:"bytes,3,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
 	// Processes that refuse to run its tasks, at most one for each node.
-	Refusals      []*Refusal `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	Refusals []*Refusal `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	// Its latest move to another program; unset for none. Since format 5.
+	Trial         *Trial `protobuf:"bytes,5,opt,name=trial,proto3" json:"trial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +310,129 @@ func (x *Job) GetRefusals() []*Refusal {
 	return nil
 }
 
+func (x *Job) GetTrial() *Trial {
+	if x != nil {
+		return x.Trial
+	}
+	return nil
+}
+
+// Trial is the move of a job to another program, which must prove that it can run the job.
+type Trial struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	State Trial_State            `protobuf:"varint,1,opt,name=state,proto3,enum=control.v1.Trial_State" json:"state,omitempty"`
+	// Hash of the program on trial, and the nodes that try it.
+	Build string   `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`
+	Nodes []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// Hash of the program that the job had, and the nodes on which it ran.
+	OldBuild string   `protobuf:"bytes,4,opt,name=old_build,json=oldBuild,proto3" json:"old_build,omitempty"`
+	OldNodes []string `protobuf:"bytes,5,rep,name=old_nodes,json=oldNodes,proto3" json:"old_nodes,omitempty"`
+	// Epoch in which the trial has begun.
+	Run uint64 `protobuf:"varint,6,opt,name=run,proto3" json:"run,omitempty"`
+	// Last checkpoint of the old program.
+	Checkpoint uint64 `protobuf:"varint,7,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	// The job can go back to that checkpoint until there is one with a higher number than this. Those in between belong
+	// to a fill.
+	Undoable uint64 `protobuf:"varint,8,opt,name=undoable,proto3" json:"undoable,omitempty"`
+	// Why the program has failed or was refused, or why the trial has ended without a proof.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trial) Reset() {
+	*x = Trial{}
+	mi := &file_control_v1_control_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trial) ProtoMessage() {}
+
+func (x *Trial) ProtoReflect() protoreflect.Message {
+	mi := &file_control_v1_control_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trial.ProtoReflect.Descriptor instead.
+func (*Trial) Descriptor() ([]byte, []int) {
+	return file_control_v1_control_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Trial) GetState() Trial_State {
+	if x != nil {
+		return x.State
+	}
+	return Trial_STATE_UNSPECIFIED
+}
+
+func (x *Trial) GetBuild() string {
+	if x != nil {
+		return x.Build
+	}
+	return ""
+}
+
+func (x *Trial) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *Trial) GetOldBuild() string {
+	if x != nil {
+		return x.OldBuild
+	}
+	return ""
+}
+
+func (x *Trial) GetOldNodes() []string {
+	if x != nil {
+		return x.OldNodes
+	}
+	return nil
+}
+
+func (x *Trial) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *Trial) GetCheckpoint() uint64 {
+	if x != nil {
+		return x.Checkpoint
+	}
+	return 0
+}
+
+func (x *Trial) GetUndoable() uint64 {
+	if x != nil {
+		return x.Undoable
+	}
+	return 0
+}
+
+func (x *Trial) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // Refusal reports that a node does not run the tasks of a job. It is valid until the node restarts or the job gets
 // another leader.
 type Refusal struct {
@@ -259,7 +447,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_control_v1_control_proto_msgTypes[2]
+	mi := &file_control_v1_control_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -271,7 +459,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[2]
+	mi := &file_control_v1_control_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -284,7 +472,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{2}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Refusal) GetNode() string {
@@ -322,7 +510,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_control_v1_control_proto_msgTypes[3]
+	mi := &file_control_v1_control_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -334,7 +522,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[3]
+	mi := &file_control_v1_control_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -347,7 +535,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{3}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -376,7 +564,8 @@ type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Version of the rules by which the command changes the state. The rules of a version never change, so that all
 	// nodes compute the same state: a corrected rule gets a new version. Version 1 has jobs and their checkpoints.
-	// Version 2 adds the removal of nodes, version 3 jobs that bring their state, version 4 changes within an epoch.
+	// Version 2 adds the removal of nodes, version 3 jobs that bring their state, version 4 changes within an epoch,
+	// version 5 trials.
 	Format uint32 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	// Types that are valid to be assigned to Decision:
 	//
@@ -387,14 +576,16 @@ type Command struct {
 	//	*Command_ForgetJob
 	//	*Command_RemoveNode
 	//	*Command_ChangeJob
-	Decision      isCommand_Decision `protobuf_oneof:"decision"`
+	Decision isCommand_Decision `protobuf_oneof:"decision"`
+	// Takes effect together with the decision, or alone. Since format 5.
+	SetTrial      *SetTrial `protobuf:"bytes,11,opt,name=set_trial,json=setTrial,proto3" json:"set_trial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_control_v1_control_proto_msgTypes[4]
+	mi := &file_control_v1_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -406,7 +597,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[4]
+	mi := &file_control_v1_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -419,7 +610,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{4}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Command) GetFormat() uint32 {
@@ -499,6 +690,13 @@ func (x *Command) GetChangeJob() *ChangeJob {
 	return nil
 }
 
+func (x *Command) GetSetTrial() *SetTrial {
+	if x != nil {
+		return x.SetTrial
+	}
+	return nil
+}
+
 type isCommand_Decision interface {
 	isCommand_Decision()
 }
@@ -547,6 +745,85 @@ func (*Command_RemoveNode) isCommand_Decision() {}
 
 func (*Command_ChangeJob) isCommand_Decision() {}
 
+// SetTrial replaces the trial of a job.
+type SetTrial struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The current epoch, latest checkpoint and trial. The command is refused if the job has others.
+	ExpectRun        uint64 `protobuf:"varint,2,opt,name=expect_run,json=expectRun,proto3" json:"expect_run,omitempty"`
+	ExpectCheckpoint uint64 `protobuf:"varint,3,opt,name=expect_checkpoint,json=expectCheckpoint,proto3" json:"expect_checkpoint,omitempty"`
+	ExpectTrial      *Trial `protobuf:"bytes,4,opt,name=expect_trial,json=expectTrial,proto3" json:"expect_trial,omitempty"`
+	// Unset for none.
+	Trial         *Trial `protobuf:"bytes,5,opt,name=trial,proto3" json:"trial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetTrial) Reset() {
+	*x = SetTrial{}
+	mi := &file_control_v1_control_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetTrial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetTrial) ProtoMessage() {}
+
+func (x *SetTrial) ProtoReflect() protoreflect.Message {
+	mi := &file_control_v1_control_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetTrial.ProtoReflect.Descriptor instead.
+func (*SetTrial) Descriptor() ([]byte, []int) {
+	return file_control_v1_control_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *SetTrial) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetTrial) GetExpectRun() uint64 {
+	if x != nil {
+		return x.ExpectRun
+	}
+	return 0
+}
+
+func (x *SetTrial) GetExpectCheckpoint() uint64 {
+	if x != nil {
+		return x.ExpectCheckpoint
+	}
+	return 0
+}
+
+func (x *SetTrial) GetExpectTrial() *Trial {
+	if x != nil {
+		return x.ExpectTrial
+	}
+	return nil
+}
+
+func (x *SetTrial) GetTrial() *Trial {
+	if x != nil {
+		return x.Trial
+	}
+	return nil
+}
+
 // PutJob submits a job, which starts a new epoch.
 type PutJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -564,7 +841,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_control_v1_control_proto_msgTypes[5]
+	mi := &file_control_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +853,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[5]
+	mi := &file_control_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +866,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutJob) GetJob() *v1.Job {
@@ -637,7 +914,7 @@ type StartRun struct {
 
 func (x *StartRun) Reset() {
 	*x = StartRun{}
-	mi := &file_control_v1_control_proto_msgTypes[6]
+	mi := &file_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +926,7 @@ func (x *StartRun) String() string {
 func (*StartRun) ProtoMessage() {}
 
 func (x *StartRun) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[6]
+	mi := &file_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +939,7 @@ func (x *StartRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRun.ProtoReflect.Descriptor instead.
 func (*StartRun) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StartRun) GetName() string {
@@ -745,7 +1022,7 @@ type ChangeJob struct {
 
 func (x *ChangeJob) Reset() {
 	*x = ChangeJob{}
-	mi := &file_control_v1_control_proto_msgTypes[7]
+	mi := &file_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +1034,7 @@ func (x *ChangeJob) String() string {
 func (*ChangeJob) ProtoMessage() {}
 
 func (x *ChangeJob) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[7]
+	mi := &file_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +1047,7 @@ func (x *ChangeJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJob.ProtoReflect.Descriptor instead.
 func (*ChangeJob) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeJob) GetName() string {
@@ -858,7 +1135,7 @@ type CompleteCheckpoint struct {
 
 func (x *CompleteCheckpoint) Reset() {
 	*x = CompleteCheckpoint{}
-	mi := &file_control_v1_control_proto_msgTypes[8]
+	mi := &file_control_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +1147,7 @@ func (x *CompleteCheckpoint) String() string {
 func (*CompleteCheckpoint) ProtoMessage() {}
 
 func (x *CompleteCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[8]
+	mi := &file_control_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +1160,7 @@ func (x *CompleteCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteCheckpoint.ProtoReflect.Descriptor instead.
 func (*CompleteCheckpoint) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CompleteCheckpoint) GetName() string {
@@ -942,7 +1219,7 @@ type EndJob struct {
 
 func (x *EndJob) Reset() {
 	*x = EndJob{}
-	mi := &file_control_v1_control_proto_msgTypes[9]
+	mi := &file_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -954,7 +1231,7 @@ func (x *EndJob) String() string {
 func (*EndJob) ProtoMessage() {}
 
 func (x *EndJob) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[9]
+	mi := &file_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1244,7 @@ func (x *EndJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndJob.ProtoReflect.Descriptor instead.
 func (*EndJob) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EndJob) GetName() string {
@@ -1044,7 +1321,7 @@ type ForgetJob struct {
 
 func (x *ForgetJob) Reset() {
 	*x = ForgetJob{}
-	mi := &file_control_v1_control_proto_msgTypes[10]
+	mi := &file_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1333,7 @@ func (x *ForgetJob) String() string {
 func (*ForgetJob) ProtoMessage() {}
 
 func (x *ForgetJob) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[10]
+	mi := &file_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1346,7 @@ func (x *ForgetJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetJob.ProtoReflect.Descriptor instead.
 func (*ForgetJob) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ForgetJob) GetName() string {
@@ -1098,7 +1375,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_control_v1_control_proto_msgTypes[11]
+	mi := &file_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1110,7 +1387,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[11]
+	mi := &file_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1123,7 +1400,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemoveNode) GetName() string {
@@ -1155,7 +1432,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_control_v1_control_proto_msgTypes[12]
+	mi := &file_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1444,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[12]
+	mi := &file_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1457,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Call) GetTo() string {
@@ -1218,7 +1495,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_control_v1_control_proto_msgTypes[13]
+	mi := &file_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1507,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_control_v1_control_proto_msgTypes[13]
+	mi := &file_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1520,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Answer) GetRefusal() Answer_Refusal {
@@ -1282,12 +1559,32 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"\rremoved_nodes\x18\a \x03(\tR\fremovedNodes\x1aH\n" +
 	"\tJobsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12%\n" +
-	"\x05value\x18\x02 \x01(\v2\x0f.control.v1.JobR\x05value:\x028\x01J\x04\b\x03\x10\x04\"\xac\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x0f.control.v1.JobR\x05value:\x028\x01J\x04\b\x03\x10\x04\"\xd5\x01\n" +
 	"\x03Job\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x128\n" +
 	"\vcheckpoints\x18\x03 \x03(\v2\x16.control.v1.CheckpointR\vcheckpoints\x12/\n" +
-	"\brefusals\x18\x04 \x03(\v2\x13.control.v1.RefusalR\brefusals\"c\n" +
+	"\brefusals\x18\x04 \x03(\v2\x13.control.v1.RefusalR\brefusals\x12'\n" +
+	"\x05trial\x18\x05 \x01(\v2\x11.control.v1.TrialR\x05trial\"\xfc\x02\n" +
+	"\x05Trial\x12-\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x17.control.v1.Trial.StateR\x05state\x12\x14\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\x12\x14\n" +
+	"\x05nodes\x18\x03 \x03(\tR\x05nodes\x12\x1b\n" +
+	"\told_build\x18\x04 \x01(\tR\boldBuild\x12\x1b\n" +
+	"\told_nodes\x18\x05 \x03(\tR\boldNodes\x12\x10\n" +
+	"\x03run\x18\x06 \x01(\x04R\x03run\x12\x1e\n" +
+	"\n" +
+	"checkpoint\x18\a \x01(\x04R\n" +
+	"checkpoint\x12\x1a\n" +
+	"\bundoable\x18\b \x01(\x04R\bundoable\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"x\n" +
+	"\x05State\x12\x15\n" +
+	"\x11STATE_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rSTATE_REFUSED\x10\x01\x12\x10\n" +
+	"\fSTATE_TRYING\x10\x02\x12\x0f\n" +
+	"\vSTATE_QUIET\x10\x03\x12\x10\n" +
+	"\fSTATE_PASSED\x10\x04\x12\x10\n" +
+	"\fSTATE_FAILED\x10\x05\"c\n" +
 	"\aRefusal\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12,\n" +
 	"\x12started_unix_nanos\x18\x02 \x01(\x03R\x10startedUnixNanos\x12\x16\n" +
@@ -1296,7 +1593,7 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"Checkpoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x18\n" +
-	"\aholders\x18\x04 \x03(\tR\aholdersJ\x04\b\x03\x10\x04\"\xca\x03\n" +
+	"\aholders\x18\x04 \x03(\tR\aholdersJ\x04\b\x03\x10\x04\"\xfd\x03\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12-\n" +
 	"\aput_job\x18\x04 \x01(\v2\x12.control.v1.PutJobH\x00R\x06putJob\x123\n" +
@@ -1309,9 +1606,17 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"removeNode\x126\n" +
 	"\n" +
 	"change_job\x18\n" +
-	" \x01(\v2\x15.control.v1.ChangeJobH\x00R\tchangeJobB\n" +
+	" \x01(\v2\x15.control.v1.ChangeJobH\x00R\tchangeJob\x121\n" +
+	"\tset_trial\x18\v \x01(\v2\x14.control.v1.SetTrialR\bsetTrialB\n" +
 	"\n" +
-	"\bdecisionJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\x82\x01\n" +
+	"\bdecisionJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\xc9\x01\n" +
+	"\bSetTrial\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"expect_run\x18\x02 \x01(\x04R\texpectRun\x12+\n" +
+	"\x11expect_checkpoint\x18\x03 \x01(\x04R\x10expectCheckpoint\x124\n" +
+	"\fexpect_trial\x18\x04 \x01(\v2\x11.control.v1.TrialR\vexpectTrial\x12'\n" +
+	"\x05trial\x18\x05 \x01(\v2\x11.control.v1.TrialR\x05trial\"\x82\x01\n" +
 	"\x06PutJob\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12\x1a\n" +
 	"\bidentity\x18\x03 \x01(\tR\bidentity\x126\n" +
@@ -1392,61 +1697,69 @@ func file_control_v1_control_proto_rawDescGZIP() []byte {
 	return file_control_v1_control_proto_rawDescData
 }
 
-var file_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_control_v1_control_proto_goTypes = []any{
-	(Answer_Refusal)(0),           // 0: control.v1.Answer.Refusal
-	(*State)(nil),                 // 1: control.v1.State
-	(*Job)(nil),                   // 2: control.v1.Job
-	(*Refusal)(nil),               // 3: control.v1.Refusal
-	(*Checkpoint)(nil),            // 4: control.v1.Checkpoint
-	(*Command)(nil),               // 5: control.v1.Command
-	(*PutJob)(nil),                // 6: control.v1.PutJob
-	(*StartRun)(nil),              // 7: control.v1.StartRun
-	(*ChangeJob)(nil),             // 8: control.v1.ChangeJob
-	(*CompleteCheckpoint)(nil),    // 9: control.v1.CompleteCheckpoint
-	(*EndJob)(nil),                // 10: control.v1.EndJob
-	(*ForgetJob)(nil),             // 11: control.v1.ForgetJob
-	(*RemoveNode)(nil),            // 12: control.v1.RemoveNode
-	(*Call)(nil),                  // 13: control.v1.Call
-	(*Answer)(nil),                // 14: control.v1.Answer
-	nil,                           // 15: control.v1.State.JobsEntry
-	(*v1.Job)(nil),                // 16: node.v1.Job
-	(*v1.Figures)(nil),            // 17: node.v1.Figures
-	(v1.Job_State)(0),             // 18: node.v1.Job.State
-	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
-	(*v1.Failure)(nil),            // 20: node.v1.Failure
+	(Trial_State)(0),              // 0: control.v1.Trial.State
+	(Answer_Refusal)(0),           // 1: control.v1.Answer.Refusal
+	(*State)(nil),                 // 2: control.v1.State
+	(*Job)(nil),                   // 3: control.v1.Job
+	(*Trial)(nil),                 // 4: control.v1.Trial
+	(*Refusal)(nil),               // 5: control.v1.Refusal
+	(*Checkpoint)(nil),            // 6: control.v1.Checkpoint
+	(*Command)(nil),               // 7: control.v1.Command
+	(*SetTrial)(nil),              // 8: control.v1.SetTrial
+	(*PutJob)(nil),                // 9: control.v1.PutJob
+	(*StartRun)(nil),              // 10: control.v1.StartRun
+	(*ChangeJob)(nil),             // 11: control.v1.ChangeJob
+	(*CompleteCheckpoint)(nil),    // 12: control.v1.CompleteCheckpoint
+	(*EndJob)(nil),                // 13: control.v1.EndJob
+	(*ForgetJob)(nil),             // 14: control.v1.ForgetJob
+	(*RemoveNode)(nil),            // 15: control.v1.RemoveNode
+	(*Call)(nil),                  // 16: control.v1.Call
+	(*Answer)(nil),                // 17: control.v1.Answer
+	nil,                           // 18: control.v1.State.JobsEntry
+	(*v1.Job)(nil),                // 19: node.v1.Job
+	(*v1.Figures)(nil),            // 20: node.v1.Figures
+	(v1.Job_State)(0),             // 21: node.v1.Job.State
+	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
+	(*v1.Failure)(nil),            // 23: node.v1.Failure
 }
 var file_control_v1_control_proto_depIdxs = []int32{
-	15, // 0: control.v1.State.jobs:type_name -> control.v1.State.JobsEntry
-	16, // 1: control.v1.Job.job:type_name -> node.v1.Job
-	4,  // 2: control.v1.Job.checkpoints:type_name -> control.v1.Checkpoint
-	3,  // 3: control.v1.Job.refusals:type_name -> control.v1.Refusal
-	6,  // 4: control.v1.Command.put_job:type_name -> control.v1.PutJob
-	7,  // 5: control.v1.Command.start_run:type_name -> control.v1.StartRun
-	9,  // 6: control.v1.Command.complete_checkpoint:type_name -> control.v1.CompleteCheckpoint
-	10, // 7: control.v1.Command.end_job:type_name -> control.v1.EndJob
-	11, // 8: control.v1.Command.forget_job:type_name -> control.v1.ForgetJob
-	12, // 9: control.v1.Command.remove_node:type_name -> control.v1.RemoveNode
-	8,  // 10: control.v1.Command.change_job:type_name -> control.v1.ChangeJob
-	16, // 11: control.v1.PutJob.job:type_name -> node.v1.Job
-	4,  // 12: control.v1.PutJob.checkpoint:type_name -> control.v1.Checkpoint
-	3,  // 13: control.v1.StartRun.refusal:type_name -> control.v1.Refusal
-	17, // 14: control.v1.StartRun.figures:type_name -> node.v1.Figures
-	3,  // 15: control.v1.ChangeJob.refusal:type_name -> control.v1.Refusal
-	17, // 16: control.v1.CompleteCheckpoint.figures:type_name -> node.v1.Figures
-	18, // 17: control.v1.EndJob.state:type_name -> node.v1.Job.State
-	19, // 18: control.v1.EndJob.ended:type_name -> google.protobuf.Timestamp
-	17, // 19: control.v1.EndJob.figures:type_name -> node.v1.Figures
-	20, // 20: control.v1.EndJob.failure:type_name -> node.v1.Failure
-	5,  // 21: control.v1.Call.command:type_name -> control.v1.Command
-	0,  // 22: control.v1.Answer.refusal:type_name -> control.v1.Answer.Refusal
-	2,  // 23: control.v1.State.JobsEntry.value:type_name -> control.v1.Job
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	18, // 0: control.v1.State.jobs:type_name -> control.v1.State.JobsEntry
+	19, // 1: control.v1.Job.job:type_name -> node.v1.Job
+	6,  // 2: control.v1.Job.checkpoints:type_name -> control.v1.Checkpoint
+	5,  // 3: control.v1.Job.refusals:type_name -> control.v1.Refusal
+	4,  // 4: control.v1.Job.trial:type_name -> control.v1.Trial
+	0,  // 5: control.v1.Trial.state:type_name -> control.v1.Trial.State
+	9,  // 6: control.v1.Command.put_job:type_name -> control.v1.PutJob
+	10, // 7: control.v1.Command.start_run:type_name -> control.v1.StartRun
+	12, // 8: control.v1.Command.complete_checkpoint:type_name -> control.v1.CompleteCheckpoint
+	13, // 9: control.v1.Command.end_job:type_name -> control.v1.EndJob
+	14, // 10: control.v1.Command.forget_job:type_name -> control.v1.ForgetJob
+	15, // 11: control.v1.Command.remove_node:type_name -> control.v1.RemoveNode
+	11, // 12: control.v1.Command.change_job:type_name -> control.v1.ChangeJob
+	8,  // 13: control.v1.Command.set_trial:type_name -> control.v1.SetTrial
+	4,  // 14: control.v1.SetTrial.expect_trial:type_name -> control.v1.Trial
+	4,  // 15: control.v1.SetTrial.trial:type_name -> control.v1.Trial
+	19, // 16: control.v1.PutJob.job:type_name -> node.v1.Job
+	6,  // 17: control.v1.PutJob.checkpoint:type_name -> control.v1.Checkpoint
+	5,  // 18: control.v1.StartRun.refusal:type_name -> control.v1.Refusal
+	20, // 19: control.v1.StartRun.figures:type_name -> node.v1.Figures
+	5,  // 20: control.v1.ChangeJob.refusal:type_name -> control.v1.Refusal
+	20, // 21: control.v1.CompleteCheckpoint.figures:type_name -> node.v1.Figures
+	21, // 22: control.v1.EndJob.state:type_name -> node.v1.Job.State
+	22, // 23: control.v1.EndJob.ended:type_name -> google.protobuf.Timestamp
+	20, // 24: control.v1.EndJob.figures:type_name -> node.v1.Figures
+	23, // 25: control.v1.EndJob.failure:type_name -> node.v1.Failure
+	7,  // 26: control.v1.Call.command:type_name -> control.v1.Command
+	1,  // 27: control.v1.Answer.refusal:type_name -> control.v1.Answer.Refusal
+	3,  // 28: control.v1.State.JobsEntry.value:type_name -> control.v1.Job
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_control_v1_control_proto_init() }
@@ -1454,7 +1767,7 @@ func file_control_v1_control_proto_init() {
 	if File_control_v1_control_proto != nil {
 		return
 	}
-	file_control_v1_control_proto_msgTypes[4].OneofWrappers = []any{
+	file_control_v1_control_proto_msgTypes[5].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_StartRun)(nil),
 		(*Command_CompleteCheckpoint)(nil),
@@ -1468,8 +1781,8 @@ func file_control_v1_control_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_v1_control_proto_rawDesc), len(file_control_v1_control_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   15,
+			NumEnums:      2,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

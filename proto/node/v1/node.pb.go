@@ -197,6 +197,8 @@ type Job struct {
 	Failure *Failure `protobuf:"bytes,23,opt,name=failure,proto3" json:"failure,omitempty"`
 	// Why the job had to stop and start again for the change that reason describes; empty if records flowed all the time.
 	RestartReason string `protobuf:"bytes,24,opt,name=restart_reason,json=restartReason,proto3" json:"restart_reason,omitempty"`
+	// Hashes of the earlier programs under which it has failed. It is not tried again under these.
+	FailedBuilds  []string `protobuf:"bytes,25,rep,name=failed_builds,json=failedBuilds,proto3" json:"failed_builds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -397,6 +399,13 @@ func (x *Job) GetRestartReason() string {
 		return x.RestartReason
 	}
 	return ""
+}
+
+func (x *Job) GetFailedBuilds() []string {
+	if x != nil {
+		return x.FailedBuilds
+	}
+	return nil
 }
 
 // Figures has the progress of a job in numbers. Counts include all epochs, as far as they are known.
@@ -2233,7 +2242,7 @@ var File_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13node/v1/stats.proto\"\x98\a\n" +
+	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13node/v1/stats.proto\"\xbd\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04flow\x18\x02 \x01(\tR\x04flow\x12\x1c\n" +
@@ -2260,7 +2269,8 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"handedOver\x12\x16\n" +
 	"\x06moving\x18\x16 \x01(\rR\x06moving\x12*\n" +
 	"\afailure\x18\x17 \x01(\v2\x10.node.v1.FailureR\afailure\x12%\n" +
-	"\x0erestart_reason\x18\x18 \x01(\tR\rrestartReason\"\x8e\x01\n" +
+	"\x0erestart_reason\x18\x18 \x01(\tR\rrestartReason\x12#\n" +
+	"\rfailed_builds\x18\x19 \x03(\tR\ffailedBuilds\"\x8e\x01\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTATE_RUNNING\x10\x01\x12\x11\n" +

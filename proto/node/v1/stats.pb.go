@@ -269,7 +269,9 @@ type Failure struct {
 	// Records and keys that the engine has quoted. They need the right to inspect.
 	Values []string `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`
 	// What to do; empty if there is nothing, or if cause has it.
-	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// A user had asked the job to end, so it is not tried again under another program.
+	Stopping      bool `protobuf:"varint,6,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -337,6 +339,13 @@ func (x *Failure) GetRemedy() string {
 		return x.Remedy
 	}
 	return ""
+}
+
+func (x *Failure) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
+	}
+	return false
 }
 
 // JobStats has the measurements of a job. Counts begin with the process of its leader and include earlier attempts.
@@ -4493,13 +4502,14 @@ var File_node_v1_stats_proto protoreflect.FileDescriptor
 
 const file_node_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"w\n" +
+	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05cause\x18\x03 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xde\v\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
+	"\bstopping\x18\x06 \x01(\bR\bstopping\"\xde\v\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
+)
+
+// A start is checked before the cluster commits anything for it, and before a running job stops for it. The checks
+// change nothing. The flow repeats them when it owns the state.
+
+// checkResume returns an error if this node's program cannot resume a running job from a checkpoint.
+func (n *Node) checkResume(ctx context.Context, j *controlv1.Job, checkpoint uint64) error {
+	own := n.job(j.Job.Name)
+	f, err := own.build(j.Job)
+	if err != nil {
+		return err
+	}
+	_, bound, err := actors.BoundOf(f.graph, f.config)
+	if err == nil {
+		err = n.checkMemory(own, bound)
+	}
+	if err != nil {
+		return err
+	}
+
+	m, err := n.stores.Manifest(ctx, j.Job.Lead, j.Job.Name, checkpoint)
+	if err != nil {
+		return err
+	}
+	return f.check(ctx, m, operator.Trial{State: j.Identity})
+}
+
+// checkSubmission returns an error if a flow cannot resume from the state of a job. If no node has the checkpoint, the
+// job finds that out, and says where it is.
+func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) error {
+	j := n.control.State().GetJobs()[name]
+	latest := control.LatestCheckpoint(j).GetId()
+	if latest == 0 {
+		return nil
+	}
+	dirs, _ := n.stores.StateDirs(ctx, name)
+	listing := place.NewestStateDir(latest, dirs)
+	if listing == nil {
+		return nil
+	}
+	m, err := n.stores.Manifest(ctx, listing.Node, name, cmp.Or(f.config.From, latest))
+	if err != nil {
+		n.job(name).log().Info("the flow is checked when it starts", "err", err)
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, openTime)
+	defer cancel()
+	err = f.check(ctx, m, operator.Trial{State: j.Identity, GoesBack: m.ID < latest})
+	isUnchanged := m.ID == latest && m.Fingerprint == f.graph.Fingerprint()
+	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {
+		return nil // the job waits for the service
+	}
+	return err
+}
+
+// check compares the flow with a checkpoint, and asks its sources and sinks whether they can go on from there.
+func (f builtFlow) check(ctx context.Context, m *snapshot.Manifest, t operator.Trial) error {
+	r, err := restore.New(m, nil, f.graph, f.config.DropState)
+	if err != nil || r.Finished() {
+		return err
+	}
+	return r.Check(ctx, f.graph, t)
+}

@@ -1,0 +1,181 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/internal/place"
+	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+)
+
+// This file carries out what package place decides about the trial of a new program; see trial.go there.
+
+// examinePeriod is the time between two looks at a job on trial.
+const examinePeriod = 100 * time.Millisecond
+
+// A trial is the part of a job's leader in the trial of its program.
+type trial struct {
+	epoch       *epoch
+	fillAttempt atomic.Int64          // the latest attempt that was a fill, 0 for none
+	failure     atomic.Pointer[error] // why examine has canceled the flow
+}
+
+// job returns the job as the cluster has committed it, if this epoch has it on trial. Otherwise it returns nil.
+func (t *trial) job() *controlv1.Job {
+	r := t.epoch.record()
+	if j := t.epoch.job.node.control.State().GetJobs()[r.Name]; place.IsOnTrial(j) && j.Job.Run == r.Run {
+		return j
+	}
+	return nil
+}
+
+// configure makes a flow on trial keep the way back.
+func (t *trial) configure(cfg *actors.Epoch) {
+	if t.job() != nil {
+		cfg.ConfirmFill = t.confirmFill
+		cfg.Defers = func() bool { return t.fillAttempt.Load() == 0 && place.IsUndoable(t.job()) }
+	}
+}
+
+// confirmFill lets the cluster know that a checkpoint belongs to a fill, so that the job can still go back after it.
+func (t *trial) confirmFill(ctx context.Context, checkpoint uint64) error {
+	t.fillAttempt.Store(int64(t.epoch.flow.Stats().Attempt))
+	j := t.job()
+	if !place.IsUndoable(j) {
+		return nil
+	}
+	c := place.Verdict(j, controlv1.Trial_STATE_TRYING, "")
+	c.SetTrial.Trial.Undoable = checkpoint
+	return t.epoch.job.node.control.Apply(ctx, c)
+}
+
+// examine watches the job until its trial is over or ctx ends.
+func (t *trial) examine(ctx context.Context) {
+	e, n := t.epoch, t.epoch.job.node
+	x := place.Examiner{Timeout: cmp.Or(e.built.config.CheckpointTimeout, actors.DefaultCheckpointTimeout)}
+	var isProving atomic.Bool
+	for ; ctx.Err() == nil && t.job() != nil; env.Wait(ctx, examinePeriod) {
+		s := e.flow.Stats()
+		isFilling := int64(s.Attempt) == t.fillAttempt.Load()
+		switch finding, why := x.Observe(&s, allOpen(&s, e.flow.Plan()), isFilling, n.clock.Wall()); finding {
+		case place.Provable:
+			if !isProving.Swap(true) { // in the background, because a step may hang
+				n.running.Go(func() {
+					defer isProving.Store(false)
+					t.prove(ctx)
+				})
+			}
+		case place.Quiet:
+			t.conclude(controlv1.Trial_STATE_QUIET, "")
+		case place.Expired:
+			t.conclude(controlv1.Trial_STATE_PASSED, why)
+		case place.Failing:
+			t.failure.Store(new(errors.New(why)))
+			e.flow.Cancel()
+			return
+		case place.Undecided:
+		}
+	}
+}
+
+// prove takes a checkpoint. The program has passed when that is committed.
+func (t *trial) prove(ctx context.Context) {
+	if t.epoch.flow.ChangeHosts(ctx, func(ch *actors.Changer) error { return ch.Checkpoint(ctx) }) == nil {
+		t.conclude(controlv1.Trial_STATE_PASSED, "")
+	}
+}
+
+// conclude gives the trial another state. After an error, the next look at the job comes to the same conclusion.
+func (t *trial) conclude(state controlv1.Trial_State, why string) {
+	if j := t.job(); j != nil && j.Trial.State != state {
+		if err := t.epoch.job.node.propose(place.Verdict(j, state, why)); err != nil {
+			t.epoch.job.log().Debug("the trial goes on", "err", err)
+		}
+	}
+}
+
+// failTrial returns the command for a job that has failed, given its last record and the command that ends it. A job on
+// trial goes back if it can.
+func (n *Node) failTrial(r *nodev1.Job, end *controlv1.Command) *controlv1.Command {
+	j := n.control.State().GetJobs()[r.Name]
+	if r.State != nodev1.Job_STATE_FAILED || r.Failure.GetStopping() || !place.IsOnTrial(j) || j.Job.Run != r.Run {
+		return end
+	}
+	if back := place.GoBack(j, n.reachableNodes(), r.Reason); back != nil {
+		return back
+	}
+	end.SetTrial = place.Verdict(j, controlv1.Trial_STATE_FAILED, r.Reason).SetTrial
+	end.GetEndJob().Reason += fmt.Sprintf("\nbuild %.6s has failed its trial, and the job cannot go back at once; it "+
+		"is tried again under the old program, so keep or put that on the nodes", j.Trial.Build)
+	return end
+}
+
+// logTrial logs a change of a job's trial. Only the goroutine of followCluster calls it.
+func (j *job) logTrial(committed *controlv1.Job) {
+	t, state := committed.Trial, committed.Trial.GetState()
+	if state == j.trialState {
+		return
+	}
+	wasOpen := j.trialState == controlv1.Trial_STATE_TRYING || j.trialState == controlv1.Trial_STATE_QUIET
+	j.trialState = state
+	switch text := place.DescribeTrial(committed, j.node.reachableNodes()); {
+	case place.IsOnTrial(committed):
+		j.log().Info(text)
+	case text != "":
+		j.log().Error(text)
+	case state != controlv1.Trial_STATE_PASSED || !wasOpen:
+	case t.Reason != "":
+		j.log().Warn("the job keeps a build that has had no proof", "build", t.Build, "why", t.Reason)
+	default:
+		j.log().Info("the build has passed its trial", "build", t.Build)
+	}
+}
+
+// checkRollout returns an error while an update to this node's program must not go on to the next node. After it has
+// returned nil once it always does, so that no later update makes all nodes unready at once.
+func (n *Node) checkRollout() error {
+	if n.hasRolledOut.Load() {
+		return nil
+	}
+	nodes := n.reachableNodes()
+	for _, j := range n.control.State().GetJobs() {
+		unmet := place.Without(j.Job.Nodes, place.Names(nodes))
+		if !isOver(j.Job) && len(nodes) == 1 && len(unmet) > 0 && !n.isAlone() {
+			return fmt.Errorf("node %s has not met %v yet", n.Link.Name, unmet)
+		}
+		if build, err := place.CheckRollout(j, nodes); build == n.build {
+			return err
+		}
+	}
+	n.hasRolledOut.Store(true)
+	return nil
+}
+
+// trialsNeeding returns the jobs that have left this node for a trial, and may have to come back.
+func (n *Node) trialsNeeding() (jobs []*controlv1.Job) {
+	for _, j := range n.control.State().GetJobs() {
+		t := j.Trial
+		if (place.IsOnTrial(j) || place.AwaitsOldBuild(j)) && t.OldBuild == n.build &&
+			slices.Contains(t.OldNodes, n.Link.Name) {
+			jobs = append(jobs, j)
+		}
+	}
+	return jobs
+}
+
+// checkLeft returns an error if, after a drain, some job cannot go on without this node.
+func (n *Node) checkLeft() error {
+	err := n.checkJobsCanLeave(n.ownJobs())
+	for _, j := range n.trialsNeeding() {
+		err = errors.Join(err, fmt.Errorf("job %s: %s", j.Job.Name, place.DescribeTrial(j, n.reachableNodes())))
+	}
+	return err
+}
