@@ -35,6 +35,11 @@ func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint6
 
 func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	m.Tuning = c.job.tuning.Stored()
+	if e := c.job.cfg.Epoch; e != nil && e.ConfirmFill != nil && c.order.Restored.IsFilling() {
+		if err := e.ConfirmFill(c.ctx, m.ID); err != nil {
+			return err
+		}
+	}
 	if err := c.shareSavepoints(); err != nil {
 		return err
 	}

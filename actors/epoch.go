@@ -21,9 +21,9 @@ type Epoch struct {
 	// ConfirmDurable lets the cluster confirm that a checkpoint is durable: all hosts have their part of it, and the
 	// holders have its manifest. Sinks commit after that.
 	ConfirmDurable func(ctx context.Context, checkpoint uint64, holders []string) error
-	// ConfirmFill is called before ConfirmDurable for each checkpoint of a fill, if it is not nil.
+	// ConfirmFill is called before each checkpoint of a fill is saved, if it is not nil.
 	ConfirmFill func(ctx context.Context, checkpoint uint64) error
-	// Defers reports whether periodic checkpoints must wait, if it is not nil. It must not wait itself.
+	// Defers reports whether periodic checkpoints outside a fill must wait, if it is not nil. It must not block.
 	Defers func() bool
 	// ChangeLeader lets another host lead the next epoch, or this one again if there is no other. The job calls it
 	// every two seconds while it cannot restore the latest checkpoint. The error says why no host can.
@@ -39,6 +39,12 @@ func (e *Epoch) diskFailed() func(error) {
 		return nil
 	}
 	return e.DiskFailed
+}
+
+// IsFilling reports whether the latest attempt of the job fills steps.
+func (j *Job) IsFilling() bool {
+	a := j.current.Load()
+	return a != nil && a.order.Restored.IsFilling()
 }
 
 // errBehind says that this host cannot restore the latest confirmed checkpoint.

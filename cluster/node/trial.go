@@ -23,9 +23,8 @@ const examinePeriod = 100 * time.Millisecond
 
 // A trial is the part of a job's leader in the trial of its program.
 type trial struct {
-	epoch       *epoch
-	fillAttempt atomic.Int64          // the latest attempt that was a fill, 0 for none
-	failure     atomic.Pointer[error] // why examine has canceled the flow
+	epoch   *epoch
+	failure atomic.Pointer[error] // why examine has canceled the flow
 }
 
 // job returns the job as the cluster has committed it, if this epoch has it on trial. Otherwise it returns nil.
@@ -41,13 +40,12 @@ func (t *trial) job() *controlv1.Job {
 func (t *trial) configure(cfg *actors.Epoch) {
 	if t.job() != nil {
 		cfg.ConfirmFill = t.confirmFill
-		cfg.Defers = func() bool { return t.fillAttempt.Load() == 0 && place.IsUndoable(t.job()) }
+		cfg.Defers = func() bool { return place.IsUndoable(t.job()) }
 	}
 }
 
 // confirmFill lets the cluster know that a checkpoint belongs to a fill, so that the job can still go back after it.
 func (t *trial) confirmFill(ctx context.Context, checkpoint uint64) error {
-	t.fillAttempt.Store(int64(t.epoch.flow.Stats().Attempt))
 	j := t.job()
 	if !place.IsUndoable(j) {
 		return nil
@@ -64,8 +62,7 @@ func (t *trial) examine(ctx context.Context) {
 	var isProving atomic.Bool
 	for ; ctx.Err() == nil && t.job() != nil; env.Wait(ctx, examinePeriod) {
 		s := e.flow.Stats()
-		isFilling := int64(s.Attempt) == t.fillAttempt.Load()
-		switch finding, why := x.Observe(&s, allOpen(&s, e.flow.Plan()), isFilling, n.clock.Wall()); finding {
+		switch finding, why := x.Observe(&s, allOpen(&s, e.flow.Plan()), e.flow.IsFilling(), n.clock.Wall()); finding {
 		case place.Provable:
 			if !isProving.Swap(true) { // in the background, because a step may hang
 				n.running.Go(func() {
@@ -151,7 +148,7 @@ func (n *Node) checkRollout() error {
 		if !isOver(j.Job) && len(nodes) == 1 && len(unmet) > 0 && !n.isAlone() {
 			return fmt.Errorf("node %s has not met %v yet", n.Link.Name, unmet)
 		}
-		if build, err := place.CheckRollout(j, nodes); build == n.build {
+		if err := place.CheckRollout(j, nodes, n.build); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ type release struct {
 	isQuiet *atomic.Bool                    // no record comes; may be nil
 	// hasMore gives the flow another source, so that other releases cannot resume from its checkpoints.
 	hasMore bool
+	steps   func(numbers dataflow.Stream[int64]) // further ones; may be nil
 }
 
 func (r release) flow(job string) *dataflow.Flow {
@@ -52,6 +54,9 @@ func (r release) flow(job string) *dataflow.Flow {
 		file.WriteJSON(numbers, "copies", "out/numbers")
 		byDigit := dataflow.KeyBy(numbers, "by-digit", func(n int64) int64 { return n % 10 })
 		file.WriteJSON(dataflow.Rolling(byDigit, "count", agg.Count[int64]()), "counts", "out/counts")
+		if r.steps != nil {
+			r.steps(numbers)
+		}
 		if r.hasMore {
 			file.WriteJSON(gen.Sequence(g, "more", -1, gen.Rate[int64](1)), "others", "out/others")
 		}
@@ -317,6 +322,83 @@ func testQuietTrial(t *testing.T) {
 
 	isQuiet.Store(false)
 	checkWords(t, "the job", tc.awaitBuild("x", "old").Reason, "has failed its trial")
+	tc.checkSequence("x")
+}
+
+// A rowSink writes the rows of a table to a map.
+type rowSink struct {
+	slowService[dataflow.Update[int64, int64]]
+	rows *sync.Map
+}
+
+func (s rowSink) Open(context.Context, operator.Place) (dataflow.Writer[dataflow.Update[int64, int64]], error) {
+	return s, nil
+}
+
+func (s rowSink) Write(_ context.Context, b *operator.Records[dataflow.Update[int64, int64]]) error {
+	for _, u := range b.Values {
+		s.rows.Store(u.Key, u.After)
+	}
+	return nil
+}
+
+// TestBuildFailsInFill lets a program panic when its fill has checkpoints, and has spoilt rows of a sink. The job goes
+// back to the checkpoint before the fill, and repairs the sink.
+func TestBuildFailsInFill(t *testing.T) { simulate(t, testBuildFailsInFill) }
+
+func testBuildFailsInFill(t *testing.T) {
+	var rows sync.Map
+	table := func(version int, f func(int64) int64) func(dataflow.Stream[int64]) {
+		return func(numbers dataflow.Stream[int64]) {
+			byNumber := dataflow.KeyBy(numbers, "by-number", func(n int64) int64 { return n })
+			all := dataflow.Upsert(byNumber, "all", func(n int64) (int64, bool) { return n, true })
+			mapped := dataflow.MapRows(all, "mapped", func(_, n int64) (int64, bool) { return f(n), true },
+				dataflow.Version(version))
+			dataflow.Write(mapped.Updates(), "rows", rowSink{rows: &rows}, func(s *plan.Step) { s.NeedsRows = true })
+		}
+	}
+	tc := startRelease(t, release{name: "old", steps: table(1, func(n int64) int64 { return n })}, "x")
+	cluster := tc.nodes["c"].control
+	bad := release{name: "bad", steps: table(2, func(int64) int64 {
+		time.Sleep(100 * time.Millisecond)
+		if j := cluster.State().Jobs["x"]; j.Checkpoints[0].Id > j.Trial.GetCheckpoint() { // it is no longer listed
+			panic("a bad release")
+		}
+		return -1
+	})}
+	tc.rollOut(bad, "a")
+	_ = tc.replace("b", bad)
+	tc.awaitTrial("x", controlv1.Trial_STATE_FAILED)
+	j := tc.stateOf("x")
+	if j.Trial.Undoable < j.Trial.Checkpoint+3 || j.Job.State != nodev1.Job_STATE_RUNNING {
+		tc.fatal("the job has not gone back from a fill: %v", j)
+	}
+	tc.awaitBuild("x", "old")
+	checkWords(t, "the log", tc.logOf("c"), fmt.Sprintf("msg=resuming job=x checkpoint=%d ", j.Trial.Checkpoint))
+	tc.checkSequence("x")
+	for n := range int64(tc.countOutput("x")) {
+		if got, _ := rows.Load(n); got != n {
+			tc.fatal("row %d is %v", n, got)
+		}
+	}
+}
+
+// TestCrashingBuildGoesBack loses a node during a trial, as if its program had ended the process.
+func TestCrashingBuildGoesBack(t *testing.T) { simulate(t, testCrashingBuildGoesBack) }
+
+func testCrashingBuildGoesBack(t *testing.T) {
+	tc := startRelease(t, release{name: "old"}, "x")
+	bad := release{name: "bad", isQuiet: new(atomic.Bool)}
+	bad.isQuiet.Store(true)
+	tc.rollOut(bad, "a")
+	_ = tc.replace("b", bad)
+	tc.awaitTrial("x", controlv1.Trial_STATE_TRYING)
+	lost := tc.awaitJob("c", "x", "has opened", func(j *nodev1.Job) bool {
+		return j.Build == "bad" && j.Opened != nil
+	}).Nodes[1]
+	tc.stop(lost)
+	tc.start(lost, bad.of(tc))
+	checkWords(t, "the job", tc.awaitBuild("x", "old").Reason, lost+" stopped or was lost")
 	tc.checkSequence("x")
 }
 

@@ -22,7 +22,7 @@ type Config struct {
 	CaptureAll bool
 
 	Checkpoints CheckpointConfig
-	// Defers reports whether periodic checkpoints must wait. It may be nil.
+	// Defers reports whether periodic checkpoints must wait. Those of a fill do not. It may be nil.
 	Defers func() bool
 	// Schedule adapts the checkpoint interval; nil keeps the configured one.
 	Schedule *governor.Schedule

@@ -258,7 +258,7 @@ func (l *Leader) tick(now time.Time) {
 	if l.batcher != nil {
 		l.release(l.batcher.tick(l.mono(), load.dirty, load.state))
 	}
-	l.coordinator.isDeferred = l.cfg.Defers != nil && l.cfg.Defers()
+	l.coordinator.isDeferred = l.cfg.Defers != nil && !l.cfg.Deploy.Restored.IsFilling() && l.cfg.Defers()
 	l.carryOut(l.coordinator.tick(now))
 }
 

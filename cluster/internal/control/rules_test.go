@@ -167,7 +167,9 @@ func TestRandomWalk(t *testing.T) {
 // TestRulesStay replays a stored log of each format. The resulting states must never change, because nodes with an
 // older program have them, and so do snapshots.
 func TestRulesStay(t *testing.T) {
-	for i, want := range []string{"1ed0f1f8f18d47d2", "ad7bfa810402cfcc", "63f642538be482e2", "f352f0524d2ffd3b"} {
+	for i, want := range []string{
+		"1ed0f1f8f18d47d2", "ad7bfa810402cfcc", "63f642538be482e2", "f352f0524d2ffd3b", "4d82ca562518ce6d",
+	} {
 		log, s, sum := storedLog(t, uint32(i+1)), &controlv1.State{Cluster: "x"}, sha256.New()
 		for i, c := range log {
 			s, _ = NextState(s, uint64(i+1), c) // it has refused commands, too
@@ -214,6 +216,9 @@ func randomLog(t *testing.T, format uint32) []byte {
 		}
 		if start := c.GetStartRun(); format > 3 && start != nil && r.IntN(3) > 0 {
 			c = changeOf(start.Name, start.ExpectRun, string(rune('a'+r.IntN(3))), start.Nodes...)
+		}
+		if format > 4 && r.IntN(3) == 0 {
+			c = withRandomTrial(r, w.s, c)
 		}
 		c.Format = format
 		if err := w.step(c); err != nil {

@@ -18,6 +18,9 @@ func applyFormat5(s *controlv1.State, c *controlv1.Command) error {
 	if t == nil {
 		return applyFormat4(s, c)
 	}
+	if c.GetForgetJob() != nil {
+		return fmt.Errorf("set the trial of job %s: a job that is forgotten has none", t.Name)
+	}
 	j := s.Jobs[t.Name]
 	isExpected := j.GetJob().GetRun() == t.ExpectRun && LatestCheckpoint(j).GetId() == t.ExpectCheckpoint &&
 		proto.Equal(j.GetTrial(), t.ExpectTrial)
@@ -29,12 +32,10 @@ func applyFormat5(s *controlv1.State, c *controlv1.Command) error {
 			return err
 		}
 	}
-	if j = s.Jobs[t.Name]; j == nil { // it is forgotten
-		return nil
+	j = s.Jobs[t.Name] // the decision may have replaced it
+	if isExpected && c.Decision == nil && t.Trial.GetState() == controlv1.Trial_STATE_PASSED {
+		j.Job.FailedBuilds = nil // the job is well, so these may be tried again
 	}
 	j.Trial = proto.CloneOf(t.Trial)
-	if t.Trial.GetState() == controlv1.Trial_STATE_PASSED {
-		j.Job.FailedBuilds = nil
-	}
 	return nil
 }

@@ -80,7 +80,7 @@ func IsSaved(j *controlv1.Job) bool {
 // Then it can lose another node. A job that does not run needs no nodes. The error may be that of [CheckRollout].
 func CheckJob(j *controlv1.Job, all []Node) error {
 	r := j.Job
-	if _, err := CheckRollout(j, all); err != nil || r.State != nodev1.Job_STATE_RUNNING {
+	if err := CheckRollout(j, all, ""); err != nil || r.State != nodev1.Job_STATE_RUNNING {
 		return err
 	}
 	for _, a := range Absences(j, all) {

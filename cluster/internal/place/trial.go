@@ -150,25 +150,26 @@ func NextVerdict(j *controlv1.Job, all []Node) *controlv1.Command {
 	return nil
 }
 
-// CheckRollout returns an error if an update to some program must not go on to the next node, because of a job. It
-// also returns that program.
-func CheckRollout(j *controlv1.Job, all []Node) (build string, err error) {
+// CheckRollout returns an error if an update to a program must not go on to the next node, because of a job. With the
+// program "" it asks for the whole cluster, where a rejected program no longer counts once the old one has as many
+// nodes, so that a rollback can go on.
+func CheckRollout(j *controlv1.Job, all []Node, build string) error {
 	r, t := j.Job, j.Trial
-	isRunning := r.State == nodev1.Job_STATE_RUNNING
-	isHalted := isRejected(j, all) && len(withBuild(all, t.Build)) > len(withBuild(all, t.OldBuild))
+	isRunning, old := r.State == nodev1.Job_STATE_RUNNING, len(withBuild(all, t.GetOldBuild()))
+	isAsked := func(other string) bool { return build == "" || build == other }
+	isHalted := isRejected(j, all) && (build == t.Build || build == "" && len(withBuild(all, t.Build)) > old)
 	switch {
-	case IsOnTrial(j) && t.State == trying,
-		isHalted && isRunning,
-		isHalted && AwaitsOldBuild(j) && len(withBuild(all, t.OldBuild)) > 0:
-		return t.Build, fmt.Errorf("job %s: %s", r.Name, DescribeTrial(j, all))
+	case IsOnTrial(j) && t.State == trying && isAsked(t.Build),
+		isHalted && (isRunning || AwaitsOldBuild(j) && old > 0):
+		return fmt.Errorf("job %s: %s", r.Name, DescribeTrial(j, all))
 	case !isRunning || !MayTry(j, all):
-		return "", nil
+		return nil
 	}
-	if next := Successors(j, all); len(next) > 0 {
-		return next[0].Build, fmt.Errorf("job %s is about to try build %.6s; keep %s running until it has", r.Name,
-			next[0].Build, strings.Join(r.Nodes, ", "))
+	if next := Successors(j, all); len(next) > 0 && isAsked(next[0].Build) {
+		return fmt.Errorf("job %s is about to try build %.6s; keep %s running until it has", r.Name, next[0].Build,
+			strings.Join(r.Nodes, ", "))
 	}
-	return "", nil
+	return nil
 }
 
 // AwaitsOldBuild reports whether a job has failed during its trial, and could not go back.
