@@ -16,7 +16,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// This file carries out what package place decides about the trial of a new program; see trial.go there.
+// This file carries out the trial of a new program. Package place has the rules, in its trial.go.
 
 // examinePeriod is the time between two looks at a job on trial.
 const examinePeriod = 100 * time.Millisecond

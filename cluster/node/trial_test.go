@@ -28,6 +28,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // A release is a program for all jobs. Their flow passes a sequence through a function, and writes the numbers and
@@ -284,7 +285,10 @@ func testBadBuildGoesBack(t *testing.T) {
 
 // TestHangingBuildGoesBack drains the last old node at once, without a look at its readiness. The drain waits for the
 // trial, and is refused.
-func TestHangingBuildGoesBack(t *testing.T) { simulate(t, testHangingBuildGoesBack) }
+func TestHangingBuildGoesBack(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, testHangingBuildGoesBack)
+}
 
 func testHangingBuildGoesBack(t *testing.T) {
 	tc := startRelease(t, release{name: "old"}, "x")
@@ -305,7 +309,10 @@ func testHangingBuildGoesBack(t *testing.T) {
 
 // TestQuietTrial tries a program while no record comes. The update may go on, but the way back stays open, although the
 // old program could not resume from a checkpoint of the new one.
-func TestQuietTrial(t *testing.T) { simulate(t, testQuietTrial) }
+func TestQuietTrial(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, testQuietTrial)
+}
 
 func testQuietTrial(t *testing.T) {
 	var isQuiet atomic.Bool
@@ -344,7 +351,10 @@ func (s rowSink) Write(_ context.Context, b *operator.Records[dataflow.Update[in
 
 // TestBuildFailsInFill lets a program panic when its fill has checkpoints, and has spoilt rows of a sink. The job goes
 // back to the checkpoint before the fill, and repairs the sink.
-func TestBuildFailsInFill(t *testing.T) { simulate(t, testBuildFailsInFill) }
+func TestBuildFailsInFill(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, testBuildFailsInFill)
+}
 
 func testBuildFailsInFill(t *testing.T) {
 	var rows sync.Map
@@ -404,7 +414,10 @@ func testCrashingBuildGoesBack(t *testing.T) {
 
 // TestFailureAfterCheckpointOfTrial lets a job fail on trial when it has a checkpoint of the new program. The old node
 // tries it again from there, and it stays with that.
-func TestFailureAfterCheckpointOfTrial(t *testing.T) { simulate(t, testFailureAfterCheckpointOfTrial) }
+func TestFailureAfterCheckpointOfTrial(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, testFailureAfterCheckpointOfTrial)
+}
 
 func testFailureAfterCheckpointOfTrial(t *testing.T) {
 	var isQuiet, fails atomic.Bool

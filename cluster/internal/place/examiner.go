@@ -14,7 +14,7 @@ const (
 	proofTime = 3 * time.Second
 	// quietTime is how long an update waits for a first record. With proofTime it fits into the default time of a drain.
 	quietTime = 10 * time.Second
-	// maxQuiet ends a trial without records, because sources release what their services keep only at checkpoints.
+	// maxQuiet ends a trial without records, because sources release the logs of their services only at checkpoints.
 	maxQuiet = time.Hour
 	// hangTime is how long a task may work without taking or emitting a record.
 	hangTime = 30 * time.Second
@@ -33,7 +33,7 @@ type Examiner struct {
 	busy, idle, stuck time.Time
 }
 
-// A Finding is what an [Examiner] concludes.
+// A Finding is the conclusion of an [Examiner].
 type Finding int
 
 // The findings.

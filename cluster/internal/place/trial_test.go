@@ -80,6 +80,16 @@ func TestRollout(t *testing.T) {
 	}
 }
 
+// TestEndDuringTrial checks that a job that ends or is stopped on trial neither goes back nor halts the update.
+func TestEndDuringTrial(t *testing.T) {
+	j, nodes := tried("a b", trying, 5), tryingNodes("a+ c")
+	for _, j.Job.State = range []nodev1.Job_State{nodev1.Job_STATE_ENDED, nodev1.Job_STATE_STOPPED} {
+		if v, err := NextVerdict(j, nodes), CheckRollout(j, nodes, "new"); v != nil || err != nil {
+			t.Errorf("%v: got %v, %v", j.Job.State, v, err)
+		}
+	}
+}
+
 // TestNoFlapping loses nodes in the middle of an update. The job gets neither a program that it has left, nor one that
 // has failed.
 func TestNoFlapping(t *testing.T) {
