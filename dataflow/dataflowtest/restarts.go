@@ -2,6 +2,7 @@ package dataflowtest
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -184,8 +185,8 @@ func (s *sinkTest[T]) leaksNothing() {
 // TestRewind restarts the flow of a transactional sink from an older checkpoint
 // than the latest. The flow then writes records again that are already visible. The
 // sink must either show each record once, or refuse to start with an
-// [operator.Permanent] error, before it changes anything. For newOutput and record see
-// [TestSink].
+// [operator.Permanent] error or [operator.Differs], before it changes anything. For
+// newOutput and record see [TestSink].
 func TestRewind[T any](t *testing.T, newOutput func(t *testing.T) Output[T], record func(i int) T) {
 	t.Helper()
 	s := newSinkTest(t, newOutput(t), record)
@@ -204,7 +205,7 @@ func TestRewind[T any](t *testing.T, newOutput func(t *testing.T) Output[T], rec
 		s.writer, err = s.sink.Open(s.attempt.ctx, s.writerPlace(older, 0, 1))
 	}
 	if err != nil {
-		if !operator.IsPermanent(err) {
+		if !operator.IsPermanent(err) && !errors.As(err, new(operator.Differs)) {
 			t.Errorf("a restart from an older checkpoint is refused, but the flow would try again: mark the error as "+
 				"Permanent: %v", err)
 		}

@@ -39,6 +39,8 @@ type Batch struct {
 	Pieces []Piece
 	// Previous is as in [operator.Output].
 	Previous uint64
+	// Fill is as in [operator.Output]. A batch of a fill is sent even if no sink has pieces.
+	Fill operator.Fill
 	// Progress was saved for these pieces by an earlier call of Send, or is nil. It may be older than the last save.
 	Progress []byte
 
@@ -71,6 +73,16 @@ type Piece struct {
 
 	data  []byte // nil if the piece was spilled
 	store Store
+}
+
+// Peek returns a piece with the State, Step and Header of a token, and no records. It is for a destination that is an
+// [operator.Checker].
+func Peek(token []byte) (Piece, error) {
+	x, err := parseToken(token)
+	if err != nil {
+		return Piece{}, err
+	}
+	return Piece{State: x.State, Step: x.Step, Header: x.Header, data: []byte{}}, nil
 }
 
 // Load returns the records of the piece. It may read them from a disk, so keep only a few pieces at a time.

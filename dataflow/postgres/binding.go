@@ -136,6 +136,9 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 	}
 	for _, l := range b.table.Leaves {
 		s.Files[l.OID] = l.File
+		if l.IsNative {
+			s.Natives = append(s.Natives, l.OID)
+		}
 		if l.Toast != 0 {
 			s.Toasts[l.OID] = l.Toast
 		}

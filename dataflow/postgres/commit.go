@@ -1,11 +1,13 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -22,88 +24,172 @@ type commit struct {
 	site       operator.Site // of the first sink
 	checkpoint uint64
 	batches    []outbox.Batch
-	care       apply.Care
 	refused    map[string]bool // records that the policy has got
+	unswept    map[*sink]bool
 }
 
 func (s *sink) Send(ctx context.Context, checkpoint uint64, batches []outbox.Batch) error {
-	c := &commit{site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}}
+	c := &commit{
+		site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}, unswept: map[*sink]bool{},
+	}
 	return s.commits.do(ctx, func(conn *pgx.Conn) error { return c.run(ctx, conn) })
 }
 
 func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
-	for {
-		parts, err := c.plan(ctx, conn)
+	if err := c.transact(ctx, conn, func() ([]commitPart, error) { return c.plan(ctx, conn) }); err != nil {
+		return err
+	}
+	for _, b := range slices.Backward(c.batches) { // rows that refer to others go first
+		s := b.To.(*sink)
+		s.opening.isDue = s.opening.isDue && b.Fill.IsFirst
+		if c.unswept[s] {
+			if err := c.sweep(ctx, conn, s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// transact writes parts in one transaction, with more care after each refusal.
+func (c *commit) transact(ctx context.Context, conn *pgx.Conn, plan func() ([]commitPart, error)) error {
+	for care := apply.Bulk; ; care++ {
+		parts, err := plan()
 		if err != nil {
 			return err
 		}
-		failure := c.try(ctx, conn, parts)
+		failure := c.try(ctx, conn, parts, care)
 		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" {
 			return failure
 		}
 		if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
 			return failure
 		}
-		if err := c.diagnose(ctx, conn, failure); err != nil {
+		if err := c.diagnose(ctx, conn, failure, plan); err != nil {
 			return err
 		}
-		if !apply.IsRefusal(failure) || c.care == apply.Undeferred {
+		if !apply.IsRefusal(failure) || care == apply.Undeferred {
 			return failure
 		}
-		c.care++
 	}
 }
 
-// A commitPart is the share of one sink in a commit.
+// A commitPart is the share of one sink in a transaction.
 type commitPart struct {
 	apply.Write // without a plan if there is nothing to write
+	sink        *sink
 	entry       ledger.Entry
 	previous    uint64
+	fill        operator.Fill
+	today       *apply.Plan // for the records of today's flow
+
+	// enter is called when the row of the ledger is locked, and has the checkpoint committed. It enters the new one if
+	// the database lacks it, and reports whether the records must be written.
+	enter     func(context.Context, *pgx.Conn, *commitPart) (isDue bool, err error)
+	committed uint64
 }
 
-// plan looks up the tables. Records go to the table and the row of the ledger for which they were written, which may be
-// others than those of today's flow.
+// plan looks up the tables.
 func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error) {
 	parts := make([]commitPart, len(c.batches))
 	for i, b := range c.batches {
 		s, p := b.To.(*sink), &parts[i]
-		p.entry, p.previous = s.entry, b.Previous
-		if len(b.Pieces) == 0 {
-			continue
-		}
-
-		first := b.Pieces[0]
-		var layout apply.Layout
-		if json.Unmarshal(first.Header, &layout) != nil || len(layout.Columns) == 0 {
-			return nil, operator.Permanent(fmt.Errorf("the checkpoint has output of step %q for another service; give "+
-				"the step another name, and start once with -drop-state", s.site.Step))
-		}
-		p.entry.State, p.entry.Step = first.State, first.Step
-		plan, err := apply.NewPlan(ctx, conn, layout, i)
-		if operator.IsPermanent(err) { // the table may have changed since it got these records
-			if committed, err := p.entry.Read(ctx, conn); err != nil {
-				return nil, err
-			} else if committed >= c.checkpoint {
-				continue
-			}
+		*p = commitPart{sink: s, entry: s.entry, previous: b.Previous, fill: b.Fill, enter: c.enter}
+		err := s.createLedger(ctx, conn)
+		if err == nil && len(b.Pieces) > 0 {
+			err = c.planRecords(ctx, conn, p, b.Pieces, i)
 		}
 		if err != nil {
 			return nil, err
 		}
-		p.entry.Schema = plan.Table.Schema
-		p.Write = apply.Write{Plan: plan, Pieces: b.Pieces, Refuse: func(id, record string, err error) error {
-			if c.refused[id] {
-				return nil
+
+		isIdle := len(b.Pieces) == 0 && b.Fill.ID == 0 && !s.opening.isDue && c.checkpoint != s.site.Restored
+		if s.key == nil || b.Fill.IsFirst || isIdle || p.entry != s.entry {
+			continue
+		}
+		if p.enter, p.today = c.enterTable, p.Plan; p.Plan == nil || !bytes.Equal(b.Pieces[0].Header, s.Header()) {
+			if p.today, err = apply.NewPlan(ctx, conn, s.encoder.Layout, i); err != nil {
+				return nil, err
 			}
-			c.refused[id] = true
-			return s.site.Refuse(record, err)
-		}}
+		}
 	}
 	return parts, nil
 }
 
+// planRecords gives a part its records. Those from before a fill are left out if their table does not take them.
+func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart, all []outbox.Piece, slot int) error {
+	site, isSuperseded := p.sink.site, p.isSuperseded()
+	plan, entry, err := planPiece(ctx, conn, all[0], p.entry, c.checkpoint, slot, isSuperseded)
+	if isSuperseded && isUnfit(err) {
+		return nil
+	}
+	if p.entry = entry; plan == nil {
+		return err
+	}
+
+	p.Plan, p.Refuse = plan, refuseOnce(c.refused, site.Refuse)
+	if isSuperseded {
+		p.Refuse = refuseOnce(c.refused, func(any, error) error { site.Count("superseded", 1); return nil })
+	}
+	for _, piece := range all {
+		load := func(ctx context.Context) (apply.Records, error) { return piece.Load(ctx) }
+		p.Pieces = append(p.Pieces, apply.Piece{ID: piece.ID, Load: load})
+	}
+	return nil
+}
+
+// isSuperseded reports whether a fill follows that writes all rows of the part's table.
+func (p *commitPart) isSuperseded() bool { return p.sink.key != nil && p.fill.IsFirst }
+
+// refuseOnce passes each record to a policy once, however often its transaction is repeated.
+func refuseOnce(refused map[string]bool, policy func(any, error) error) func(id, record string, err error) error {
+	return func(id, record string, err error) error {
+		if refused[id] {
+			return nil
+		}
+		refused[id] = true
+		return policy(record, err)
+	}
+}
+
+var errOtherService = errors.New("the checkpoint has output of the step for another service; give the step another " +
+	"name, and start once with -drop-state")
+
+// isUnfit reports whether an error of planPiece says that the table does not take the records.
+func isUnfit(err error) bool { return operator.IsPermanent(err) && !errors.Is(err, errOtherService) }
+
+// planPiece returns the plan and the row of the ledger for which a piece of a checkpoint was written. They may be
+// others than those of today's flow. The plan is nil if the piece is committed, and its table has changed since. With
+// checks, the table must also take new rows from the user.
+func planPiece(
+	ctx context.Context, conn *pgx.Conn, piece outbox.Piece, entry ledger.Entry, checkpoint uint64, slot int,
+	checks bool,
+) (*apply.Plan, ledger.Entry, error) {
+	entry.State, entry.Step = piece.State, piece.Step
+	var layout apply.Layout
+	if json.Unmarshal(piece.Header, &layout) != nil || len(layout.Columns) == 0 {
+		return nil, entry, operator.Permanent(fmt.Errorf("step %q: %w", entry.Step, errOtherService))
+	}
+	plan, err := apply.NewPlan(ctx, conn, layout, slot)
+	if err == nil {
+		entry.Schema = plan.Table.Schema
+	}
+	if err == nil && checks {
+		err = plan.Check(ctx, conn)
+	}
+	if operator.IsPermanent(err) {
+		if status, failed := entry.Status(ctx, conn); failed != nil || status.Committed >= checkpoint {
+			return nil, entry, failed
+		}
+	}
+	if err != nil {
+		return nil, entry, err
+	}
+	return plan, entry, nil
+}
+
 // try runs the transaction.
-func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) error {
+func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, care apply.Care) (err error) {
 	if _, err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'"); err != nil {
 		return err
 	}
@@ -113,11 +199,12 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) er
 	}
 	var writes []apply.Write
 	for _, p := range parts {
-		isDue, err := c.enter(ctx, conn, p)
-		if err != nil {
+		if p.committed, err = p.entry.Lock(ctx, conn); err != nil {
 			return err
 		}
-		if isDue {
+		if isDue, err := p.enter(ctx, conn, &p); err != nil {
+			return err
+		} else if isDue {
 			writes = append(writes, p.Write)
 		}
 	}
@@ -125,7 +212,7 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) er
 	if _, err := conn.Exec(ctx, "SET LOCAL lock_timeout = 0"); err != nil {
 		return err
 	}
-	if err := (&apply.Transaction{Conn: conn, Care: c.care}).Write(ctx, writes); err != nil {
+	if err := (&apply.Transaction{Conn: conn, Care: care}).Write(ctx, writes); err != nil {
 		return err
 	}
 	tag, err := conn.Exec(ctx, "COMMIT")
@@ -135,15 +222,14 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart) er
 	return err
 }
 
-// enter enters the checkpoint into the ledger if the part has records that the database lacks, and reports that.
-func (c *commit) enter(ctx context.Context, conn *pgx.Conn, p commitPart) (isDue bool, err error) {
-	committed, err := p.entry.Lock(ctx, conn)
-	switch {
-	case err != nil:
-		return false, err
-	case committed < p.previous:
-		return false, p.entry.Behind(committed, p.previous)
-	case committed >= c.checkpoint || p.Plan == nil:
+// enter is [commitPart.enter] where only the checkpoints matter.
+func (c *commit) enter(ctx context.Context, conn *pgx.Conn, p *commitPart) (isDue bool, err error) {
+	switch isBehind := p.committed < p.previous; {
+	case isBehind && p.sink.key == nil:
+		return false, p.entry.Behind(p.committed, p.previous)
+	case isBehind && !p.isSuperseded():
+		return false, ledger.Lacks(p.sink.encoder.Layout.Table, p.previous)
+	case isBehind || p.committed >= c.checkpoint || p.Plan == nil:
 		return false, nil
 	}
 	return true, p.entry.Advance(ctx, conn, c.checkpoint)
@@ -163,12 +249,12 @@ WHERE usename = current_user AND datname = current_database() AND pid <> pg_back
 	AND application_name COLLATE "C" BETWEEN $1 AND $2`
 
 // diagnose removes the cause of a failed transaction, or returns a better error for it, if it can.
-func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error) error {
+func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error, plan func() ([]commitPart, error)) error {
 	if catalog.SQLState(failure) == "55P03" { // a lock has timed out
 		_, err := conn.Exec(ctx, endOthers, c.name(0), c.name(c.site.Generation))
 		return err
 	}
-	parts, err := c.plan(ctx, conn) // the transaction may have waited for a change of a table
+	parts, err := plan() // the transaction may have waited for a change of a table
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func ExampleWrite() {
 	_ = Load
 }
 
-// This keeps a row for each product in the table
+// This keeps a row for each product, and no other, in the table
 //
 //	CREATE TABLE revenue (product bigint PRIMARY KEY, cents bigint)
 func ExampleWriteTable() {
@@ -36,7 +36,8 @@ func ExampleWriteTable() {
 		sales := file.ReadJSON[Sale](g, "sales", "sales.jsonl")
 		byProduct := dataflow.KeyBy(sales, "by-product", func(s Sale) int64 { return s.Product })
 		revenue := dataflow.Fold(byProduct, "sum", agg.Sum(func(s Sale) int64 { return s.Cents }))
-		postgres.WriteTable(revenue, "rows", postgres.Target{Database: p.Postgres, Table: "revenue"})
+		to := postgres.Target{Database: p.Postgres, Table: "revenue", Others: postgres.DeleteOthers}
+		postgres.WriteTable(revenue, "rows", to)
 	})
 	_ = Revenue
 }

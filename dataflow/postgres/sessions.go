@@ -25,6 +25,7 @@ type sessions struct {
 	outage  *remote.Outage
 	attempt context.Context
 	idle    chan backend
+	closer  *time.Timer // see release
 }
 
 // A backend is a connection and its process in the server. The zero value is not open.
@@ -44,12 +45,26 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 	for range n {
 		s.idle <- backend{}
 	}
+	s.closer = time.AfterFunc(maxBackendAge, s.closeIdle)
+	s.closer.Stop()
 	context.AfterFunc(ctx, func() {
 		for range n {
 			hangUp((<-s.idle).conn)
 		}
 	})
 	return s
+}
+
+// release closes an idle connection after a pause, unless release is called again before that.
+func (s *sessions) release(pause time.Duration) { s.closer.Reset(pause) }
+
+func (s *sessions) closeIdle() {
+	select {
+	case b := <-s.idle:
+		hangUp(b.conn)
+		s.idle <- backend{}
+	default:
+	}
 }
 
 // do calls f with a connection. It repeats that, with a new one, while the server is unavailable or another

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -27,6 +29,17 @@ type sink struct {
 	entry   ledger.Entry
 	commits *sessions
 	aside   *sessions // for the requests of writers, and those during a commit
+
+	hasLedger atomic.Bool
+	opening   opening // Claim sets it, and commits use it
+}
+
+// Resource keeps two sinks from deleting each other's rows.
+func (s *sink) Resource() string {
+	if !s.sweeps() {
+		return ""
+	}
+	return "table " + s.target.Table + " of " + s.target.Database.URL
 }
 
 func (s *sink) CommitGroup() string {
@@ -38,7 +51,16 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.site = site
 	s.commits = newSessions(ctx, db, db.connectDurably, outage, 1)
 	s.aside = newSessions(ctx, db, db.connectDurably, outage, 1)
-	return s.aside.inspect(ctx, func(conn *pgx.Conn) error { return s.prepare(ctx, conn) })
+	s.hasLedger.Store(false)
+	defer s.aside.release(0)
+	return s.aside.inspect(ctx, func(conn *pgx.Conn) error {
+		encoder, plan, err := s.match(ctx, conn)
+		if err == nil {
+			s.encoder = encoder
+			s.entry = ledger.Entry{Schema: plan.Table.Schema, Flow: site.Flow, State: site.State, Step: site.Step}
+		}
+		return err
+	})
 }
 
 // connectDurably connects to the primary, and makes sure that it answers a commit only when that is on its disk.
@@ -58,36 +80,46 @@ func (d Database) connectDurably(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// prepare matches the rows with the table, creates the ledger, and checks that the user can write to both.
-func (s *sink) prepare(ctx context.Context, conn *pgx.Conn) error {
+// match matches the rows with the table, and checks that the user can write to it and its ledger. It changes nothing.
+func (s *sink) match(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *apply.Plan, error) {
 	table, err := schema.Describe(ctx, conn, s.target.Table)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	s.entry = ledger.Entry{Schema: table.Schema, Flow: s.site.Flow, State: s.site.State, Step: s.site.Step}
-	if s.encoder, err = apply.NewEncoder(ctx, conn, table, s.key, s.row); err != nil {
-		return err
-	}
-	plan, err := apply.NewPlan(ctx, conn, s.encoder.Layout, 0)
+	encoder, err := apply.NewEncoder(ctx, conn, table, s.key, s.row)
 	if err != nil {
-		return err
+		return nil, nil, err
+	}
+	plan, err := apply.NewPlan(ctx, conn, encoder.Layout, 0)
+	if err != nil {
+		return nil, nil, err
 	}
 	if err := plan.CheckTable(ctx, conn); err != nil {
-		return err
+		return nil, nil, err
 	}
 
 	missing, err := plan.MissingGrants(ctx, conn)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	forLedger, err := ledger.Create(ctx, conn, table.Schema)
+	_, forLedger, err := ledger.Inspect(ctx, conn, table.Schema)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := schema.Lacking(conn, table.SQL, append(missing, forLedger...)); err != nil {
-		return err
+		return nil, nil, err
 	}
-	return plan.Explain(ctx, conn)
+	return encoder, plan, plan.Explain(ctx, conn)
+}
+
+// createLedger creates the ledger when the attempt first needs it, which is after all sinks have agreed to start.
+func (s *sink) createLedger(ctx context.Context, conn *pgx.Conn) error {
+	if s.hasLedger.Load() {
+		return nil
+	}
+	err := ledger.Create(ctx, conn, s.entry.Schema)
+	s.hasLedger.Store(err == nil)
+	return err
 }
 
 func (s *sink) Header() []byte {
@@ -95,14 +127,18 @@ func (s *sink) Header() []byte {
 	return header
 }
 
-// Claim refuses a restart from an older checkpoint than the one that the database has.
+// Claim refuses a restart from an older checkpoint than the one that the database has, unless a fill can mend that. The
+// commit of the restored checkpoint finds those cases.
 func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
+	defer s.aside.release(0)
 	return s.aside.do(ctx, func(conn *pgx.Conn) error {
-		committed, err := s.entry.Read(ctx, conn)
-		if err == nil && committed > r.Restored {
-			return s.entry.Ahead(committed, r.Restored)
-		}
-		if err == nil && committed == 0 && s.key != nil {
+		status, err := s.entry.Status(ctx, conn)
+		s.opening = opening{s.key != nil && (s.site.Fill.IsFirst || r.Restored == 0 && s.sweeps()), status.Committed}
+		switch {
+		case err != nil:
+		case status.Committed > r.Restored && (s.key == nil || r.Restored == 0):
+			return s.entry.Ahead(status.Committed, r.Restored)
+		case status.Committed == 0 && s.key != nil && s.target.Others == 0:
 			return s.warnOfRows(ctx, conn)
 		}
 		return err
@@ -115,25 +151,39 @@ func (s *sink) warnOfRows(ctx context.Context, conn *pgx.Conn) error {
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows)
 	if hasRows {
 		s.site.Log.Warn("the table has rows already, which stay unless the flow has their keys; if they are of an "+
-			"earlier run, forget this state, empty the table, and start again", "table", table)
+			"earlier run, start anew with postgres.DeleteOthers in the target", "table", table)
 	}
 	return err
 }
 
-func (s *sink) spill() ledger.Spill { return ledger.Spill{Schema: s.entry.Schema} }
+// withSpill calls f for a request of the outbox. The connection stays for a while if more may follow.
+func (s *sink) withSpill(ctx context.Context, stays time.Duration, f func(ledger.Spill, *pgx.Conn) error) error {
+	defer s.aside.release(stays)
+	return s.aside.do(ctx, func(conn *pgx.Conn) error {
+		if err := s.createLedger(ctx, conn); err != nil {
+			return err
+		}
+		return f(ledger.Spill{Schema: s.entry.Schema}, conn)
+	})
+}
+
+// spillPause is the time without spilled pieces after which their connection is closed.
+const spillPause = 10 * time.Second
 
 func (s *sink) Put(ctx context.Context, id string, data []byte) error {
-	return s.aside.do(ctx, func(conn *pgx.Conn) error { return s.spill().Put(ctx, conn, id, data) })
+	return s.withSpill(ctx, spillPause, func(to ledger.Spill, conn *pgx.Conn) error {
+		return to.Put(ctx, conn, id, data)
+	})
 }
 
 func (s *sink) Get(ctx context.Context, id string) (data []byte, err error) {
-	err = s.aside.do(ctx, func(conn *pgx.Conn) (err error) {
-		data, err = s.spill().Get(ctx, conn, id)
+	err = s.withSpill(ctx, spillPause, func(from ledger.Spill, conn *pgx.Conn) (err error) {
+		data, err = from.Get(ctx, conn, id)
 		return err
 	})
 	return data, err
 }
 
 func (s *sink) Delete(ctx context.Context, from, to string) error {
-	return s.aside.do(ctx, func(conn *pgx.Conn) error { return s.spill().Delete(ctx, conn, from, to) })
+	return s.withSpill(ctx, 0, func(in ledger.Spill, conn *pgx.Conn) error { return in.Delete(ctx, conn, from, to) })
 }

@@ -24,7 +24,8 @@ func TestHarmlessChanges(t *testing.T) {
 		N           int
 	}
 	f := newFeedFlow(t, pgtest.New(t, `CREATE EXTENSION citext; CREATE DOMAIN label AS text; CREATE DOMAIN count AS int;
-		CREATE TABLE items (id int PRIMARY KEY, name varchar(5), price numeric(4,2)); CREATE TABLE plain (id int PRIMARY KEY);
+		CREATE TABLE items (id int PRIMARY KEY, name varchar(5), price numeric(4,2));
+		CREATE TABLE plain (id int PRIMARY KEY);
 		INSERT INTO items VALUES (1, 'a', 1.5), (2, 'b', 2); INSERT INTO plain VALUES (1);
 		ALTER TABLE items ADD n int DEFAULT 0; ALTER TABLE plain ADD n int DEFAULT 0`))
 	feedTable[int, row](f, "items")
@@ -108,6 +109,9 @@ func TestPartitionWithoutWholeRows(t *testing.T) {
 	f.start()
 	f.Exec("DELETE FROM items")
 	f.awaitThat("deletion", func() bool { return f.Value("TABLE copy") == "" })
+	if log := f.log.String(); strings.Contains(log, "partitions have come") {
+		t.Errorf("a partition that was created empty is suspect:\n%s", log)
+	}
 }
 
 func TestTimeInKey(t *testing.T) {
@@ -127,7 +131,8 @@ func TestRemediesDoNoHarm(t *testing.T) {
 	db := pgtest.New(t)
 	for _, c := range []struct{ setUp, want string }{
 		{generated + "CREATE PUBLICATION p FOR TABLE items", "lacks its generated columns"},
-		{"CREATE PUBLICATION p FOR TABLE items; CREATE PUBLICATION q FOR TABLE items (id, n)", "publication q has a list"},
+		{"CREATE PUBLICATION p FOR TABLE items; CREATE PUBLICATION q FOR TABLE items (id, n)",
+			"publication q has a list"},
 		{generated + "CREATE PUBLICATION p FOR TABLES IN SCHEMA public WITH (publish = 'insert');" +
 			"ALTER TABLE items DROP body, ADD body char(1)", "another publication"},
 		{"ALTER TABLE items ADD v int GENERATED ALWAYS AS (n); CREATE PUBLICATION p FOR TABLE items", "virtual column"},
@@ -164,10 +169,11 @@ func TestMembers(t *testing.T) {
 	} {
 		for _, viaRoot := range []bool{false, true} {
 			name := fmt.Sprint("p", len(want))
-			db.Exec(fmt.Sprintf("CREATE PUBLICATION %s FOR %s WITH (publish_via_partition_root = %v)", name, tables, viaRoot))
-			want[name] = db.Rows(`SELECT DISTINCT concat_ws(' ', schemaname || '.' || tablename, (rowfilter IS NOT NULL)::text,
-				CASE attnames WHEN '{n}' THEN '[2]' ELSE '[]' END) COLLATE "C" FROM pg_publication_tables
-				WHERE pubname = $1 ORDER BY 1`, name)
+			db.Exec(fmt.Sprintf("CREATE PUBLICATION %s FOR %s WITH (publish_via_partition_root = %v)",
+				name, tables, viaRoot))
+			want[name] = db.Rows(`SELECT DISTINCT concat_ws(' ', schemaname || '.' || tablename,
+				(rowfilter IS NOT NULL)::text, CASE attnames WHEN '{n}' THEN '[2]' ELSE '[]' END) COLLATE "C"
+				FROM pg_publication_tables WHERE pubname = $1 ORDER BY 1`, name)
 		}
 	}
 	_, err := db.Connect().Exec(t.Context(), "BEGIN; LOCK a, top, s.b")
@@ -196,7 +202,8 @@ func TestAddedTableOfAnotherOwner(t *testing.T) {
 	f := newItemFlow(t, pgtest.New(t))
 	user, url := f.User()
 	f.from = postgres.Database{URL: url, Password: "env:FEED_PASSWORD"}
-	f.Exec(fmt.Sprintf(`ALTER ROLE %s REPLICATION; GRANT CREATE ON DATABASE %s TO %[1]s; ALTER TABLE items OWNER TO %[1]s;
+	f.Exec(fmt.Sprintf(`ALTER ROLE %s REPLICATION; GRANT CREATE ON DATABASE %s TO %[1]s;
+		ALTER TABLE items OWNER TO %[1]s;
 		CREATE TABLE later (LIKE items INCLUDING ALL); INSERT INTO later VALUES (1, 1); GRANT SELECT ON later TO %[1]s`,
 		user, f.Value("SELECT current_database()")))
 	f.startConsistent()

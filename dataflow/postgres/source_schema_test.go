@@ -189,7 +189,8 @@ func TestPartitions(t *testing.T) {
 	f.changeItems()
 
 	for i, change := range []string{
-		"CREATE TABLE more PARTITION OF items FOR VALUES FROM (20) TO (30)", "TRUNCATE low",
+		"CREATE TABLE more (LIKE items); ALTER TABLE items ATTACH PARTITION more FOR VALUES FROM (20) TO (30)",
+		"TRUNCATE low",
 		"ALTER TABLE items DETACH PARTITION low",
 	} {
 		f.Exec(change)

@@ -21,7 +21,22 @@ type Target struct {
 	Table string
 	// Key is the column for the keys of [WriteTable], unless they are structs. The default is that of the primary key.
 	Key string
+	// Others says what [WriteTable] does with rows that the flow's table lacks, when it writes all rows. The default
+	// keeps them the first time, and refuses to write all rows a second time.
+	Others OtherRows
 }
+
+// OtherRows is a choice for [Target.Others].
+type OtherRows int
+
+// The choices.
+const (
+	// DeleteOthers deletes the rows, at the first start of the flow and after each fill. It is for a table to which
+	// only the sink adds rows.
+	DeleteOthers OtherRows = iota + 1
+	// KeepOthers keeps them, also those that the sink has written and that the flow's table has lost meanwhile.
+	KeepOthers
+)
 
 // Write appends a row to a table for each record, exactly once. T is a struct with a field for each column that it
 // sets, or the value of the only column that has no default.
@@ -38,8 +53,11 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 	}), opts...)
 }
 
-// WriteTable keeps a table of the database equal to t, by upserts and deletes. It has the guarantees of [Write], and
-// leaves the rows of other keys alone.
+// WriteTable keeps a table of the database equal to t, by upserts and deletes. It has the guarantees of [Write].
+//
+// The sink is filled with all rows of t when it is added to a flow. It is filled again when t is rebuilt, when it gets
+// another table or more columns, and when its table no longer has what it has written, as after a restore. That needs
+// a choice in [Target.Others].
 //
 // K is the value of one column, or a struct with a field for each. These columns need a unique index. V is a struct
 // with a field for each column that it sets, or the value of the only other column that has no default. If V has a
@@ -54,7 +72,7 @@ func WriteTable[K comparable, V any](t dataflow.Table[K, V], name string, to Tar
 			return d.encoder.AppendChange(dst, unsafe.Pointer(&u.Key), nil)
 		}
 		return d.encoder.AppendChange(dst, unsafe.Pointer(&u.Key), unsafe.Pointer(&u.After))
-	}), keepingOrder(updates.Graph(), updates, opts)...)
+	}), ofTable(updates.Graph(), updates, opts)...)
 }
 
 // newSink records the mistakes that show without the database. Key is nil for a sink that appends.
@@ -68,8 +86,11 @@ func newSink(g *dataflow.Graph, name string, to Target, key, row reflect.Type) *
 		var keyErr error
 		s.key, keyErr = keyOf(key, to.Key)
 		err = errors.Join(err, keyErr)
-	case to.Key != "":
-		err = errors.Join(err, errors.New("the target has a Key, but Write only appends; see WriteTable"))
+	case to.Key != "" || to.Others != 0:
+		err = errors.Join(err, errors.New("the target has Key or Others, but Write only appends; see WriteTable"))
+	}
+	if to.Others < 0 || to.Others > KeepOthers {
+		err = errors.Join(err, fmt.Errorf("the target has Others %d; want DeleteOthers or KeepOthers", to.Others))
 	}
 	if !encode.IsValue(row) && (key == nil || row.NumField() > 0) {
 		_, rowErr := schema.Fields(row)
@@ -101,16 +122,17 @@ func keyOf(t reflect.Type, column string) (*schema.Key, error) {
 	return key, err
 }
 
-// keepingOrder adds an option that gives a step the parallelism of its input, so that no record changes its subtask.
+// ofTable adds an option that has a step filled, and gives it the parallelism of its input, so that no record changes
+// its subtask.
 //
 //go:noinline
-func keepingOrder(g *dataflow.Graph, input any, opts []dataflow.Option) []dataflow.Option {
+func ofTable(g *dataflow.Graph, input any, opts []dataflow.Option) []dataflow.Option {
 	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
 		parallelism := process.BuilderOf(g).Parallelism(input)
 		if s.Parallelism != 0 && s.Parallelism != parallelism {
 			g.Fail(s.Name, errors.New("option Parallelism would mix up the updates of a key; give it to the step "+
 				"that makes the table"))
 		}
-		s.Parallelism = parallelism
+		s.Parallelism, s.NeedsRows = parallelism, true
 	})
 }

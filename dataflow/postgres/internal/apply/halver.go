@@ -66,6 +66,9 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 		if err := h.exec(ctx, w.Plan.create); err != nil {
 			return err
 		}
+		if err := h.try(ctx, &w); err != nil { // no record is to blame
+			return err
+		}
 		for _, piece := range w.Pieces {
 			records, err := piece.Load(ctx)
 			if err != nil {
@@ -87,7 +90,7 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 func (h *halver) halve(ctx context.Context, changes []change) error {
 	first, hasRoom := changes[0], h.bytes < maxPostponed
 	if !hasRoom || !slices.ContainsFunc(changes, change.deletesParent) {
-		if first.refusal = h.try(ctx, changes...); !IsRefusal(first.refusal) {
+		if first.refusal = h.try(ctx, first.Write, changes...); !IsRefusal(first.refusal) {
 			return first.refusal
 		}
 	}
@@ -123,7 +126,7 @@ func (h *halver) writePostponed(ctx context.Context) error {
 	for {
 		var failed []change
 		for _, c := range left {
-			if c.refusal = h.try(ctx, c); IsRefusal(c.refusal) {
+			if c.refusal = h.try(ctx, c.Write, c); IsRefusal(c.refusal) {
 				failed = append(failed, c)
 			} else if c.refusal != nil {
 				return c.refusal
@@ -145,13 +148,13 @@ func (h *halver) writePostponed(ctx context.Context) error {
 }
 
 // try writes changes of one table under a savepoint. After a refusal the transaction is as before.
-func (h *halver) try(ctx context.Context, changes ...change) error {
+func (h *halver) try(ctx context.Context, w *Write, changes ...change) error {
 	if err := h.exec(ctx, "SAVEPOINT records"); err != nil {
 		return err
 	}
-	p, finish := changes[0].Plan, "RELEASE records"
+	p, finish := w.Plan, "RELEASE records"
 	if p.keys > 0 {
-		finish = fmt.Sprintf("%s; %s; TRUNCATE %s; %s", p.delete, p.upsert, p.stage, finish)
+		finish = fmt.Sprintf("%s; %s; %s; TRUNCATE %s; %s", p.delete, p.upsert, w.List, p.stage, finish)
 	}
 	for _, c := range changes {
 		h.add(p, c.record)

@@ -54,6 +54,9 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 	return p, conn.QueryRow(ctx, isParent, t.OID).Scan(&p.isParent)
 }
 
+// Columns returns the columns of the key, and the others that the records have.
+func (p *Plan) Columns() (key, others []schema.Column) { return p.columns[:p.keys], p.columns[p.keys:] }
+
 func (p *Plan) planChanges(slot int) {
 	var selected, staged, equal, set []string
 	for i, c := range p.columns {
@@ -80,7 +83,7 @@ func (p *Plan) planChanges(slot int) {
 		"false AS deletes, %s FROM %s WITH NO DATA", p.stage, strings.Join(selected, ", "), p.Table.SQL)
 	p.copy = "COPY " + p.stage + " FROM STDIN"
 
-	key := strings.Join(staged[:p.keys], ", ")
+	key := p.stagedKey()
 	last := fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s ORDER BY %[1]s, n DESC) s", key, p.stage)
 	p.delete = fmt.Sprintf("DELETE FROM %s t USING %s WHERE s.deletes AND %s", p.Table.SQL, last,
 		strings.Join(equal, " AND "))

@@ -4,29 +4,41 @@
 //   - A [Layout] says what their columns are. It is stored with them.
 //   - A [Plan] has the statements for a layout and today's table.
 //   - [Transaction] writes the records of several tables, and finds those that the server refuses.
+//   - [Others] are the rows of a table that a fill has not written.
 package apply
 
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/flyball-stream/flyball/dataflow/outbox"
 )
 
 // A Write has the records for one table.
 type Write struct {
 	Plan   *Plan
-	Pieces []outbox.Piece
+	Pieces []Piece
+	// List is a statement to run whenever the changes in the stage have been written, or "".
+	List string
 	// Refuse gets a record that the server refuses, as text. ID is the same in each transaction. Its error ends the
 	// transaction.
 	Refuse func(id, record string, err error) error
+}
+
+// A Piece has some records, which may be on a disk.
+type Piece struct {
+	ID   string
+	Load func(context.Context) (Records, error)
+}
+
+// Records are those of a piece. Size is about their bytes.
+type Records interface {
+	Size() int
+	All() iter.Seq2[int, []byte]
 }
 
 // Care says how a transaction writes. After an error for which [IsRefusal] is true, the next one needs more care.
@@ -42,13 +54,6 @@ const (
 	// Undeferred is Halving in which no constraint waits for the end of the transaction.
 	Undeferred
 )
-
-// IsRefusal reports whether an error is caused by the values of a record.
-func IsRefusal(err error) bool {
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	// Two equal keys, a wrong value, a constraint, an exception in a trigger, or a value that is too large.
-	return ok && (slices.Contains([]string{"21", "22", "23", "P0"}, e.Code[:2]) || e.Code == "54000")
-}
 
 // A Transaction writes records in the open transaction of a connection.
 type Transaction struct {
@@ -113,6 +118,8 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		err := x.exec(ctx, w.Plan.upsert)
 		if w.Plan.keys == 0 {
 			err = x.copyPieces(ctx, w)
+		} else if err == nil {
+			err = x.exec(ctx, w.List)
 		}
 		if err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)

@@ -45,6 +45,7 @@ type Leaf struct {
 	IsLogged  bool
 	Toast     uint32   // OID of the table for its large values, or 0
 	Key       []string // the columns that it logs, unless it logs whole rows
+	IsNative  bool     // it was created as a partition and has its first file, so the WAL has had all its rows
 }
 
 // A Detail has the properties of a column.
@@ -68,15 +69,22 @@ SELECT relreplident, relpersistence = 'p',
 		AND NOT indimmediate)
 FROM pg_catalog.pg_class c WHERE oid = $1`
 
-// The function pg_partition_tree would lock each partition.
+// The function pg_partition_tree would lock each partition. One that was attached has no column that has been inherited
+// since the command that created its type.
 const describeLeaves = `
-WITH RECURSIVE tree (oid) AS (
-	SELECT $1::oid UNION ALL SELECT inhrelid FROM tree JOIN pg_catalog.pg_inherits ON inhparent = tree.oid
+WITH RECURSIVE tree (oid, is_native) AS (
+	SELECT $1::oid, true
+	UNION ALL SELECT inhrelid, is_native AND EXISTS (
+		SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_type t ON t.oid = reltype
+		JOIN pg_catalog.pg_attribute a ON attrelid = c.oid AND attinhcount > 0 AND a.xmin = t.xmin AND a.cmin = t.cmin
+		WHERE c.oid = inhrelid AND t.xmin = i.xmin)
+	FROM tree JOIN pg_catalog.pg_inherits i ON inhparent = tree.oid
 )
 SELECT c.oid, relfilenode, format('%I.%I', nspname, relname), relreplident, relpersistence = 'p' AND relkind = 'r',
 	reltoastrelid, ARRAY(SELECT attname::text FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute
 		ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
-		WHERE indrelid = c.oid AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END)
+		WHERE indrelid = c.oid AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END),
+	is_native AND relfilenode = c.oid
 FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
 WHERE relkind <> 'p' ORDER BY 3`
 

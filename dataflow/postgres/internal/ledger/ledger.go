@@ -5,10 +5,14 @@
 // lost answer, and of two attempts that commit the same checkpoint only one writes them.
 //
 // flyball_spill has the pieces of the outbox that did not fit into memory, until they are committed.
+//
+// The sink of a table keeps more in the same two tables, because its user may be unable to create or alter any. A
+// second row of the ledger has its [Target] in the column flow, and flyball_spill has the [Keys] of a fill.
 package ledger
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +21,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 )
 
 // An Entry is the row of a step in the ledger of a schema.
@@ -27,17 +32,31 @@ type Entry struct {
 
 func (e Entry) table() string { return e.Schema + ".flyball_ledger" }
 
-// Read returns the latest checkpoint that the step has committed, or 0.
-func (e Entry) Read(ctx context.Context, conn *pgx.Conn) (checkpoint uint64, err error) {
-	err = conn.QueryRow(ctx, "SELECT checkpoint FROM "+e.table()+" WHERE state = $1 AND step = $2", e.State, e.Step).
-		Scan(&checkpoint)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return 0, nil
+// targetStep returns the name of the row for the step's target.
+func (e Entry) targetStep() string { return e.Step + " (target)" }
+
+// Status returns what the ledger, which need not exist, has of the step.
+func (e Entry) Status(ctx context.Context, conn *pgx.Conn) (s Status, err error) {
+	err = conn.QueryRow(ctx, "SELECT $4::text::regclass::oid, "+
+		"coalesce(max(checkpoint) FILTER (WHERE step = $2), 0), "+
+		"coalesce(max(flow) FILTER (WHERE step = $3), '{}')::json "+
+		"FROM "+e.table()+" WHERE state = $1 AND step IN ($2, $3)", e.State, e.Step, e.targetStep(), e.table()).
+		Scan(&s.Ledger, &s.Committed, &s.Target)
+	if catalog.SQLState(err) == "42P01" {
+		return Status{}, nil
 	}
-	return checkpoint, err
+	return s, err
 }
 
-// Lock is Read in a transaction. It waits for other transactions that have the row, and locks it.
+// SetTarget stores the target of the step, whose row the transaction has locked.
+func (e Entry) SetTarget(ctx context.Context, conn *pgx.Conn, t Target) error {
+	text, _ := json.Marshal(t) // it has only strings and numbers
+	_, err := conn.Exec(ctx, "INSERT INTO "+e.table()+" (state, step, flow) VALUES ($1, $2, $3) "+
+		"ON CONFLICT (state, step) DO UPDATE SET flow = excluded.flow", e.State, e.targetStep(), string(text))
+	return err
+}
+
+// Lock locks the row in a transaction, and returns its checkpoint. It waits for other transactions that have the row.
 func (e Entry) Lock(ctx context.Context, conn *pgx.Conn) (checkpoint uint64, err error) {
 	err = conn.QueryRow(ctx, "INSERT INTO "+e.table()+" (state, step, flow) VALUES ($1, $2, $3) "+
 		"ON CONFLICT (state, step) DO UPDATE SET flow = excluded.flow RETURNING checkpoint", e.State, e.Step, e.Flow).
@@ -90,33 +109,39 @@ SELECT to_regclass($1) IS NOT NULL, has_schema_privilege($2::text::regnamespace,
 	(SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), false)
 	FROM unnest(string_to_array($3, ', ')) p)`
 
-// Create creates the tables in a schema, which the server has quoted, unless they exist. It returns the statements
-// that another user must run first, if any.
-func Create(ctx context.Context, conn *pgx.Conn, schema string) (missing []string, err error) {
+// Inspect returns the statements that create the missing tables in a schema, which the server has quoted. Those that
+// the user can run are for [Create], and another user must run the others.
+func Inspect(ctx context.Context, conn *pgx.Conn, schema string) (own, others []string, err error) {
 	for _, t := range tables {
 		var exists, mayCreate, mayUse bool
 		var user string
 		name := schema + "." + t.name
 		err := conn.QueryRow(ctx, inspect, name, schema, t.privileges).Scan(&exists, &mayCreate, &user, &mayUse)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", name, t.columns)
 		grant := fmt.Sprintf("GRANT %s ON %s TO %s", t.privileges, name, user)
 		switch {
 		case !exists && mayCreate:
-			// Without the lock, one of two hosts that start together would fail in spite of IF NOT EXISTS.
-			const lock = "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "
-			if _, err := conn.Exec(ctx, lock+create); err != nil {
-				return nil, err
-			}
+			own = append(own, create)
 		case !exists:
-			missing = append(missing, create, grant)
+			others = append(others, create, grant)
 		case !mayUse:
-			missing = append(missing, grant)
+			others = append(others, grant)
 		}
 	}
-	return missing, nil
+	return own, others, nil
+}
+
+// Create creates the tables in a schema, unless they exist or the user may not.
+func Create(ctx context.Context, conn *pgx.Conn, schema string) error {
+	own, _, err := Inspect(ctx, conn, schema)
+	if len(own) > 0 {
+		// Without the lock, one of two flows that start together would fail in spite of IF NOT EXISTS.
+		_, err = conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "+strings.Join(own, "; "))
+	}
+	return err
 }
 
 // A Spill is the table of spilled pieces in a schema. Its methods are those of an outbox.Store, and may be repeated.

@@ -20,7 +20,9 @@ type Shape struct {
 	Columns []Column          `json:"columns"`        // that have fields
 	IsKept  bool              `json:"kept,omitempty"` // the flow stores the rows
 
-	Names []string `json:"-"` // of all columns of the table; only the present shape has them
+	// Only the present shape has these.
+	Names   []string `json:"-"` // of all columns of the table
+	Natives []uint32 `json:"-"` // partitions that have got no row without a change in the stream
 }
 
 // A Column is a column that the flow reads.
@@ -113,8 +115,12 @@ func (s *Shape) Compare(now *Shape) Difference {
 		}
 	}
 
+	known := maps.Clone(s.Files)
+	for _, oid := range now.Natives {
+		known[oid] = now.Files[oid]
+	}
 	switch {
-	case !maps.EqualFunc(s.Files, now.Files, func(_, _ uint32) bool { return true }):
+	case !maps.EqualFunc(known, now.Files, func(_, _ uint32) bool { return true }):
 		return Difference{Suspect: "partitions have come or gone; the stream has neither the rows that were attached " +
 			"nor those that were detached"}
 	case isReplaced:

@@ -11,7 +11,8 @@ import (
 func TestChangesInDisguise(t *testing.T) {
 	shape := func() *Shape {
 		return &Shape{Files: map[uint32]uint32{1: 1}, Toasts: map[uint32]uint32{1: 2}, IsKept: true, Columns: []Column{{
-			Name: "a", Number: 2, Type: pgtype.CIDROID, Form: pgtype.CIDROID, Field: "A string", Stored: "A", Default: 7,
+			Name: "a", Number: 2, Type: pgtype.CIDROID, Form: pgtype.CIDROID, Field: "A string", Stored: "A",
+			Default: 7,
 		}}}
 	}
 	for want, change := range map[string]func(*Shape, *Column){

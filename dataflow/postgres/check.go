@@ -1,0 +1,137 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
+	"github.com/flyball-stream/flyball/dataflow/remote"
+)
+
+// Check implements [operator.Checker]. It has a connection of its own, and does not wait for long migrations.
+func (s *sink) Check(ctx context.Context, t operator.Trial) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	db := s.target.Database
+	err := newSessions(ctx, db, db.connectDurably, remote.NewOutage(nil), 1).inspect(ctx, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, "SET lock_timeout = '5s'"); err != nil {
+			return err
+		}
+		_, plan, err := s.match(ctx, conn)
+		if err != nil {
+			return err
+		}
+		c := &check{Trial: t, sink: s, plan: plan}
+		return c.run(ctx, conn)
+	})
+	if catalog.SQLState(err) == "55P03" {
+		return operator.Unavailable(fmt.Errorf("another session has locked table %s: %w", s.target.Table, err))
+	}
+	return err
+}
+
+// A check compares a checkpoint with the ledger of a sink.
+type check struct {
+	operator.Trial
+	sink *sink
+	plan *apply.Plan // of today's flow
+
+	entry  ledger.Entry
+	status ledger.Status
+}
+
+func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
+	c.entry = ledger.Entry{Schema: c.plan.Table.Schema, Flow: c.Flow, State: c.State, Step: c.Step}
+	if c.status, err = c.entry.Status(ctx, conn); err != nil {
+		return err
+	}
+	hasMovedOn := c.status.Committed > c.Restored && !c.IsOwner && !c.GoesBack // with another process
+	switch isRefilled := c.IsRefilled || c.status.Committed > 0 && !hasMovedOn; {
+	case c.sink.key != nil && c.IsFilled && isRefilled && c.sink.target.Others == 0:
+		return c.undecided()
+	case c.sink.key != nil && c.IsFilled:
+		if _, _, err := c.tokens(ctx, conn); !isUnfit(err) {
+			return err
+		}
+		return nil
+	case hasMovedOn && c.sink.key != nil && c.Restored > 0:
+		return c.status.Target.Difference(targetOf(c.plan, c.status))
+	case hasMovedOn:
+		return nil
+	case c.status.Committed > c.Restored && (c.sink.key == nil || c.Restored == 0):
+		return c.entry.Ahead(c.status.Committed, c.Restored)
+	case c.Restored == 0:
+		return nil
+	case c.sink.key == nil:
+		return c.appended(ctx, conn)
+	}
+	return c.kept(ctx, conn)
+}
+
+// undecided returns the error for a refill without a choice for the other rows.
+func (c *check) undecided() error {
+	why := "table " + c.plan.Table.SQL
+	if err := c.status.Difference(c.turn()); err != nil {
+		why = err.Error() + ". It"
+	}
+	return operator.Permanent(fmt.Errorf("%s must get all rows again, and may have others that the flow's table "+
+		"lacks; set the field Others of the target to postgres.DeleteOthers if only this sink adds rows to it, or to "+
+		"postgres.KeepOthers", why))
+}
+
+func (c *check) turn() ledger.Turn {
+	t := ledger.Turn{
+		Checkpoint: c.Restored, Previous: c.Previous, Target: targetOf(c.plan, c.status), Sweeps: c.sink.sweeps(),
+	}
+	if !c.Fill.IsFirst {
+		t.Fill = c.Fill
+	}
+	return t
+}
+
+// appended checks a sink that appends.
+func (c *check) appended(ctx context.Context, conn *pgx.Conn) error {
+	_, entry, err := c.tokens(ctx, conn)
+	if err != nil {
+		return err
+	}
+	status, err := entry.Status(ctx, conn)
+	if err == nil && status.Committed < c.Previous {
+		return entry.Behind(status.Committed, c.Previous)
+	}
+	return err
+}
+
+// kept checks a sink of a table. Its tokens tell where it has written, even if the ledger does not.
+func (c *check) kept(ctx context.Context, conn *pgx.Conn) error {
+	if err := c.status.Difference(c.turn()); err != nil {
+		return err
+	}
+	plan, _, err := c.tokens(ctx, conn)
+	switch {
+	case isUnfit(err):
+		return operator.Differs("table " + c.plan.Table.SQL + " does not take the rows in the checkpoint")
+	case plan != nil && c.status.Target.Table == 0:
+		return targetOf(plan, c.status).Difference(targetOf(c.plan, c.status))
+	}
+	return err
+}
+
+// tokens returns the plan and the entry for the tokens, which may be others than those of today's flow. The plan is nil
+// if there are none, or if they are committed and no longer fit their table.
+func (c *check) tokens(ctx context.Context, conn *pgx.Conn) (*apply.Plan, ledger.Entry, error) {
+	if len(c.Tokens) == 0 {
+		return nil, c.entry, nil
+	}
+	piece, err := outbox.Peek(c.Tokens[0])
+	if err != nil {
+		return nil, c.entry, operator.Permanent(errOtherService)
+	}
+	return planPiece(ctx, conn, piece, c.entry, c.Restored, 0, true)
+}

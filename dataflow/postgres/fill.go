@@ -1,0 +1,153 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"reflect"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
+)
+
+// Fills
+//
+// The ledger says which table and columns a sink keeps, and how far its fill has come. That changes only in the
+// transaction of a durable checkpoint, so a start that ends before the first one finds the same difference again.
+//
+// A sink that deletes other rows lists the keys of a fill in the transactions that write them. After the last one it
+// deletes the rows of all other keys, in short transactions. This sweep belongs to the commit: no later checkpoint is
+// written before it has ended, and an attempt that repeats the commit goes on with it.
+
+// An opening is a fill that begins in this attempt, and that the ledger does not have yet.
+type opening struct {
+	isDue bool
+	// claimed is the checkpoint in the ledger when the attempt began. If that has moved on, so has the flow, and this
+	// is an attempt that does not know that it has ended.
+	claimed uint64
+}
+
+func (s *sink) sweeps() bool { return s.target.Others == DeleteOthers }
+
+// targetOf describes the table and the columns of a plan.
+func targetOf(p *apply.Plan, s ledger.Status) ledger.Target {
+	t := ledger.Target{Ledger: s.Ledger, Table: p.Table.OID, Name: p.Table.SQL}
+	key, others := p.Columns()
+	for _, c := range key {
+		t.Key = append(t.Key, ledger.Column{Number: c.Number, Name: c.Name})
+	}
+	for _, c := range others {
+		t.Columns = append(t.Columns, ledger.Column{Number: c.Number, Name: c.Name})
+	}
+	return t
+}
+
+// enterTable is enter for the sink of a table, whose row of the ledger is locked.
+func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) (isDue bool, err error) {
+	s := p.sink
+	status, err := p.entry.Status(ctx, conn)
+	if err != nil {
+		return false, err
+	}
+	turn := ledger.Turn{
+		Checkpoint: c.checkpoint, Previous: p.previous, Fill: p.fill, Target: targetOf(p.today, status),
+		Sweeps: s.sweeps(),
+	}
+	switch isOwn := status.Committed == s.opening.claimed || status.Committed == s.site.Restored; {
+	case s.opening.isDue && isOwn:
+		if s.site.Restored == 0 { // a new flow has no other rows than those of its first commit
+			turn.Fill.IsLast = true
+		}
+		if err := p.entry.Keys().Delete(ctx, conn); err != nil {
+			return false, err
+		}
+	case status.Committed > c.checkpoint && c.checkpoint != s.site.Restored: // a later attempt has come that far
+		return false, nil
+	default:
+		if err := status.Difference(turn); err != nil {
+			return false, err
+		}
+		if status.Committed == c.checkpoint {
+			return false, c.record(ctx, conn, p, status, status.Repeated(turn))
+		}
+	}
+
+	next := status.After(turn)
+	if p.Plan != nil && (next.Phase == ledger.Listing || next.Phase == ledger.Sweeping) {
+		p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
+	}
+	if p.Plan != nil || turn.Fill != (operator.Fill{}) {
+		err = p.entry.Advance(ctx, conn, c.checkpoint)
+	} else if status.Committed == 0 { // it has written nothing that a target could lack
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return p.Plan != nil, c.record(ctx, conn, p, status, next)
+}
+
+// record enters a target into the ledger, unless that has it.
+func (c *commit) record(ctx context.Context, conn *pgx.Conn, p *commitPart, s ledger.Status, next ledger.Target) error {
+	c.unswept[p.sink] = next.Phase == ledger.Sweeping
+	if reflect.DeepEqual(s.Target, next) {
+		return nil
+	}
+	if hasKeys := s.Target.Phase == ledger.Listing || s.Target.Phase == ledger.Sweeping; hasKeys &&
+		(next.Phase == ledger.Filling || next.Phase == ledger.Filled) {
+		if err := p.entry.Keys().Delete(ctx, conn); err != nil {
+			return err
+		}
+	}
+	return p.entry.SetTarget(ctx, conn, next)
+}
+
+var errSwept = errors.New("another attempt has ended the sweep")
+
+// sweep deletes the rows whose keys the fill of a sink has not written, and ends the fill. Deletions that the table
+// refuses go to the sink's policy.
+func (c *commit) sweep(ctx context.Context, conn *pgx.Conn, s *sink) error {
+	defer s.site.Idle("the deletion of other rows from table " + s.encoder.Layout.Table)()
+	plan, err := apply.NewPlan(ctx, conn, s.encoder.Layout, 0)
+	if err != nil {
+		return err
+	}
+	status, err := s.entry.Status(ctx, conn)
+	if err != nil || status.Target.Phase != ledger.Sweeping {
+		return err
+	}
+	others, err := plan.FindOthers(ctx, conn, s.entry.Keys().Select(status.Target.Fill))
+	if err != nil {
+		return err
+	}
+
+	// Each transaction first makes sure that the sweep is still due, and so that the list was whole.
+	step := func(next ledger.Phase, pieces ...apply.Piece) error {
+		part := commitPart{Write: apply.Write{Plan: &others.Plan, Pieces: pieces}, sink: s, entry: s.entry}
+		part.Refuse = refuseOnce(map[string]bool{}, s.site.Refuse)
+		part.enter = func(ctx context.Context, conn *pgx.Conn, p *commitPart) (bool, error) {
+			now, err := s.entry.Status(ctx, conn)
+			if err == nil && !reflect.DeepEqual(now, status) {
+				err = errSwept
+			}
+			if now.Target.Phase = next; err == nil {
+				err = c.record(ctx, conn, p, status, now.Target)
+			}
+			return len(pieces) > 0, err
+		}
+		return c.transact(ctx, conn, func() ([]commitPart, error) { return []commitPart{part}, nil })
+	}
+	for piece, n := range others.Deletions() {
+		if err := step(ledger.Sweeping, piece); err != nil {
+			return err
+		}
+		s.site.Count("swept_rows", n)
+	}
+	if err := step(ledger.Filled); err != nil {
+		return err
+	}
+	s.site.Log.Info("deleted the rows that the flow's table lacks", "table", plan.Table.SQL, "rows", others.Count)
+	return others.Drop(ctx)
+}

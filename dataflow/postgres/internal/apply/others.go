@@ -1,0 +1,102 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+)
+
+// portion is the number of keys in a piece of a list, and of the rows that one transaction of a sweep deletes.
+const portion = 4096
+
+// stagedKey returns the columns of the key in the stage.
+func (p *Plan) stagedKey() string {
+	names := make([]string, p.keys)
+	for i := range names {
+		names[i] = fmt.Sprint("c", i)
+	}
+	return strings.Join(names, ", ")
+}
+
+// StagedKeys returns a query for the keys of the upserts in the stage, in pieces. Each has a number and a bytea.
+func (p *Plan) StagedKeys() string {
+	return fmt.Sprintf("SELECT min(n), convert_to(array_agg(ROW(%s))::text, 'UTF8') FROM %s WHERE NOT deletes "+
+		"GROUP BY n / %d", p.stagedKey(), p.stage, portion)
+}
+
+// Others are the rows of a table whose keys are not in a list. They are in a temporary table of a connection.
+type Others struct {
+	Count int64
+	// Plan is for their deletions. These need not wait for other records, which would write them one by one.
+	Plan Plan
+
+	conn  *pgx.Conn
+	query string
+}
+
+// findOthers reads the list and the table once, and locks no row. With nested loops it would take quadratic time.
+const findOthers = `
+DROP TABLE IF EXISTS pg_temp.flyball_others;
+CREATE TEMPORARY TABLE flyball_keys (%[1]s) ON COMMIT DROP AS SELECT %[2]s FROM %[3]s WITH NO DATA;
+INSERT INTO pg_temp.flyball_keys
+	SELECT k.* FROM (%[4]s) q, unnest(convert_from(data, 'UTF8')::pg_temp.flyball_keys[]) k;
+ANALYZE pg_temp.flyball_keys;
+SET LOCAL enable_nestloop = off;
+CREATE TEMPORARY TABLE flyball_others (n, %[1]s) AS SELECT row_number() OVER (), %[2]s FROM %[3]s t
+	WHERE ROW(%[2]s) IS NOT NULL AND NOT EXISTS (SELECT FROM pg_temp.flyball_keys k WHERE %[5]s);
+CREATE INDEX ON pg_temp.flyball_others (n);
+ANALYZE pg_temp.flyball_others (n)`
+
+// FindOthers finds the rows whose keys are not among the pieces of [Plan.StagedKeys] that a query has. The connection
+// is in no transaction.
+func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*Others, error) {
+	var equal []string
+	for i, c := range p.columns[:p.keys] {
+		equal = append(equal, fmt.Sprintf("t.%s = k.c%d", c.SQL, i))
+	}
+	_, err := conn.Exec(ctx, fmt.Sprintf(findOthers, p.stagedKey(), schema.List(p.columns[:p.keys]),
+		p.Table.SQL, pieces, strings.Join(equal, " AND ")))
+	if err != nil {
+		return nil, err
+	}
+	o := &Others{Plan: *p, conn: conn}
+	o.query, o.Plan.isParent = "SELECT true, "+p.stagedKey()+strings.Repeat(", NULL", len(p.columns)-p.keys), false
+	return o, conn.QueryRow(ctx, "SELECT count(*) FROM pg_temp.flyball_others", pgx.QueryExecModeExec).Scan(&o.Count)
+}
+
+// Deletions yields the records that delete the rows, in pieces with their lengths. They are loaded through the
+// connection.
+func (o *Others) Deletions() iter.Seq2[Piece, int64] {
+	return func(yield func(Piece, int64) bool) {
+		for n := int64(0); n < o.Count; n += portion {
+			load := func(ctx context.Context) (Records, error) {
+				var text bytes.Buffer
+				_, err := o.conn.PgConn().CopyTo(ctx, &text, fmt.Sprintf("COPY (%s FROM pg_temp.flyball_others "+
+					"WHERE n > %d AND n <= %d) TO STDOUT", o.query, n, n+portion))
+				return lines(text.Bytes()), err
+			}
+			if !yield(Piece{fmt.Sprint("others-", n), load}, min(portion, o.Count-n)) {
+				return
+			}
+		}
+	}
+}
+
+// Drop drops the temporary table.
+func (o *Others) Drop(ctx context.Context) error {
+	_, err := o.conn.Exec(ctx, "DROP TABLE pg_temp.flyball_others")
+	return err
+}
+
+// lines are records as COPY writes them.
+type lines []byte
+
+func (l lines) Size() int                   { return len(l) }
+func (l lines) All() iter.Seq2[int, []byte] { return slices.All(slices.Collect(bytes.Lines(l))) }
