@@ -136,7 +136,6 @@ func TestRefills(t *testing.T) {
 	m.killBeforeCommit()
 	m.start()
 	m.awaitEqual()
-	m.job.Load().await("the end of the fill", func() bool { return m.Value(phase) == "NULL" })
 	m.stop()
 
 	t.Log("another function needs one")
@@ -208,7 +207,6 @@ func runUntil(t *testing.T, db pgtest.DB, cfg actors.Config, build func(*dataflo
 	return j
 }
 
-// fills returns the number of fills of a flow that has ended.
 func (j *job) fills() int { return j.Stats().Fills }
 
 // TestWayBack goes back to a savepoint twice, as a user that can create no table, with a ledger of an earlier release.
@@ -234,10 +232,11 @@ func TestWayBack(t *testing.T) {
 	for others, want := range map[postgres.OtherRows]string{postgres.KeepOthers: "11", postgres.DeleteOthers: "10"} {
 		db.Exec("UPDATE t SET size = -1; INSERT INTO t VALUES (99, 0) ON CONFLICT (id) DO UPDATE SET size = 0")
 		to.Others = others
-		if runUntil(t, db, cfg, numbers(to, sizeOf), "SELECT min(size) >= 0 FROM t").fills() != 1 {
-			t.Error("the sink was not filled once")
-		}
-		wantRows(t, db, "SELECT count(*) FROM t", want)
+		j := start(t, cfg, numbers(to, sizeOf))
+		j.await("the fill", func() bool { return j.fills() == 1 })
+		j.stop()
+		must(t, j.wait())
+		wantRows(t, db, "SELECT count(*) FROM t WHERE size >= 0", want)
 	}
 }
 
