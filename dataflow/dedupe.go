@@ -13,6 +13,7 @@ import (
 // and the first in event time passes. A late record counts as one at the watermark.
 //
 // The state is the key of each record that has passed, until the watermark is d past it.
+// If d changes between runs, these keys keep the time that they have.
 func Dedupe[K comparable, T any](k Keyed[K, T], name string, d time.Duration, opts ...Option) Stream[T] {
 	return Process(k, name, func() *deduper[K, T] { return &deduper[K, T]{newSeen(d)} }, ofKind(opts, "dedupe")...)
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // Expire removes a key d of event time after its last record. It is an option of
-// [Rolling], [Fold] and [Upsert]. A table emits the deletion of the row, with the time of
-// expiry as its event time. A record at that time or later starts anew.
+// [Rolling], [Fold], [Upsert] and [Over]. A table emits the deletion of the row, with the time
+// of expiry as its event time. A record at that time or later starts anew.
 //
 // Expire implies [InOrder], so results depend neither on speed nor on parallelism, and
 // wait for the watermark. A late record extends the life of its key from the watermark.
 // When the input ends, so does event time: all rows are deleted, each at its own time.
 //
 // The option may be added between runs, and d may change. Either takes effect for a key
-// with its next record. Removing the option requires a restore that allows state to be
-// dropped; the rows stay.
+// with its next record at the latest. Except for Over, removing the option requires a restore
+// that allows state to be dropped; the rows stay.
 func Expire(d time.Duration) Option { return newSetting(expire, d, "Rolling, Fold and Upsert") }
 
 // expire names the setting of [Expire].

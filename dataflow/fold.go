@@ -51,7 +51,8 @@ func addTimedRolling(in port, name string, spec *process.Spec, a *process.Aggreg
 // A record that does not change the result makes no update; [codec.EqualFor] defines when
 // results are equal. To find the old row, Fold calls the aggregate's Result before each
 // record as well as after it. So the result must not point to memory that Add changes.
-// Results with slices or maps are copied.
+// Results with slices or maps are copied. If Result changes between runs, as with another
+// quantile, all rows change without an update: give the steps behind the table another [Version].
 //
 // [codec.EqualFor]: https://pkg.go.dev/github.com/flyball-stream/flyball/dataflow/codec#EqualFor
 func Fold[K comparable, T, A, R any](

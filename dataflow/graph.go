@@ -26,7 +26,7 @@ type Graph struct {
 	built  bool                     // no more steps can be added
 
 	processors map[int]*process.Config // the steps of Process and Connect, by index
-	inner      map[int]bool            // the steps that a verb has added in front of the one with its name; see passOptions
+	inner      map[int]bool            // the steps that a verb adds before its own; see passOptions
 }
 
 func newGraph(flow string, guarantee Guarantee) *Graph {

@@ -1,7 +1,6 @@
 package dataflow
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"unsafe"
@@ -32,8 +31,9 @@ type Place[G comparable] struct {
 // taken as they arrive, or with [InOrder] in the order of event time.
 //
 // Rank keeps all rows as state. The average cost of a change does not grow with the size
-// of the group; at worst it grows with its logarithm. Neither n nor compare may change
-// while the state exists.
+// of the group; at worst it grows with its logarithm. With another n or [Version] the rows
+// are ranked again. If compare changes without a Version, the flow fails when it finds rows
+// in another order. It checks up to 10,000 in each subtask at the start, and each row that changes.
 //
 // Rank adds two steps: one called name, and before it one called name/group, which
 // assigns updates to groups.
@@ -82,12 +82,13 @@ type rank[K, G comparable, V any] struct {
 	tied        [2]K                          // its arguments, which escape
 }
 
-var errRankOrder = operator.Permanent(errors.New("the stored rows are not in the order of the comparison; it must " +
-	"order all rows, as cmp.Compare does also with NaN, and must not have changed since the state was stored"))
-
 func (r *rank[K, G, V]) Open(*operator.Runtime) error { return r.changes.Init() }
 
-func (r *rank[K, G, V]) heap() (rows, slots *process.MapCell) { return r.rows.cell, r.slots.cell }
+func (r *rank[K, G, V]) heap() (rows, slots *process.MapCell, precedes func(a, b unsafe.Pointer) bool) {
+	return r.rows.cell, r.slots.cell, func(a, b unsafe.Pointer) bool {
+		return r.precedes(*(*Entry[K, V])(a), *(*Entry[K, V])(b))
+	}
+}
 
 // Process applies an update. Errors of the handles are recorded in the scope.
 func (r *rank[K, G, V]) Process(c *Context[G, Update[Place[G], Entry[K, V]]], u Update[K, V]) error {
@@ -98,7 +99,7 @@ func (r *rank[K, G, V]) Process(c *Context[G, Update[Place[G], Entry[K, V]]], u 
 	}
 	process.CountUnknown(&c.s, known, u.Kind)
 	if known && slot > 0 && r.precedes(r.at(c, slot), r.at(c, process.ParentSlot(slot, r.n))) {
-		return errRankOrder
+		return process.ErrRankOrder
 	}
 
 	switch row := (Entry[K, V]{Key: u.Key, Value: u.After}); {
@@ -201,10 +202,10 @@ func fetchingRanks(n int) Option {
 		newProcessor := s.New
 		s.New = func() operator.Operator {
 			m := newProcessor().(*process.Operator)
-			rows, slots := m.User.(interface {
-				heap() (rows, slots *process.MapCell)
+			rows, slots, precedes := m.User.(interface {
+				heap() (rows, slots *process.MapCell, precedes func(a, b unsafe.Pointer) bool)
 			}).heap()
-			return process.NewRankOperator(m, rows, slots, n)
+			return process.NewRankOperator(m, rows, slots, n, precedes)
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (r *receipts) Process(c *dataflow.Context[account, dataflow.Update[account,
 
 // allTables adds each verb that stores a table.
 func allTables(g *dataflow.Graph, opts ...dataflow.Option) {
-	sales := dataflowtest.FromSlice(g, "in", []sale{}, dataflow.EventTime(func(sale) time.Time { return time.Time{} }, 0))
+	times := dataflow.EventTime(func(sale) time.Time { return time.Time{} }, 0) // the test sets them
+	sales := dataflowtest.FromSlice(g, "in", []sale{}, times)
 	k := dataflow.KeyBy(sales, "by-who", who)
 	row := func(s sale) (int64, bool) { return s.Paid, s.Paid%5 != 0 }
 	rows, sums := dataflow.Upsert(k, "upsert", row, opts...), dataflow.Fold(k, "fold", agg.Sum(paid), opts...)
@@ -212,8 +213,8 @@ func TestInnerStepsGetAliasAndVersion(t *testing.T) {
 	for _, s := range g.Steps[1:] {
 		got = append(got, fmt.Sprint(s.Name, s.Aliases, s.Version))
 	}
-	want := "j/by-who[] 0, sums[] 0, j/left[old/left] 2, j/right[old/right] 2, j/match[old/match] 2, j/key[old/key] 2, " +
-		"j[old] 2, l/by-key[was/by-key] 0, l/rows[was/rows] 0, l[was] 3"
+	want := "j/by-who[] 0, sums[] 0, j/left[old/left] 2, j/right[old/right] 2, j/match[old/match] 2, " +
+		"j/key[old/key] 2, j[old] 2, l/by-key[was/by-key] 0, l/rows[was/rows] 0, l[was] 3"
 	if got := strings.Join(got, ", "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

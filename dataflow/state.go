@@ -27,7 +27,8 @@ type handle = process.Handle
 // and the others remain for the records of their times. So a key may hold one for each d
 // of event time between the watermark and its latest record.
 //
-// If state was stored before it had a TTL, it starts to expire with its next write.
+// If state was stored before it had a TTL, it starts to expire with its next write. Another d
+// applies to later writes, and never brings a stored time of expiry forward.
 // Removing a TTL from a handle requires a restore that allows state to be dropped, and
 // drops the state that records ahead of the watermark have started.
 func TTL(d time.Duration) StateOption { return process.WithTTL(d, false) }

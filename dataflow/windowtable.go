@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
@@ -22,7 +23,7 @@ import (
 // allowed lateness of the windows. When the input ends, so does event time: all rows are deleted,
 // except those of [window.Global].
 //
-// Keep may change between runs. A shorter one applies to a row from its next revision.
+// Keep may change between runs, and applies to the stored rows, too.
 //
 // WindowTable adds two steps: one called name, and before it one called name/key, which brings
 // each revision to the subtask of its row.
@@ -36,7 +37,10 @@ func WindowTable[K comparable, R any](
 		return operator.KeyBy(pool, Revision[K, R].ID, hash)
 	})
 	updates := Process(keyedAt[window.ID[K], Revision[K, R]](byID, hash), name, func() *windowRows[K, R] {
-		rows := NewValue[R]("rows", process.WithProperty("rows", "of windows"), TableRows())
+		due := process.WithDue(func(key, _ unsafe.Pointer) operator.Timestamp {
+			return operator.Timestamp((*window.ID[K])(key).End).Add(keep)
+		})
+		rows := NewValue[R]("rows", process.WithProperty("rows", "of windows"), TableRows(), due)
 		return &windowRows[K, R]{keep: keep, rows: rows}
 	}, windowTableOptions(opts, keep)...)
 	return Table[window.ID[K], R]{updates, hash}

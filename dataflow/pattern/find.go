@@ -27,15 +27,15 @@ import (
 //
 // The state is the records that partial matches have taken, and a few numbers for each partial
 // match. It has more for each record that [Pattern.If] refuses in a step that repeats. A record
-// costs time for each partial match of its key. Functions and within may change between runs, but
-// state of other steps or other bounds of Times is not restored.
+// costs time for each partial match of its key. Functions and within may change between runs, and
+// apply to the partial matches, too. State of other steps or other bounds of Times is refused.
 func Find[K comparable, T any](
 	k dataflow.Keyed[K, T], name string, p Pattern[T], within time.Duration, opts ...dataflow.Option,
 ) (found, timedOut dataflow.Stream[Match[K, T]]) {
 	timeOuts := dataflow.NewOutput[Match[K, T]]("timed out")
 	found = dataflow.Process(k, name, func() *finder[K, T] {
 		f := &finder[K, T]{machine: newMachine(p.spec, within), timeOuts: timeOuts}
-		f.state = dataflow.NewValue[progress[T]]("partial matches", p.spec.meaning()...)
+		f.state = dataflow.NewValue[progress[T]]("partial matches", p.spec.stateOptions(f.due)...)
 		f.machine.view, f.machine.emit, f.machine.trails = f.view, f.emit, &f.key.Trails
 		return f
 	}, stepOptions(opts)...)
@@ -44,11 +44,12 @@ func Find[K comparable, T any](
 }
 
 //go:noinline
-func (p spec) meaning() []dataflow.StateOption {
+func (p spec) stateOptions(due process.DueOf) []dataflow.StateOption {
 	hasTrails := slices.ContainsFunc(p.steps, func(s step) bool { return s.most > fewTakes })
 	return []dataflow.StateOption{
 		process.WithProperty("pattern", p.String()),
 		process.WithLayout("with trails", hasTrails),
+		process.WithDue(due),
 	}
 }
 
@@ -135,6 +136,11 @@ func (f *finder[K, T]) OnTimer(c *dataflow.Context[K, Match[K, T]], _ time.Time)
 	}
 	f.machine.expire(&f.key.Search, upto, now)
 	return f.store(false)
+}
+
+// due returns the first limit of a key's stored progress.
+func (f *finder[K, T]) due(_, stored unsafe.Pointer) operator.Timestamp {
+	return f.machine.deadline((*progress[T])(stored).Search)
 }
 
 // store saves the key's progress, without the records before the first partial match.

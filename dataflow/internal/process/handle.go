@@ -26,6 +26,7 @@ type Handle struct {
 	group          string           // see WithGroup; empty: the handle has no group
 	hasRows        bool             // see WithRows
 	rowOf          RowOf            // see WithRows
+	dueOf          DueOf            // see WithDue
 	mistake        error            // of an option
 	owner          *Scope           // scope of the processor that the handle is bound to
 }

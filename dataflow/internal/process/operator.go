@@ -139,7 +139,17 @@ func (m *Operator) Open(rt *operator.Runtime) error {
 		}
 	}
 
-	return m.OpenState(rt.State)
+	if err := m.OpenState(rt.State); err != nil {
+		return err
+	}
+	for _, h := range m.states {
+		if store, ok := h.(dueStore); ok {
+			if values, dueOf := store.dueValues(); dueOf != nil {
+				return s.advanceTimers(values, dueOf)
+			}
+		}
+	}
+	return nil
 }
 
 // Derives reports whether the processor may have timers, deadlines, held records or the index of a

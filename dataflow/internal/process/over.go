@@ -260,7 +260,7 @@ func (q *frames) setTimer(h *frameHead) {
 // sweep handles the timer of a key. It removes the frame, unless the key has had later records.
 func (q *frames) sweep(time.Time) error {
 	s := q.owner
-	if s.Ended {
+	if s.Ended || q.heads.Get(s.entry, s.hash) == nil { // the timer may be from a longer life
 		return nil
 	}
 	p, _ := q.heads.Update(s.entry, s.hash)

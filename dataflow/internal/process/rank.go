@@ -1,6 +1,7 @@
 package process
 
 import (
+	"errors"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -34,12 +35,41 @@ type rankOperator struct {
 	*Operator
 	rows, slots *MapCell
 	n           int
+	precedes    func(a, b unsafe.Pointer) bool
 }
 
 // NewRankOperator returns m as the operator of a heap with n places. Rows has the rows by slot, and slots has
-// the slots by key.
-func NewRankOperator(m *Operator, rows, slots *MapCell, n int) operator.Operator {
-	return &rankOperator{m, rows, slots, n}
+// the slots by key. Precedes reports whether one row has a better rank than another.
+func NewRankOperator(
+	m *Operator, rows, slots *MapCell, n int, precedes func(a, b unsafe.Pointer) bool,
+) operator.Operator {
+	return &rankOperator{m, rows, slots, n, precedes}
+}
+
+// ErrRankOrder says that a row of a heap comes before the row in its parent slot.
+var ErrRankOrder = operator.Permanent(errors.New("the stored rows are not in the order of the comparison; if it has " +
+	"changed, give the step another dataflow.Version, which ranks them again; otherwise make it order all rows, as " +
+	"cmp.Compare does also with NaN"))
+
+// Open implements [operator.Opener]. It checks the order of some restored rows, because new rows would not show that
+// the comparison has changed, and no row may come at all.
+func (o *rankOperator) Open(rt *operator.Runtime) error {
+	err := o.Operator.Open(rt)
+	if err != nil {
+		return err
+	}
+	s, seen := o.s, 0
+	o.rows.table.Range(func(entry, row unsafe.Pointer) bool {
+		if slot := *(*int)(entry); slot > 0 {
+			s.key, slot = o.rows.keys.streamKey(entry), ParentSlot(slot, o.n)
+			s.hash = s.keys.hash(s.key)
+			if seen++; o.precedes(row, o.rows.get(s, unsafe.Pointer(&slot))) {
+				err = ErrRankOrder
+			}
+		}
+		return err == nil && seen < sampleSize
+	})
+	return err
 }
 
 // cachedRows is the number of rows whose entries stay in the CPU's caches anyway.

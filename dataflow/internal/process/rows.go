@@ -77,7 +77,7 @@ func (o *sortedStep) EmitRows(group int, out operator.Outbox) error {
 // EmitRows implements [operator.RowEmitter]. The key of a row is a struct of group and rank.
 func (o *rankOperator) EmitRows(group int, out operator.Outbox) error {
 	rank := layoutOfUpdate(resultOf(o.pool).Reflect()).key.Reflect().Field(1).Offset
-	return tablesteps.EmitRows(o.rows.table, group, o.pool, out, func(entry, value, key, row unsafe.Pointer) (bool, error) {
+	read := func(entry, value, key, row unsafe.Pointer) (bool, error) {
 		slot := *(*int)(entry)
 		if slot >= o.n {
 			return false, nil
@@ -85,7 +85,8 @@ func (o *rankOperator) EmitRows(group int, out operator.Outbox) error {
 		*(*int)(unsafe.Add(key, rank)) = slot + 1
 		o.rows.element.Copy(row, value)
 		return true, o.s.keys.restore(key, o.rows.keys.streamKey(entry))
-	})
+	}
+	return tablesteps.EmitRows(o.rows.table, group, o.pool, out, read)
 }
 
 // CheckRows reports whether a handle of a processor has [WithRows], and returns the mistake in that. The processor has

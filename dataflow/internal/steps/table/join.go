@@ -55,8 +55,8 @@ func (j *join[K, A, B, U]) OpenState(b *state.Backend) (err error) {
 func (j *join[K, A, B, U]) Open(rt *operator.Runtime) error { return j.OpenState(rt.State) }
 
 func (j *join[K, A, B, U]) EmitRows(group int, out operator.Outbox) error {
-	return EmitRows(j.rows.Table.Table(), group, j.pool, out, func(entry, value, key, row unsafe.Pointer) (bool, error) {
-		x := (*joined[A, B, U])(value)
+	return EmitRows(j.rows.Table.Table(), group, j.pool, out, func(entry, v, key, row unsafe.Pointer) (bool, error) {
+		x := (*joined[A, B, U])(v)
 		*(*K)(key), *(*U)(row) = *(*K)(entry), x.Row.Value
 		return x.Row.There, nil
 	})

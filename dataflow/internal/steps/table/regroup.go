@@ -221,6 +221,6 @@ func (r *regroup[K, G, V, A, R]) updateGroup(x *grouped[A, R], u *table.Update[K
 // emptyGroupError returns the error for a row that leaves a group without rows.
 func emptyGroupError[K, G comparable, V any](g G, u table.Update[K, V]) error {
 	return operator.Errorf("%v of row %s: its group %s is empty; the function that returns the groups "+
-		"must depend only on its arguments, and must not have changed since the state was stored",
+		"must depend only on its arguments; if it has changed, give the step another dataflow.Version",
 		u.Kind, operator.Quote(u.Before), operator.Quote(g))
 }
