@@ -26,6 +26,7 @@ type Resumption struct {
 	// do.
 	Manifest *snapshot.Manifest
 	Left     []restore.Refusal // the contents that the run would discard, as [Config.DropState] allows
+	Changes  []restore.Change  // what the run would do with each step
 	Damaged  []snapshot.Damage // newer checkpoints, and other damage, that the run would skip
 	Bucket   string            // URL of the bucket from which the run would download the checkpoint; "" for none
 }
@@ -95,7 +96,7 @@ func resumeFrom(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, 
 	}
 	restored, err := restore.New(m, store, g, cfg.DropState)
 	if err == nil {
-		r.Manifest, r.Left = restored.Manifest, restored.Left
+		r.Manifest, r.Left, r.Changes = restored.Manifest, restored.Left, restored.Changes
 	}
 	return r, err
 }
@@ -143,6 +144,10 @@ func (j *Job) prepareAttempt(
 	}
 	r, err := restore.New(m, store, g, j.cfg.DropState)
 	if err != nil {
+		return order, false, err
+	}
+	trial := operator.Trial{State: order.State, IsOwner: true, GoesBack: m != nil && m.ID < slices.Max(numbersOf(store))}
+	if err := r.Check(ctx, g, trial); err != nil && message.KindOf(err, message.State) != message.Unavailable {
 		return order, false, err
 	}
 	if err := l.bound.CheckRestored(r, len(l.hosts)); err != nil {
