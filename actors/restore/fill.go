@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -195,9 +196,21 @@ func (f *filler) courseOfStateful(s *plan.Step, x, in course) course {
 // letsRowsPass reports whether a step hands the rows of a fill on without keeping any.
 func (f *filler) letsRowsPass(s *plan.Step) bool {
 	if s.PassesRows { // updates that it holds are older than the rows
-		return s.Kind == "latest at barrier" || s.Kind != "latest at end" && len(f.contents[s.Name]) == 0
+		return s.Kind != "latest at end" && !f.mayHaveEntries(s.Name)
 	}
 	return s.New != nil && len(f.declared[s.Name]) == 0
+}
+
+// mayHaveEntries reports whether a segment of a step has entries. One that is emptied at each barrier has none.
+func (f *filler) mayHaveEntries(step string) bool {
+	for _, t := range f.manifest.Tasks {
+		for _, s := range t.States {
+			if s.Step == step && slices.ContainsFunc(s.Segments, func(r snapshot.Ref) bool { return r.Entries > 0 }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // findRows finds the steps that emit the rows for the filled ones, and those in between.
