@@ -197,8 +197,9 @@ stress/consistency: ## Move money between accounts through N (500) kills, and lo
 stress/webhooks: ## Take webhooks and post them on, through N (50) kills and three lost disks of a cluster
 	$(SEARCH) -v ./test/system/webhooks -kills=$(or $(N),50) -disks=3 -seed=$(SEED) $(FLAGS)
 
-stress/draw: ## Play N (5000) drawn runs in virtual time, and a tenth as many with the sinks of other modules
+stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with changes, and a tenth as many with the sinks of other modules
 	$(SEARCH) ./test/draw -run TestRuns -seeds=$(or $(N),5000) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/draw -run TestChanges -seeds=$$(($(or $(N),5000) / 5)) -from=$(SEED) $(FLAGS)
 	go test -C test/draw/lake -count=1 -timeout 0 . -run TestRuns -seeds=$$(($(or $(N),5000) / 10)) -from=$(SEED) $(FLAGS)
 
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds

@@ -38,7 +38,9 @@ func newAggregate[A any](a agg.Aggregate[Event, A, Event], loop func([]Event) in
 			both := func(e, r Event) Event { return result(e.Key, e.V, r.V) }
 			return dataflow.Over(k, s.name(), f, a, both, s.opts()...)
 		},
-		regroup: func(s *site, t table) table { return dataflow.Regroup(t, s.name(), groupOf, a, s.opts()...) },
+		regroup: func(s *site, t table) table {
+			return dataflow.Regroup(t, s.name(), versionOf(s.Words).groupOf, a, s.opts()...)
+		},
 		panes: func(s *site, w windowed) dataflow.Stream[dataflow.Pane[int64, Event]] {
 			if s.Has("Combine") {
 				parts := dataflow.Combine(w, s.part("combine"), a)

@@ -63,13 +63,20 @@ func (r *run) checkOutputs(hasHadTime bool) error {
 // compare compares all outputs with their models. Those given are of the input so far, and their results before some
 // event time are due.
 func (r *run) compare(models map[string]*model, due func(*model) int64) error {
-	for i, o := range r.Outputs {
+	for i, o := range r.outputs() {
 		d, m := r.destinations[i], models[o.From]
 		got, err := d.Read()
 		if err != nil {
 			return fmt.Errorf("read the output of %s: %w", o.From, err)
 		}
-		before, repeats := due(m), r.hasLostLag || d.AtLeastOnce
+		before, repeats := due(m), r.hasLostLag || d.AtLeastOnce || r.hasGoneBack && d.mirror == nil
+		if d.mirror != nil {
+			if isWhole, err := r.checkMirror(o, d.mirror.look()); err != nil {
+				return fmt.Errorf("the output of %s %w", o.From, err)
+			} else if !isWhole {
+				continue
+			}
+		}
 		if d.Delay > 0 && sinceStart() < r.calmFrom+d.Delay || d.Delay > 0 && sinceStart() < (phases+2)*phaseTime {
 			before = noTime
 		}
@@ -192,7 +199,7 @@ func (r *run) checkState() error {
 }
 
 func (r *run) checkServed() error {
-	for i, o := range r.Outputs {
+	for i, o := range r.outputs() {
 		m := r.models[o.From]
 		if !o.Has("Serve") || m.atEnd || m.waits && r.watermark(m) < closed {
 			continue

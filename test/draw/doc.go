@@ -25,6 +25,17 @@
 // The input has no late record, so any record that a step counts as late is a fault. A flow is drawn only if its
 // results depend neither on speed nor on parallelism; the model of each verb says when that is so.
 //
+// [DrawChanges] draws a flow of tables that changes. Its releases are numbered from 0, and a step or output with the
+// word in=6 is only in those with these bits, here 1 and 2:
+//
+//	s2 = Regroup s1 Sum in=1
+//	s2 = Regroup s1 Sum Version=1 in=6
+//	write s2 mirror NeedsRows
+//	at 13250 deploy release=1 version
+//
+// Its tables must equal the plain loops of the running release. A sink gets only the fills that it needs, and a refused
+// start changes nothing.
+//
 // [Search] plays many seeds, and fails if a verb, option, event, or sink with a setting has not occurred. The module
 // in the directory lake adds the sinks of other modules.
 package draw

@@ -91,8 +91,13 @@ func (d *drawing) drawFlow() bool {
 	if d.drawNode(want, 2+d.r.IntN(5), true) == "" || len(d.Steps) < 2 || len(d.Sources) == 0 {
 		return false
 	}
+	return d.isDetermined()
+}
+
+// isDetermined reports whether the steps are allowed, and have only one right result after each phase.
+func (s *Script) isDetermined() bool {
 	for phase := range phases + 1 { // a part of the input may have ties that all of it has not
-		if _, err := d.evaluate(time.Duration(phase+1)*phaseTime - 1); err != nil {
+		if _, err := s.evaluate(time.Duration(phase+1)*phaseTime - 1); err != nil {
 			return false
 		}
 	}

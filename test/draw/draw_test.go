@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/file"
+	post "github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -20,6 +23,28 @@ func TestMain(m *testing.M) {
 
 func TestRuns(t *testing.T) { Search(t, Sinks, 20, func(string) bool { return true }) }
 
+// TestChanges plays few seeds, because each has many starts. Testdata has scripts with all kinds of change.
+func TestChanges(t *testing.T) {
+	var wanted []string
+	if *seeds > 0 {
+		wanted = changeVocabulary()
+	}
+	search(t, Sinks, 4, wanted, DrawChanges)
+}
+
+// TestFillReachesSinks covers the sinks that have options of their own.
+func TestFillReachesSinks(t *testing.T) {
+	g, err := dataflow.Define("sinks", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+		all := dataflow.Read(g, "in", reference{})
+		file.WriteJSON(all, "files", "out", file.Local(), dataflow.Fill())
+		key := func(Event) string { return "" }
+		post.PostJSON(all, "requests", post.Endpoint{URL: "http://localhost/"}, key, post.Batch(2), dataflow.Fill())
+	}).Build(&struct{}{})
+	if err != nil || !g.Step("files").WantsRows || !g.Step("requests").WantsRows {
+		t.Errorf("a sink lacks the option: %v", err)
+	}
+}
+
 // TestKept plays runs that have found a fault.
 func TestKept(t *testing.T) { PlayFiles(t, "testdata/*.txt", Sinks) }
 
@@ -29,6 +54,9 @@ func TestScriptsComeBack(t *testing.T) {
 		parsed, err := Parse(s.String())
 		if err != nil || parsed.String() != s.String() || !reflect.DeepEqual(s, Draw(seed, Sinks)) {
 			t.Fatalf("seed %d: got %v, %v, want\n%v", seed, parsed, err, s)
+		}
+		if seed < 5 && DrawChanges(seed).String() != DrawChanges(seed).String() {
+			t.Errorf("seed %d draws different changes", seed)
 		}
 		if n := len(s.Steps); n < 2 || n > 6 {
 			t.Errorf("seed %d has %d verbs", seed, n)
@@ -42,7 +70,7 @@ func TestAllFunctionsAreDrawn(t *testing.T) {
 		"Define", "EventTime", "Write", "Of1", // most runs have these
 		"IsOfLatest", // belongs to the engine
 	}
-	for _, word := range Vocabulary(Sinks) {
+	for _, word := range append(Vocabulary(Sinks), changeVocabulary()...) {
 		known = append(known, strings.Fields(word)...)
 	}
 	for _, dir := range []string{"", "agg", "pattern", "window"} {

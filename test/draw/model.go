@@ -165,6 +165,11 @@ func (s *Step) apply(models map[string]*model) *model {
 		}
 		in = append(in, m)
 	}
+	if s.Has("since") { // the step has missed or lost the records of earlier phases
+		later, first := *in[0], epoch+int64(s.Int("since"))*int64(phaseTime)
+		later.events = slices.DeleteFunc(slices.Clone(later.events), func(e Event) bool { return e.At < first })
+		in[0] = &later
+	}
 	if s.Has("KeepKey") && !in[0].isKept {
 		return nil
 	}

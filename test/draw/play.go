@@ -28,7 +28,8 @@ var logs = flag.Bool("draw.log", false, "print the log of the flows")
 
 // A run is a script that is being played, with all that outlives its processes.
 type run struct {
-	*Script
+	*Script      // with the steps of one release
+	releases     *Script
 	t            *testing.T
 	log          *slog.Logger
 	models       map[string]*model // for all input
@@ -46,6 +47,11 @@ type run struct {
 	mayRepeat   bool          // the bucket has been told to go on nevertheless
 	calmFrom    time.Duration // before this time, results may be delayed
 
+	release         int
+	hasGoneBack     bool          // to the savepoint
+	savepoint, from atomic.Uint64 // the first one, and the checkpoint for the next start
+	dropsState      atomic.Bool
+
 	bucketAway, bucketRefused, checkpoints atomic.Int64
 	checkpointAt                           atomic.Int64 // of the latest one, since the start
 
@@ -59,8 +65,8 @@ func Play(t *testing.T, s *Script, sinks []Sink) (hits map[string]bool) {
 	t.Helper()
 	hits = map[string]bool{}
 	virtual.Test(t, func(t *testing.T) {
-		r := &run{Script: s, t: t, inputs: map[string]*input{}, hits: hits}
-		err := r.prepare(append([]Sink{Memory}, sinks...))
+		r := &run{releases: s, t: t, inputs: map[string]*input{}, hits: hits}
+		err := r.prepare(append([]Sink{Memory, mirrors}, sinks...))
 		if err == nil {
 			err = r.play()
 		}
@@ -89,7 +95,7 @@ func (r *run) hit(what string) {
 }
 
 func (r *run) prepare(sinks []Sink) (err error) {
-	if r.models, err = r.evaluate(time.Hour); err != nil {
+	if err = r.use(0); err != nil {
 		return err
 	}
 	if *logs {
@@ -100,7 +106,7 @@ func (r *run) prepare(sinks []Sink) (err error) {
 	}
 	for _, o := range r.Outputs {
 		i := slices.IndexFunc(sinks, func(s Sink) bool { return s.Name == o.Name })
-		if i < 0 || r.models[o.From] == nil {
+		if i < 0 || r.models[o.From] == nil && o.isIn(0) {
 			return fmt.Errorf("there is no sink %s, or no stream %s", o.Name, o.From)
 		}
 		r.destinations = append(r.destinations, sinks[i].Open(r.t, o.Words, &r.gate))
@@ -187,15 +193,17 @@ func (r *run) disturb(d time.Duration) {
 
 func (r *run) carryOut(e Line) error {
 	p := r.process
+	r.noteFill(e.Name)
 	switch e.Name {
-	case "stop", "kill", "lose":
+	case "stop", "kill", "lose", "deploy", "refuse":
 		return r.restart(e)
 	case "fail":
 		r.service.mustFail.Store(true)
 		r.disturb(phaseTime)
 	case "savepoint":
 		p.request(e.Name, func(ctx context.Context) error {
-			_, err := p.Savepoint(ctx, "")
+			id, err := p.Savepoint(ctx, "")
+			r.savepoint.CompareAndSwap(0, id)
 			return err
 		})
 	case "rescale":
@@ -275,6 +283,16 @@ func (r *run) restart(e Line) error {
 	r.parallelism = cmp.Or(e.Int("parallelism"), r.parallelism)
 	time.Sleep(e.Seconds("down"))
 	r.disturb(3 * interval)
+	var err error
+	switch e.Name {
+	case "deploy":
+		err = r.deploy(e.Words)
+	case "refuse":
+		err = r.refuse()
+	}
+	if err != nil {
+		return err
+	}
 	return r.start()
 }
 

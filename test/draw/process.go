@@ -54,7 +54,7 @@ func (r *run) graph() (*plan.Graph, error) {
 			}
 			nodes[s.Name] = verbNamed(s.Verb).build(&site{g, Line{s.Name, s.Words}, r.starts}, in)
 		}
-		for i, o := range r.Outputs {
+		for i, o := range r.outputs() {
 			name, n := fmt.Sprint("out", i), nodes[o.From]
 			if r.models[o.From].isTable {
 				n.stream = dataflow.FlatMap(n.table.Updates(), name+"-rows", weighted)
@@ -77,7 +77,10 @@ func (r *run) config(p *process) actors.Config {
 	cfg := actors.Config{
 		Dir: r.dir, Parallelism: r.parallelism, CheckpointInterval: interval, ControlPeriod: interval / 2,
 		StoreBytes: 16 << 20, Hosts: r.Settings.Int("hosts"), Fabric: fabric.Connect, Logger: r.log,
+		From: r.from.Load(), DropState: r.dropsState.Load(),
 		Events: actors.Events{Checkpoint: func(stats.Checkpoint) {
+			r.from.Store(0)
+			r.dropsState.Store(false)
 			r.checkpoints.Add(1)
 			r.checkpointAt.Store(int64(sinceStart()))
 		}},

@@ -22,7 +22,11 @@ var (
 // unless only a few seeds are asked for.
 func Search(t *testing.T, sinks []Sink, n uint64, isWanted func(word string) bool) {
 	wanted := slices.DeleteFunc(Vocabulary(sinks), func(word string) bool { return !isWanted(word) })
-	list := fixedList(sinks, n, wanted)
+	search(t, sinks, n, wanted, func(seed uint64) *Script { return Draw(seed, sinks) })
+}
+
+func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(seed uint64) *Script) {
+	list := fixedList(draw, n, wanted)
 	if *seeds > 0 {
 		list = nil
 		for i := range *seeds {
@@ -42,7 +46,7 @@ func Search(t *testing.T, sinks []Sink, n uint64, isWanted func(word string) boo
 	for _, seed := range list {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			s := Draw(seed, sinks)
+			s := draw(seed)
 			happened := Play(t, s, sinks)
 
 			mu.Lock()
@@ -60,14 +64,14 @@ func Search(t *testing.T, sinks []Sink, n uint64, isWanted func(word string) boo
 
 // fixedList returns the first n seeds, and as many more as the wanted words need.
 // A word that may have no effect is in several.
-func fixedList(sinks []Sink, n uint64, wanted []string) (list []uint64) {
+func fixedList(draw func(seed uint64) *Script, n uint64, wanted []string) (list []uint64) {
 	lacking := map[string]int{}
 	for _, word := range wanted {
 		lacking[word] = 1 + 9*int(bit(mayNotHappen(word)))
 	}
 	for seed := uint64(1); *seeds == 0 && seed < 10_000 && (seed <= n || len(lacking) > 0); seed++ {
 		isNeeded := seed <= n
-		for word := range Draw(seed, sinks).words() {
+		for word := range draw(seed).words() {
 			isNeeded = isNeeded || lacking[word] > 0
 			lacking[word]--
 			if lacking[word] <= 0 {

@@ -40,6 +40,8 @@ type Destination struct {
 	NeedsTimes bool
 	// AtLeastOnce says that the sink repeats records after any failure.
 	AtLeastOnce bool
+
+	mirror *mirror // nil for other sinks
 }
 
 // A Gate is the way to the servers of sinks. It is closed during an outage, and for a process that has been killed.

@@ -21,6 +21,9 @@ var tableVerbs = []verb{
 			return base(w, in[0], func(alive []Event) (Event, bool) { return rowOf(alive[len(alive)-1]) })
 		},
 		build: func(s *site, in []node) node {
+			if s.Has("TableRows") {
+				return s.tableNode(dataflow.TableOf(dataflow.Process(s.left(in), s.name(), newUpserter, s.opts()...)))
+			}
 			return s.tableNode(dataflow.Upsert(s.left(in), s.name(), rowOf, s.opts()...))
 		},
 	},
@@ -47,26 +50,28 @@ var tableVerbs = []verb{
 		},
 	},
 	{name: "MapRows", takes: oneTable, gives: aTable,
-		model: func(_ Words, in []*model) *model {
+		model: func(w Words, in []*model) *model {
 			m := derive(in[0].isTimed, in, func(t []rows) rows {
-				return each(t[0], func(key, v int64) (Event, bool) { return mapRow(key, Event{V: v}) })
+				return each(t[0], func(key, v int64) (Event, bool) { return versionOf(w).mapRow(key, Event{V: v}) })
 			})
 			m.keeps = 0
 			return m
 		},
 		build: func(s *site, in []node) node {
-			return node{table: dataflow.MapRows(in[0].table, s.Name, mapRow), same: in[0].same}
+			mapped := dataflow.MapRows(in[0].table, s.Name, versionOf(s.Words).mapRow, s.opts()...)
+			return node{table: mapped, same: in[0].same}
 		},
 	},
 	ofTables("Regroup", oneTable, ofStep(mayFollowTime, anyAggregate), regroup, func(s *site, in []node) table {
 		return aggregateOf(s.Words).regroup(s, in[0].table)
 	}),
 	ofTables("JoinTables", twoTables, ofStep(mayFollowTime), joinTables, func(s *site, in []node) table {
-		return dataflow.JoinTables(in[0].table, s.name(), in[1].table, outerPair2, s.opts()...)
+		return dataflow.JoinTables(in[0].table, s.name(), in[1].table, versionOf(s.Words).pair, s.opts()...)
 	}),
 	ofTables("JoinBy", twoTables, ofStep(mayFollowTime), joinBy, func(s *site, in []node) table {
-		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, func(row Event) int64 { return groupOf(0, row) },
-			func(key int64, l Event, r *Event) (Event, bool) { return outerPair2(key, &l, r) }, s.opts()...)
+		v := versionOf(s.Words)
+		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, func(row Event) int64 { return v.groupOf(0, row) },
+			func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }, s.opts()...)
 	}),
 	ofTables("Rank", oneTable, ofStep(mayFollowTime, []string{"TableOf"}), rank, buildRank),
 	{name: "Latest", takes: oneTable, gives: aTable, weight: 2,
@@ -106,14 +111,46 @@ var tableVerbs = []verb{
 	},
 }
 
-func rowOf(e Event) (Event, bool)             { return Event{V: e.V % 50}, e.V%7 != 0 }
-func mapRow(key int64, e Event) (Event, bool) { return Event{V: mix(key, e.V) % 20}, isCommon(e) }
-func groupOf(_ int64, row Event) int64        { return row.V % 3 }
-func keyOfUpdate(u update) int64              { return u.Key }
+func rowOf(e Event) (Event, bool) { return Event{V: e.V % 50}, e.V%7 != 0 }
+func keyOfUpdate(u update) int64  { return u.Key }
 
-func outerPair2(key int64, l, r *Event) (Event, bool) {
+// A version has the functions of a step that makes a table from others.
+type version int64
+
+func versionOf(w Words) version { return version(w.Int("Version")) }
+
+func (v version) groupOf(_ int64, row Event) int64 { return (row.V + int64(v)) % 3 }
+
+func (v version) mapRow(key int64, e Event) (Event, bool) {
+	e.V += int64(v)
+	return Event{V: mix(key, e.V) % 20}, isCommon(e)
+}
+
+func (v version) pair(key int64, l, r *Event) (Event, bool) {
 	e, ok := outerPair(key, l, r)
-	return Event{V: e.V}, ok
+	return Event{V: e.V + int64(v)}, ok
+}
+
+// An upserter is Upsert as a processor.
+type upserter struct{ rows dataflow.Value[Event] }
+
+func newUpserter() upserter { return upserter{dataflow.NewValue[Event]("rows", dataflow.TableRows())} }
+
+func (p upserter) Process(c *dataflow.Context[int64, update], e Event) error {
+	before, had, err := p.rows.Lookup(c)
+	switch after, has := rowOf(e); {
+	case err != nil || had == has && (!has || before == after):
+		return err
+	case !has:
+		c.Emit(update{Key: e.Key, Kind: dataflow.Deleted, Before: before})
+		return p.rows.Clear(c)
+	case had:
+		c.Emit(update{Key: e.Key, Kind: dataflow.Changed, Before: before, After: after})
+		return p.rows.Set(c, after)
+	default:
+		c.Emit(update{Key: e.Key, Kind: dataflow.Inserted, After: after})
+		return p.rows.Set(c, after)
+	}
 }
 
 // base returns the model of a table that is made of a stream. Row gets the records of a key that have not expired.
@@ -206,18 +243,19 @@ func ofTables(
 }
 
 // grouped returns the rows of each group in the order of their keys.
-func grouped(t rows) map[int64][]Event {
+func grouped(w Words, t rows) map[int64][]Event {
 	all := map[int64][]Event{}
 	for _, key := range keysOf(t, nil) {
 		e := Event{Key: key, V: t[key]}
-		all[groupOf(key, e)] = append(all[groupOf(key, e)], e)
+		group := versionOf(w).groupOf(key, e)
+		all[group] = append(all[group], e)
 	}
 	return all
 }
 
 func regroup(w Words, t []rows) rows {
 	out := rows{}
-	for group, all := range grouped(t[0]) {
+	for group, all := range grouped(w, t[0]) {
 		out[group] = aggregateOf(w).loop(all)
 	}
 	return out
@@ -230,25 +268,27 @@ func rowAt(t rows, key int64) *Event {
 	return nil
 }
 
-func joinTables(_ Words, t []rows) rows {
+func joinTables(w Words, t []rows) rows {
 	both := maps.Clone(t[0])
 	maps.Copy(both, t[1])
-	return each(both, func(key, _ int64) (Event, bool) { return outerPair2(key, rowAt(t[0], key), rowAt(t[1], key)) })
+	return each(both, func(key, _ int64) (Event, bool) {
+		return versionOf(w).pair(key, rowAt(t[0], key), rowAt(t[1], key))
+	})
 }
 
-func joinBy(_ Words, t []rows) rows {
+func joinBy(w Words, t []rows) rows {
 	return each(t[0], func(key, v int64) (Event, bool) {
-		return outerPair2(key, &Event{V: v}, rowAt(t[1], groupOf(key, Event{V: v})))
+		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).groupOf(key, Event{V: v})))
 	})
 }
 
 const places = 2
 
-func rank(_ Words, t []rows) rows {
+func rank(w Words, t []rows) rows {
 	out := rows{}
-	for group, all := range grouped(t[0]) {
+	for group, all := range grouped(w, t[0]) {
 		slices.SortStableFunc(all, compareSmall)
-		for i, e := range all[:min(places, len(all))] {
+		for i, e := range all[:min(places-w.Int("fewer"), len(all))] {
 			out[group*places+int64(i)] = mix(e.Key, e.V)
 		}
 	}
@@ -257,7 +297,8 @@ func rank(_ Words, t []rows) rows {
 
 func buildRank(s *site, in []node) table {
 	type placed = dataflow.Update[dataflow.Place[int64], dataflow.Entry[int64, Event]]
-	ranking := dataflow.Rank(in[0].table, s.name(), groupOf, places, compareSmall, s.opts()...)
+	by, n := versionOf(s.Words).groupOf, places-s.Int("fewer")
+	ranking := dataflow.Rank(in[0].table, s.name(), by, n, compareSmall, s.opts()...)
 	return dataflow.TableOf(dataflow.Map(ranking.Updates(), s.part("rows"), func(p placed) update {
 		u := update{Key: p.Key.Group*places + int64(p.Key.Rank-1), Kind: p.Kind}
 		if p.Kind != dataflow.Inserted {

@@ -106,6 +106,7 @@ func (s *site) opts() (opts []dataflow.Option) {
 	for word, option := range map[string]dataflow.Option{
 		"InOrder": dataflow.InOrder(), "Expire": dataflow.Expire(s.Seconds("Expire")), "Alias": dataflow.Alias(other),
 		"AnyOrder": dataflow.AnyOrder(), "SplitHotKeys": dataflow.SplitHotKeys(),
+		"Version": dataflow.Version(s.Int("Version")),
 	} {
 		if s.Has(word) {
 			opts = append(opts, option)

@@ -1,0 +1,116 @@
+package draw
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// mirrors is the sink of flows that change. It appends, unless it has the word NeedsRows.
+var mirrors = Sink{
+	Name:    "mirror",
+	Options: [][]string{{"NeedsRows", "NeedsRows", "NeedsRows", "Fill", "appends"}},
+	Open: func(_ *testing.T, w Words, _ *Gate) *Destination {
+		m, option := &mirror{}, func(s *plan.Step) { s.NeedsRows = w.Has("NeedsRows") }
+		if w.Has("Fill") {
+			option = dataflow.Fill()
+		}
+		return &Destination{
+			Write: func(s events, name string) { dataflow.Write(s, name, m, option) },
+			Read:  func() ([]Event, error) { return m.look().rows, nil }, mirror: m,
+		}
+	},
+}
+
+// A mirror has the weighted rows of a table since the beginning of its latest fill. So they add up to the table only
+// if that fill has brought each row once, and if the updates go on from there.
+type mirror struct {
+	mu        sync.Mutex
+	committed uint64
+	lastFill  uint64
+	mirrored
+}
+
+type mirrored struct {
+	rows      []Event
+	fills     int // with a committed checkpoint
+	untimed   int // records that were written without an event time
+	isFilling bool
+}
+
+func (m *mirror) look() mirrored {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	seen := m.mirrored
+	seen.rows = slices.Clone(seen.rows)
+	return seen
+}
+
+func (*mirror) Delivery() operator.Delivery                      { return operator.Transactional }
+func (*mirror) Recover(context.Context, operator.Recovery) error { return nil }
+func (*mirror) Commit(context.Context, []byte) error             { panic("the sink commits all tokens at once") }
+
+func (m *mirror) Open(context.Context, operator.Place) (dataflow.Writer[Event], error) {
+	return &mirrorWriter{mirror: m}, nil
+}
+
+func (m *mirror) CommitAll(_ context.Context, checkpoint uint64, outputs []operator.Output) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	fill := outputs[0].Fill
+	if m.isFilling = fill.ID != 0 && !fill.IsLast; checkpoint <= m.committed {
+		return nil
+	}
+	if m.committed = checkpoint; fill.ID != 0 && !fill.IsFirst && fill.ID != m.lastFill {
+		m.lastFill, m.rows, m.fills = fill.ID, nil, m.fills+1
+	}
+	for _, token := range outputs[0].Tokens {
+		var rows []Event
+		if err := json.Unmarshal(token, &rows); err != nil {
+			return err
+		}
+		m.rows = append(m.rows, rows...)
+	}
+	return nil
+}
+
+// A mirrorWriter is slow for its first rows without event times, so that a fill spans checkpoints and events.
+type mirrorWriter struct {
+	*mirror
+	open   mirrorToken
+	pauses int
+}
+
+type mirrorToken []Event
+
+func (t mirrorToken) Persist(context.Context) ([]byte, error) { return json.Marshal(t) }
+
+func (*mirrorWriter) Close() error { return nil }
+
+func (w *mirrorWriter) Write(ctx context.Context, b *operator.Records[Event]) error {
+	w.open = append(w.open, b.Values...)
+	if !slices.Contains(b.Times, operator.MinTimestamp) {
+		return nil
+	}
+	w.mu.Lock()
+	w.untimed++
+	w.mu.Unlock()
+	if w.pauses++; w.pauses > 3 {
+		return nil
+	}
+	return sleep(ctx, 600*time.Millisecond)
+}
+
+func (w *mirrorWriter) Prepare(uint64) (p operator.Prepared, err error) {
+	if len(w.open) > 0 {
+		p, w.open = w.open, nil
+	}
+	return p, nil
+}
