@@ -73,15 +73,15 @@
 //	a renamed field                   the tag `flyball:"Old"`
 //	a field replaced by another one   _ struct{} `flyball:"gone=Old"`
 //
-// Other changes that give stored state another meaning are always refused: another
+// Other changes that give stored state another meaning are refused: another
 // type of key, kind or size of window, a larger allowed lateness, an aggregate
-// with another Name, another number of ranks, a removed state. The command plan
-// with -state DIR checks this in advance. The flag -drop-state discards state that
-// the flow cannot use.
+// with another Name, another n of Top, a removed state. The command plan with
+// -state DIR checks this in advance. The flag -drop-state discards state that the
+// flow cannot use. A step that makes a table from others is not refused, but rebuilt
+// from their stored rows.
 //
-// A change that affects neither a name nor a type is not detected: for example
-// another function in KeyBy or another order in Improving. Give the step or the
-// handle a new name if its state should start empty.
+// A changed function is not detected, and the state that the old one has made
+// stays. To rebuild or discard that state, give the step another [Version].
 //
 // # Guarantees
 //

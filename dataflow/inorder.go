@@ -34,7 +34,7 @@ import (
 // Held records are state, so their type must be one that a [Value] can have. They span the
 // disorder of the sources and their [MaxDrift]. The option may be added between runs.
 // Removing it requires a restore that allows state to be dropped, and loses the records that wait.
-// A step that makes a table from others is rebuilt instead.
+// A step that makes a table from others is rebuilt instead, also if it had the option only by itself.
 func InOrder() Option {
 	return newSetting(inOrder, []int(nil), "Process, Connect, the verbs that are built on them, and those "+
 		"that make tables; put Sort in front of other steps")

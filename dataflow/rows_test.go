@@ -143,8 +143,9 @@ func (k keptBatches) check(t *testing.T, step string, want printedRows) {
 	for _, b := range k {
 		got.apply(b)
 		for i, u := range reflect.ValueOf(b).Elem().FieldByName("Values").Seq2() {
-			if n++; u.FieldByName("Kind").Interface() != dataflow.Inserted || b.Stamps()[i.Int()] != operator.MinTimestamp {
-				t.Fatalf("step %s emits %v at %v", step, u, b.Stamps()[i.Int()])
+			at := b.Stamps()[i.Int()]
+			if n++; u.FieldByName("Kind").Interface() != dataflow.Inserted || at != operator.MinTimestamp {
+				t.Fatalf("step %s emits %v at %v", step, u, at)
 			}
 			if row, ok := u.FieldByName("After").Interface().([]int64); ok {
 				clear(row)
@@ -229,13 +230,14 @@ func TestMistakesInTableRows(t *testing.T) {
 	rows := func(opts ...dataflow.StateOption) *receipts {
 		return &receipts{dataflow.NewValue[[]int64]("rows", opts...)}
 	}
+	marked := dataflow.TableRows()
 	for want, new := range map[string]func() handles{
-		"with a TTL": func() handles { return handles{receipts: rows(dataflow.TableRows(), dataflow.ProcessingTTL(1))} },
+		"with a TTL": func() handles { return handles{receipts: rows(marked, dataflow.ProcessingTTL(1))} },
 		"for one Value": func() handles {
-			return handles{receipts: rows(), list: []dataflow.List[int]{dataflow.NewList[int]("l", dataflow.TableRows())}}
+			return handles{receipts: rows(), list: []dataflow.List[int]{dataflow.NewList[int]("l", marked)}}
 		},
 		"want dataflow.Update[dataflow_test.account, int]": func() handles {
-			return handles{receipts: rows(), ints: []dataflow.Value[int]{dataflow.NewValue[int]("n", dataflow.TableRows())}}
+			return handles{receipts: rows(), ints: []dataflow.Value[int]{dataflow.NewValue[int]("n", marked)}}
 		},
 	} {
 		_, err := buildStage(func(g *dataflow.Graph) {

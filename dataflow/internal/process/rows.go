@@ -61,8 +61,8 @@ func (m *Operator) EmitRows(group int, out operator.Outbox) error {
 			continue
 		}
 		if t, rowOf := store.storedRows(); t != nil {
-			return tablesteps.EmitRows(t, group, m.pool, out, func(entry, value, key, row unsafe.Pointer) (bool, error) {
-				return rowOf(value, row), m.s.keys.restore(key, m.s.whole.streamKey(entry))
+			return tablesteps.EmitRows(t, group, m.pool, out, func(entry, v, key, row unsafe.Pointer) (bool, error) {
+				return rowOf(v, row), m.s.keys.restore(key, m.s.whole.streamKey(entry))
 			})
 		}
 	}

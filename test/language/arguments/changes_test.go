@@ -66,7 +66,9 @@ func (f *flow) table() table {
 }
 
 var ofRecords = []change{
-	{"Map function", applied, applied, func(f *flow) lines { return text(dataflow.Map(f.all, "x", f.number, f.opts...)) }},
+	{"Map function", applied, applied, func(f *flow) lines {
+		return text(dataflow.Map(f.all, "x", f.number, f.opts...))
+	}},
 	{"Filter function", applied, "", func(f *flow) lines {
 		return text(dataflow.Filter(f.all, "x", arg(f, isOdd, isEven)))
 	}},
@@ -74,8 +76,9 @@ var ofRecords = []change{
 		return text(dataflow.Branch(f.all, "x", arg(f, isOdd, isEven))[0])
 	}},
 	{"Lookup table", applied, "", func(f *flow) lines {
-		side := dataflow.SideFunc[int64, int](func() (map[int64]int, error) { return map[int64]int{1: arg(f, 1, 2)}, nil })
-		return text(dataflow.Lookup(f.all, "x", side, key, func(_ rec, row int, ok bool) (int, bool) { return row, ok }))
+		all := map[int64]int{1: arg(f, 1, 2)}
+		side := dataflow.SideFunc[int64, int](func() (map[int64]int, error) { return all, nil })
+		return text(dataflow.Lookup(f.all, "x", side, key, func(_ rec, n int, ok bool) (int, bool) { return n, ok }))
 	}},
 	{"Call options", none, "", func(f *flow) lines {
 		n := arg(f, 1, 2)
@@ -84,7 +87,7 @@ var ofRecords = []change{
 		return text(results)
 	}},
 	{"Retime disorder", gradual, "", func(f *flow) lines {
-		timed := dataflow.Retime(f.all, "x", func(e rec) time.Time { return time.Unix(e.At, 0) }, arg(f, 0, 9*s))
+		timed := dataflow.Retime(f.all, "x", timeOf, arg(f, 0, 9*s))
 		return text(dataflow.Sort(dataflow.KeyBy(timed, "again", key), "sorted"))
 	}},
 	{"KeyBy function", mixed, "", func(f *flow) lines {
@@ -104,7 +107,8 @@ func rolling(f *flow, a total, opts ...dataflow.Option) lines {
 }
 
 func over(f *flow, frame dataflow.Frame, a total, opts ...dataflow.Option) lines {
-	return dataflow.Over(f.keyed, "x", frame, a, func(e rec, n int64) string { return fmt.Sprint(e, n) }, f.and(opts...)...)
+	both := func(e rec, n int64) string { return fmt.Sprint(e, n) }
+	return dataflow.Over(f.keyed, "x", frame, a, both, f.and(opts...)...)
 }
 
 // A counter numbers the records of a key.
@@ -117,7 +121,8 @@ func (p counter) Process(c *dataflow.Context[int64, string], e rec) error {
 }
 
 func count(f *flow, name string, opts ...dataflow.StateOption) lines {
-	return dataflow.Process(f.keyed, "x", func() counter { return counter{dataflow.NewValue[int](name, opts...)} }, f.opts...)
+	new := func() counter { return counter{dataflow.NewValue[int](name, opts...)} }
+	return dataflow.Process(f.keyed, "x", new, f.opts...)
 }
 
 func find(f *flow, p pattern.Pattern[rec], within time.Duration) lines {
@@ -146,14 +151,18 @@ var ofKeys = []change{
 	{"Rolling TopN", refused, "", func(f *flow) lines {
 		return text(dataflow.Rolling(f.keyed, "x", agg.TopN(arg(f, 2, 3), rising)))
 	}},
-	{"InOrder added", none, "", func(f *flow) lines { return rolling(f, sum, arg(f, nil, options{dataflow.InOrder()})...) }},
+	{"InOrder added", none, "", func(f *flow) lines {
+		return rolling(f, sum, arg(f, nil, options{dataflow.InOrder()})...)
+	}},
 	{"InOrder removed", refused, "", func(f *flow) lines {
 		return rolling(f, sum, arg(f, options{dataflow.InOrder()}, nil)...)
 	}},
 	{"Expire added", gradual, "", func(f *flow) lines {
 		return rolling(f, sum, arg(f, dataflow.InOrder(), dataflow.Expire(4*s)))
 	}},
-	{"Expire shorter", gradual, "", func(f *flow) lines { return rolling(f, sum, dataflow.Expire(arg(f, 900*s, 4*s))) }},
+	{"Expire shorter", gradual, "", func(f *flow) lines {
+		return rolling(f, sum, dataflow.Expire(arg(f, 900*s, 4*s)))
+	}},
 	{"Expire removed", refused, "", func(f *flow) lines {
 		return rolling(f, sum, arg(f, dataflow.Expire(9*s), dataflow.InOrder()))
 	}},
@@ -172,9 +181,12 @@ var ofKeys = []change{
 		score := arg(f, func(e rec) int64 { return e.At + 900 }, func(e rec) int64 { return e.At })
 		return text(dataflow.Improving(f.keyed, "x", score, cmp.Compare, f.joinOptions()...))
 	}},
-	{"Dedupe duration", gradual, "", func(f *flow) lines { return text(dataflow.Dedupe(f.keyed, "x", arg(f, 20*s, 3*s))) }},
-	{"Latest release", mixed, "", func(f *flow) lines { // the keys that have waited come, too
-		return text(dataflow.Latest(f.all, "x", key, arg(f, dataflow.AtEnd(), dataflow.AtBarrier())))
+	{"Dedupe duration", gradual, "", func(f *flow) lines {
+		return text(dataflow.Dedupe(f.keyed, "x", arg(f, 20*s, 3*s)))
+	}},
+	{"Latest release", open, "", func(f *flow) lines {
+		rare := dataflow.Filter(f.all, "rare", func(e rec) bool { return e.Key > 3 })
+		return text(dataflow.Latest(rare, "x", key, arg(f, dataflow.AtEnd(), dataflow.AtBarrier())))
 	}},
 
 	{"Process state name", refused, "", func(f *flow) lines { return count(f, arg(f, "n", "m")) }},
@@ -186,13 +198,21 @@ var ofKeys = []change{
 	{"TTL removed", refused, "", func(f *flow) lines {
 		return count(f, "n", arg(f, []dataflow.StateOption{dataflow.TTL(9 * s)}, nil)...)
 	}},
-	{"TTL clock", refused, "", func(f *flow) lines { return count(f, "n", arg(f, dataflow.TTL, dataflow.ProcessingTTL)(9*s)) }},
+	{"TTL clock", refused, "", func(f *flow) lines {
+		return count(f, "n", arg(f, dataflow.TTL, dataflow.ProcessingTTL)(9*s))
+	}},
 
 	{"Over frame", refused, "", func(f *flow) lines { return over(f, arg(f, last3, dataflow.LastRows(4)), sum) }},
 	{"Over span", refused, "", func(f *flow) lines { return over(f, dataflow.LastTime(arg(f, 9*s, 5*s)), sum) }},
 	{"Over aggregate", refused, "", func(f *flow) lines { return over(f, last3, arg(f, sum, agg.Count[rec]())) }},
 	{"Over function", gradual, refused, func(f *flow) lines { return over(f, last3, agg.Sum(f.number)) }},
-	{"Over Expire shorter", gradual, "", func(f *flow) lines { return over(f, last3, sum, dataflow.Expire(arg(f, 900*s, 4*s))) }},
+	{"Over Expire shorter", gradual, "", func(f *flow) lines {
+		return over(f, last3, sum, dataflow.Expire(arg(f, 900*s, 4*s)))
+	}},
+	{"Over Expire shorter for stored frames", applied, "", func(f *flow) lines { // they are back after 50 s
+		pausing := f.side("pausing", func(e rec) bool { return e.At < phaseLen || e.At >= phaseLen+50 })
+		return over(&flow{keyed: pausing}, last3, sum, dataflow.Expire(arg(f, 900*s, 45*s)))
+	}},
 	{"Over Expire removed", gradual, "", func(f *flow) lines {
 		return over(f, last3, sum, arg(f, options{dataflow.Expire(4 * s)}, nil)...)
 	}},
@@ -202,8 +222,12 @@ var ofKeys = []change{
 	{"Find steps", refused, "", func(f *flow) lines {
 		return find(f, arg(f, begin.Then("b", isEven), begin.Next("b", isEven)), 30*s)
 	}},
-	{"Find Times", refused, "", func(f *flow) lines { return find(f, begin.Times(arg(f, 3, 4), 9).Then("b", isEven), 30*s) }},
-	{"Find function", gradual, refused, func(f *flow) lines { return find(f, begin.Then("b", arg(f, isEven, isOdd)).Overlapping(), 30*s) }},
+	{"Find Times", refused, "", func(f *flow) lines {
+		return find(f, begin.Times(arg(f, 3, 4), 9).Then("b", isEven), 30*s)
+	}},
+	{"Find function", gradual, refused, func(f *flow) lines {
+		return find(f, begin.Then("b", arg(f, isEven, isOdd)).Overlapping(), 30*s)
+	}},
 	{"Find Consecutive, If and Overlapping", gradual, "", func(f *flow) lines {
 		p := begin.Times(2, 2)
 		other := p.Consecutive().If(func(_ pattern.Steps[rec], e rec) bool { return e.V > 9 }).Overlapping()
@@ -236,7 +260,9 @@ var ofWindows = []change{
 	windows("zone", refused, window.Calendar(window.Day, "UTC"), window.Calendar(window.Day, "Asia/Tokyo")),
 	windows("more lateness", refused, tumbling, tumbling.AllowLateness(s)),
 	windows("less lateness", none, tumbling.AllowLateness(30*s), tumbling),
-	{"Aggregate aggregate", refused, "", func(f *flow) lines { return panes(f, tumbling, arg(f, sum, agg.Count[rec]())) }},
+	{"Aggregate aggregate", refused, "", func(f *flow) lines {
+		return panes(f, tumbling, arg(f, sum, agg.Count[rec]()))
+	}},
 	{"Aggregate function", gradual, refused, func(f *flow) lines { return panes(f, tumbling, agg.Sum(f.number)) }},
 	{"SplitHotKeys", none, "", func(f *flow) lines {
 		return panes(f, tumbling, sum, arg(f, nil, options{dataflow.SplitHotKeys()})...)
@@ -317,14 +343,20 @@ var ofTables = []change{
 	{"Upsert function", kept, refused, func(f *flow) lines {
 		return rows(dataflow.Upsert(f.keyed, "x", func(e rec) (int64, bool) { return f.number(e), true }, f.opts...))
 	}},
-	{"Fold aggregate", refused, "", func(f *flow) lines { return rows(dataflow.Fold(f.keyed, "x", arg(f, sum, agg.Count[rec]()))) }},
-	{"Fold function", kept, refused, func(f *flow) lines { return rows(dataflow.Fold(f.keyed, "x", agg.Sum(f.number), f.opts...)) }},
+	{"Fold aggregate", refused, "", func(f *flow) lines {
+		return rows(dataflow.Fold(f.keyed, "x", arg(f, sum, agg.Count[rec]())))
+	}},
+	{"Fold function", kept, refused, func(f *flow) lines {
+		return rows(dataflow.Fold(f.keyed, "x", agg.Sum(f.number), f.opts...))
+	}},
 	{"Fold quantile", kept, rebuilt, func(f *flow) lines {
 		t := dataflow.Fold(f.keyed, "x", agg.Quantile(value, arg(f, 0.0, 1)))
-		return rows(dataflow.MapRows(t, "behind", func(_ int64, q float64) (int, bool) { return int(q), true }, f.opts...))
+		whole := func(_ int64, q float64) (int, bool) { return int(q), true }
+		return rows(dataflow.MapRows(t, "behind", whole, f.opts...))
 	}},
 	{"MapRows function", kept, rebuilt, func(f *flow) lines {
-		return rows(dataflow.MapRows(f.table(), "x", func(_ int64, e rec) (int64, bool) { return f.number(e), true }, f.opts...))
+		number := func(_ int64, e rec) (int64, bool) { return f.number(e), true }
+		return rows(dataflow.MapRows(f.table(), "x", number, f.opts...))
 	}},
 	{"Regroup aggregate", rebuilt, "", func(f *flow) lines {
 		return rows(dataflow.Regroup(f.table(), "x", parity, arg(f, sum, agg.Count[rec]())))
@@ -366,7 +398,8 @@ func crossings(f *flow, width, radius float64) lines {
 }
 
 func tiles(f *flow, width float64, spec window.Spec) lines {
-	return text(spatial.Aggregate(spatial.Locate(f.all, "points", spatial.Plane(0, 0, width, 9), point), "x", spec, sum))
+	points := spatial.Locate(f.all, "points", spatial.Plane(0, 0, width, 9), point)
+	return text(spatial.Aggregate(points, "x", spec, sum))
 }
 
 var ofPlaces = []change{

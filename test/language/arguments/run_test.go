@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +27,8 @@ func TestMain(m *testing.M) {
 
 // A rec is an input record. Its event time is in seconds.
 type rec struct{ Key, V, At int64 }
+
+func timeOf(e rec) time.Time { return time.Unix(e.At, 0) }
 
 // The input has three phases, each with a record for each of 40 seconds of event time. The flow changes after the
 // first. Keys 4 and 5 occur only in that.
@@ -136,10 +139,10 @@ func play(t *testing.T, build func(*flow) lines, first, then *flow) (o output, e
 	cfg := actors.Config{Dir: t.TempDir(), Parallelism: 1, CheckpointInterval: phaseTime / 3, StoreBytes: 16 << 20}
 	run := func(f *flow, from, to int) error {
 		g, err := dataflow.Define("changed", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-			f.all = dataflow.Read(g, "in", src, dataflow.EventTime(func(e rec) time.Time { return time.Unix(e.At, 0) }, 0))
+			f.all = dataflow.Read(g, "in", src, dataflow.EventTime(timeOf, 0))
 			f.keyed = dataflow.KeyBy(f.all, "by-key", key)
 			dataflow.Write(build(f), "out", sink.Sink(), dataflow.Fill())
-		}).Build(&struct{}{})
+		}).WithKeyGroups(4).Build(&struct{}{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,6 +170,17 @@ func play(t *testing.T, build func(*flow) lines, first, then *flow) (o output, e
 	return o, err
 }
 
+// unchanged returns the output of a flow that never changes, which is played at the first call.
+func unchanged(t *testing.T, build func(*flow) lines, f *flow) func() output {
+	return sync.OnceValue(func() output {
+		o, err := play(t, build, f, f)
+		if err != nil {
+			t.Error(err)
+		}
+		return o
+	})
+}
+
 // An effect is what a change does. The oracle is a flow that has had the new arguments from the beginning.
 type effect string
 
@@ -183,26 +197,29 @@ const (
 )
 
 // has reports whether the output and error of a changed flow show the effect.
-func (e effect) has(got, old, oracle output, err error) bool {
+func (e effect) has(got output, old, oracle func() output, err error) bool {
 	_, isRefused := errors.AsType[*restore.Error](err)
-	same := func(a output, from int) bool { return slices.Equal(a.from(from), oracle.from(from)) }
+	same := func(a output, from int) bool { return slices.Equal(a.from(from), oracle().from(from)) }
 	switch {
 	case err != nil:
-		return e == refused && isRefused || e == fails && !isRefused && strings.Contains(err.Error(), "dataflow.Version")
+		hasRemedy := strings.Contains(err.Error(), "another dataflow.Version")
+		return e == refused && isRefused || e == fails && !isRefused && hasRemedy
 	case e == none:
-		return same(got, 0) && len(oracle.from(1)) > 0
+		return same(got, 0) && len(oracle().from(1)) > 0
 	case e == open:
-		return same(got, 0) && !same(old, 0)
+		return same(got, 0) && !same(old(), 0)
 	case e == applied:
-		return same(got, 1) && !same(old, 1)
+		return same(got, 1) && !same(old(), 1)
 	case e == gradual:
-		return same(got, 2) && !same(old, 2)
+		return same(got, 2) && !same(old(), 2)
 	case e == mixed:
 		return !same(got, 1)
 	case e == kept:
-		return !maps.Equal(got.table(0), oracle.table(0))
+		return !maps.Equal(got.table(0), oracle().table(0))
+	case e == rebuilt:
+		return maps.Equal(got.table(1), oracle().table(0)) && !maps.Equal(old().table(0), oracle().table(0))
 	}
-	return e == rebuilt && maps.Equal(got.table(1), oracle.table(0)) && !maps.Equal(old.table(0), oracle.table(0))
+	return false
 }
 
 func TestArguments(t *testing.T) {
@@ -211,22 +228,13 @@ func TestArguments(t *testing.T) {
 			t.Parallel()
 			virtual.Test(t, func(t *testing.T) {
 				before, after := &flow{}, &flow{isNew: true}
-				var old, oracle output
-				if c.plain != refused {
-					var oldErr, newErr error
-					old, oldErr = play(t, c.build, before, before)
-					oracle, newErr = play(t, c.build, after, after)
-					if err := errors.Join(oldErr, newErr); err != nil {
-						t.Fatal(err)
-					}
-				}
+				old, oracle := unchanged(t, c.build, before), unchanged(t, c.build, &flow{isNew: true})
 				for _, want := range []effect{c.plain, c.versioned} {
 					if want == "" {
 						return
 					}
 					if got, err := play(t, c.build, before, after); !want.has(got, old, oracle, err) {
-						t.Errorf("with %d options the effect is not %q: %v\ngot    %v\noracle %v\nold    %v",
-							len(after.opts), want, err, got, oracle, old)
+						t.Errorf("the effect is not %q: %v\ngot    %v\noracle %v", want, err, got, oracle())
 					}
 					after.opts = []dataflow.Option{dataflow.Version(1)}
 				}

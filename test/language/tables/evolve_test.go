@@ -42,27 +42,17 @@ func TestVerbsAddedLater(t *testing.T) {
 			upsert(paced(g, "left", left), "players")
 			upsert(paced(g, "right", right), "teams")
 		})
-		more := func(g *dataflow.Graph) {
+		r := start(t, cfg, func(g *dataflow.Graph) {
 			out.collect(allTables(paced(g, "left", left), paced(g, "right", right)))
-		}
-		err := start(t, cfg, more).wait()
-		wantError(t, err, `step "ranks": the step is new, and would get only those rows of step "players"`,
-			`step "best": the step is new`, `step "inner/match": the step is new`)
-		if strings.Contains(fmt.Sprint(err), `"halves"`) {
-			t.Errorf("a step without state is refused: %v", err)
-		}
-
-		// All rows change again, so the tables become whole.
-		cfg.DropState = true
-		r := start(t, cfg, more)
+		})
 		must(t, r.wait())
 		want := finalRows(left, right)
 		for table, step := range map[string]string{"ranks": "ranks", "best": "best", "inner": "inner/match"} {
 			if got := replay(t, table, out[table].Values()); !maps.Equal(got, want[table]) {
 				t.Errorf("table %s:\ngot  %v\nwant %v", table, got, want[table])
 			}
-			if r.Stats().Counters[stats.CounterKey{Step: step, Name: "unknown rows"}] == 0 {
-				t.Errorf("step %s has counted no unknown rows", step)
+			if n := r.Stats().Counters[stats.CounterKey{Step: step, Name: "unknown rows"}]; n > 0 {
+				t.Errorf("step %s has counted %d unknown rows", step, n)
 			}
 		}
 	})
@@ -83,16 +73,16 @@ func TestChangesBetweenRuns(t *testing.T) {
 	}{
 		"rank renamed":  {top, ranks("best", 3, higherFirst, dataflow.Alias("top")), ""},
 		"join renamed":  {join("old"), join("new", dataflow.Alias("old")), ""},
-		"more places":   {top, ranks("top", 4, higherFirst), `number of places was "3" and is "4"`},
+		"more places":   {top, ranks("top", 4, higherFirst), ""},
 		"reverse order": {top, ranks("top", 3, func(a, b row) int { return higherFirst(b, a) }), "not in the order"},
-		"serve added":   {nothing, func(t table) { dataflow.Serve(t, "served") }, `"served": the step is new`},
+		"serve added":   {nothing, func(t table) { dataflow.Serve(t, "served") }, ""},
 		"count added": {nothing, func(t table) {
 			dataflow.Regroup(t, "count", teamOf, agg.Count[row]())
-		}, `"count": the step is new`},
+		}, ""},
 		"behind Latest": {nothing, func(t table) {
 			key := func(u dataflow.Update[int, row]) int { return u.Key }
 			top(dataflow.TableOf(dataflow.Latest(t.Updates(), "latest", key, dataflow.AtBarrier())))
-		}, `"top": the step is new`},
+		}, ""},
 		"with its own table": {nothing, func(t table) {
 			updates := dataflow.Map(t.Updates(), "changes", func(u dataflow.Update[int, row]) change {
 				return change{ID: u.Key, Row: u.After}

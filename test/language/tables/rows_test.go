@@ -21,7 +21,7 @@ func (o outputs) collect(streams map[string]dataflow.Stream[update]) {
 		if o[name] == nil {
 			o[name] = dataflowtest.NewCollected[update]()
 		}
-		dataflow.Write(streams[name], name+" out", o[name].Sink())
+		dataflow.Write(streams[name], name+" out", o[name].Sink(), dataflow.Fill())
 	}
 }
 
