@@ -42,7 +42,8 @@ func (r *receipts) Process(c *dataflow.Context[account, dataflow.Update[account,
 
 // allTables adds each verb that stores a table.
 func allTables(g *dataflow.Graph, opts ...dataflow.Option) {
-	sales := dataflowtest.FromSlice(g, "in", []sale{}, dataflow.EventTime(func(sale) time.Time { return time.Time{} }, 0))
+	times := dataflow.EventTime(func(sale) time.Time { return time.Time{} }, 0) // the test sets them
+	sales := dataflowtest.FromSlice(g, "in", []sale{}, times)
 	k := dataflow.KeyBy(sales, "by-who", who)
 	row := func(s sale) (int64, bool) { return s.Paid, s.Paid%5 != 0 }
 	rows, sums := dataflow.Upsert(k, "upsert", row, opts...), dataflow.Fold(k, "fold", agg.Sum(paid), opts...)
@@ -142,8 +143,9 @@ func (k keptBatches) check(t *testing.T, step string, want printedRows) {
 	for _, b := range k {
 		got.apply(b)
 		for i, u := range reflect.ValueOf(b).Elem().FieldByName("Values").Seq2() {
-			if n++; u.FieldByName("Kind").Interface() != dataflow.Inserted || b.Stamps()[i.Int()] != operator.MinTimestamp {
-				t.Fatalf("step %s emits %v at %v", step, u, b.Stamps()[i.Int()])
+			at := b.Stamps()[i.Int()]
+			if n++; u.FieldByName("Kind").Interface() != dataflow.Inserted || at != operator.MinTimestamp {
+				t.Fatalf("step %s emits %v at %v", step, u, at)
 			}
 			if row, ok := u.FieldByName("After").Interface().([]int64); ok {
 				clear(row)
@@ -212,8 +214,8 @@ func TestInnerStepsGetAliasAndVersion(t *testing.T) {
 	for _, s := range g.Steps[1:] {
 		got = append(got, fmt.Sprint(s.Name, s.Aliases, s.Version))
 	}
-	want := "j/by-who[] 0, sums[] 0, j/left[old/left] 2, j/right[old/right] 2, j/match[old/match] 2, j/key[old/key] 2, " +
-		"j[old] 2, l/by-key[was/by-key] 0, l/rows[was/rows] 0, l[was] 3"
+	want := "j/by-who[] 0, sums[] 0, j/left[old/left] 2, j/right[old/right] 2, j/match[old/match] 2, " +
+		"j/key[old/key] 2, j[old] 2, l/by-key[was/by-key] 0, l/rows[was/rows] 0, l[was] 3"
 	if got := strings.Join(got, ", "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -228,13 +230,14 @@ func TestMistakesInTableRows(t *testing.T) {
 	rows := func(opts ...dataflow.StateOption) *receipts {
 		return &receipts{dataflow.NewValue[[]int64]("rows", opts...)}
 	}
+	marked := dataflow.TableRows()
 	for want, new := range map[string]func() handles{
-		"with a TTL": func() handles { return handles{receipts: rows(dataflow.TableRows(), dataflow.ProcessingTTL(1))} },
+		"with a TTL": func() handles { return handles{receipts: rows(marked, dataflow.ProcessingTTL(1))} },
 		"for one Value": func() handles {
-			return handles{receipts: rows(), list: []dataflow.List[int]{dataflow.NewList[int]("l", dataflow.TableRows())}}
+			return handles{receipts: rows(), list: []dataflow.List[int]{dataflow.NewList[int]("l", marked)}}
 		},
 		"want dataflow.Update[dataflow_test.account, int]": func() handles {
-			return handles{receipts: rows(), ints: []dataflow.Value[int]{dataflow.NewValue[int]("n", dataflow.TableRows())}}
+			return handles{receipts: rows(), ints: []dataflow.Value[int]{dataflow.NewValue[int]("n", marked)}}
 		},
 	} {
 		_, err := buildStage(func(g *dataflow.Graph) {
