@@ -31,8 +31,8 @@ type Job struct {
 	// Restarted is the number of restarts, including those whose attempt could not begin.
 	Restarted int
 	// Fills is the number of attempts that have ended because they had filled steps. The next one is no restart.
-	Fills int
-	Failure   string // the reason why the last attempt failed, or what the next one waits for
+	Fills   int
+	Failure string // the reason why the last attempt failed, or what the next one waits for
 	// LastFailure is why the latest failed attempt has failed, or nil.
 	LastFailure *Failure
 	// Recovering is set from that failure until the next checkpoint has completed or failed.

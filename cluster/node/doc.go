@@ -28,8 +28,8 @@
 //   - leader.go forwards requests to the leader of a job, and peer.go carries them to other nodes.
 //   - scale.go changes the parallelism of a running job, and roster.go its nodes, with handover.go and upgrade.go.
 //     drain.go frees a node.
-//   - check.go refuses a start before it changes anything, trial.go tries a new program, and retry.go tries a failed job
-//     under another one.
+//   - check.go refuses a start before it changes anything, trial.go and rollout.go try a new program, and retry.go
+//     tries a failed job under another one.
 //   - stores.go shows the node to package stores, which keeps state on several nodes and finds it again.
 //
 // # Guarantees

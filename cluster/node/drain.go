@@ -49,7 +49,7 @@ func (n *Node) DrainNode(ctx context.Context, q *nodev1.DrainNodeRequest) (*node
 	if err := n.awaitDrained(ctx); err != nil {
 		return nil, err
 	}
-	if err := n.checkLeft(); err != nil { // other nodes have gone, or have refused a job
+	if err := n.rollout.checkLeft(); err != nil { // other nodes have gone, or have refused a job
 		n.setDraining(false)
 		return refuse(err)
 	}
@@ -81,7 +81,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		return nil
 	}
 	n.setDraining(true)
-	return cmp.Or(n.awaitDrained(ctx), n.checkLeft())
+	return cmp.Or(n.awaitDrained(ctx), n.rollout.checkLeft())
 }
 
 func (n *Node) setDraining(draining bool) {
@@ -191,7 +191,7 @@ func (n *Node) remainingWork() (work []string) {
 			work = append(work, "tasks of job "+r.Name)
 		}
 	}
-	for _, j := range n.trialsNeeding() {
+	for _, j := range n.rollout.trialsNeeding() {
 		if place.IsOnTrial(j) {
 			work = append(work, "the way back of job "+j.Job.Name)
 		}

@@ -268,7 +268,7 @@ func (n *Node) changeLeader(r *nodev1.Job, from uint64) error {
 		failed := outcome(r, nodev1.StopJobRequest_HOW_UNSPECIFIED, why)
 		failed.Ended, failed.Summary = timestamppb.New(n.clock.Wall()), fmt.Sprintf("job %s failed", r.Name)
 		failed.Build = n.build
-		return n.propose(n.failTrial(failed, endCommand(failed)))
+		return n.propose(n.rollout.failTrial(failed, endCommand(failed)))
 	case why != nil:
 		return why
 	}

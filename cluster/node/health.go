@@ -56,7 +56,7 @@ func (h health) NodeReady() error {
 	if n.control.AwaitsVote() {
 		return fmt.Errorf("node %s is a server, and waits for its vote", n.Link.Name)
 	}
-	return n.checkRollout()
+	return n.rollout.check()
 }
 
 // awaitsFounders reports whether the node is a server that waits for others to begin a cluster. They may be started

@@ -87,8 +87,7 @@ type Node struct {
 	follow   followState
 	disk     *disk
 	draining atomic.Bool
-	// hasRolledOut says that this node has let an update go on; see checkRollout.
-	hasRolledOut atomic.Bool
+	rollout  rollout
 
 	ctx     context.Context // ends when the node closes
 	cancel  context.CancelFunc
@@ -130,6 +129,7 @@ func New(c Config) (*Node, error) {
 // start opens the directory, the network and the node's part in the cluster, and begins to serve. After an error
 // nothing stays open.
 func (n *Node) start() (err error) {
+	n.rollout.node = n
 	if n.build, err = n.program(); err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (n *Node) start() (err error) {
 	n.serve()
 	n.meetNodes()
 	n.running.Go(n.followCluster)
-	n.running.Go(n.retryFailedJobs)
+	n.running.Go(retrier{n}.run)
 	n.running.Go(n.keepReportingWorkload)
 	n.running.Go(n.watchLeader)
 	n.running.Go(func() { n.disk.watch(n.ctx) })

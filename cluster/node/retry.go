@@ -21,9 +21,13 @@ import (
 // maxRetryPause is the longest time until a failed job whose start was refused is submitted again.
 const maxRetryPause = 10 * time.Second
 
-// retryFailedJobs submits the failed jobs for which [place.Retrier] names this node, until the node closes. A refusal
+// A retrier is a node's part in trying failed jobs under another program.
+type retrier struct{ node *Node }
+
+// run submits the failed jobs for which [place.Retrier] names this node, until the node closes. A refusal
 // changes nothing, so it does not count as a try: the state may reach the nodes with this program later.
-func (n *Node) retryFailedJobs() {
+func (x retrier) run() {
+	n := x.node
 	pauses, logged := remote.Backoff{First: time.Second, Max: maxRetryPause}, map[string]string{}
 	for n.ctx.Err() == nil {
 		nodes, news := n.placement()
@@ -90,9 +94,10 @@ func (j *job) retry(ctx context.Context, failed *controlv1.Job) error {
 // errNoLongerFailed ends a retry because a user has submitted, canceled or forgotten the job meanwhile.
 var errNoLongerFailed = errors.New("the job has changed meanwhile")
 
-// cancelFailed cancels a job that has failed, so that no other program tries it again. It returns the job's record
+// cancel cancels a job that has failed, so that no other program tries it again. It returns the job's record
 // afterwards, which runs if a retry has come first.
-func (n *Node) cancelFailed(ctx context.Context, r *nodev1.Job) (*nodev1.Job, error) {
+func (x retrier) cancel(ctx context.Context, r *nodev1.Job) (*nodev1.Job, error) {
+	n := x.node
 	r = proto.CloneOf(r)
 	r.State = nodev1.Job_STATE_CANCELED // a record that does not run replaces the one of its epoch
 	err := n.proposePut(&controlv1.PutJob{Job: r}, nil)

@@ -38,7 +38,7 @@ func (n *Node) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.S
 	r, err := n.committedJob(ctx, q.Name)
 	cancelsFailed := r.GetState() == nodev1.Job_STATE_FAILED && how >= nodev1.StopJobRequest_HOW_CANCEL
 	if cancelsFailed {
-		r, err = n.cancelFailed(ctx, r)
+		r, err = retrier{n}.cancel(ctx, r)
 	}
 	switch {
 	case err != nil:
@@ -129,7 +129,7 @@ func endCommand(r *nodev1.Job) *controlv1.Command {
 // job goes back to its old program instead.
 func (n *Node) proposeEnd(r *nodev1.Job) error {
 	for {
-		c := n.failTrial(r, endCommand(r))
+		c := n.rollout.failTrial(r, endCommand(r))
 		switch err := n.propose(c); {
 		case err == nil && c.GetStartRun() != nil:
 			return errors.New(c.GetStartRun().Reason)

@@ -358,6 +358,8 @@ type JobStats struct {
 	Attempt int64 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Restarts, including those whose attempt could not begin.
 	Restarted int64 `protobuf:"varint,4,opt,name=restarted,proto3" json:"restarted,omitempty"`
+	// Attempts that have ended because they had filled steps. The next one is no restart.
+	Fills int64 `protobuf:"varint,23,opt,name=fills,proto3" json:"fills,omitempty"`
 	// Reason why the last attempt failed, or what the next one waits for.
 	Failure string `protobuf:"bytes,5,opt,name=failure,proto3" json:"failure,omitempty"`
 	// Current problem; empty if there is none.
@@ -447,6 +449,13 @@ func (x *JobStats) GetAttempt() int64 {
 func (x *JobStats) GetRestarted() int64 {
 	if x != nil {
 		return x.Restarted
+	}
+	return 0
+}
+
+func (x *JobStats) GetFills() int64 {
+	if x != nil {
+		return x.Fills
 	}
 	return 0
 }
@@ -4509,12 +4518,13 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x05cause\x18\x03 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
-	"\bstopping\x18\x06 \x01(\bR\bstopping\"\xde\v\n" +
+	"\bstopping\x18\x06 \x01(\bR\bstopping\"\xf4\v\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
 	"\aattempt\x18\x03 \x01(\x03R\aattempt\x12\x1c\n" +
-	"\trestarted\x18\x04 \x01(\x03R\trestarted\x12\x18\n" +
+	"\trestarted\x18\x04 \x01(\x03R\trestarted\x12\x14\n" +
+	"\x05fills\x18\x17 \x01(\x03R\x05fills\x12\x18\n" +
 	"\afailure\x18\x05 \x01(\tR\afailure\x12\x18\n" +
 	"\atrouble\x18\x06 \x01(\tR\atrouble\x12(\n" +
 	"\x05tasks\x18\a \x03(\v2\x12.node.v1.TaskStatsR\x05tasks\x12\x16\n" +
