@@ -96,7 +96,7 @@ func ReadTableFunc[K comparable, V any](
 		return decode(r, to)
 	}, append(opts[:len(opts):len(opts)], fixed)...)
 	byKey := dataflow.KeyBy(records, name+"/key", func(c Change[K, V]) K { return c.Key })
-	return changes.Table(byKey, name, changes.Rules[Change[K, V], V]{
+	return changes.Table(g, byKey, name, changes.Rules[Change[K, V], V]{
 		Row: func(c *Change[K, V]) (*V, bool) {
 			if c.Deleted {
 				return nil, false

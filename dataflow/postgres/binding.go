@@ -27,6 +27,7 @@ type binding struct {
 	table    *catalog.Table
 	key, row []boundColumn
 	progress *position.Table
+	load     load
 
 	free  unsafe.Pointer // the last change that was handed out
 	nFree int            // changes behind it in the same allocation

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -31,8 +32,9 @@ func (e Event) String() string {
 	return fmt.Sprintf("%s in table %d of the feed", (*changeHead)(e.change).op, e.table+1)
 }
 
-// Follow adds a source that reads the changes of a database by logical replication. It first reads the rows of each
-// table, without blocking writers. Checkpoints are taken between the database's transactions.
+// Follow adds a source that reads the changes of a database by logical replication. It reads the rows of one
+// table after the other, between the changes and without blocking writers. Checkpoints are taken between the database's
+// transactions.
 //
 // The source creates a publication and a replication slot, which are named after the flow's state. The slot retains WAL
 // while the flow is stopped. Both are dropped when the flow is drained or its state is forgotten.
@@ -48,7 +50,9 @@ func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOp
 		r.Step.Parallelism = 1
 		return nil
 	}
-	return &Feed{dataflow.Read(g, name, s, append(opts[:len(opts):len(opts)], single)...), s}
+	events := dataflow.Read(g, name, s, append(opts[:len(opts):len(opts)], single)...)
+	s.groups = changes.Groups(g)
+	return &Feed{events, s}
 }
 
 // Publication uses a publication that exists, for a user that does not own the tables. The source neither changes nor
@@ -63,9 +67,22 @@ func Publication(name string) dataflow.ReadOption[Event] {
 	})
 }
 
-// CommitTime makes the time of a change's commit its event time. The rows of a snapshot have the time that the feed had
-// reached before it. Event time never falls, so no record is late, and it follows the server's clock while no table
-// changes.
+// AutoReread reads a table again whenever the flow's rows may differ from it, and deletes the rows that are gone; see
+// [Reread]. Without the option the flow stops, or for partitions warns, until a user asks for that.
+//
+// It applies to a table whose columns, key or partitions have changed, or that was made anew, and to all tables if the
+// slot is lost, the database is restored or upgraded, or the flow goes back to an earlier checkpoint. So the flow also
+// follows a URL that names another database by mistake.
+func AutoReread() dataflow.ReadOption[Event] {
+	return feedOption("AutoReread", func(s *source, _ *plan.SourceSpec) error {
+		s.isAuto = true
+		return nil
+	})
+}
+
+// CommitTime makes the time of a change's commit its event time. The rows of a snapshot have the time that the feed has
+// reached when they are read. Event time never falls, so no record is late, and it follows the server's clock while no
+// table changes.
 func CommitTime() dataflow.ReadOption[Event] {
 	return feedOption("CommitTime", func(s *source, spec *plan.SourceSpec) error {
 		s.isTimed, spec.EventTime = true, true

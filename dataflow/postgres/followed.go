@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/decode"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 )
@@ -20,6 +21,7 @@ type followed struct {
 	hasFixedKeys  bool
 	skipsSnapshot bool
 	label         string
+	aliases       []string
 
 	change, row          reflect.Type
 	keyOffset, rowOffset uintptr        // in a change
@@ -53,6 +55,9 @@ func (t *followed) setType(change reflect.Type) (err error) {
 	return err
 }
 
+// adjust is the option of the step with the table's changes.
+func (t *followed) adjust(s *plan.Step) { s.Parallelism, s.Aliases = 1, t.aliases }
+
 // fieldsOfKey returns the field of each column of a key.
 func (t *followed) fieldsOfKey(key []schema.Column) ([]schema.Field, error) {
 	var names []string
@@ -80,11 +85,12 @@ func (t *followed) fieldsOfKey(key []schema.Column) ([]schema.Field, error) {
 // complete copies the large values that a change has left out from the stored row, which may be nil.
 func (t *followed) complete(c *changeHead, row, stored unsafe.Pointer) error {
 	switch {
-	case stored == nil && c.op == replayed:
+	case stored == nil && c.op == seen:
 		return changes.ErrIgnore
 	case stored == nil:
 		return fmt.Errorf("an update of table %s leaves out %s, whose value has not changed, and the flow lacks the "+
-			"row because it was refused earlier; %s", t.name, strings.Join(c.unchanged, ", "), rereadRemedy)
+			"row because it was refused earlier; to read the table again, start with -reread %s", t.name,
+			strings.Join(c.unchanged, ", "), t.step)
 	}
 	for _, f := range t.rowFields {
 		if slices.ContainsFunc(c.unchanged, f.Matches) {
@@ -94,10 +100,3 @@ func (t *followed) complete(c *changeHead, row, stored unsafe.Pointer) error {
 	}
 	return nil
 }
-
-// The remedies for a flow whose rows differ from the table's.
-const (
-	rereadRemedy = `to read the table again, give it the option postgres.Reread("LABEL") with a new label`
-	forgetRemedy = "to read all tables again, run the command forget or cancel -forget, empty the flow's output, " +
-		"and start the flow anew"
-)

@@ -28,10 +28,13 @@ type monitor struct {
 	retained     atomic.Int64         // bytes of WAL
 	isConsistent atomic.Bool          // a durable checkpoint has all tables at one moment
 	isReviewDue  atomic.Bool
+	reached      atomic.Int64  // by the server's clock, in nanoseconds, when it had no more changes than the reader
+	durable      atomic.Uint64 // the serial of the latest durable position
 
 	mu                sync.Mutex
 	stream            *wal.Conn // nil unless changes are being read
 	timeline          int32     // of stream
+	firstSerial       uint64    // positions with a lower one are of a slot that was lost
 	wasLoading        bool
 	awaitsTransaction bool
 	awaited           string // what the step is shown to wait for
@@ -42,6 +45,7 @@ type monitor struct {
 type mark struct {
 	time time.Time
 	end  position.LSN
+	got  time.Time // by this host's clock
 }
 
 const monitorPeriod = time.Second
@@ -50,6 +54,7 @@ func startMonitor(s *source, slot string, isLoading bool) *monitor {
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &monitor{db: s.db, site: s.site, slot: slot, cancel: cancel, wasLoading: isLoading, endWait: func() {}}
 	m.site.Gauge("retained_wal_bytes", func() float64 { return float64(m.retained.Load()) })
+	m.site.Gauge("lag_seconds", m.lag)
 	m.site.Gauge("consistent", func() float64 {
 		if m.isConsistent.Load() {
 			return 1
@@ -60,12 +65,22 @@ func startMonitor(s *source, slot string, isLoading bool) *monitor {
 	return m
 }
 
+// lag returns the age of the oldest change that the reader may lack.
+func (m *monitor) lag() float64 {
+	now, reached := m.mark.Load(), m.reached.Load()
+	if now == nil || reached == 0 {
+		return 0
+	}
+	return max(0, now.time.Add(time.Since(now.got)).Sub(time.Unix(0, reached)).Seconds())
+}
+
 // stop ends the monitor. Its gauges stay on the host, while another one may read the slot.
 func (m *monitor) stop() {
 	m.cancel()
 	m.running.Wait()
 	m.clearAwaited()
 	m.retained.Store(0)
+	m.reached.Store(0)
 	m.isConsistent.Store(false)
 }
 
@@ -105,15 +120,19 @@ func (m *monitor) run(ctx context.Context, reviewPeriod time.Duration) {
 
 const lookAtSlot = `
 SELECT now(), pg_current_wal_flush_lsn()::text, coalesce((SELECT pg_current_wal_lsn() - restart_lsn
-	FROM pg_catalog.pg_replication_slots WHERE slot_name = $1), 0)::int8`
+	FROM pg_catalog.pg_replication_slots WHERE slot_name = $1), 0)::int8,
+	strpos(names, '*') > 0 OR strpos(names, lower(current_setting('application_name'))) > 0
+FROM lower(current_setting('synchronous_standby_names')) AS names`
 
 func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 	var now mark
 	var end string
 	var retained int64
-	if err := conn.QueryRow(ctx, lookAtSlot, m.slot).Scan(&now.time, &end, &retained); err != nil {
+	var isStandby bool // the server may take the stream for a synchronous standby
+	if err := conn.QueryRow(ctx, lookAtSlot, m.slot).Scan(&now.time, &end, &retained, &isStandby); err != nil {
 		return err
 	}
+	now.got = time.Now()
 	if err := now.end.UnmarshalText([]byte(end)); err != nil {
 		return err
 	}
@@ -122,6 +141,9 @@ func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 
 	m.mu.Lock()
 	awaits := m.awaitsTransaction
+	if m.stream != nil {
+		m.stream.ShowFlush(!isStandby)
+	}
 	m.mu.Unlock()
 	obstacle, err := m.findObstacle(ctx, conn, awaits)
 	m.mu.Lock()
@@ -145,16 +167,14 @@ func (m *monitor) findObstacle(ctx context.Context, conn *pgx.Conn, awaitsTransa
 	return fmt.Sprintf(format, name, m.db.address()), err
 }
 
-// nameTransactions shows the oldest open transaction as what the step waits for, until done is called.
-func (m *monitor) nameTransactions() (done func()) {
-	set := func(awaits bool) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
+// nameTransactions says whether the oldest open transaction is to be shown as what the step waits for.
+func (m *monitor) nameTransactions(awaits bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.awaitsTransaction != awaits {
 		m.awaitsTransaction = awaits
 		m.showAwaited("")
 	}
-	set(true)
-	return func() { set(false) }
 }
 
 // showAwaited replaces what the step is shown to wait for. The caller holds the lock.
@@ -175,10 +195,10 @@ func (m *monitor) clearAwaited() {
 	m.showAwaited("")
 }
 
-func (m *monitor) setStream(stream *wal.Conn, timeline int32) {
+func (m *monitor) setStream(stream *wal.Conn, timeline int32, firstSerial uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stream, m.timeline = stream, timeline
+	m.stream, m.timeline, m.firstSerial = stream, timeline, firstSerial
 }
 
 // abortStream lets a server shut down that waits until a blocked flow has taken its changes.
@@ -196,12 +216,14 @@ func (m *monitor) confirm(at position.Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.wasLoading && !at.Loading {
-		m.site.Log.Info("the first snapshot is complete: from this checkpoint on, all tables show one moment",
-			"lsn", at.LSN)
+		m.site.Log.Info("the snapshot is complete: from this checkpoint on, all tables show one moment", "lsn", at.LSN)
 	}
 	m.wasLoading = at.Loading
 	m.isConsistent.Store(!at.Loading)
-	if m.stream != nil && m.timeline == at.Timeline {
-		_ = m.stream.Confirm(at.LSN) // the reader learns of the error, too
+	isAwaited := m.durable.Swap(at.Serial) != at.Serial
+	if m.stream != nil && m.timeline == at.Timeline && at.Serial >= m.firstSerial {
+		if m.stream.Confirm(at.LSN) == nil && isAwaited { // the reader learns of an error, too
+			_ = m.stream.Ping()
+		}
 	}
 }

@@ -9,38 +9,27 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pglogrepl"
-	"github.com/jackc/pgx/v5"
-
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
-	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
-// prepare compares the server of a new session with the position, and creates what is missing at the first start. The
-// order matters: the publication must be older than the slot's stream, and the slot older than any snapshot.
+// prepare compares the server of a new session with the position, and creates what is missing. The order matters: the
+// publication must be older than the slot's stream, and the slot older than any snapshot.
 func (r *reader) prepare() error {
-	if err := r.checkHistory(); err != nil {
-		return err
-	}
-	all, err := r.bindTables()
+	timeline := r.at.Timeline
+	all, p, err := r.inspect()
 	if err != nil {
 		return err
 	}
-	isRead := func(b *binding) bool { return r.at.Tables[b.step] != nil }
-	if err := admit(slices.DeleteFunc(slices.Clone(all), isRead)); err != nil {
+	if r.at.Timeline != timeline {
+		r.site.Log.Info("following the server to another timeline", "timeline", r.at.Timeline)
+	}
+	isNew := !p.Exists
+	if p, err = r.publish(all, p); err != nil {
 		return err
 	}
-	p, isNew, err := r.publish(all)
-	if err != nil {
-		return err
-	}
-	if r.at.System == "" {
-		err = r.createSlot(isNew)
-	} else {
-		err = r.checkSlot()
+	if r.at.System == "" || r.lost != nil {
+		err = r.createSlot(isNew || r.lost != nil && r.lost.needsSlot)
 	}
 	if err == nil {
 		err = r.adopt(all, p)
@@ -49,7 +38,19 @@ func (r *reader) prepare() error {
 		r.firstEnd = max(position.LSN(r.session.identity.XLogPos), r.at.LSN)
 		r.site.Log.Info("following the database", "slot", r.slot)
 		r.warnOfSettings()
-		err = r.warnOfIdleSlots()
+		err = errors.Join(r.warnOfIdleSlots(), r.checkClock())
+	}
+	return err
+}
+
+// checkClock lowers an event time from the future, which would otherwise undo -lower-watermarks.
+func (r *reader) checkClock() error {
+	var now time.Time
+	err := r.session.conn.QueryRow(r.session.ctx, "SELECT now()").Scan(&now)
+	if was := time.Unix(0, r.at.Time); err == nil && r.isTimed && was.Sub(now) > time.Hour {
+		r.at.Time = now.UnixNano()
+		r.site.Log.Warn("the server's clock has gone back, so changes are late until the flow starts with "+
+			"-lower-watermarks", "from", was.UTC())
 	}
 	return err
 }
@@ -77,94 +78,47 @@ func (r *reader) warnOfIdleSlots() error {
 	return err
 }
 
-// broken returns the error for a flow that cannot go on from its position.
-func (r *reader) broken(format string, args ...any) error {
-	return operator.Permanent(fmt.Errorf("%w; %s", fmt.Errorf(format, args...), forgetRemedy))
-}
-
-// checkHistory returns an error unless the server has the WAL that the flow has seen.
-func (r *reader) checkHistory() error {
-	c, at := r.session, &r.at.Head
-	switch id := c.identity; {
-	case at.System == "":
-	case id.SystemID != at.System:
-		return r.broken("it has the system identifier %s, and the flow has read one with %s", id.SystemID, at.System)
-	case id.Timeline > at.Timeline:
-		history, err := pglogrepl.TimelineHistory(c.ctx, c.stream.PgConn, id.Timeline)
-		if err != nil {
-			return err
+// publish brings the source's own publication up to date. A table that it adds again gets another entry, by which the
+// comparison of shapes notices the gap in its changes.
+//
+// Each table has a transaction of its own, so that no migration waits for the lock on one while another is awaited.
+func (r *reader) publish(all []*binding, p *catalog.Publication) (_ *catalog.Publication, err error) {
+	if r.publication != "" {
+		return p, nil
+	}
+	c, tables := r.session, tablesOf(all)
+	run := func(statement string) {
+		if statement == "" {
+			return
 		}
-		if err := at.Follow(id.Timeline, string(history.Content)); err != nil {
-			return r.broken("%w, so changes that the flow has are lost in a failover or a restore", err)
+		defer r.site.Idle("the locks to publish the tables")()
+		if _, err = c.conn.Exec(c.ctx, statement); err != nil {
+			err = fmt.Errorf("publish the tables: %w", err)
+			return
 		}
-		r.site.Log.Info("following the server to another timeline", "timeline", id.Timeline)
-	case id.Timeline < at.Timeline:
-		return r.broken("it is on timeline %d, and the flow has read timeline %d; if it is a former primary, name "+
-			"the present one in the URL", id.Timeline, at.Timeline)
-	case position.LSN(id.XLogPos) < max(at.LSN, at.Seen):
-		return r.broken("its WAL ends at %v, and the flow has read up to %v, so it was restored from a backup",
-			id.XLogPos, max(at.LSN, at.Seen))
+		p, err = catalog.DescribePublication(c.ctx, c.conn, r.slot)
 	}
-	return nil
+	for i := 0; i < len(tables) && err == nil; i++ {
+		run(c.server.Publish(p, tables[i:i+1]))
+	}
+	if err == nil {
+		run(p.Withdraw(tables))
+	}
+	return p, err
 }
 
-func (r *reader) bindTables(only ...*binding) ([]*binding, error) {
-	c := r.session
-	if c.conn.PgConn().TxStatus() == 'I' { // a column's definition and the table's files must be of one moment
-		tx, err := c.conn.BeginTx(c.ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = tx.Rollback(c.ctx) }() // a failure closes the connection
-	}
-	all, err := r.bindAll(c.ctx, c.conn, c.server, only...)
-	if errors.Is(err, schema.ErrNoTable) && len(r.at.Tables) > 0 {
-		return nil, fmt.Errorf("%w; if the flow has read it and it was dropped: %s", err, forgetRemedy)
-	}
-	return all, err
-}
-
-func (r *reader) publicationName() string { return cmp.Or(r.publication, r.slot) }
-
-// publish brings the source's own publication up to date, and reports whether it has created it. It never adds a table
-// again, because that would hide the gap in its changes.
-func (r *reader) publish(all []*binding) (p *catalog.Publication, isNew bool, err error) {
-	c := r.session
-	if p, err = catalog.DescribePublication(c.ctx, c.conn, r.publicationName()); err != nil || r.publication != "" {
-		return p, false, err
-	}
-	if !p.Exists && r.at.System != "" {
-		return nil, false, r.broken("the publication %s is gone", p.Name)
-	}
-	added := tablesOf(slices.DeleteFunc(slices.Clone(all), func(b *binding) bool { return r.at.Tables[b.step] != nil }))
-	add, withdraw := c.server.Publish(p, added), p.Withdraw(tablesOf(all))
-	if add == "" && withdraw == "" {
-		return p, false, nil
-	}
-	if err := c.server.CheckPublish(p, added); err != nil {
-		return nil, false, err
-	}
-
-	defer r.site.Idle("the locks to publish the tables")()
-	if _, err := c.conn.Exec(c.ctx, add+";"+withdraw); err != nil {
-		return nil, false, fmt.Errorf("publish the tables: %w", err)
-	}
-	isNew = !p.Exists
-	p, err = catalog.DescribePublication(c.ctx, c.conn, p.Name)
-	return p, isNew, err
-}
-
-// createSlot sets the first position. The slot may be left of an attempt that has taken no checkpoint.
-func (r *reader) createSlot(isPublicationNew bool) error {
+// createSlot sets the position to the beginning of the slot. It keeps a slot that is there, with its changes, unless
+// that is of no use.
+func (r *reader) createSlot(replaces bool) error {
 	c := r.session
 	slot, err := catalog.DescribeSlot(c.ctx, c.conn, r.slot)
-	if err == nil && slot != nil && (slot.Lost != "" || isPublicationNew) {
+	if err == nil && slot != nil && (slot.Lost != "" || replaces) {
 		slot, err = nil, catalog.DropSlot(c.ctx, c.conn, r.slot)
 	}
 	if err == nil && slot == nil {
-		done := r.monitor.nameTransactions()
+		r.monitor.nameTransactions(true)
 		err = c.server.CreateSlot(c.ctx, c.conn, r.slot)
-		done()
+		r.monitor.nameTransactions(false)
 		if err == nil {
 			slot, err = catalog.DescribeSlot(c.ctx, c.conn, r.slot)
 		}
@@ -180,137 +134,112 @@ func (r *reader) createSlot(isPublicationNew bool) error {
 	if err := c.conn.QueryRow(c.ctx, "SELECT now()").Scan(&now); err != nil {
 		return err
 	}
+	_, from, err := catalog.Flush(c.ctx, c.conn.PgConn())
+	if err != nil {
+		return err
+	}
+
+	// No request follows, so a position in the new slot always has its tables read again.
 	r.at.Head = position.Head{
-		LSN: slot.Confirmed, System: c.identity.SystemID, Timeline: c.identity.Timeline, Time: now.UnixNano(),
+		LSN: slot.Confirmed, Last: position.Commit{At: slot.Confirmed}, Serial: r.at.Serial + 1,
+		System: c.identity.SystemID, Timeline: c.identity.Timeline, Time: cmp.Or(r.at.Time, now.UnixNano()),
 	}
+	for _, f := range r.tables {
+		if t := r.at.Tables[f.step]; t != nil {
+			t.Gaps = nil
+			r.restart(f, from, r.lost.Error())
+			r.addGap(f, r.at.LSN)
+		}
+	}
+	r.lost, r.firstEnd, r.firstSerial = nil, 0, r.at.Serial
 	return nil
 }
 
-// checkSlot returns an error unless the slot has all changes behind the position. The server would start at a later
-// place without a word.
-func (r *reader) checkSlot() error {
-	slot, err := catalog.DescribeSlot(r.session.ctx, r.session.conn, r.slot)
-	switch {
-	case err != nil:
-		return err
-	case slot == nil:
-		return r.broken("the replication slot %s is gone: it was dropped, or the server is a standby or a backup that "+
-			"lacked it", r.slot)
-	case slot.Lost != "":
-		return r.broken("the server has invalidated the replication slot %s (%s)", r.slot, slot.Lost)
-	case slot.Confirmed > r.at.LSN:
-		return r.broken("the replication slot %s begins at %v, after the flow's position %v: this is not the latest "+
-			"checkpoint, or the slot was made anew or read by another program", r.slot, slot.Confirmed, r.at.LSN)
-	}
-	return nil
-}
-
-// adopt makes bindings the current ones, and adds new tables to the position.
+// adopt makes bindings the current ones. It adds new tables to the position, and begins to read others again.
 func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
-	isUnread := func(b *binding) bool { t := r.at.Tables[b.step]; return t == nil || t.Label != b.label }
-	if err := r.compare(all, p); err != nil {
+	c := r.session
+	verdicts, err := r.compare(all, p)
+	var from position.LSN // behind all changes from before the bindings
+	if err == nil && slices.ContainsFunc(verdicts, func(v verdict) bool { return v.why != "" }) {
+		_, from, err = catalog.Flush(c.ctx, c.conn.PgConn())
+	}
+	if err != nil {
 		return err
 	}
-	var end position.LSN
-	if slices.ContainsFunc(all, isUnread) {
-		var err error
-		if end, err = r.awaitTransactions(); err != nil {
-			return err
-		}
-	}
 
-	for _, b := range all {
-		b.progress = r.at.Tables[b.step]
-		if isUnread(b) {
-			t := &position.Table{Shape: b.shape(p), Label: b.label, Done: b.skipsSnapshot}
-			if b.progress != nil && !b.skipsSnapshot {
-				t.Resume = end
+	for i, b := range all {
+		v, t := verdicts[i], r.at.Tables[b.step]
+		if t != nil && b.keepsRows && t.Done && t.Rows+t.Former == 0 { // earlier releases have not counted
+			if t.Rows, err = catalog.EstimateRows(c.ctx, c.conn, b.table); err != nil {
+				return err
 			}
-			b.progress, r.at.Tables[b.step] = t, t
 		}
+		switch {
+		case t == nil:
+			t = r.addTable(b.followed, from)
+		case v.why != "":
+			r.restart(b.followed, from, v.why)
+		}
+		if v.hasGap {
+			r.addGap(b.followed, from)
+		}
+		b.progress, t.Wishes = t, r.wishes(b.followed)
+		r.keepShape(b, v)
 	}
-	maps.DeleteFunc(r.at.Tables, func(step string, _ *position.Table) bool {
-		return !slices.ContainsFunc(all, func(b *binding) bool { return b.step == step })
-	})
+	maps.DeleteFunc(r.at.Tables, func(step string, _ *position.Table) bool { return !slices.Contains(r.Tables(), step) })
 	r.bindings = all
 	r.at.Changed()
 	return nil
 }
 
-// awaitTransactions waits until all transactions that are open now have ended, and returns a place behind their
-// commits. The stream may lack changes that they have made before their table was published, so the snapshot must see
-// them.
-func (r *reader) awaitTransactions() (position.LSN, error) {
-	c := r.session
-	xid, _, err := catalog.Flush(c.ctx, c.stream.PgConn)
-	defer r.monitor.nameTransactions()()
-	pauses := remote.Backoff{First: 5 * time.Millisecond, Max: 500 * time.Millisecond}
-	for ended := false; err == nil && !ended; {
-		if ended, err = catalog.HaveEnded(c.ctx, c.conn, xid); err == nil && !ended {
-			err = pauses.Pause(c.ctx)
-		}
+// addTable adds a table to the position. If the flow has run before, its rows may be left of another feed.
+func (r *reader) addTable(f *followed, from position.LSN) *position.Table {
+	t := &position.Table{Done: true}
+	if !f.skipsSnapshot {
+		t = &position.Table{}
+		t.Restart(from, newRound(f.keepsRows && r.site.Restored != 0), true)
+		r.at.Seen = max(r.at.Seen, from)
 	}
-	if err != nil {
-		return 0, err
-	}
-	_, end, err := catalog.Flush(c.ctx, c.stream.PgConn)
-	return end, err
+	r.at.Tables[f.step] = t
+	return t
 }
 
-// review compares the tables with the catalog, because the stream does not report all that happens to them.
-// A verdict counts only the second time, because a statement may have committed between the queries.
+// keepShape stores the present shape of a table.
+func (r *reader) keepShape(b *binding, v verdict) {
+	t := r.at.Tables[b.step]
+	if v.suspect != "" {
+		t.IsSuspect = true
+		r.site.Count("suspect_tables", 1)
+		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+"; to read it again, run the command "+
+			"reread, or give the feed the option postgres.AutoReread", "table", b.table.SQL, "name", b.step)
+	}
+	if t.Shape = v.shape; !b.keepsRows { // it may have been read by ReadTable
+		t.Round = 0
+	}
+	r.at.Changed()
+}
+
+// errChanged ends a session whose tables no longer fit its bindings, or have changed between two queries.
+var errChanged = errors.New("the catalog has changed")
+
+// review compares all tables or some with the catalog, because the stream does not report all that happens to them.
 func (r *reader) review(only ...*binding) error {
-	err := r.reviewOnce(only)
-	if err != nil && r.awaited(err) == "" && r.session.conn.PgConn().TxStatus() != 'E' {
-		return r.reviewOnce(only)
-	}
-	return err
-}
-
-func (r *reader) reviewOnce(only []*binding) error {
-	all, err := r.bindTables(only...)
-	if err != nil {
-		return err
-	}
-	p, err := catalog.DescribePublication(r.session.ctx, r.session.conn, r.publicationName())
-	if err != nil {
-		return err
-	}
-	return r.compare(all, p)
-}
-
-// compare returns an error if the rows of the flow may no longer be those of a table, or its changes are not published.
-func (r *reader) compare(all []*binding, p *catalog.Publication) error {
-	if len(all) == len(r.tables) {
+	if len(only) == 0 {
 		r.monitor.isReviewDue.Store(false)
 	}
-	for _, b := range all {
-		t, now := r.at.Tables[b.step], b.shape(p)
-		if t != nil {
-			if err := r.compareShape(b, t, &now); err != nil {
-				return err
-			}
-		}
-		if err := r.session.server.CheckMember(p, b.table, b.columns()); err != nil {
-			return err
-		}
+	all, p, err := r.describeTables(only...)
+	var verdicts []verdict
+	if err == nil {
+		verdicts, err = r.compare(all, p)
 	}
-	return nil
-}
-
-func (r *reader) compareShape(b *binding, t *position.Table, now *position.Shape) error {
-	switch d := t.Shape.Compare(now); {
-	case d.Broken != "":
-		return r.broken("table %s %s", b.table.SQL, d.Broken)
-	case d.Stale != "" && t.Label != b.label: // it is about to be read again
-		return nil
-	case d.Stale != "" && !b.skipsSnapshot:
-		return operator.Permanent(fmt.Errorf("table %s: %s; %s", b.table.SQL, d.Stale, rereadRemedy))
-	case d.Suspect != "" && !b.skipsSnapshot:
-		r.site.Count("suspect_tables", 1)
-		r.site.Log.Warn("the flow's rows may differ from a table's: "+d.Suspect, "table", b.table.SQL)
+	switch {
+	case r.awaited(err) != "":
+		return err
+	case err != nil || slices.ContainsFunc(verdicts, func(v verdict) bool { return v.why != "" }):
+		return errChanged
 	}
-	t.Shape = *now
-	r.at.Changed()
+	for i, b := range all {
+		r.keepShape(b, verdicts[i])
+	}
 	return nil
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 )
 
-// A Change is a change of a row, or a row of the first snapshot. An update that changes the key is a [Delete] and an
-// [Insert].
+// A Change is a change of a row, or a row of a snapshot. An update that changes the key is a [Delete] and an [Insert].
 type Change[K comparable, V any] struct {
 	Op Op
 	// Commit is the place of the transaction's commit in the WAL. It is the same for all its changes, and higher for
@@ -19,12 +18,13 @@ type Change[K comparable, V any] struct {
 	Commit uint64
 	Time   time.Time
 	// Unchanged names the columns whose fields in Row are zero, because the server has left out a large value that has
-	// not changed. With REPLICA IDENTITY FULL there are none.
+	// not changed. With REPLICA IDENTITY FULL there are none. Before a table is read again, it also names the columns
+	// that an old change lacks, or whose old values do not fit.
 	Unchanged []string
 	// Before is the old row of an update or a deletion if the table has REPLICA IDENTITY FULL, and otherwise nil.
 	Before *V
 	Key    K
-	// Row is the new row. It is zero for a deletion and a truncation.
+	// Row is the new row. It is zero for a deletion, a truncation and a gap.
 	Row V
 }
 
@@ -47,9 +47,13 @@ const (
 	Update   Op = "update"
 	Delete   Op = "delete"
 	Truncate Op = "truncate" // all rows are gone; the change has no key
+	// Gap says that changes are lost. It has no key. Each row that exists follows, in a change or in a snapshot unless
+	// the table has [NoSnapshot]. After a restore of the database, the first changes may repeat earlier ones.
+	Gap Op = "gap"
 
-	// replayed is an update that the step with the rows may ignore if it lacks the row, because a later one deletes it.
-	replayed Op = "replayed"
+	// These go only to the step with the rows, and have a mark in place of their commit; see [markOf].
+	seen  Op = "seen" // it is ignored if it is partial and the row is missing, because the row or its deletion follows
+	sweep Op = "sweep"
 )
 
 // A TableOption adjusts how a table of a [Feed] is read.
@@ -64,21 +68,26 @@ func FixedKeys() TableOption { return func(t *followed) { t.hasFixedKeys = true 
 func NoSnapshot() TableOption { return func(t *followed) { t.skipsSnapshot = true } }
 
 // Reread reads all rows of the table again, once for each new label, such as "2027-03 with discounts". That is needed
-// after a field was added, or a column has got another type. The flow keeps its state. Until the table has been read,
-// rows may be missing or go back in time.
+// after a field was added, or a column has got another type. The flow keeps its state, and changes go on meanwhile.
+// [ReadTable] then deletes the rows that are gone. Until it has done so, rows may be out of date or go back in time.
+//
+// The flag -reread, the command reread and the option [AutoReread] do the same without a new label.
 func Reread(label string) TableOption { return func(t *followed) { t.label = label } }
+
+// Alias declares a name that [ReadTable] or [ReadChanges] had in an earlier version of the flow; see dataflow.Alias.
+func Alias(old string) TableOption { return func(t *followed) { t.aliases = append(t.aliases, old) } }
 
 // ReadTable keeps a table of the database as a table of the flow. V is a struct with a field for each column of
 // interest. K is a struct with a field for each column of the primary key. For a single column it may be the type of
 // the column. If the table has an index as its replica identity, the key is that index.
 //
-// A truncation stops the flow, because it does not say which rows are gone. The step that stores the rows has the given
-// name followed by /rows.
+// The step that stores the rows has the given name followed by /rows.
 func ReadTable[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Table[K, V] {
-	t := &followed{step: name, name: table, keepsRows: true}
+	g, t := f.events.Graph(), &followed{step: name, name: table, keepsRows: true}
 	byKey := dataflow.KeyBy(changesOf[K, V](f, t, opts), name+"/key", func(c Change[K, V]) K { return c.Key },
-		dataflow.Parallelism(1))
-	return changes.Table(byKey, name, changes.Rules[Change[K, V], V]{
+		dataflow.Parallelism(1), changes.Route(g, markOf))
+	return changes.Table(g, byKey, name, changes.Rules[Change[K, V], V]{
+		Mark: markOf,
 		Row: func(c *Change[K, V]) (*V, bool) {
 			if c.Op == Delete {
 				return nil, false
@@ -88,7 +97,7 @@ func ReadTable[K comparable, V any](f *Feed, name, table string, opts ...TableOp
 		Complete: func(c *Change[K, V], stored *V, _ func(string, int)) error {
 			return t.complete((*changeHead)(unsafe.Pointer(c)), unsafe.Pointer(&c.Row), unsafe.Pointer(stored))
 		},
-	})
+	}, t.aliases...)
 }
 
 // ReadChanges returns the rows that a table has at first, and then its changes in the order of their commits. The flow
@@ -106,7 +115,7 @@ func changesOf[K comparable, V any](f *Feed, t *followed, opts []TableOption) da
 			return c, false
 		}
 		return *(*Change[K, V])(e.change), true
-	}, dataflow.Parallelism(1))
+	}, t.adjust)
 }
 
 // add adds a table to the source, and returns its index.

@@ -3,7 +3,6 @@ package postgres
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,68 +10,77 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
-// A reader reads the tables that lack a snapshot, one after the other, and then the stream. All that it has emitted is
-// in its position, so it treats a broken connection as a restart does: it opens a new session and goes on from there.
+// A reader reads the stream, and between its transactions the ranges of snapshots. All that it has emitted is in its
+// position, so it treats a broken connection as a restart does: it opens a new session and goes on from there. It does
+// the same when the catalog or the slot does not fit the position, so only the survey of a new session decides on that.
 type reader struct {
-	*source
-	site    operator.Site
-	slot    string
-	at      *position.Position
-	outage  *remote.Outage
-	pauses  remote.Backoff // after a session has broken
-	monitor *monitor
+	survey
+	site     operator.Site
+	outage   *remote.Outage
+	pauses   remote.Backoff // after a session has broken
+	monitor  *monitor
+	requests *requests
 
-	firstEnd position.LSN // of the WAL when the first session began
+	firstEnd    position.LSN // of the WAL when the first session began
+	firstSerial uint64       // of the positions in the present slot
+	hasFailed   bool         // the server has refused the latest range
+	uncounted   int          // changes of the estimates of rows that the offset lacks
 
-	session  *session // nil if there is none
 	bindings []*binding
-	scan     *scan   // the range being read, or nil
-	stream   *stream // nil unless changes are being read
+	stream   *stream // nil before the session is ready
+	scan     *scan   // the range being emitted, or nil
+	horizon  horizon
 
-	in      *operator.Intake[Event] // of the current Read
-	bytes   int                     // of the changes that it has got
-	refused operator.Origin
+	in       *operator.Intake[Event] // of the current Read
+	bytes    int                     // of the changes that it has got
+	isUrgent bool                    // a checkpoint is to follow it
+	refused  operator.Origin
 }
 
 func newReader(s *source, slot string, at *position.Position) *reader {
-	return &reader{
-		source: s, site: s.site, slot: slot, at: at, outage: remote.NewOutage(s.site.Wait),
+	r := &reader{
+		survey: survey{source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto},
+		site:   s.site, outage: remote.NewOutage(s.site.Wait), requests: &requests{},
 		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
 	}
+	r.monitor.durable.Store(at.Serial)
+	s.requests.Store(r.requests)
+	return r
 }
 
 func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
-	r.in, r.bytes = in, 0
-	before := r.at.Head
+	r.in, r.bytes, r.isUrgent = in, 0, false
+	before, edits := r.at.Head, r.at.Edits
 	for ctx.Err() == nil {
 		err := r.outage.Retry(ctx, func() error { return r.during(ctx, r.start) }, r.awaited)
 		if err == nil {
 			err = r.during(ctx, r.read)
 		}
-		switch {
+		switch lost := asLoss(err); {
 		case ctx.Err() != nil:
+			continue
 		case err == nil:
 			r.pauses.Reset()
-			if r.catchUp() || in.Len() > 0 || r.at.Head != before {
+			if r.catchUp() || in.Len() > 0 || r.at.Head != before || r.at.Edits != edits {
 				return nil
 			}
+			continue
+		case lost != nil:
+			r.lost = lost
+		case err == errChanged:
 		case r.awaited(err) == "":
-			if errors.Is(err, wal.ErrNoPublication) {
-				err = r.broken("%w", err)
-			}
 			return fmt.Errorf("read database %s: %w", r.db.address(), markLasting(err))
 		default:
 			r.site.Count("reconnects", 1)
 			r.site.Log.Warn("lost the connection to the database", "err", err)
-			if in.Len() > 0 {
-				return nil
-			}
-			_ = r.pauses.Pause(ctx) // the loop looks at ctx
 		}
+		if in.Len() > 0 {
+			return nil
+		}
+		_ = r.pauses.Pause(ctx) // the loop looks at ctx
 	}
 	return ctx.Err()
 }
@@ -92,52 +100,44 @@ func (r *reader) during(ctx context.Context, f func() error) error {
 }
 
 func (r *reader) disconnect() {
-	r.monitor.setStream(nil, 0)
+	r.monitor.setStream(nil, 0, 0)
+	r.monitor.nameTransactions(false)
+	for _, b := range r.bindings {
+		b.load.endIdle()
+	}
 	if r.session != nil {
 		r.session.close()
 	}
-	r.session, r.bindings, r.scan, r.stream = nil, nil, nil, nil
+	r.session, r.bindings, r.scan, r.stream, r.horizon = nil, nil, nil, nil, horizon{}
 }
 
-// start begins the next range or the stream, unless one is being read.
+// start makes a new session ready.
 func (r *reader) start() error {
-	if r.scan != nil || r.stream != nil {
+	if r.stream != nil {
 		return nil
 	}
-	if r.bindings == nil {
-		if err := r.session.open(r.db); err != nil {
-			return err
-		}
-		if err := r.prepare(); err != nil {
-			return err
-		}
+	err := r.session.open(r.db)
+	if err == nil {
+		err = r.prepare()
 	}
-	if b := r.unread(); b != nil {
-		return r.startScan(b)
+	if err == nil {
+		err = r.startStream()
 	}
-	return r.startStream()
-}
-
-// unread returns a table whose snapshot is due, or nil.
-func (r *reader) unread() *binding {
-	i := slices.IndexFunc(r.bindings, func(b *binding) bool {
-		return !b.progress.Done && r.at.LSN >= b.progress.Resume
-	})
-	if i < 0 {
-		return nil
-	}
-	return r.bindings[i]
+	return err
 }
 
 func (r *reader) read() error {
 	if r.scan != nil {
-		return r.readRange()
+		r.emitRange()
+		return nil
 	}
-	err := r.readStream()
-	if err == nil && r.at.Loading && r.unread() != nil {
-		r.disconnect() // a snapshot needs the replication connection for queries
+	if r.stream.isOpen || r.at.Open != 0 {
+		return r.readStream()
 	}
-	return err
+	if job := r.nextJob(); job != nil {
+		return job()
+	}
+	return r.readStream()
 }
 
 // catchUp tells the intake if the flow has all that the database had at first, and reports whether it has done so.
@@ -157,12 +157,18 @@ const maxBatchBytes = 2 * operator.BatchBytes
 // emit passes on a change whose values had some bytes of text, or the error of decoding it.
 func (r *reader) emit(b *binding, change unsafe.Pointer, key [][]byte, size int, err error) {
 	r.bytes += size + int(b.change.Size())
+	if err != nil && b.keepsRows && b.progress.From != 0 { // the snapshot has a later row
+		return
+	}
 	if err != nil {
 		r.refused = operator.Origin{
 			Place: b.table.SQL, Offset: int64((*changeHead)(change).commit), Raw: bytes.Join(key, []byte(", ")),
 		}
 		r.in.Refuse(fmt.Errorf("table %s, key (%s): %w", b.table.SQL, r.refused.Raw, err))
 		return
+	}
+	if b.keepsRows {
+		r.mark(b.progress, (*changeHead)(change))
 	}
 	r.in.Append(Event{b.index, change}, r.Reached())
 }
@@ -176,12 +182,21 @@ func (r *reader) Offset() []byte {
 	return r.at.Encode()
 }
 
+// Continues takes a sweep for a part of the transaction before it, which may have truncated the table.
 func (r *reader) Continues() time.Duration {
-	if r.at.Open == 0 || r.scan != nil {
+	if r.at.Open == 0 && !(r.at.Loading && slices.ContainsFunc(r.bindings, r.maySweep)) {
 		return 0
 	}
 	return r.transactionWait
 }
+
+// urge asks for a checkpoint behind the batch, and returns the serial of its position.
+func (r *reader) urge() uint64 {
+	r.at.Serial, r.isUrgent = r.at.Serial+1, true
+	return r.at.Serial
+}
+
+func (r *reader) Urgent() bool { return r.isUrgent }
 
 func (r *reader) Reached() operator.Timestamp {
 	if !r.isTimed || r.at.System == "" {
@@ -197,6 +212,7 @@ func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
 	head, err := position.DecodeHead(offset)
 	if err == nil {
 		r.monitor.confirm(head)
+		r.requests.answer(head.Serial)
 	}
 	return err
 }
@@ -204,5 +220,7 @@ func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
 func (r *reader) Close() error {
 	r.disconnect()
 	r.monitor.stop()
+	r.source.requests.CompareAndSwap(r.requests, nil)
+	r.requests.close()
 	return nil
 }

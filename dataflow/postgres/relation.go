@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 )
@@ -91,23 +90,16 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 		}
 		switch {
 		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
-			err = fmt.Errorf("column %s was not in the key; %s", c.SQL, forgetRemedy)
+			err = fmt.Errorf("column %s was not in the key", c.SQL)
 		case i < 0 && l.skipsSnapshot:
-			err = fmt.Errorf("it had no column %s; run the flow without the field until it has passed the change",
-				c.SQL)
+			err = fmt.Errorf("it had no column %s", c.SQL)
 		case i < 0,
 			!isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type && !known.Had(m.Columns[i].DataType):
-			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, remove its field; %s",
-				c.SQL, rereadRemedy)
+			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, remove its field", c.SQL)
 		}
 		at = append(at, i)
 	}
 	return at, err
-}
-
-// stopAt returns the error for a change that the flow cannot pass.
-func (r *reader) stopAt(b *binding, err error) error {
-	return operator.Permanent(fmt.Errorf("table %s, in the transaction at %v: %w", b.table.SQL, r.stream.commit, err))
 }
 
 // applyChange takes a step of an insertion, an update or a deletion.
@@ -124,12 +116,16 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 		return r.skipOther(rel, c.Relation)
 	}
 
-	for _, l := range rel.layouts {
-		if l.keyErr != nil {
-			return r.stopAt(l.binding, l.keyErr)
+	for _, l := range rel.layouts { // a request may fail, so it comes before the step's first record
+		if err := r.meetSnapshot(l); err != nil {
+			return err
 		}
+	}
+	for _, l := range rel.layouts {
 		var err error
-		switch isMoved := l.readKeys(c); {
+		switch isMoved := l.keyErr == nil && l.readKeys(c); {
+		case l.keyErr != nil:
+			err = r.lose(l.binding, l.keyErr)
 		case !isFirst && kind == 'U' && !isMoved:
 			err = r.setRow(l, Update)
 		case !isFirst:
@@ -147,9 +143,11 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 // skipOther counts a change of a table that the flow does not read.
 func (r *reader) skipOther(rel *relation, oid uint32) error {
 	for _, b := range r.bindings {
-		if _, isPartition := b.progress.Shape.Files[oid]; isPartition && r.stream.commit >= b.progress.End {
-			return r.stopAt(b, fmt.Errorf("its partition %s was published under its own name; %s", rel.name,
-				forgetRemedy))
+		if _, isPartition := b.progress.Shape.Files[oid]; !isPartition {
+			continue
+		}
+		if err := r.lose(b, fmt.Errorf("its partition %s was published under its own name", rel.name)); err != nil {
+			return err
 		}
 	}
 	r.site.Count("other_changes", 1)
@@ -170,11 +168,6 @@ func (l *layout) readKeys(c *wal.Change) (isMoved bool) {
 	return isMoved
 }
 
-// isShown reports whether the snapshot includes the current change of a key.
-func (r *reader) isShown(l *layout, key [][]byte) bool {
-	return len(l.progress.Ranges) > 0 && l.progress.Done && l.progress.Shows(key, r.stream.xid, r.stream.commit)
-}
-
 // newChange returns a change of the current transaction.
 func (r *reader) newChange(b *binding, op Op) (unsafe.Pointer, *changeHead) {
 	change := b.newChange()
@@ -184,25 +177,32 @@ func (r *reader) newChange(b *binding, op Op) (unsafe.Pointer, *changeHead) {
 }
 
 func (r *reader) deleteRow(l *layout) {
-	if l.progress.Resume == 0 && r.isShown(l, l.oldKey) {
+	if r.skips(l, l.oldKey) {
+		return
+	}
+	if l.rowErr != nil {
+		r.salvage(l, Delete, l.oldKey)
 		return
 	}
 	change, head := r.newChange(l.binding, Delete)
 	err := decodeAll(l.key, l.oldKey, unsafe.Add(change, l.keyOffset))
 	size := 0
-	if err == nil && l.rowErr == nil {
+	if err == nil {
 		size, err = l.decodeBefore(&r.stream.change, head)
 	}
 	r.emit(l.binding, change, l.oldKey, size, err)
 }
 
 func (r *reader) setRow(l *layout, op Op) error {
-	isShown := r.isShown(l, l.newKey)
-	switch {
-	case !l.progress.Done, isShown && l.progress.Resume == 0:
+	if r.skips(l, l.newKey) {
 		return nil
-	case l.rowErr != nil:
-		return r.stopAt(l.binding, l.rowErr)
+	}
+	if l.rowErr != nil {
+		err := r.pass(l.binding, l.rowErr)
+		if err == nil && !l.keepsRows {
+			r.salvage(l, op, l.newKey)
+		}
+		return err
 	}
 
 	c := &r.stream.change
@@ -217,13 +217,9 @@ func (r *reader) setRow(l *layout, op Op) error {
 		size += more
 	}
 
-	switch {
-	case len(head.unchanged) == 0 || !l.keepsRows:
-	case op == Insert:
-		return r.stopAt(l.binding, fmt.Errorf("an update has changed a key to (%s), and leaves out the large value of "+
-			"%s; %s", bytes.Join(l.newKey, []byte(", ")), head.unchanged[0], rereadRemedy))
-	case isShown:
-		head.op = replayed
+	if op == Insert && l.keepsRows && len(head.unchanged) > 0 {
+		return r.pass(l.binding, fmt.Errorf("an update has changed a key to (%s), and leaves out the large value of %s",
+			bytes.Join(l.newKey, []byte(", ")), head.unchanged[0]))
 	}
 	r.emit(l.binding, change, l.newKey, size, err)
 	return nil
@@ -267,26 +263,4 @@ func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err er
 		}
 	}
 	return size, err
-}
-
-// truncate takes a step of a truncation.
-func (r *reader) truncate(message []byte, isFirst bool) error {
-	var m pglogrepl.TruncateMessage
-	if err := m.Decode(message); err != nil || !isFirst {
-		return err
-	}
-	for _, b := range r.bindings {
-		t := b.progress
-		isShown := len(t.Ranges) > 0 && t.Resume == 0 && t.AllShow(r.stream.xid, r.stream.commit)
-		switch {
-		case !slices.Contains(m.RelationIDs, b.table.OID) || isShown:
-		case b.keepsRows:
-			return r.stopAt(b, fmt.Errorf("it was truncated, and the server does not say which rows are gone; %s. "+
-				"In future, use DELETE", forgetRemedy))
-		default:
-			change, _ := r.newChange(b, Truncate)
-			r.emit(b, change, nil, 0, nil)
-		}
-	}
-	return nil
 }

@@ -1,153 +1,235 @@
 package postgres
 
 import (
+	"cmp"
+	"encoding/binary"
 	"fmt"
 	"strings"
+	"time"
 	"unsafe"
 
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
-
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
-// A scan reads one range of a table; see package position.
+// A range is read into memory, so its transaction has ended before the flow gets a row.
+const (
+	minRangeBytes = 512 << 10
+	maxRangeBytes = 4 << 20
+	rangeTime     = 200 * time.Millisecond // that a range should take
+	rangeTimeout  = 700 * time.Millisecond // after which it ends with the rows that it has
+	firstLimit    = 1000
+)
+
+// A load is the part of a table's snapshot that lasts for a session.
+type load struct {
+	order   *catalog.Order // nil until it is needed
+	limit   int            // of the next range; 0 for the first
+	timeout time.Duration  // the same
+	due     time.Time      // of the next range
+	pauses  remote.Backoff
+	idle    func() // ends the report of a wait, or is nil
+
+	ranks    map[string]int // of keys in the queue, as the server has compared them with bounds
+	bounds   [][]string
+	sweepsAt uint64 // the serial that must be durable before the sweep goes on
+}
+
+func (l *load) endIdle() {
+	if l.idle != nil {
+		l.idle()
+		l.idle = nil
+	}
+}
+
+// A scan has the rows of a range that have not been emitted; see package position.
 type scan struct {
 	*binding
-	result   *pgconn.ResultReader
-	hasRow   bool // result has a row that has not been emitted
 	snapshot position.Snapshot
 	end      position.LSN
-	limit    int      // of the query; 0 for none
-	rows     int      // emitted
-	last     [][]byte // the latest key
-	isListed bool     // the position has the range
+	data     []byte // for each value its length plus 1, or 0 for NULL, and its text
+	room     int    // of data
+	rows     int    // that were put into data
+	isCut    bool   // data had no room for a row
+	isLast   bool   // the table has no more rows
+	values   [][]byte
 }
 
-// startScan starts the next range of a table, and waits for its first row.
-//
-// The lock is that of any query. It comes before the snapshot, because an older snapshot would find a table empty that
-// has been rewritten or truncated since.
-func (r *reader) startScan(b *binding) error {
-	c, s := r.session, &scan{binding: b, last: make([][]byte, len(b.key))}
-	defer r.site.Idle("the first rows of table " + b.table.SQL)()
-	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE " + b.table.SQL + " IN ACCESS SHARE MODE"
-	if _, err := c.conn.Exec(c.ctx, begin); err != nil {
-		return err
+func (s *scan) add(values [][]byte) {
+	size := 0
+	for _, v := range values {
+		size += len(v) + binary.MaxVarintLen32
 	}
-	var snapshot string
-	err := c.conn.QueryRow(c.ctx, "SELECT pg_current_snapshot()::text").Scan(&snapshot)
-	if err == nil {
-		s.snapshot, err = position.ParseSnapshot(snapshot)
-	}
-	if err == nil {
-		err = r.review(b)
-	}
-	if err == nil {
-		_, s.end, err = catalog.Flush(c.ctx, c.stream.PgConn)
-	}
-	if err != nil {
-		return err
-	}
-
-	var after [][]byte
-	for _, text := range b.progress.After() {
-		after = append(after, append([]byte{}, text...))
-	}
-	s.result = c.conn.PgConn().ExecParams(c.ctx, s.query(len(after) > 0, r.rangeRows), after, nil, nil, nil)
-	if s.hasRow = s.result.NextRow(); !s.hasRow {
-		_, err = s.result.Close()
-	}
-	r.scan = s
-	return err
-}
-
-// query returns the query for the rows behind a key, which is in its parameters, and sets the limit.
-//
-// Go must order keys as the query does, and knows no collation. Integers and UUIDs come in the order of their index.
-// For other keys the server sorts the bytes of their text, so the rest of the table is one range.
-func (s *scan) query(continues bool, rangeRows int) string {
-	var selected, order, after []string
-	for _, c := range s.columns() {
-		selected = append(selected, "t."+c.SQL)
-	}
-	s.limit = rangeRows
-	for i, c := range s.key {
-		column, parameter := selected[i], fmt.Sprintf("$%d", i+1)
-		if !isInteger(c.Column) && c.Base != pgtype.UUIDOID {
-			column = "convert_to(format('%s', " + column + "), 'UTF8')"
-			parameter, s.limit = "convert_to("+parameter+"::text, 'UTF8')", 0
-		}
-		order, after = append(order, column), append(after, parameter)
-	}
-
-	query := "SELECT " + strings.Join(selected, ", ") + " FROM " + s.table.SQL + " AS t"
-	if continues {
-		query += " WHERE (" + strings.Join(order, ", ") + ") > (" + strings.Join(after, ", ") + ")"
-	}
-	query += " ORDER BY " + strings.Join(order, ", ")
-	if s.limit > 0 {
-		query += fmt.Sprint(" LIMIT ", s.limit)
-	}
-	return query
-}
-
-// readRange fills the batch with rows of the range.
-func (r *reader) readRange() error {
-	s := r.scan
-	for ; s.hasRow && !r.isFull(); s.hasRow = s.result.NextRow() {
-		r.emitRow(s, s.result.Values())
-	}
-	var err error
-	if !s.hasRow {
-		_, err = s.result.Close()
-	}
-	isDone := !s.hasRow && err == nil && (s.limit == 0 || s.rows < s.limit)
-	if s.rows > 0 || isDone {
-		r.recordRange(s, isDone)
-	}
-	if s.hasRow || err != nil {
-		return err
-	}
-
-	r.scan = nil
-	if isDone {
-		r.site.Log.Info("read the rows of a table", "table", s.table.SQL)
-	}
-	_, err = r.session.conn.Exec(r.session.ctx, "COMMIT")
-	return err
-}
-
-func (r *reader) emitRow(s *scan, values [][]byte) {
-	change, key, size := s.newChange(), values[:len(s.key)], 0
-	(*changeHead)(change).op = Snapshot
-	err := decodeAll(s.key, key, unsafe.Add(change, s.keyOffset))
-	if err == nil {
-		err = decodeAll(s.row, values[len(key):], unsafe.Add(change, s.rowOffset))
+	if s.isCut = s.isCut || s.rows > 0 && len(s.data)+size > s.room; s.isCut {
+		return
 	}
 	for _, v := range values {
-		size += len(v)
-	}
-	r.emit(s.binding, change, key, size, err)
-
-	for i, text := range key {
-		s.last[i] = append(s.last[i][:0], text...)
+		if v == nil {
+			s.data = append(s.data, 0)
+		} else {
+			s.data = append(binary.AppendUvarint(s.data, uint64(len(v))+1), v...)
+		}
 	}
 	s.rows++
 }
 
-// recordRange extends the range in the position to the latest row, or to the end of the table.
-func (r *reader) recordRange(s *scan, isDone bool) {
-	t := s.progress
-	if !s.isListed {
-		t.Ranges, s.isListed = append(t.Ranges, position.Range{Snapshot: s.snapshot}), true
+// next moves the first row to values.
+func (s *scan) next() {
+	for i := range s.values {
+		n, width := binary.Uvarint(s.data)
+		if s.data, s.values[i] = s.data[width:], nil; n > 0 {
+			s.values[i], s.data = s.data[:n-1:n-1], s.data[n-1:]
+		}
 	}
-	var last []string
-	for i := 0; i < len(s.last) && !isDone; i++ {
-		last = append(last, string(s.last[i]))
+}
+
+// lastKey returns the key of the latest row, or nil if the range has none.
+func (s *scan) lastKey() (key []string) {
+	for i := 0; i < len(s.key) && s.rows > 0; i++ {
+		key = append(key, string(s.values[i]))
 	}
-	t.Ranges[len(t.Ranges)-1].Last, t.Done, t.End = last, isDone, s.end
+	return key
+}
+
+// readRange reads the next range of a table, or puts that off.
+func (r *reader) readRange(b *binding) error {
+	c, t, l := r.session, b.progress, &b.load
+	if err := r.describeOrder(b); err != nil || !t.WantsRange() {
+		return err
+	}
+	if isVisible, err := r.awaitUnseen(t); err != nil || !isVisible {
+		return cmp.Or(err, r.putOff(b, "a commit that waits for a standby"))
+	}
+
+	s := &scan{binding: b, values: make([][]byte, len(b.key)+len(b.row)), room: maxRangeBytes}
+	if r.site.Buffers > 0 {
+		s.room = int(min(max(r.site.Buffers-streamBytes, minRangeBytes), maxRangeBytes))
+	}
+	snapshot, err := r.fetch(s)
+	switch code := catalog.SQLState(err); {
+	case code == "55P03":
+		return r.putOff(b, "a lock on table "+b.table.SQL)
+	case code == "57014" && s.rows == 0:
+		return r.putOff(b, "the next rows of table "+b.table.SQL)
+	case code != "" && code != "57014" && r.awaited(err) == "":
+		return r.refuseRange(s, err)
+	case code != "57014" && err != nil:
+		return err
+	}
+
+	if s.snapshot, err = position.ParseSnapshot(snapshot); err == nil {
+		err = r.review(b) // the table is as it was before the range
+	}
+	if err == nil {
+		_, s.end, err = catalog.Flush(c.ctx, c.conn.PgConn())
+	}
+	if err != nil {
+		return err
+	}
+	l.endIdle()
+	l.pauses.Reset()
+	r.scan, r.hasFailed = s, false
+	r.emitRange()
+	return nil
+}
+
+// fetch reads the rows of a range, and adapts the limits of the next one.
+func (r *reader) fetch(s *scan) (snapshot string, err error) {
+	c, l := r.session, &s.load
+	var columns []string
+	for _, column := range s.columns() {
+		columns = append(columns, column.SQL)
+	}
+	var after [][]byte
+	for _, text := range s.progress.After {
+		after = append(after, append([]byte{}, text...))
+	}
+	limit, timeout := min(cmp.Or(l.limit, firstLimit), r.rangeRows), max(l.timeout, rangeTimeout)
+	if limit > firstLimit {
+		s.data = make([]byte, 0, s.room)
+	}
+
+	began := time.Now()
+	query := l.order.Select(columns, len(after) > 0, limit)
+	snapshot, err = catalog.ReadRange(c.ctx, c.conn.PgConn(), s.table, query, after, timeout.Milliseconds(), s.add)
+	s.isLast = err == nil && !s.isCut && s.rows < limit
+	if s.rows > 0 {
+		growth := min(8, 0.9*float64(s.room)/float64(len(s.data)), float64(rangeTime)/float64(time.Since(began)))
+		// A slow start of the query is no reason for ever smaller ranges.
+		l.limit, l.timeout = max(int(float64(s.rows)*growth), min(s.rows+1, firstLimit)), timeout/2
+	} else if catalog.SQLState(err) == "57014" { // an index may have many dead entries in a row
+		l.timeout = 2 * timeout
+	}
+	return snapshot, err
+}
+
+// putOff lets the stream and other tables go on for a while.
+func (r *reader) putOff(b *binding, awaited string) error {
+	b.load.endIdle()
+	b.load.idle, b.load.due = r.site.Idle(awaited), r.later(&b.load.pauses)
+	return nil
+}
+
+// refuseRange returns the error for a range that the server has refused. The first time, the table may have changed.
+func (r *reader) refuseRange(s *scan, err error) error {
+	if !r.hasFailed {
+		r.hasFailed = true
+		return errChanged
+	}
+	for len(s.data) > 0 {
+		s.next()
+	}
+	place, key := "its first row", s.lastKey()
+	if key == nil {
+		key = s.progress.After
+	}
+	if key != nil {
+		place = "the row behind the key (" + strings.Join(key, ", ") + ")"
+	}
+	remedy := "mend that"
+	switch code := catalog.SQLState(err); {
+	case strings.HasPrefix(code, "22"):
+		remedy = "correct that row's value or remove its field"
+	case code == "53400":
+		remedy = "raise the limit for user " + r.session.server.User
+	}
+	return operator.Permanent(fmt.Errorf("the snapshot of table %s fails at %s: %w; %s, and it goes on at the next start",
+		s.table.SQL, place, err, remedy))
+}
+
+// emitRange fills the batch with rows of the range, and extends it in the position to the latest of them.
+func (r *reader) emitRange() {
+	s, t, before := r.scan, r.scan.progress, r.in.Len()
+	for len(s.data) > 0 && !r.isFull() {
+		if s.next(); t.EarlierRange(s.values) == nil {
+			r.emitRow(s.binding, s.values)
+		}
+	}
+	r.site.Count("snapshot_rows", int64(r.in.Len()-before))
+
+	t.Latest, t.End = &position.Range{Last: s.lastKey(), Snapshot: s.snapshot}, s.end
+	if len(s.data) == 0 {
+		r.scan = nil
+	}
+	if t.Done = len(s.data) == 0 && s.isLast; t.Done {
+		t.Latest.Last = nil
+		r.site.Log.Info("read the rows of a table", "table", s.table.SQL)
+	}
 	r.at.Seen = max(r.at.Seen, s.end)
 	r.at.Changed()
+}
+
+func (r *reader) emitRow(b *binding, values [][]byte) {
+	change, key, size := b.newChange(), values[:len(b.key)], 0
+	(*changeHead)(change).op = Snapshot
+	err := decodeAll(b.key, key, unsafe.Add(change, b.keyOffset))
+	if err == nil {
+		err = decodeAll(b.row, values[len(key):], unsafe.Add(change, b.rowOffset))
+	}
+	for _, v := range values {
+		size += len(v)
+	}
+	r.emit(b, change, key, size, err)
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -23,16 +25,22 @@ type source struct {
 	tables          []*followed
 	publication     string // "" for one with the name of the slot, which the source keeps
 	isTimed         bool
+	isAuto          bool // see AutoReread
+	groups          int  // key groups of the flow
 	transactionWait time.Duration
-	rangeRows       int           // in one transaction of a snapshot, which keeps the server from removing old rows
+	rangeRows       int           // at most in one range of a snapshot
+	sweepRows       int64         // that a sweep looks at between two checkpoints
 	reviewPeriod    time.Duration // between two comparisons with the catalog
 
 	site     operator.Site
-	restored operator.Split // the slot of the checkpoint, which keeps its name when the step or the state gets another
+	restored operator.Split           // the slot of the checkpoint, which keeps its name when the step or the state gets another
+	requests atomic.Pointer[requests] // of the reader on this host, or nil
 }
 
 func newSource(db Database) *source {
-	return &source{db: db, transactionWait: 10 * time.Second, rangeRows: 1_000_000, reviewPeriod: time.Minute}
+	return &source{
+		db: db, transactionWait: 10 * time.Second, rangeRows: 1_000_000, sweepRows: 250_000, reviewPeriod: time.Minute,
+	}
 }
 
 func (s *source) Grows() bool      { return true }
@@ -40,55 +48,55 @@ func (s *source) Endless() bool    { return true }
 func (s *source) Replayable() bool { return true }
 func (s *source) CatchesUp() bool  { return true }
 
-// Buffers counts the queue, which may be twice its size, and the socket.
+// streamBytes is the memory of the queue, which may be twice its size, and of the socket.
+const streamBytes = 2*wal.QueueBytes + wal.SocketBuffer
+
+// Buffers counts the stream and a range.
 func (s *source) Buffers(subtasks int) (least, most int64) {
-	n := int64(subtasks) * (2*wal.QueueBytes + wal.SocketBuffer)
-	return n, n
+	return int64(subtasks) * (streamBytes + minRangeBytes), int64(subtasks) * (streamBytes + maxRangeBytes)
 }
 
-// Start checks the server and the tables, and changes nothing. If the server is unavailable and has answered an earlier
-// attempt, the reader waits for it.
+// Start checks the server and the tables at the first start, and changes nothing. At later ones the reader waits for a
+// server that is unavailable.
 func (s *source) Start(ctx context.Context, site operator.Site) error {
 	s.site, s.restored = site, operator.Split{}
+	if site.Restored != 0 && len(s.tables) > 0 {
+		return nil
+	}
+	return s.Check(ctx, operator.Trial{State: site.State, Step: site.Step})
+}
+
+// Check makes the checks of a reader.
+func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if len(s.tables) == 0 {
 		return operator.Permanent(errors.New("the feed has no table; add one with postgres.ReadTable or ReadChanges"))
 	}
-	if site.Restored != 0 { // the reader checks the same, and knows what has changed
+	v := &survey{
+		source: s, slot: slotOf(t.State, t.Step), session: newSession(ctx), rereads: t.Rereads, renewal: t.Renewal,
+		mayBeBehind: !t.IsOwner && !t.GoesBack,
+	}
+	defer v.session.close()
+	var offset []byte
+	if len(t.Positions) > 0 {
+		v.slot, offset = t.Positions[0].Split.ID, t.Positions[0].Offset
+	}
+	if v.at, err = s.decode(offset); err != nil {
+		return err
+	}
+
+	if err = v.session.open(s.db); err == nil {
+		_, _, err = v.inspect()
+	}
+	if err == nil && v.at.System != "" && v.lost == nil {
+		err = v.tryStream()
+	}
+	if err == nil {
 		return nil
 	}
-	c := newSession(ctx)
-	defer c.close()
-	err := c.open(s.db)
-	if err == nil {
-		err = s.check(c)
-	}
-	if s.db.awaited(err) != "" {
+	if err = fmt.Errorf("read database %s: %w", s.db.address(), err); s.db.awaited(err) != "" {
 		return operator.Unavailable(err)
 	}
 	return markLasting(err)
-}
-
-// check returns an error if the tables cannot be published and read.
-func (s *source) check(c *session) error {
-	all, err := s.bindAll(c.ctx, c.conn, c.server)
-	if err = errors.Join(err, admit(all)); err != nil {
-		return err
-	}
-	if s.publication == "" {
-		return c.server.CheckOwner(tablesOf(all))
-	}
-	p, err := catalog.DescribePublication(c.ctx, c.conn, s.publication)
-	if err != nil {
-		return err
-	}
-	if !p.Exists {
-		return operator.Permanent(fmt.Errorf("publication %q does not exist; run: %s", p.Name,
-			c.server.Publish(p, tablesOf(all))))
-	}
-	for _, b := range all {
-		err = errors.Join(err, c.server.CheckMember(p, b.table, b.columns()))
-	}
-	return err
 }
 
 var (
@@ -99,6 +107,10 @@ var (
 // slotPrefix returns the beginning of the names of all slots of a state.
 func slotPrefix(state string) string {
 	return "flyball_" + notName.ReplaceAllString(strings.ToLower(state), "") + "_"
+}
+
+func slotOf(state, step string) string {
+	return fmt.Sprintf("%s%08x", slotPrefix(state), crc32.ChecksumIEEE([]byte(step)))
 }
 
 func (s *source) Resumes(positions []operator.Committed) error {
@@ -120,16 +132,31 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 	if s.restored.ID != "" {
 		return []operator.Split{s.restored}, nil
 	}
-	name := fmt.Sprintf("%s%08x", slotPrefix(s.site.State), crc32.ChecksumIEEE([]byte(s.site.Step)))
-	return []operator.Split{{ID: name, Payload: []byte(s.db.address())}}, nil
+	return []operator.Split{{ID: slotOf(s.site.State, s.site.Step), Payload: []byte(s.db.address())}}, nil
 }
 
 func (s *source) Open(_ context.Context, split operator.Split, offset []byte) (dataflow.Reader[Event], error) {
+	at, err := s.decode(offset)
+	if err != nil {
+		return nil, err
+	}
+	return newReader(s, split.ID, at), nil
+}
+
+// decode returns a position with the present names of its tables.
+func (s *source) decode(offset []byte) (*position.Position, error) {
 	at, err := position.Decode(offset)
 	if err != nil {
 		return nil, operator.Permanent(err)
 	}
-	return newReader(s, split.ID, at), nil
+	for _, t := range s.tables {
+		for _, old := range t.aliases {
+			if at.Tables[t.step] == nil && at.Tables[old] != nil && !slices.Contains(s.Tables(), old) {
+				at.Tables[t.step] = at.Tables[old]
+			}
+		}
+	}
+	return at, nil
 }
 
 func (s *source) Reserved(split operator.Split) string {
@@ -180,10 +207,13 @@ func (s *source) dropSlots(ctx context.Context, state string) error {
 	return err
 }
 
-// awaited is [Database.awaited] that also waits for a slot.
+// awaited is [Database.awaited] that also waits for a slot, and for a table to be made anew.
 func (s *source) awaited(err error) string {
 	if inUse, ok := errors.AsType[*catalog.InUse](err); ok {
 		return inUse.Error()
+	}
+	if gone, ok := errors.AsType[*goneTable](err); ok {
+		return "a table that was dropped: " + gone.Error()
 	}
 	return s.db.awaited(err)
 }

@@ -49,3 +49,12 @@ func ExampleReadChanges() {
 		postgres.Write(entries, "out", postgres.Target{Database: p.Postgres, Table: "audit"})
 	})
 }
+
+// The copy follows migrations, dropped partitions and restores without an operator.
+func ExampleAutoReread() {
+	dataflow.Define("mirror", dataflow.ExactlyOnce, func(g *dataflow.Graph, p ShopParams) {
+		feed := postgres.Follow(g, "shop", p.Postgres, postgres.AutoReread())
+		customers := postgres.ReadTable[int64, Customer](feed, "customers", "customers", postgres.FixedKeys())
+		postgres.WriteTable(customers, "copy", postgres.Target{Database: p.Postgres, Table: "mirror.customers"})
+	})
+}

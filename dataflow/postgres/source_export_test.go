@@ -4,6 +4,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/rand"
 	"reflect"
 	"time"
 
@@ -16,6 +17,14 @@ import (
 func SmallSteps(rangeRows int) dataflow.ReadOption[Event] {
 	return feedOption("SmallSteps", func(s *source, _ *plan.SourceSpec) error {
 		s.rangeRows, s.reviewPeriod = rangeRows, 100*time.Millisecond
+		return nil
+	})
+}
+
+// SmallSweeps takes a checkpoint after the sweep of some rows.
+func SmallSweeps(rows int64) dataflow.ReadOption[Event] {
+	return feedOption("SmallSweeps", func(s *source, _ *plan.SourceSpec) error {
+		s.sweepRows = rows
 		return nil
 	})
 }
@@ -36,6 +45,12 @@ type (
 	keySource struct{ *source }
 	keyReader struct{ *reader }
 )
+
+// Start gives each source a slot of its own, because the kit reads from the start beside an open reader.
+func (s keySource) Start(ctx context.Context, site operator.Site) error {
+	site.Step += rand.Text()
+	return s.source.Start(ctx, site)
+}
 
 func (s keySource) Open(ctx context.Context, split operator.Split, offset []byte) (dataflow.Reader[int], error) {
 	r, err := s.source.Open(ctx, split, offset)

@@ -34,6 +34,7 @@ type feedFlow struct {
 	out    map[string]*dataflowtest.Collected[feedLine]
 
 	job    *actors.Job
+	source any
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // of the run, once done is closed
@@ -151,6 +152,7 @@ func (f *feedFlow) start() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	f.source = g.Step("feed").End()
 	ctx, cancel := context.WithCancel(context.Background())
 	f.cancel, f.done = cancel, make(chan struct{})
 	go func() {
@@ -226,8 +228,11 @@ func (f *feedFlow) awaitRows(table, query string) {
 		rows := map[string]string{}
 		for _, l := range f.lines(table) {
 			rows[l.Key] = l.Row
-			if l.Op == "delete" {
+			switch l.Op {
+			case "delete":
 				delete(rows, l.Key)
+			case "truncate", "gap":
+				clear(rows)
 			}
 		}
 		if got := slices.Sorted(maps.Values(rows)); !slices.Equal(got, want) {

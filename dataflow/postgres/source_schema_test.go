@@ -153,7 +153,6 @@ func TestColumnsChange(t *testing.T) {
 
 func TestChangesThatCannotBeMended(t *testing.T) {
 	for name, c := range map[string]struct{ change, want string }{
-		"truncated":   {"TRUNCATE items", "truncated"},
 		"dropped":     {"DROP TABLE items", "does not exist"},
 		"made again":  {"DROP TABLE items;" + feedItems, "is another table"},
 		"another key": {"ALTER TABLE items DROP CONSTRAINT items_pkey", "no primary key"},
@@ -249,7 +248,7 @@ func TestPublicationYoungerThanSlot(t *testing.T) {
 	f.Exec("UPDATE items SET n = 1")
 	f.Exec("ALTER PUBLICATION q RENAME TO p")
 	f.start()
-	f.awaitFailure("the publication did not exist", "forget")
+	f.awaitFailure("the publication did not exist", "-reread all")
 }
 
 // Renaming a value of an enum changes rows without a message in the stream. Adding one changes none.

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/wire/wiretest/fabric"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
@@ -174,7 +175,7 @@ func TestSlotLacksChanges(t *testing.T) {
 	slot := f.slot()
 	f.Exec("UPDATE items SET n = 9; SELECT pg_drop_replication_slot('" + slot + "')")
 	f.start()
-	f.awaitFailure(slot+" is gone", "forget")
+	f.awaitFailure(slot+" is gone", "-reread all", "AutoReread")
 	if f.slot() != "" {
 		t.Fatal("the slot was made anew")
 	}
@@ -217,6 +218,9 @@ func TestSlotIsInvalidated(t *testing.T) {
 	}
 	f.start()
 	f.awaitFailure("invalidated", "wal_removed")
+	f.opts = append(f.opts, postgres.AutoReread())
+	f.start()
+	f.changeItems()
 }
 
 // The flow goes on with a standby that has the slot and all that the flow has read. It stops with any other server.

@@ -1,12 +1,10 @@
 package postgres
 
 import (
-	"context"
 	"time"
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 )
@@ -26,18 +24,16 @@ type stream struct {
 }
 
 func (r *reader) startStream() error {
-	c := r.session
-	if err := c.stream.Start(c.ctx, r.slot, r.publicationName(), r.at.LSN, c.server.SenderTimeout); err != nil {
-		return catalog.ExplainInUse(c.ctx, c.conn, r.slot, err)
-	}
-	context.AfterFunc(c.ctx, c.stream.Interrupt)
 	r.stream = &stream{relations: map[uint32]*relation{}}
-	r.monitor.setStream(c.stream, r.at.Timeline)
-	return r.checkSlot() // until now another process could move it
+	err := r.resume(&r.stream.queue, r.describe)
+	if err == nil {
+		r.monitor.setStream(r.session.stream, r.at.Timeline, r.firstSerial)
+	}
+	return err
 }
 
 // readStream fills the batch with changes. It ends the batch between two transactions unless one is too large for it.
-// It returns without records after a keepalive.
+// It returns without records after a keepalive, and when a snapshot or a sweep has its turn.
 func (r *reader) readStream() error {
 	s, conn := r.stream, r.session.stream
 	isContinued := r.at.Open != 0
@@ -50,7 +46,7 @@ func (r *reader) readStream() error {
 				return err
 			}
 		}
-		if !s.isOpen && r.in.Len() > 0 && !r.fits(&s.queue) {
+		if !s.isOpen && (r.approach() || r.in.Len() > 0 && !r.fits(&s.queue)) {
 			return nil
 		}
 		err := r.applyQueue()
@@ -58,15 +54,27 @@ func (r *reader) readStream() error {
 		if err != nil {
 			return err
 		}
-		if !s.isOpen && (isContinued && r.at.Open == 0 || r.at.Loading && r.unread() != nil) {
+		if !s.isOpen && r.at.Open == 0 && (isContinued || r.nextJob() != nil) {
 			return nil
 		}
 	}
 	return nil
 }
 
+// approach moves the position up to the commit of the next transaction while tables are loaded, so that all that is due
+// at an earlier place comes first. It reports whether anything is.
+func (r *reader) approach() bool {
+	var m pglogrepl.BeginMessage
+	q := &r.stream.queue
+	if !r.at.Loading || r.at.Open != 0 || q.Len() == 0 || q.At(0)[0] != 'B' || m.Decode(q.At(0)[1:]) != nil {
+		return false
+	}
+	r.at.Advance(position.LSN(m.FinalLSN))
+	return r.nextJob() != nil
+}
+
 // fits estimates whether the batch has room for a transaction.
-func (r *reader) fits(q *wal.Queue) bool { return q.Len()-2 <= r.in.Room() }
+func (r *reader) fits(q *wal.Queue) bool { return q.BeforeCommit()-1 <= r.in.Room() }
 
 // fill waits for the next transaction or keepalive.
 func (r *reader) fill() error {
@@ -76,25 +84,29 @@ func (r *reader) fill() error {
 			return err
 		}
 	}
-	sent, err := s.queue.Fill(r.session.stream)
+	sent, err := s.queue.Fill(r.session.stream, r.at.Loading)
 	if err != nil || s.queue.Len() > 0 {
 		return err
 	}
 	r.at.Advance(sent)
-	if m := r.monitor.mark.Load(); r.isTimed && m != nil && r.at.LSN >= m.end {
-		r.at.Time = max(r.at.Time, m.time.UnixNano())
+	if m := r.monitor.mark.Load(); m != nil && r.at.LSN >= m.end {
+		r.monitor.reached.Store(m.time.UnixNano())
+		if r.isTimed {
+			r.at.Time = max(r.at.Time, m.time.UnixNano())
+		}
 	}
 	return nil
 }
 
-// applyQueue applies messages until the queue is empty, or the batch has no room for the next change.
+// applyQueue applies messages until the queue is empty, a transaction ends, or the batch is full.
 func (r *reader) applyQueue() (err error) {
 	for s := r.stream; s.queue.Len() > 0; s.queue.Drop() {
-		switch m := s.queue.First(); m[0] {
+		switch m := s.queue.At(0); m[0] {
 		case 'B':
 			err = r.begin(m[1:])
 		case 'C':
-			err = r.commit(m[1:])
+			s.queue.Drop()
+			return r.commit(m[1:])
 		case 'R':
 			err = r.describe(m[1:])
 		case 'I', 'U', 'D', 'T':
@@ -118,8 +130,9 @@ func (r *reader) begin(message []byte) error {
 	s := r.stream
 	s.isOpen, s.commit, s.xid, s.time, s.steps = true, position.LSN(m.FinalLSN), m.Xid, m.CommitTime.UTC(), 0
 	if r.at.Open != 0 && r.at.Open != s.commit {
-		return r.broken("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
+		return lossf("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
 	}
+	r.monitor.reached.Store(s.time.UnixNano())
 	r.at.Time = max(r.at.Time, s.time.UnixNano())
 	return nil
 }
@@ -128,6 +141,9 @@ func (r *reader) commit(message []byte) error {
 	var m pglogrepl.CommitMessage
 	if err := m.Decode(message); err != nil {
 		return err
+	}
+	if s := r.stream; s.steps > 0 {
+		r.at.Last = position.Commit{At: s.commit, XID: s.xid, Time: s.time.UnixMicro()}
 	}
 	r.stream.isOpen, r.at.Open, r.at.Steps = false, 0, 0
 	r.at.Advance(position.LSN(m.TransactionEndLSN))

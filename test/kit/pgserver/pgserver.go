@@ -228,6 +228,13 @@ func (s *Server) Promote() { s.run("pg_ctl", "promote", "-w", "-t", "120", "-D",
 // and start that.
 func (s *Server) Backup() *Server { return s.copy() }
 
+// Volume returns a stopped server with a copy of the files of s, which must be stopped. Unlike a backup it has the slots.
+func (s *Server) Volume() *Server {
+	c := newServer(s.t)
+	output(s.t, exec.Command("cp", "-a", s.Dir+"/.", c.Dir))
+	return c
+}
+
 func (s *Server) copy(args ...string) *Server {
 	c := newServer(s.t)
 	c.run("pg_basebackup", append(args, "-d", s.URL(), "-D", c.Dir, "--checkpoint=fast", "--no-sync")...)

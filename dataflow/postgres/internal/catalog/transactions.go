@@ -42,6 +42,15 @@ func HaveEnded(ctx context.Context, conn *pgx.Conn, xid string) (ended bool, err
 	return ended, err
 }
 
+// CurrentSnapshot returns the transactions that are visible now.
+func CurrentSnapshot(ctx context.Context, conn *pgx.Conn) (position.Snapshot, error) {
+	var text string
+	if err := conn.QueryRow(ctx, "SELECT pg_current_snapshot()::text").Scan(&text); err != nil {
+		return position.Snapshot{}, err
+	}
+	return position.ParseSnapshot(text)
+}
+
 const oldestTransaction = `
 SELECT coalesce((SELECT name FROM (
 	SELECT format('process %s (%s)', pid, concat_ws(', ', usename, datname, nullif(application_name, ''))),

@@ -69,7 +69,11 @@ func TestPgbench(t *testing.T) {
 	}
 	b.spec.IsSlow = false
 	b.kill()
-	b.awaitProgress() // the stream starts after the last snapshot, so what is paid from now on is behind them all
+	b.await("the last table", func() bool {
+		return b.number("SELECT count(*) FROM copy.accounts, copy.branches") == 100_000 &&
+			b.number("SELECT count(*) FROM copy.tellers") == 10
+	})
+	b.awaitProgress() // what is paid from now on is behind all ranges
 	b.awaitProgress()
 
 	var reads atomic.Int64

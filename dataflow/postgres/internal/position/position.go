@@ -3,19 +3,23 @@
 // # The first snapshot
 //
 // The slot exists before any row is read, so the stream has every change that a snapshot lacks. A table is read in the
-// order of its keys, in ranges. Each range has a transaction and a snapshot of its own, and ends with the last row that
-// was emitted, whether it was complete or interrupted.
+// order of its index, in ranges. Each range has a short transaction and a snapshot of its own, and ends with the last
+// row that was emitted. The stream runs between the ranges, and passes the end of each before the next one is read.
 //
-// Invariant: a change is skipped if and only if its transaction was visible to the snapshot of the range that has its
-// key. Positions in the WAL cannot decide that, because a transaction becomes visible some time after its commit
-// record is written.
+// Invariant: a change is skipped if and only if its transaction is visible to the snapshot of the range that has its
+// key. So changes before the latest range pass, those within it are compared with its snapshot, and those behind it
+// are skipped. Positions in the WAL cannot decide that, because a transaction becomes visible some time after its
+// commit record is written. For the same reason no range is read before the transactions in [Table.Unseen] are visible.
 //
 // # Reading a table again
 //
-// A snapshot does not show which rows are gone, and old changes may have other columns. So first the stream is read up
-// to [Table.Resume], for its deletions only. Then the table is read. The changes between Resume and the snapshots are
-// then all applied, because a deletion among them may be of a row that only the flow has. Rows may go back in time
-// meanwhile.
+// The flow has rows already, so no change is skipped. A row of a range includes all changes that the flow has got
+// before it, and each later change follows it. A row may go back in time until the stream has passed the end of its
+// range, and is right from then on.
+//
+// The stream first passes [Table.From]. Earlier changes may have other columns, or be of rows that have vanished since.
+// Each later row and change shows that its key exists, and a sweep deletes the other rows at the end. A truncation
+// needs only the sweep, and ends any snapshot, because the stream has all rows that follow.
 package position
 
 import (
@@ -52,6 +56,10 @@ type Head struct {
 	Steps int64 `json:"steps,omitempty"`
 	// Seen is the place up to which the flow may depend on the WAL, by changes or snapshots.
 	Seen LSN `json:"seen"`
+	// Last is the last whole transaction with changes. A server that has another one in its place was restored.
+	Last Commit `json:"last"`
+	// Serial rises whenever the reader wants to learn that a checkpoint has its position.
+	Serial uint64 `json:"serial,omitempty"`
 
 	System   string `json:"system"` // identifies the servers that have one origin
 	Timeline int32  `json:"timeline"`
@@ -59,32 +67,38 @@ type Head struct {
 	Loading  bool   `json:"loading,omitempty"` // not all tables show the moment of LSN
 }
 
+// A Commit identifies a transaction. If XID is 0, it only says that there was none from At on.
+type Commit struct {
+	At   LSN    `json:"at"`
+	XID  uint32 `json:"xid,omitempty"`
+	Time int64  `json:"time,omitempty"` // in microseconds
+}
+
 // A Position is an offset of the source.
 type Position struct {
 	Head
 	Tables map[string]*Table // by step
 
+	Edits   int    // calls of Changed
 	encoded []byte // of Tables; nil after a change
 }
 
 // Changed must be called after a change of the tables.
 func (p *Position) Changed() {
-	p.encoded, p.Loading = nil, false
+	p.encoded, p.Loading, p.Edits = nil, false, p.Edits+1
 	for _, t := range p.Tables {
-		p.Loading = p.Loading || !t.Done || len(t.Ranges) > 0
+		p.Loading = p.Loading || !t.isRead() || t.Round != 0 || len(t.Gaps) > 0
 	}
 }
 
-// Advance moves the position behind a transaction, or to a place before the next one. It drops the ranges that no later
-// transaction can have been visible to.
+// Advance moves the position behind a transaction, or to a place before the next one.
 func (p *Position) Advance(to LSN) {
 	p.LSN = max(p.LSN, to)
 	if !p.Loading {
 		return
 	}
 	for _, t := range p.Tables {
-		if t.Done && len(t.Ranges) > 0 && p.LSN >= t.End {
-			t.Ranges, t.End, t.Resume = nil, 0, 0
+		if t.advance(p.LSN) {
 			p.Changed()
 		}
 	}
@@ -117,6 +131,9 @@ func Decode(offset []byte) (p *Position, err error) {
 	if p.Head, err = DecodeHead(offset); err != nil {
 		return nil, err
 	}
+	if p.Last.At == 0 { // of an earlier release
+		p.Last.At = p.LSN
+	}
 	_, tables, _ := bytes.Cut(offset, []byte("\n"))
 	return p, json.Unmarshal(tables, &p.Tables)
 }
@@ -139,6 +156,7 @@ func (h *Head) Follow(timeline int32, history string) error {
 				h.Timeline, fork, h.Seen)
 		}
 		h.Timeline, h.LSN = timeline, min(h.LSN, fork)
+		h.Last.At = min(h.Last.At, fork)
 		return nil
 	}
 	return fmt.Errorf("the server is on timeline %d, which does not descend from the flow's timeline %d",

@@ -20,15 +20,18 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
 
-// A Conn is a replication connection. One goroutine reads it. Any goroutine may call Confirm, Interrupt and Abort.
+// A Conn is a replication connection. One goroutine reads it. Any goroutine may call Confirm, ShowFlush, Ping,
+// Interrupt and Abort.
 type Conn struct {
 	*pgconn.PgConn
 	socket *socket
 
-	received  atomic.Uint64 // the latest place that the server has named
-	writing   sync.Mutex
-	stop      context.CancelFunc // ends the reports; nil before Start
-	reporting sync.WaitGroup
+	received   atomic.Uint64 // the latest place that the server has named
+	confirmed  atomic.Uint64
+	showsFlush atomic.Bool
+	writing    sync.Mutex
+	stop       context.CancelFunc // ends the reports; nil before Start
+	reporting  sync.WaitGroup
 }
 
 // Connect opens a connection. It changes config.
@@ -65,7 +68,7 @@ func (c *Conn) Start(ctx context.Context, slot, publication string, from positio
 	c.reporting.Go(func() {
 		tick := time.NewTicker(period)
 		defer tick.Stop()
-		for c.send(c.appendStatus(nil, 0, true)) == nil { // the reader learns of an error, too
+		for c.Ping() == nil { // the reader learns of an error, too
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
@@ -76,19 +79,31 @@ func (c *Conn) Start(ctx context.Context, slot, publication string, from positio
 	return nil
 }
 
-// Confirm lets the server discard the WAL before a place.
-//
-// A server that shuts down waits until the flushed place of the latest report is the end of its WAL, which needs a
-// checkpoint of the flow, whose sink may wait for the same server. Without a flushed place it waits for the received
-// one instead. So a second report takes the flushed place back, which does not move the slot.
+// Confirm lets the server discard the WAL before a place. A second report takes the flushed place back unless it is to
+// be shown, which does not move the slot.
 func (c *Conn) Confirm(at position.LSN) error {
-	return c.send(c.appendStatus(c.appendStatus(nil, at, false), 0, false))
+	c.confirmed.Store(uint64(at))
+	return c.send(c.appendStatus(c.appendStatus(nil, at, false), c.shownFlush(), false))
 }
+
+// ShowFlush says whether pg_stat_replication may show the confirmed place as flushed. That makes the connection a
+// synchronous standby if the server's list of these has its name, and commits would wait for checkpoints.
+func (c *Conn) ShowFlush(may bool) { c.showsFlush.Store(may) }
+
+func (c *Conn) shownFlush() position.LSN {
+	if !c.showsFlush.Load() {
+		return 0
+	}
+	return position.LSN(c.confirmed.Load())
+}
+
+// Ping reports to the server, and asks it for a keepalive.
+func (c *Conn) Ping() error { return c.send(c.appendStatus(nil, c.shownFlush(), true)) }
 
 // appendStatus appends a standby status update. Package pglogrepl would send the received place if flushed is 0.
 func (c *Conn) appendStatus(b []byte, flushed position.LSN, wantsReply bool) []byte {
 	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
-	for _, n := range []uint64{c.received.Load(), uint64(flushed), uint64(flushed),
+	for _, n := range []uint64{c.received.Load(), uint64(flushed), c.confirmed.Load(),
 		uint64(time.Now().UnixMicro() - epoch)} {
 		data = binary.BigEndian.AppendUint64(data, n)
 	}
@@ -117,8 +132,13 @@ func (c *Conn) send(messages []byte) error {
 	return err
 }
 
-// ErrNoPublication is wrapped by the error for a stream that passes WAL from a time without the publication.
-var ErrNoPublication = errors.New("the publication did not exist when these changes were made")
+// ErrImpassable is wrapped by the error for changes that the slot can never send.
+var ErrImpassable = errors.New("the replication slot cannot go on")
+
+func noPublication(message string) error {
+	return fmt.Errorf("%w, because the publication did not exist when these changes were made: %s", ErrImpassable,
+		message)
+}
 
 // Receive returns the next message of pgoutput, which is valid until the next call. For a keepalive it returns nil
 // and the place up to which the server has sent all transactions.
@@ -132,13 +152,17 @@ func (c *Conn) Receive() (message []byte, sent position.LSN, err error) {
 		case *pgproto3.CopyData:
 			return c.unwrap(m.Data)
 		case *pgproto3.ErrorResponse:
-			if m.Code == "42704" {
-				return nil, 0, fmt.Errorf("%w: %s", ErrNoPublication, m.Message)
+			switch m.Code {
+			case "42704":
+				return nil, 0, noPublication(m.Message)
+			case "22021", "22P05":
+				return nil, 0, fmt.Errorf("%w, because a changed row has text that is not UTF-8: %s (%s); correct it "+
+					"first", ErrImpassable, m.Message, m.Where)
 			}
 			return nil, 0, pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.NoticeResponse:
 			if m.Code == "55000" && m.Routine == "LoadPublications" { // from version 18 on, it skips the changes
-				return nil, 0, fmt.Errorf("%w: %s", ErrNoPublication, m.Message)
+				return nil, 0, noPublication(m.Message)
 			}
 		case *pgproto3.CopyDone, *pgproto3.CommandComplete:
 			return nil, 0, fmt.Errorf("the server has ended the stream: %w", io.ErrUnexpectedEOF)
@@ -154,6 +178,8 @@ func (c *Conn) unwrap(data []byte) (message []byte, sent position.LSN, err error
 	case len(data) > 0 && data[0] == pglogrepl.PrimaryKeepaliveMessageByteID:
 		k, err := pglogrepl.ParsePrimaryKeepaliveMessage(data[1:])
 		c.received.Store(uint64(k.ServerWALEnd))
+		// A server that shuts down asks until the flushed place is the end of its WAL. That needs a checkpoint of the
+		// flow, whose sink may wait for the same server. Without a flushed place it takes the received one.
 		if err == nil && k.ReplyRequested {
 			err = c.send(c.appendStatus(nil, 0, false))
 		}

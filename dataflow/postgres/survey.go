@@ -1,0 +1,202 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+)
+
+// A survey compares a position with a server, for a reader or for the check of a start. It changes nothing there.
+type survey struct {
+	*source
+	slot    string
+	at      *position.Position
+	session *session // nil if there is none
+	lost    *loss    // why the stream cannot go on from the position, or nil
+
+	rereads     map[string]string        // as in operator.Site
+	renewal     func(step string) uint64 // the same; it may be nil
+	mayBeBehind bool                     // another process may have gone on from the position
+	waits       bool                     // for tables that are gone
+}
+
+// inspect returns the tables and their publication, or the reasons why the flow cannot go on. If that needs a new
+// position, it sets lost.
+func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
+	if v.at.System != "" && v.lost == nil {
+		if err = v.checkHistory(); err == nil {
+			_, err = v.checkSlot()
+		}
+	}
+	if err := v.accept(err); err != nil {
+		return nil, nil, err
+	}
+	if all, p, err = v.describeTables(); err != nil {
+		return nil, nil, err
+	}
+	if !p.Exists && v.publication == "" && v.at.System != "" {
+		err = v.accept(&loss{error: fmt.Errorf("the publication %s is gone", p.Name), needsSlot: true})
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	c := v.session
+	_, err = v.compare(all, p)
+	var added []*binding
+	for _, b := range all {
+		if v.at.Tables[b.step] == nil || p.Members[b.table.OID].Table == 0 {
+			added = append(added, b)
+		}
+	}
+	if err = errors.Join(admit(added), err); v.publication == "" {
+		err = errors.Join(err, c.server.CheckPublish(p, tablesOf(added)))
+	}
+	if err == nil && (v.at.System == "" || v.lost != nil) && !v.mayBeBehind {
+		err = catalog.CheckFreeSlot(c.ctx, c.conn, v.slot)
+	}
+	return all, p, err
+}
+
+// accept notes an error that is a loss. It returns any other, and one for a loss that no one has agreed to mend.
+func (v *survey) accept(err error) error {
+	if lost := asLoss(err); lost != nil {
+		v.lost = lost
+	} else if err != nil || v.lost == nil {
+		return err
+	}
+	isKept := func(f *followed) bool { return !v.mayReread(f) }
+	if v.isAuto && !v.lost.isDoubtful || !slices.ContainsFunc(v.tables, isKept) {
+		return nil
+	}
+	remedy := "to read all tables again, start with -reread all"
+	if !v.lost.isDoubtful {
+		remedy += autoRemedy
+	}
+	return operator.Permanent(fmt.Errorf("%s; %s", v.lost.Error(), remedy))
+}
+
+const autoRemedy = ", or give the feed the option postgres.AutoReread()"
+
+// stale returns the error for a table whose rows may differ from the flow's.
+func (b *binding) stale(why string) error {
+	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, start with -reread %s%s", b.table.SQL, why,
+		b.step, autoRemedy))
+}
+
+// wishes returns what the position of a table has after the wishes of this start are fulfilled.
+func (v *survey) wishes(f *followed) (w position.Wishes) {
+	if t := v.at.Tables[f.step]; t != nil {
+		w = t.Wishes
+	}
+	w.Label, w.Asked = f.label, cmp.Or(v.rereads[f.step], w.Asked)
+	if f.keepsRows && v.renewal != nil {
+		w.Renewal = v.renewal(f.step + "/rows")
+	}
+	return w
+}
+
+// wanted says why a table is to be read whatever the server is like, or returns "".
+func (v *survey) wanted(f *followed) string {
+	switch t, w := v.at.Tables[f.step], v.wishes(f); {
+	case t == nil:
+		return "it is new to the flow"
+	case w.Renewal != t.Renewal:
+		return "the flow has dropped its rows"
+	case w != t.Wishes:
+		return "a user has asked for it"
+	case t.Resume != 0:
+		return "an earlier release has begun to do so"
+	}
+	return ""
+}
+
+// mayReread reports whether all rows of a table are to be read anyway.
+func (v *survey) mayReread(f *followed) bool {
+	return v.wanted(f) != "" || v.at.Tables[f.step].IsUntouched()
+}
+
+func (v *survey) publicationName() string { return cmp.Or(v.publication, v.slot) }
+
+// A goneTable is the error for a table that the flow has read, and waits for.
+type goneTable struct{ error }
+
+// describeTables binds all tables, or those of some bindings.
+func (v *survey) describeTables(only ...*binding) (all []*binding, p *catalog.Publication, err error) {
+	c := v.session
+	// A column's definition and the table's files must be of one moment.
+	options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
+	err = pgx.BeginTxFunc(c.ctx, c.conn, options, func(pgx.Tx) (err error) {
+		all, err = v.bindAll(c.ctx, c.conn, c.server, only...)
+		return err
+	})
+	if errors.Is(err, schema.ErrNoTable) && len(v.at.Tables) > 0 && v.waits {
+		return nil, nil, &goneTable{errors.New(err.Error())}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	p, err = catalog.DescribePublication(c.ctx, c.conn, v.publicationName())
+	if err == nil && !p.Exists && v.publication != "" {
+		err = operator.Permanent(fmt.Errorf("publication %q does not exist; run: %s", p.Name,
+			c.server.Publish(p, tablesOf(all))))
+	}
+	return all, p, err
+}
+
+// A verdict says how the flow goes on with a table.
+type verdict struct {
+	shape   position.Shape // the present one
+	why     string         // it must be read from its beginning, or ""
+	hasGap  bool           // changes are lost
+	suspect string         // why its rows may differ although it is not read again, or ""
+}
+
+// compare returns the verdict of each table. Its error has those whose changes are not published, and those that would
+// have to be read again although no one has agreed.
+func (v *survey) compare(all []*binding, p *catalog.Publication) (verdicts []verdict, problems error) {
+	for _, b := range all {
+		x, err := v.judge(b, b.shape(p))
+		if err == nil && (v.publication != "" || p.Members[b.table.OID].Table != 0) { // otherwise the source adds it
+			err = v.session.server.CheckMember(p, b.table, b.columns())
+		}
+		verdicts, problems = append(verdicts, x), errors.Join(problems, err)
+	}
+	return verdicts, problems
+}
+
+func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
+	x = verdict{shape: now, why: v.wanted(b.followed)}
+	t := v.at.Tables[b.step]
+	if t == nil {
+		return x, nil
+	}
+	x.hasGap = t.Resume != 0
+
+	may := v.isAuto || v.mayReread(b.followed)
+	switch d := t.Shape.Compare(&x.shape); {
+	case d.Broken != "" && !may:
+		return x, b.stale(" " + d.Broken)
+	case d.Broken != "":
+		x.why, x.hasGap = "it "+d.Broken, true
+	case d.Stale != "" && !b.skipsSnapshot && !may:
+		return x, b.stale(": " + d.Stale)
+	case d.Stale != "" && !b.skipsSnapshot:
+		x.why = d.Stale
+	case d.Suspect == "" || b.table.Kind != 'p': // the stream reports the truncation of any other table
+	case may:
+		x.why, x.hasGap = d.Suspect, true
+	case !b.skipsSnapshot:
+		x.suspect = d.Suspect
+	}
+	return x, nil
+}
