@@ -26,11 +26,12 @@ var fillRows = flag.Int("fill-rows", 600, "number of rows in the table of TestRe
 // A team deploys releases of a flow that copies the rows of items whose keys are no multiples of a number.
 type team struct {
 	pgtest.DB
-	t        *testing.T
-	cfg      actors.Config
-	to       postgres.Target // no sink without a table
-	multiple int64           // also the version
-	job      atomic.Pointer[job]
+	t         *testing.T
+	cfg       actors.Config
+	to        postgres.Target // no sink without a table
+	multiple  int64           // also the version
+	isRenamed bool
+	job       atomic.Pointer[job]
 
 	beforeCommit atomic.Pointer[func()]
 	isSlow       atomic.Bool
@@ -38,7 +39,8 @@ type team struct {
 
 func newTeam(t *testing.T) *team {
 	m := &team{t: t, multiple: 2, DB: pgtest.New(t, `CREATE TABLE items (id bigint PRIMARY KEY, name text);
-		CREATE TABLE copy (LIKE items INCLUDING ALL); CREATE TABLE log (id bigint)`,
+		CREATE TABLE copy (LIKE items INCLUDING ALL); CREATE TABLE log (id bigint);
+		CREATE PUBLICATION p FOR ALL TABLES`,
 		fmt.Sprintf("INSERT INTO items SELECT i, 'a' FROM generate_series(1, %d) i", *fillRows))}
 	m.cfg = actors.Config{
 		Dir: t.TempDir(), Parallelism: 2, CheckpointInterval: 20 * time.Millisecond,
@@ -53,7 +55,10 @@ func newTeam(t *testing.T) *team {
 }
 
 func (m *team) start() *job {
-	to, multiple := m.to, m.multiple
+	to, multiple, name, opts := m.to, m.multiple, "out", []dataflow.Option(nil)
+	if m.isRenamed {
+		name, opts = "renamed", append(opts, dataflow.Alias(name))
+	}
 	m.job.Store(start(m.t, m.cfg, func(g *dataflow.Graph) {
 		feed := postgres.Follow(g, "feed", to.Database)
 		type change = postgres.Change[int64, item]
@@ -70,7 +75,7 @@ func (m *team) start() *job {
 					<-time.After(50 * time.Millisecond)
 				}
 				return i, id%multiple != 0
-			}, dataflow.Version(int(multiple))), "out", to)
+			}, dataflow.Version(int(multiple))), name, to, opts...)
 		}
 	}))
 	return m.job.Load()
@@ -178,6 +183,12 @@ func TestRefills(t *testing.T) {
 		m.awaitEqual()
 		m.stop()
 	}
+
+	t.Log("a renamed sink is new to the ledger, and must not take its first changes for all rows")
+	m.isRenamed = true
+	m.start()
+	m.awaitEqual()
+	m.stop()
 	wantRows(t, m.DB, "SELECT count(*) FROM log WHERE id <> 1", fmt.Sprint(*fillRows-1))
 }
 
