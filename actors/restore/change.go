@@ -13,7 +13,7 @@ import (
 type Change struct {
 	Step   string
 	Action Action
-	Why    string // "" for a step that has not changed
+	Why    string // "" for a step that the change does not concern
 }
 
 // An Action is the kind of a [Change].
