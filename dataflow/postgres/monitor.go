@@ -24,12 +24,13 @@ type monitor struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mark         atomic.Pointer[mark] // the latest
-	retained     atomic.Int64         // bytes of WAL
-	isConsistent atomic.Bool          // a durable checkpoint has all tables at one moment
-	isReviewDue  atomic.Bool
-	reached      atomic.Int64  // by the server's clock, in nanoseconds, when it had no more changes than the reader
-	durable      atomic.Uint64 // the serial of the latest durable position
+	mark          atomic.Pointer[mark] // the latest
+	retained      atomic.Int64         // bytes of WAL
+	isConsistent  atomic.Bool          // a durable checkpoint has all tables at one moment
+	isReviewDue   atomic.Bool
+	hasCheckpoint atomic.Bool   // a position of this reader is durable
+	reached       atomic.Int64  // by the server's clock, in nanoseconds, when it had no more changes than the reader
+	durable       atomic.Uint64 // the serial of the latest durable position
 
 	mu                sync.Mutex
 	stream            *wal.Conn // nil unless changes are being read
@@ -220,6 +221,7 @@ func (m *monitor) confirm(at position.Head) {
 	}
 	m.wasLoading = at.Loading
 	m.isConsistent.Store(!at.Loading)
+	m.hasCheckpoint.Store(true)
 	isAwaited := m.durable.Swap(at.Serial) != at.Serial
 	if m.stream != nil && m.timeline == at.Timeline && at.Serial >= m.firstSerial {
 		if m.stream.Confirm(at.LSN) == nil && isAwaited { // the reader learns of an error, too

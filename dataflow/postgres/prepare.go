@@ -78,7 +78,7 @@ func (r *reader) warnOfIdleSlots() error {
 	return err
 }
 
-// publish brings the source's own publication up to date. A table that it adds again gets another entry, by which the
+// publish adds tables to the source's own publication. A table that it adds again gets another entry, by which the
 // comparison of shapes notices the gap in its changes.
 //
 // Each table has a transaction of its own, so that no migration waits for the lock on one while another is awaited.
@@ -87,24 +87,40 @@ func (r *reader) publish(all []*binding, p *catalog.Publication) (_ *catalog.Pub
 		return p, nil
 	}
 	c, tables := r.session, tablesOf(all)
-	run := func(statement string) {
+	for i := range tables {
+		statement := c.server.Publish(p, tables[i:i+1])
 		if statement == "" {
-			return
+			continue
 		}
-		defer r.site.Idle("the locks to publish the tables")()
-		if _, err = c.conn.Exec(c.ctx, statement); err != nil {
-			err = fmt.Errorf("publish the tables: %w", err)
-			return
+		if err = r.alterPublication(statement); err == nil {
+			p, err = catalog.DescribePublication(c.ctx, c.conn, r.slot)
 		}
-		p, err = catalog.DescribePublication(c.ctx, c.conn, r.slot)
+		if err != nil {
+			return nil, err
+		}
 	}
-	for i := 0; i < len(tables) && err == nil; i++ {
-		run(c.server.Publish(p, tables[i:i+1]))
+	r.withdrawal = p.Withdraw(tables)
+	return p, nil
+}
+
+// withdraw removes the tables that the flow no longer reads from the publication. Until a checkpoint without them is
+// durable, an earlier release may take over again and need their changes.
+func (r *reader) withdraw() error {
+	statement := r.withdrawal
+	r.withdrawal = ""
+	err := r.alterPublication(statement)
+	if code := catalog.SQLState(err); code == "42P01" || code == "42704" { // one of them is gone already
+		return errChanged
 	}
-	if err == nil {
-		run(p.Withdraw(tables))
+	return err
+}
+
+func (r *reader) alterPublication(statement string) error {
+	defer r.site.Idle("the locks to publish the tables")()
+	if _, err := r.session.conn.Exec(r.session.ctx, statement); err != nil {
+		return fmt.Errorf("publish the tables: %w", err)
 	}
-	return p, err
+	return nil
 }
 
 // createSlot sets the position to the beginning of the slot. It keeps a slot that is there, with its changes, unless

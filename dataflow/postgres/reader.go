@@ -26,6 +26,7 @@ type reader struct {
 
 	firstEnd    position.LSN // of the WAL when the first session began
 	firstSerial uint64       // of the positions in the present slot
+	withdrawal  string       // the statement for tables that the flow no longer reads, or ""
 	hasFailed   bool         // the server has refused the latest range
 	uncounted   int          // changes of the estimates of rows that the offset lacks
 

@@ -30,6 +30,7 @@ type feedFlow struct {
 	opts   []dataflow.ReadOption[postgres.Event]
 	tables []func(*postgres.Feed)
 	config actors.Config
+	groups int // key groups; 0 for the default
 	log    feedLog
 	out    map[string]*dataflowtest.Collected[feedLine]
 
@@ -145,6 +146,9 @@ func (f *feedFlow) start() {
 			add(feed)
 		}
 	})
+	if f.groups > 0 {
+		flow = flow.WithKeyGroups(f.groups)
+	}
 	g, err := flow.Build(flow.Params())
 	if err == nil {
 		f.job, err = actors.New(g, f.config)

@@ -191,7 +191,19 @@ func TestTruncate(t *testing.T) {
 	const fill = "INSERT INTO items SELECT i, 0 FROM generate_series(1, %d) i"
 	f := newItemFlow(t, pgtest.New(t))
 	f.opts, f.config.Parallelism = append(f.opts, postgres.SmallSweeps(1000)), 1 // one task shows a checkpoint at once
+	var isSlow atomic.Bool                                                       // so that a checkpoint is due at the end of the transaction
+	f.tables = append(f.tables, func(feed *postgres.Feed) {
+		changes := postgres.ReadChanges[int, feedItem](feed, "log", "items", postgres.NoSnapshot())
+		f.collect("log", dataflow.Map(changes, "slow", func(postgres.Change[int, feedItem]) feedLine {
+			if isSlow.Swap(false) {
+				<-time.After(2 * f.config.CheckpointInterval)
+			}
+			return feedLine{}
+		}))
+	})
+	f.config.CheckpointInterval, f.groups = 300*time.Millisecond, 4096 // the sweep has several batches
 	f.startConsistent()
+	isSlow.Store(true)
 	f.Exec("TRUNCATE items; INSERT INTO items VALUES (2, 0), (3, 0)")
 	f.awaitThat("change", func() bool { return len(f.lines("items")) > 2 })
 	if got := f.lines("items"); len(got) != 4 || f.count("items", "delete") != 1 || f.counter("divided") > 0 {
@@ -382,4 +394,28 @@ func TestCheckBesideRunningFlow(t *testing.T) {
 	if f.sender() != sender || f.Value("SELECT count(*) FROM pg_publication_tables") != "1" {
 		t.Errorf("the check has disturbed the flow\n%s", &f.log)
 	}
+}
+
+// A release without a table is taken back before its first checkpoint. The earlier one still gets the table's changes.
+func TestTableIsWithdrawnAfterCheckpoint(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.New(t, "CREATE TABLE other (id int PRIMARY KEY, n int)"))
+	feedTable[int, feedItem](f, "other")
+	f.startConsistent()
+	f.stop()
+
+	both, interval := f.tables, f.config.CheckpointInterval
+	f.tables, f.config.DropState, f.config.CheckpointInterval = both[:1], true, time.Hour
+	f.start()
+	f.Exec("INSERT INTO other VALUES (1, 1)")
+	f.awaitThat("change", func() bool { return f.counter("other_changes") > 0 })
+	f.crash()
+	f.tables, f.config.CheckpointInterval = both, interval
+	f.start()
+	f.awaitRows("other", "TABLE other")
+	f.stop()
+
+	f.tables = both[:1]
+	f.start()
+	f.awaitThat("withdrawal", func() bool { return f.Value("SELECT tablename FROM pg_publication_tables") == "items" })
 }
