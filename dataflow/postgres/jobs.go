@@ -9,7 +9,8 @@ import (
 )
 
 // nextJob returns the work that is due between two transactions of the stream, or nil. One table is read at a time, in
-// the order of the flow. Only one that cannot be read now lets a later one go first.
+// the order of the flow, but those of ReadTable first: AsOf must have their rows before the changes that look them up.
+// Only a table that cannot be read now lets a later one go first.
 func (r *reader) nextJob() func() error {
 	for i := 0; i < len(r.bindings) && r.at.Loading; i++ {
 		switch b := r.bindings[i]; {
@@ -33,13 +34,15 @@ func (r *reader) nextJob() func() error {
 	if (r.horizon.xid != "" || slices.ContainsFunc(r.bindings, awaitsHorizon)) && !now.Before(r.horizon.due) {
 		return r.pollHorizon
 	}
-	for _, b := range r.bindings {
-		switch t := b.progress; {
-		case t.Done || now.Before(b.load.due):
-		case t.WantsRange():
-			return func() error { return r.readRange(b) }
-		case t.End != 0:
-			return nil
+	for _, keepsRows := range [...]bool{true, false} {
+		for _, b := range r.bindings {
+			switch t := b.progress; {
+			case b.keepsRows != keepsRows || t.Done || now.Before(b.load.due):
+			case t.WantsRange():
+				return func() error { return r.readRange(b) }
+			case t.End != 0:
+				return nil
+			}
 		}
 	}
 	return nil
