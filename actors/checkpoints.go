@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
@@ -34,7 +35,7 @@ func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint6
 }
 
 func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
-	m.Tuning = c.job.tuning.Stored()
+	m.Tuning, m.LoweredTo = c.job.tuning.Stored(), restore.LoweredTo(c.job.cfg.LowerWatermarks, c.order.Restored)
 	if e := c.job.cfg.Epoch; e != nil && e.ConfirmFill != nil && c.order.Restored.IsFilling() {
 		if err := e.ConfirmFill(c.ctx, m.ID); err != nil {
 			return err

@@ -3,6 +3,7 @@ package actors
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"time"
 
@@ -42,6 +43,13 @@ type Config struct {
 	// [restore.Error]. Discarded state starts empty. Discarded output that a sink had prepared but not committed is
 	// lost.
 	DropState bool
+	// LowerWatermarks, unless it is zero, lowers all later watermarks of the restored checkpoint to this time. The
+	// checkpoints that follow record it, so the same time has no effect on them.
+	LowerWatermarks time.Time
+	// Reread names the tables that sources read again at the start; see [Job.Reread]. They do so once for each
+	// RereadLabel, whose default is new in each run.
+	Reread      []string
+	RereadLabel string
 	// Bucket gets a copy of each checkpoint, if it is not nil.
 	Bucket *Bucket
 	// Restart says when a failed job restarts.
@@ -155,6 +163,7 @@ type MicroBatch struct {
 // Events has functions that a job calls. Each may be nil, and none may block. The leader calls Checkpoint and
 // CheckpointRun, and the goroutine of [Job.Run] calls the others.
 type Events struct {
+	Checked    func() // the start is not refused, and nothing has changed yet
 	Restored   func(checkpoint uint64, taken time.Time)
 	Checkpoint func(stats.Checkpoint)
 	Restarting func(attempt int, after time.Duration, err error)
@@ -177,6 +186,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.StoreBytes, memory.StoreFor(c.Goals))
 	setDefault(&c.StopTimeout, 20*time.Second)
 	setDefault(&c.HaltTimeout, 30*time.Second)
+	setDefault(&c.RereadLabel, rand.Text())
 	c.Restart = c.Restart.withDefaults()
 
 	if c.MicroBatch != nil {

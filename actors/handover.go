@@ -156,7 +156,7 @@ func TakeOver(h *host.Host, g *plan.Graph, cfg Config) (j *Job, note []byte, err
 		return nil, nil, fmt.Errorf("take over flow %q: %w", g.Flow, err)
 	}
 
-	j.host, j.started = h, true
+	j.host, j.isChecked, j.started = h, true, true
 	j.bucket = newTier(j)
 	j.taken = &takenAttempt{offer, g}
 	j.durable.Store(offer.Leader.Durable)

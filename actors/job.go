@@ -40,11 +40,12 @@ type Job struct {
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when Run returns
 
-	started bool              // an attempt has started
-	taken   *takenAttempt     // the attempt with which Run begins, nil for a new one
-	stores  map[string]string // the host of each state directory that the checkpoint to restore needs
-	durable atomic.Uint64     // the latest checkpoint that this run has confirmed in the cluster
-	current atomic.Pointer[attempt]
+	isChecked bool              // the run has passed the checks of a start
+	started   bool              // an attempt has started
+	taken     *takenAttempt     // the attempt with which Run begins, nil for a new one
+	stores    map[string]string // the host of each state directory that the checkpoint to restore needs
+	durable   atomic.Uint64     // the latest checkpoint that this run has confirmed in the cluster
+	current   atomic.Pointer[attempt]
 
 	layout   atomic.Pointer[layout]
 	updating sync.Mutex // held while the layout is replaced
@@ -154,6 +155,9 @@ func compile(g *plan.Graph, cfg Config) (*plan.Plan, Config, Bound, error) {
 	}
 	if err := cfg.Validate(); err != nil {
 		return fail(err)
+	}
+	if _, err := tablesToReread(g, cfg.Reread); err != nil {
+		return fail(fmt.Errorf("-reread: %w", err))
 	}
 	cfg = cfg.withDefaults()
 	p, _, bound, err := fit(g, cfg)

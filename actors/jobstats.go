@@ -32,6 +32,7 @@ type jobStats struct {
 	left   map[int]bool // indexes of the hosts that have left the running attempt
 	halted map[int]bool // indexes of the hosts whose report is their last one
 
+	hasProgress  bool      // of a checkpoint since the last call of takeProgress
 	lastFailure  string    // error of the latest failed attempt; a wait overwrites it in job.Failure
 	pendingSince time.Time // start of the checkpoint under way
 	scattered    string    // the savepoints that would not survive the loss of another disk, as text; "" for none
@@ -152,7 +153,7 @@ func (j *jobStats) Durable(c stats.Checkpoint) {
 	j.job.Checkpoints.Completed++
 	j.job.Checkpoints.Failure, j.job.Trouble = "", ""
 	j.job.Recovering = false
-	j.job.Checkpoints.Last = c
+	j.job.Checkpoints.Last, j.hasProgress = c, j.hasProgress || c.IsProgress
 	j.job.Checkpoints.Durations = j.job.Checkpoints.Durations.With(c.Duration)
 	j.mu.Unlock()
 	if j.events.Checkpoint != nil {
@@ -206,6 +207,14 @@ func (j *jobStats) completed() int64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.job.Checkpoints.Completed
+}
+
+// takeProgress reports whether a checkpoint since the last call has been progress.
+func (j *jobStats) takeProgress() (has bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	has, j.hasProgress = j.hasProgress, false
+	return has
 }
 
 // Snapshot returns the current stats of a job that has been running for the time alive.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 	"time"
@@ -12,93 +11,18 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
+	"github.com/flyball-stream/flyball/actors/internal/connector"
+	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/plan"
 )
-
-// A Resumption describes the checkpoint from which a run would resume.
-type Resumption struct {
-	// Manifest is the checkpoint, with the current names of steps and without discarded contents. It is nil if
-	// there is no checkpoint, so that the flow would start from the beginning. If it is final, nothing is left to
-	// do.
-	Manifest *snapshot.Manifest
-	Left     []restore.Refusal // the contents that the run would discard, as [Config.DropState] allows
-	Changes  []restore.Change  // what the run would do with each step
-	Damaged  []snapshot.Damage // newer checkpoints, and other damage, that the run would skip
-	Bucket   string            // URL of the bucket from which the run would download the checkpoint; "" for none
-}
-
-// Resume returns the checkpoint from which a run of the graph would resume, or the error that the run would return,
-// such as a [restore.Error]. It only reads the bucket and the state directory, which another process may open
-// meanwhile. If another process has it open already, the error wraps [snapshot.ErrLocked].
-func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("resume flow %q: %w", g.Flow, err)
-	}
-	cfg = cfg.withDefaults()
-	store, err := (*snapshot.Store)(nil), fs.ErrNotExist
-	if cfg.Dir != "" {
-		store, err = snapshot.View(snapshot.Config{
-			Dir: cfg.Dir, Flow: g.Flow, Retain: cfg.Retain, MemoryBytes: cfg.StoreBytes, Logger: cfg.Logger,
-		})
-	}
-	if err != nil && (!errors.Is(err, fs.ErrNotExist) || cfg.From != 0 && cfg.Bucket == nil) {
-		return nil, err
-	}
-
-	r, err := resumeFromBucket(store, g, cfg)
-	switch {
-	case r != nil || err != nil:
-	case store == nil:
-		_, err = restore.New(nil, nil, g, false)
-		r = &Resumption{}
-	default:
-		r, err = resumeFrom(store, g, cfg)
-	}
-	if store != nil {
-		err = errors.Join(err, store.Close())
-	}
-	return r, err
-}
-
-// resumeFromBucket returns the checkpoint that a run would download, or nil if it would resume from its state
-// directory. The store is nil if that does not exist.
-func resumeFromBucket(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, error) {
-	if cfg.Bucket == nil {
-		return nil, nil
-	}
-	job := bucket.Job{Graph: g, Dir: cfg.Dir, Log: cfg.Logger}
-	m, downloads, err := bucket.Preview(cfg.Bucket, job, store, cfg.From)
-	if err != nil || !downloads {
-		return nil, err
-	}
-	restored, err := restore.New(m, nil, g, cfg.DropState)
-	if err != nil {
-		return nil, err
-	}
-	return &Resumption{Manifest: restored.Manifest, Left: restored.Left, Bucket: cfg.Bucket.URL}, nil
-}
 
 // SurveyBucket returns the identity of the state in a job's bucket, "" if it is empty, and the lowest number that an
 // epoch needs to take the bucket over.
 func SurveyBucket(ctx context.Context, flow string, cfg Config) (stateID string, epoch uint64, err error) {
 	return bucket.Identify(ctx, cfg.Bucket, flow, cfg.withDefaults().Logger)
-}
-
-func resumeFrom(store *snapshot.Store, g *plan.Graph, cfg Config) (*Resumption, error) {
-	m, damage, err := findCheckpoint(store, cfg.From, nil)
-	r := &Resumption{Damaged: damage}
-	if err != nil {
-		return r, err
-	}
-	restored, err := restore.New(m, store, g, cfg.DropState)
-	if err == nil {
-		r.Manifest, r.Left, r.Changes = restored.Manifest, restored.Left, restored.Changes
-	}
-	return r, err
 }
 
 // findCheckpoint returns the checkpoint with a number or, for 0, the newest checkpoint without damage, and the
@@ -123,37 +47,37 @@ func findCheckpoint(
 	return m, damage, err
 }
 
-// prepareAttempt stops earlier attempts from writing, finds the checkpoint to restore, and recovers the sinks by it.
-// It returns the order for the hosts, and whether the flow is finished. A run that is stopped while it starts still
-// takes a final checkpoint, so stop ends at once only the waits for a bucket.
+// prepareAttempt checks the start, stops earlier attempts from writing, finds the checkpoint to restore, and recovers
+// the sinks by it. It returns the order for the hosts, and whether the flow is finished. A run that is stopped while it
+// starts still takes a final checkpoint, so stop ends at once only the waits for a bucket.
 func (j *Job) prepareAttempt(
 	stop context.Context, number int, l *layout,
 ) (order message.Deploy, finished bool, err error) {
-	ctx, store, g := context.WithoutCancel(stop), j.host.Store, j.graph
+	ctx, store := context.WithoutCancel(stop), j.host.Store
 	order = message.Deploy{
 		Attempt: number, Hosts: l.hosts, Leader: j.host.Name, Apart: j.cfg.isApart(),
-		Parallelism: l.parallelism, Assignment: l.assignment,
+		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.rereads(j.graph),
 	}
-	skipped, err := j.beginGeneration(stop, &order)
+	skipped, err := j.beginGeneration(stop, &order, l)
 	if err != nil {
 		return order, false, err
 	}
-	m, err := j.findRestorable(ctx)
+	from := j.from()
+	m, err := j.findRestorable(ctx, from)
 	if err != nil {
 		return order, false, err
 	}
-	r, err := restore.New(m, store, g, j.cfg.DropState)
+	order.Kept = numbersOf(store)
+	v, err := j.check(stop, &order, l, prospect{
+		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,
+		goesBack: from != 0 && (skipped || from < newestOf(order.Kept)), isOwned: true,
+	})
 	if err != nil {
 		return order, false, err
 	}
-	trial := operator.Trial{State: order.State, IsOwner: true, GoesBack: m != nil && m.ID < slices.Max(numbersOf(store))}
-	if err := r.Check(ctx, g, trial); err != nil && message.KindOf(err, message.State) != message.Unavailable {
-		return order, false, err
-	}
-	if err := l.bound.CheckRestored(r, len(l.hosts)); err != nil {
-		return order, false, err
-	}
-	order.Restored, order.Declared, order.Kept = r.Manifest, r.Declared, numbersOf(store)
+	r := v.restored
+	lowered := r.LowerWatermarks(j.cfg.LowerWatermarks)
+	order.Restored, order.Declared = r.Manifest, r.Declared
 
 	if err := j.confirmRestored(ctx, m); err != nil {
 		return order, false, err
@@ -164,6 +88,11 @@ func (j *Job) prepareAttempt(
 	if err := j.host.Connect(ctx, &order); err != nil {
 		return order, false, err
 	}
+	if !v.isPlain && !j.started && !r.Finished() {
+		if err := j.tryReaders(stop, &order); err != nil {
+			return order, false, err
+		}
+	}
 	recovery := restore.SinkRecovery{Deploy: &order, Host: j.host.Name, Fault: j.cfg.fault}
 	if j.cfg.Epoch != nil || j.bucket != nil { // another process may run a later attempt already
 		recovery.Generation = order.Generation
@@ -172,13 +101,14 @@ func (j *Job) prepareAttempt(
 		j.endAtRecovery(err)
 		return order, false, err
 	}
-	j.reportRestored(r)
+	j.reportRestored(r, lowered)
 	return order, r.Finished(), nil
 }
 
-// beginGeneration makes an attempt the owner of the store and the bucket, and sets its generation and the identity of
-// its state. It reports whether the newest checkpoint of the bucket was skipped because of damage.
-func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skipped bool, err error) {
+// beginGeneration makes an attempt the owner of the store and the bucket, unless the start is refused, and sets its
+// generation and the identity of its state. It reports whether the newest checkpoint of the bucket was skipped because
+// of damage.
+func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *layout) (skipped bool, err error) {
 	// The cluster numbers the epochs, so that a later epoch can stop this one from writing. Without a cluster the
 	// store numbers the attempts.
 	store, epoch, g := j.host.Store, j.cfg.Epoch, snapshot.Generation(0)
@@ -189,11 +119,14 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skip
 	if j.started {
 		from = 0
 	}
-	if g, err = j.bucket.Survey(stop, g, from); err != nil {
+	if order.Generation, err = j.bucket.Survey(stop, g, from); err != nil {
+		return false, err
+	}
+	if err := j.checkUnclaimed(stop, order, l); err != nil {
 		return false, err
 	}
 	j.cfg.fault(env.BeforeBegin)
-	if order.Generation, err = store.Begin(context.WithoutCancel(stop), g); err != nil {
+	if order.Generation, err = store.Begin(context.WithoutCancel(stop), order.Generation); err != nil {
 		return false, err
 	}
 	j.cfg.fault(env.AfterBegin)
@@ -210,8 +143,8 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy) (skip
 }
 
 // reportRestored logs the checkpoint that an attempt resumes from. Only the first attempt of a run calls
-// [Events.Restored].
-func (j *Job) reportRestored(r *restore.Restored) {
+// [Events.Restored], and logs what it changes. Lowered is the number of watermarks that it has lowered.
+func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 	m := r.Manifest
 	if m != nil {
 		j.cfg.Logger.Info("resuming", "checkpoint", m.ID, "taken", m.Created)
@@ -224,34 +157,52 @@ func (j *Job) reportRestored(r *restore.Restored) {
 	for _, refusal := range r.Left {
 		j.cfg.Logger.Warn("discarded saved state", "what", refusal)
 	}
+	for _, c := range r.Changes {
+		if c.Action != restore.Keep {
+			j.cfg.Logger.Info("changed", "step", c.Step, "action", c.Action, "why", c.Why)
+		}
+	}
+	if lowered > 0 {
+		j.cfg.Logger.Warn("lowered the watermarks of the checkpoint", "to", j.cfg.LowerWatermarks, "count", lowered)
+	}
+	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(task.FarAhead) {
+		j.cfg.Logger.Warn(task.AheadWarning, "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)
+	}
 	if m != nil && j.cfg.Events.Restored != nil {
 		j.cfg.Events.Restored(m.ID, m.Created)
 	}
 }
 
-// findRestorable returns the checkpoint to restore: the configured one or, after that, the newest one without
-// damage on any host. It logs the checkpoints that it skips.
-func (j *Job) findRestorable(ctx context.Context) (*snapshot.Manifest, error) {
-	from := j.cfg.From
-	newest := slices.Max(append(numbersOf(j.host.Store), j.latestDurable()))
+// from returns the checkpoint that the user has named, or 0 if the run has continued from it already.
+func (j *Job) from() uint64 {
+	newest := max(newestOf(numbersOf(j.host.Store)), j.latestDurable())
 	if j.stats.completed() > 0 || j.cfg.Resumes && newest > j.cfg.Since {
-		from = 0 // the run has continued from it already
+		return 0
 	}
+	return j.cfg.From
+}
 
+// findRestorable returns the checkpoint to restore: the given one or, for 0, the newest one without damage on any host.
+// It logs the checkpoints that it skips.
+func (j *Job) findRestorable(ctx context.Context, from uint64) (*snapshot.Manifest, error) {
 	j.stores = nil
 	m, damage, err := findCheckpoint(j.host.Store, from, func(m *snapshot.Manifest) error {
 		return j.checkRestorable(ctx, m)
 	})
+	j.reportDamage(damage)
+	if latest := j.latestDurable(); err == nil && from == 0 && latest > 0 && (m == nil || m.ID < latest) {
+		err = fmt.Errorf("resume from checkpoint %d: host %q: %w", latest, j.host.Name, errBehind)
+	}
+	return m, err
+}
+
+func (j *Job) reportDamage(damage []snapshot.Damage) {
 	for _, d := range damage {
 		j.cfg.Logger.Error("skipping damaged checkpoint", "damage", d)
 		if j.cfg.Events.Damaged != nil {
 			j.cfg.Events.Damaged(d)
 		}
 	}
-	if latest := j.latestDurable(); err == nil && from == 0 && latest > 0 && (m == nil || m.ID < latest) {
-		err = fmt.Errorf("resume from checkpoint %d: host %q: %w", latest, j.host.Name, errBehind)
-	}
-	return m, err
 }
 
 // checkRestorable checks that the hosts have all state and all unread input of a checkpoint.
@@ -326,20 +277,48 @@ func (j *Job) checkState(ctx context.Context, name string, request message.Check
 	return d, err
 }
 
-// recoverSinks gives the sinks the time of a final checkpoint after a stop, because they may wait for a service.
-func (j *Job) recoverSinks(stop context.Context, r *restore.Restored, recovery restore.SinkRecovery) error {
+// startContext returns the context for calls of connectors before an attempt runs. They may wait for a service, and
+// have the time of a final checkpoint after a stop.
+func (j *Job) startContext(stop context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
-	defer context.AfterFunc(j.canceled, cancel)()
-	defer context.AfterFunc(stop, func() {
+	ignoreCancel := context.AfterFunc(j.canceled, cancel)
+	ignoreStop := context.AfterFunc(stop, func() {
 		env.Wait(ctx, j.cfg.StopTimeout)
 		cancel()
-	})()
+	})
+	return ctx, func() {
+		ignoreCancel()
+		ignoreStop()
+		cancel()
+	}
+}
+
+// errUnread marks the failure of a reader that was tried. Another attempt may succeed, as after any failed read.
+var errUnread = errors.New("try the positions of the checkpoint")
+
+// tryReaders lets the sources that have no check show that they can read from the checkpoint.
+func (j *Job) tryReaders(stop context.Context, order *message.Deploy) error {
+	return j.awaitConnectors(stop, func(ctx context.Context) error {
+		if err := connector.TryReaders(ctx, j.graph, order); err != nil {
+			return fmt.Errorf("%w: %w", errUnread, err)
+		}
+		return nil
+	})
+}
+
+func (j *Job) recoverSinks(stop context.Context, r *restore.Restored, recovery restore.SinkRecovery) error {
+	return j.awaitConnectors(stop, func(ctx context.Context) error { return r.RecoverSinks(ctx, j.graph, recovery) })
+}
+
+// awaitConnectors calls f, which uses the connectors of an attempt without tasks, and shows what these wait for.
+func (j *Job) awaitConnectors(stop context.Context, f func(context.Context) error) error {
+	ctx, cancel := j.startContext(stop)
 	var showing sync.WaitGroup
 	showing.Go(func() { j.showWaits(ctx) })
 	defer showing.Wait()
 	defer cancel()
 
-	err := r.RecoverSinks(ctx, j.graph, recovery)
+	err := f(ctx)
 	if err != nil && ctx.Err() != nil {
 		return j.unfinishedError()
 	}

@@ -16,7 +16,7 @@ import (
 // Run runs the flow until its input ends or ctx does. In the second case it first takes a final checkpoint, from
 // which a later run resumes. If a task fails, the flow restarts from its last checkpoint as the restart policy
 // allows. It does not restart after an error that is [operator.Permanent], or if its first attempt cannot open its
-// state and sinks, unless it [Config.Resumes].
+// state and sinks, unless it [Config.Resumes]. A start that the checks refuse changes nothing.
 //
 // Run returns nil if the flow has ended in one of these ways and all its output is committed. If the keyed state
 // outgrows the goals for memory and disk, the run ends as if ctx had ended, with an error. If the state is half above
@@ -38,7 +38,6 @@ func (j *Job) Run(ctx context.Context) error {
 	}
 	isSaved := true
 	for number := first; ; number++ {
-		completed := j.stats.completed()
 		o := j.runAttempt(ctx, number, isSaved)
 		isSaved = o.IsSaved
 		if o.Reassigns && ctx.Err() == nil {
@@ -55,7 +54,7 @@ func (j *Job) Run(ctx context.Context) error {
 			return fmt.Errorf("stop flow %q: %w: %w", j.graph.Flow, ErrUnfinished, o.Err)
 		}
 
-		if j.stats.completed() > completed {
+		if j.stats.takeProgress() {
 			restarts.resetFailures()
 		}
 		wait, restart := restarts.next(o.Kind)
@@ -105,7 +104,8 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 	if err != nil {
 		kind := message.KindOf(err, message.State)
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
-		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended)
+		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
+			errors.Is(err, errUnread)
 		return lead.Outcome{Err: err, Kind: kind, Retriable: retriable}
 	}
 	if finished && len(order.Hosts) == 1 { // prepareAttempt has recovered all sinks
@@ -211,7 +211,8 @@ func (j *Job) outgrownError(over *message.StateOverLimit) error {
 
 // A RestartPolicy says how often and how soon a failed job restarts from its last checkpoint.
 type RestartPolicy struct {
-	// Attempts is the number of restarts without a complete checkpoint in between. Default 6; below zero none.
+	// Attempts is the number of restarts without progress in between; see [stats.Checkpoint]. Default 6; below zero
+	// none.
 	Attempts int
 	// Backoff is the wait before the first restart. It doubles for each further one, up to MaxBackoff. Defaults 100
 	// ms and 10 s.
@@ -232,12 +233,12 @@ func (p RestartPolicy) withDefaults() RestartPolicy {
 // restarts decides whether a job restarts. It is pure.
 type restarts struct {
 	policy      RestartPolicy
-	failed      int // attempts in a row without a complete checkpoint
+	failed      int // attempts in a row without progress
 	user        int // attempts among them in which the flow's own functions have failed
 	unavailable int // further attempts in a row that have failed because a service did not answer
 }
 
-// resetFailures makes the next failure count as the first one, because a checkpoint has completed since the last one.
+// resetFailures makes the next failure count as the first one, because the job has got on since the last one.
 func (r *restarts) resetFailures() { r.failed, r.user, r.unavailable = 0, 0, 0 }
 
 // next returns the wait before the next attempt, and whether there is one. The policy does not limit the attempts

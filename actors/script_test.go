@@ -54,6 +54,10 @@ func (s *scripted) Splits(ctx context.Context) ([]operator.Split, error) {
 	}
 	return all, ctx.Err()
 }
+
+// Check spares a changed flow the trial of its readers, which would take time.
+func (s *scripted) Check(context.Context, operator.Trial) error { return nil }
+
 func (s *scripted) Grows() bool      { return s.grows }
 func (s *scripted) Replayable() bool { return true }
 func (s *scripted) Open(

@@ -228,6 +228,8 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 			return message.Done{}, d.notifySources(ctx, m.Checkpoint)
 		}
 		return message.Done{}, nil
+	case message.Reread:
+		return h.reread(ctx, m)
 
 	// These come from outside the job, and change nothing of it.
 	case message.ReadRow:

@@ -124,3 +124,24 @@ func (d *deployment) notifySource(ctx context.Context, s source, m *snapshot.Man
 			"step", s.Name, "err", err)
 	}
 }
+
+// reread passes a request to a source, and waits for it as long as the attempt runs.
+func (h *Host) reread(ctx context.Context, m message.Reread) (answer message.Rereading, err error) {
+	d, s := h.deployment(), h.graph.Step(m.Step)
+	if d == nil || d.env.Ctx.Err() != nil || s == nil {
+		return answer, message.ErrAbsent
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(d.env.Ctx, cancel)()
+	if r, ok := operator.As[operator.Rereader](s.End()); ok {
+		err = operator.Call(func() (err error) {
+			answer.IsHere, err = r.Reread(ctx, m.Tables)
+			return err
+		})
+	}
+	if err != nil && d.env.Ctx.Err() != nil {
+		err = message.ErrAbsent
+	}
+	return answer, err
+}

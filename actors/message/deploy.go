@@ -22,6 +22,7 @@ type Deploy struct {
 	Restored    *snapshot.Manifest  // nil to start from the beginning
 	Declared    map[string][]string // the states of each step
 	Kept        []uint64            // checkpoints and savepoints that the leader's store has; the host deletes others
+	Rereads     map[string]string   // see [operator.Site]
 
 	// Joins says that the attempt is running, and that its assignment has no task on the host.
 	Joins       bool

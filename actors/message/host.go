@@ -103,6 +103,14 @@ type (
 	// NotifySources makes the host notify its sources that a checkpoint is durable.
 	NotifySources struct{ Checkpoint uint64 }
 
+	// Reread passes tables to the [operator.Rereader] of a step. The answer is Rereading.
+	Reread struct {
+		Step   string
+		Tables []string
+	}
+	// Rereading answers Reread.
+	Rereading struct{ IsHere bool }
+
 	// Done answers a request that asks for nothing.
 	Done struct{}
 )

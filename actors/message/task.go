@@ -117,9 +117,10 @@ type (
 		Persist      time.Duration  // from the last barrier until the part was durable
 		Paused       time.Duration  // the part of Persist in which the task's pace has held the writing back
 		Disk         stats.PartTime // the longest wait
-		Acknowledges bool           // the task sends [Committed] even without output, as it has readers to tell or fills
+		Acknowledges bool           // the task sends [Committed] even without output: it has readers to tell or fills
 		Unsent       []Unsent
 		IsAwaited    bool // one of these readers cannot wait for a bucket that is behind
+		HasRead      bool // the task has read input before the barrier, and moved past it
 	}
 	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
 	Unsent struct {

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"slices"
+	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -97,4 +98,84 @@ func (r *Restored) subtasks(step string) (all []*snapshot.TaskSnapshot) {
 		}
 	}
 	return all
+}
+
+// LowerWatermarks lowers all later watermarks of the checkpoint to a time, except those of inputs that have ended, and
+// returns their number. It does nothing for the zero time, or if the checkpoint follows a start that has lowered them
+// to the same time.
+func (r *Restored) LowerWatermarks(to time.Time) (lowered int) {
+	if to.IsZero() || r.Manifest == nil || r.Finished() || r.Manifest.LoweredTo == LoweredTo(to, nil) {
+		return 0
+	}
+	limit := int64(operator.TimestampOf(to))
+	r.Manifest = editCopy(r.Manifest, func(t *snapshot.TaskSnapshot) {
+		t.Watermarks, t.Groups = slices.Clone(t.Watermarks), slices.Clone(t.Groups)
+		t.StepGroups = slices.Clone(t.StepGroups)
+		for i, groups := range t.StepGroups {
+			t.StepGroups[i] = slices.Clone(groups)
+		}
+		eachWatermark(t, func(_ string, at *int64) {
+			if *at > limit {
+				*at = limit
+				lowered++
+			}
+		})
+	})
+	return lowered
+}
+
+// LoweredTo returns the field LoweredTo of the checkpoints of an attempt that was asked to lower watermarks to a time,
+// which may be zero, and that has restored m, which may be nil.
+func LoweredTo(to time.Time, m *snapshot.Manifest) string {
+	switch {
+	case !to.IsZero():
+		return to.UTC().Format(time.RFC3339Nano)
+	case m != nil:
+		return m.LoweredTo
+	}
+	return ""
+}
+
+// HighestWatermark returns the highest watermark of an input that has not ended, and its step.
+func (r *Restored) HighestWatermark() (step string, highest operator.Timestamp) {
+	highest = operator.MinTimestamp
+	if r.Manifest == nil || r.Finished() {
+		return "", highest
+	}
+	for i := range r.Manifest.Tasks {
+		eachWatermark(&r.Manifest.Tasks[i], func(of string, at *int64) {
+			if operator.Timestamp(*at) > highest {
+				step, highest = of, operator.Timestamp(*at)
+			}
+		})
+	}
+	return step, highest
+}
+
+// eachWatermark calls f with the watermarks of a task's splits, steps and key groups, unless their input has ended.
+func eachWatermark(t *snapshot.TaskSnapshot, f func(step string, at *int64)) {
+	visit := func(step string, at *int64) {
+		if operator.Timestamp(*at) != operator.MaxTimestamp {
+			f(step, at)
+		}
+	}
+	for i := range t.Splits {
+		visit(t.Splits[i].Step, &t.Splits[i].Watermark)
+	}
+	for i, step := range t.Steps {
+		if i == 0 {
+			visit(step, &t.Watermark)
+			for g := range t.Groups {
+				visit(step, &t.Groups[g].Watermark)
+			}
+		}
+		if i < len(t.Watermarks) {
+			visit(step, &t.Watermarks[i])
+		}
+		if i < len(t.StepGroups) {
+			for g := range t.StepGroups[i] {
+				visit(step, &t.StepGroups[i][g].Watermark)
+			}
+		}
+	}
 }

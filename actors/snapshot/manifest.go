@@ -175,6 +175,8 @@ type Manifest struct {
 	CommittedOn string
 	// Steps is nil in a flow without tables and versions, and in a checkpoint of an earlier release.
 	Steps []StepRecord
+	// LoweredTo is the time to which a user has last had the watermarks lowered, as in RFC 3339, or "".
+	LoweredTo string
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

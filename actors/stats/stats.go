@@ -210,6 +210,8 @@ type Checkpoint struct {
 	Bytes     int64         // bytes written
 	Entries   int64         // state entries written
 	Disk      PartTime      // the part that took longest to become durable
+	// IsProgress says that the attempt has read records or filled steps before it, or has run for ten minutes.
+	IsProgress bool
 }
 
 // PartTime is the time that one part of a checkpoint took: to become durable, or to be committed by a sink. A part is

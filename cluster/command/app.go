@@ -236,6 +236,7 @@ func (a *app) commands() []*cli.Command {
 			"kept until it is deleted", a.savepoint), &a.savepointFlags),
 		a.tapCommand(),
 		a.stateCommand(),
+		a.rereadCommand(),
 		a.rescaleCommand(),
 		a.balanceCommand(),
 		a.tuneCommand(),

@@ -52,8 +52,11 @@ func (a *app) describeError(err error) (text string, code int) {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		text += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
 	}
-	if _, ok := errors.AsType[*restore.Error](err); ok {
+	if refused, ok := errors.AsType[*restore.Error](err); ok {
 		text += "\n" + restoreRemedy
+		if !slices.ContainsFunc(refused.Refusals, func(r restore.Refusal) bool { return r.IsFinal }) {
+			text += dropRemedy
+		}
 	}
 	task, isTask := errors.AsType[*message.TaskError](err)
 	if isTask {
@@ -117,7 +120,10 @@ const modulePath = "github.com/flyball-stream/flyball"
 var flowFrames = regexp.MustCompile(
 	`(?s).*\npanic\([^\n]*\n[^\n]*\n(.*?)\n` + regexp.QuoteMeta(modulePath) + `/actors\..*`)
 
-// restoreRemedy is for a flow that has changed too much to restore its state.
-const restoreRemedy = "Neither state nor output has changed. Undo the change, or resume with the program that " +
-	"took the checkpoint. -drop-state discards what is listed: such state starts empty, and output " +
-	"that was prepared but is not visible yet is lost."
+// The remedies for a flow that has changed too much to restore its state.
+const (
+	restoreRemedy = "Neither state nor output has changed. Undo the change, or resume with the program that " +
+		"took the checkpoint."
+	dropRemedy = " -drop-state discards what is listed: such state starts empty, and output " +
+		"that was prepared but is not visible yet is lost."
+)

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/node"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
 func (a *app) consoleCommand() *cli.Command {
@@ -177,6 +178,13 @@ func (pastRun) BalanceJob(context.Context, *nodev1.BalanceJobRequest) (*nodev1.B
 
 // TuneJob refuses.
 func (pastRun) TuneJob(context.Context, *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error) {
+	return nil, errPast()
+}
+
+// RereadTables refuses.
+func (pastRun) RereadTables(
+	context.Context, *nodev1alpha.RereadTablesRequest,
+) (*nodev1alpha.RereadTablesResponse, error) {
 	return nil, errPast()
 }
 

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +15,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -24,15 +28,15 @@ type planFlags struct {
 
 func (a *app) planCommand() *cli.Command {
 	return &cli.Command{
-		Name: "plan", Usage: "print how the flow would run and, with -state, what it would resume from",
+		Name: "plan", Usage: "print how the flow would run and, with -state, what a start would do",
 		Flags: slices.Concat(a.invocation.flags(), flags(paramsIn(&a.planFlags), "Plan"),
 			a.yieldingFlags(selectParams(a.clusterFlags, "o"), "Plan")),
 		Action: a.plan,
 	}
 }
 
-// plan prints the plan of the flow, its bound with a memory goal, and the checkpoint that it would resume from. It
-// returns an error if the flow could not meet the goal or resume.
+// plan prints the plan of the flow, its bound with a memory goal, and what a start would do with its state. It returns
+// an error if the flow could not meet the goal or start.
 func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 	p, err := a.compile(cmd)
 	if err != nil {
@@ -47,24 +51,26 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 		err = p.Text(a.Stdout)
 	case "dot":
 		err = p.Dot(a.Stdout)
-	default:
-		err = a.encode(p)
 	}
 	if err != nil {
 		return err
 	}
 
 	var more strings.Builder
+	var start *actors.Resumption
 	err = a.describeBound(&more, p)
 	if a.settings.CopiesURL != "" {
 		describeRequests(&more, p.Graph)
 	}
 	if err == nil && (a.settings.State != "" || a.settings.CopiesURL != "") {
-		err = a.describeResumption(&more, p)
+		start, err = a.describeResumption(&more, p)
 	}
-	if format == "text" {
+	switch format {
+	case "text":
 		_, writeErr := io.WriteString(a.Stdout, more.String())
 		return cmp.Or(err, writeErr)
+	case "json":
+		err = cmp.Or(err, a.encodePlan(p, start))
 	}
 	if more.Len() > 0 { // standard output is for the program that reads the plan
 		a.printf("%s", strings.Trim(more.String(), "\n"))
@@ -72,14 +78,14 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 	return err
 }
 
-// describeBound writes the memory bound if the flow has a memory goal.
+// describeBound checks the flags against the flow, and writes the memory bound if there is a memory goal.
 func (a *app) describeBound(w io.Writer, p *plan.Plan) error {
 	cfg := a.config()
-	if cfg.Goals.Memory == 0 {
+	if cfg.Goals.Memory == 0 && len(cfg.Reread) == 0 {
 		return nil
 	}
 	_, bound, err := actors.BoundOf(p.Graph, cfg)
-	if err == nil {
+	if err == nil && cfg.Goals.Memory > 0 {
 		fmt.Fprintf(w, "\n%v\n", bound)
 	}
 	return err
@@ -109,29 +115,72 @@ func describeRequests(w io.Writer, g *plan.Graph) {
 	}
 }
 
-// describeResumption writes which checkpoint the flow would resume from, and which damaged ones it would skip.
-func (a *app) describeResumption(w io.Writer, p *plan.Plan) error {
-	cfg := a.settings.config()
+// describeResumption makes the checks of a start, and writes what it would do.
+func (a *app) describeResumption(w io.Writer, p *plan.Plan) (*actors.Resumption, error) {
+	cfg := a.config()
 	cfg.Logger = a.logger()
 	var err error
 	if cfg.Bucket, err = a.bucket(&a.settings); err != nil {
-		return &usageError{err}
+		return nil, &usageError{err}
 	}
 	r, err := actors.Resume(p.Graph, cfg)
-	if r != nil {
-		if r.Bucket != "" && r.Manifest != nil {
-			fmt.Fprintf(w, "\nwould download checkpoint %d from %s\n", r.Manifest.ID, r.Bucket)
-		}
-		for _, d := range r.Damaged {
-			fmt.Fprintf(w, "\nskipped because of damage: %v\n", d)
-		}
+	if r == nil {
+		return nil, err
 	}
+	if err := cmp.Or(err, a.writeText(w, "resumption", r)); err != nil || r.Manifest == nil || r.Manifest.Final {
+		return r, err
+	}
+	fmt.Fprintln(w)
+	return r, a.writeText(w, "checkpoint", r.Manifest)
+}
+
+// startJSON is the member "start" of a plan in JSON.
+type startJSON struct {
+	Checkpoint uint64       `json:"checkpoint"`
+	Steps      []changeJSON `json:"steps"`
+	Refusals   []errorJSON  `json:"refusals"`
+	Unchecked  []errorJSON  `json:"unchecked"`
+}
+
+type changeJSON struct {
+	Step   string         `json:"step"`
+	Action restore.Action `json:"action"`
+	Why    string         `json:"why,omitempty"`
+}
+
+type errorJSON struct {
+	Step  string `json:"step,omitempty"`
+	Error string `json:"error"`
+}
+
+// encodePlan prints a plan as JSON, with its start unless that is nil.
+func (a *app) encodePlan(p *plan.Plan, r *actors.Resumption) error {
+	if r == nil {
+		return a.encode(p)
+	}
+	start := startJSON{r.Checkpoint, []changeJSON{}, errorsJSON(r.Refusals), errorsJSON(r.Unchecked)}
+	for _, c := range r.Changes {
+		start.Steps = append(start.Steps, changeJSON(c))
+	}
+	object, err := p.MarshalJSON()
 	if err != nil {
 		return err
 	}
+	member, _ := json.Marshal(start) // it has only strings and numbers
+	return a.encode(json.RawMessage(fmt.Sprintf(`%s,"start":%s}`, object[:bytes.LastIndexByte(object, '}')], member)))
+}
 
-	if err := a.writeText(w, "resumption", r); err != nil || r.Manifest == nil || r.Manifest.Final {
-		return err
+// errorsJSON returns an element for each error, and for each refusal in a [restore.Error].
+func errorsJSON(errs []error) []errorJSON {
+	all := []errorJSON{}
+	for _, err := range errs {
+		if state, ok := errors.AsType[*restore.Error](err); ok {
+			for _, r := range state.Refusals {
+				all = append(all, errorJSON{r.Step, r.Error()})
+			}
+		} else {
+			all = append(all, errorJSON{message.FailureOf(err).Step, err.Error()})
+		}
 	}
-	return a.writeText(w, "checkpoint", r.Manifest)
+	return all
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // prepareHistory lets a job with a configuration record its history: in the state directory, or else in memory for
-// -http. Nothing is written before startRecording, when the job has locked the directory.
+// -http. Nothing is written before the job has locked the directory and passed the checks of its start.
 func (r *runner) prepareHistory(cfg *actors.Config) {
 	c := history.Config{Log: cfg.Logger, FreeBytes: spill.FreeBytes}
 	if r.settings.State != "" {
@@ -25,6 +25,7 @@ func (r *runner) prepareHistory(cfg *actors.Config) {
 		return
 	}
 	r.history = history.Open(c)
+	cfg.Events.Checked = r.history.Hold()
 	r.recorder = history.NewRecorder(r.history, &cfg.Events)
 }
 

@@ -188,8 +188,8 @@ func TestPlanOfStateInUse(t *testing.T) {
 	}
 	defer s.Close()
 	got := try(t, nil, halves(nil), "plan"+flags)
-	if got.code != ExitFailure || !strings.Contains(got.stderr, "another process has the state directory open") {
-		t.Errorf("exit code %d, stderr %q", got.code, got.stderr)
+	if got.code != ExitOK || !strings.Contains(got.stdout, "the flow resumes from checkpoint 1") {
+		t.Errorf("exit code %d, stdout %q, stderr %q", got.code, got.stdout, got.stderr)
 	}
 }
 

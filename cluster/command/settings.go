@@ -35,6 +35,9 @@ type settings struct {
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`
 	DropState bool          `help:"discard saved state of removed or changed steps"`
 
+	Reread          []string  `help:"tables that sources read again at this start, or all"`
+	LowerWatermarks time.Time `help:"lower later watermarks of the checkpoint to this time, once"`
+
 	CopiesURL    string        `flag:"copies-url" help:"bucket for checkpoints, such as s3://bucket/prefix"`
 	CopiesLag    time.Duration `want:"0 or more" help:"upload in the background, at most this far behind the output"`
 	AllowRepeats bool          `help:"resume from a bucket that was behind, and write some output again"`
@@ -118,6 +121,7 @@ func (s *settings) config() actors.Config {
 	cfg := actors.Config{
 		Dir: s.State, SpillDir: s.SpillDir, Parallelism: s.Parallelism, Retain: s.Retain, From: s.From,
 		CheckpointInterval: s.Interval, CheckpointTimeout: s.Timeout, DropState: s.DropState,
+		Reread: s.Reread, LowerWatermarks: s.LowerWatermarks,
 		Restart: actors.RestartPolicy{Attempts: s.RestartAttempts, Backoff: s.RestartBackoff},
 		Window:  governor.Window{Batches: s.Credits, Bytes: s.CreditBytes},
 		Linger:  s.Linger, StopTimeout: s.StopTimeout, Goals: goals, Balance: balancings[s.Balance],

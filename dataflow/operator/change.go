@@ -1,6 +1,10 @@
 package operator
 
-import "context"
+import (
+	"context"
+	"log/slog"
+	"time"
+)
 
 // A Checker is a source or sink that can tell whether a run could start. The engine asks all of them before it changes
 // anything, and the command plan asks them, too.
@@ -20,11 +24,26 @@ type Trial struct {
 	Flow, State, Step string
 	// Restored is the checkpoint that the run would resume from, or 0.
 	Restored uint64
-	// IsOwner says that the run has taken the state over. Until then another process may have taken checkpoints after
-	// Restored, and moved the service on. That is a reason to refuse only if GoesBack is set.
+	// IsOwner says that the run has taken the state over, or that the state is in a directory which no other process
+	// uses. Otherwise another process may have taken checkpoints after Restored, and moved the service on. That is a
+	// reason to refuse only if GoesBack is set.
 	IsOwner bool
 	// GoesBack says that a user has chosen Restored, although there are later checkpoints.
 	GoesBack bool
+	// IsStart says that this process runs the flow if all checks pass, so it needs its ports now.
+	IsStart bool
+	// IsRepeated says that the run has passed the checks before. A connector that repeats them when it opens may
+	// return at once.
+	IsRepeated bool
+
+	// Generation, Kept, Host and Interval are as in [Site], as far as they are known.
+	Generation uint64
+	Kept       []uint64
+	Host       string
+	Interval   time.Duration
+	// Dir returns the path of the directory that [Site.Dir] would create for a step. It is nil if the flow would run
+	// on another host.
+	Dir func(step string) string
 
 	// Positions has the splits of a source in the checkpoint.
 	Positions []Committed
@@ -39,6 +58,26 @@ type Trial struct {
 	// table may no longer have. Fill is as in the sink's Output for Restored.
 	IsFilled, IsRefilled bool
 	Fill                 Fill
+}
+
+// Site returns a site for code that a [Checker] shares with [Starter.Start]. Its functions have no effect. Its Dir is
+// nil if that of the trial is.
+func (t Trial) Site() Site {
+	wait := func(string) func() { return func() {} }
+	s := Site{
+		Flow: t.Flow, State: t.State, Step: t.Step, Generation: t.Generation, Restored: t.Restored, Kept: t.Kept,
+		Rereads: t.Rereads, Host: t.Host, Interval: t.Interval, Log: slog.New(slog.DiscardHandler),
+		Count: func(string, int64) {}, Gauge: func(string, func() float64) {}, Wait: wait, Idle: wait,
+	}
+	if t.Dir != nil {
+		s.Dir = func() (string, error) { return t.Dir(t.Step), nil }
+	}
+	return s
+}
+
+// Recovery returns the argument for code that a [Checker] shares with [Claimer.Claim].
+func (t Trial) Recovery() Recovery {
+	return Recovery{Flow: t.Flow, State: t.State, Step: t.Step, Restored: t.Restored, Kept: t.Kept}
 }
 
 // Differs is returned by the [Checker] of a sink whose destination no longer equals its table, for example after a

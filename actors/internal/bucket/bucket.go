@@ -80,24 +80,22 @@ func Identify(ctx context.Context, c *Config, flow string, log *slog.Logger) (st
 	return s.Identity().ID, uint64(s.Generation()>>32) + 1, err
 }
 
-// Preview returns the checkpoint that a run would download, unless it would resume from its state directory. The store
-// is nil if that does not exist. From is the checkpoint that the user has named, or 0. It changes nothing, and needs
-// only Graph, Dir and Log of the job.
-func Preview(c *Config, j Job, store *snapshot.Store, from uint64) (m *snapshot.Manifest, downloads bool, err error) {
-	ctx, t := context.Background(), New(c, j)
+// Preview returns what a run would download. The store is nil if the state directory does not exist. From is the
+// checkpoint that the user has named, or 0. It changes nothing, and needs only Graph, Dir and Log of the job.
+func Preview(ctx context.Context, c *Config, j Job, store *snapshot.Store, from uint64) (remote.Preview, error) {
+	t := New(c, j)
+	if t == nil {
+		return remote.Preview{}, nil
+	}
 	s, err := t.remote.Survey(ctx)
 	if err != nil {
-		return nil, false, err
+		return remote.Preview{}, err
 	}
 	l := t.localOf(store, from)
 	if store != nil {
 		l.Latest, _, _ = store.Latest(nil) // the bucket may make up for damage
 	}
-	if outdated, err := s.Judge(l); err != nil || !outdated {
-		return nil, false, err
-	}
-	m, err = t.remote.Load(ctx, s, from)
-	return m, true, err
+	return t.remote.Preview(ctx, s, l, store)
 }
 
 // A Tier is a job's use of its bucket, over all attempts. Its exported methods do nothing for nil, which stands for a
@@ -109,6 +107,7 @@ type Tier struct {
 
 	// These belong to the attempt that starts.
 	local  remote.Local
+	found  *remote.Survey
 	writer *remote.Writer
 	head   *snapshot.Manifest // that the attempt has published
 	reader segmentReader
@@ -154,7 +153,17 @@ func (t *Tier) Survey(ctx context.Context, g snapshot.Generation, from uint64) (
 		err = fmt.Errorf("claim %s: generation %d: %w", t.cfg.URL, s.Generation(), remote.ErrFenced)
 		return 0, operator.Permanent(err)
 	}
+	t.found = s
 	return cmp.Or(g, max(t.local.Generation, s.Generation())+1), nil
+}
+
+// Preview returns what Claim would download after the latest Survey. It changes nothing.
+func (t *Tier) Preview(ctx context.Context) (remote.Preview, error) {
+	if t == nil {
+		return remote.Preview{}, nil
+	}
+	defer t.wait()()
+	return t.remote.Preview(ctx, t.found, t.local, t.job.Host.Store)
 }
 
 // describeLocal returns the state that the job has without the bucket.

@@ -2,6 +2,7 @@
 //
 //   - [Start] gives each connector an [operator.Site], before any other function of the connector is called.
 //   - A [Set] has the counters and gauges of the connectors, and the services for which they wait.
+//   - [TryReaders] lets sources without a check show that they can resume.
 //   - [Expiry] limits the time between checkpoints for sinks whose transactions expire.
 //
 // The package belongs to the engine: programs do not import it.
@@ -131,6 +132,10 @@ func (s *Set) End() { s.cancel() }
 // filesDir is the directory within a state directory that has the connectors' own files.
 const filesDir = "connectors"
 
+// DirOf returns the directory of a step's files in a state directory. The name of a step may contain characters that
+// are not allowed in file names.
+func DirOf(dir, step string) string { return filepath.Join(dir, filesDir, url.PathEscape(step)) }
+
 // RemoveFiles removes the files that connectors keep in a state directory.
 func RemoveFiles(dir string) error { return os.RemoveAll(filepath.Join(dir, filesDir)) }
 
@@ -142,8 +147,7 @@ func (s *Set) newSite(step *plan.Step) operator.Site {
 	site.Renewal = func(step string) uint64 { return s.cfg.Restored.Step(step).Renewal }
 	site.Log = s.cfg.Log.With("step", step.Name)
 	site.Dir = func() (string, error) {
-		// The name of a step may contain characters that are not allowed in file names.
-		dir := filepath.Join(s.cfg.Dir, filesDir, url.PathEscape(step.Name))
+		dir := DirOf(s.cfg.Dir, step.Name)
 		return dir, os.MkdirAll(dir, 0o700)
 	}
 	site.Count = func(name string, n int64) { s.Counters.Add(step.Name, name, n) }

@@ -75,6 +75,7 @@ type checkpoint struct {
 
 	isPreloaded bool   // its barriers follow all that the preloaded sources had at first
 	isAwaited   bool   // see [message.Acked]
+	hasRead     bool   // the same
 	uncopied    uint64 // see [message.Durable]
 
 	timeline timeline
@@ -408,7 +409,7 @@ func (l *Leader) handleAcked(m message.Acked) {
 		// This needs no common clock: the task tells how long ago the barriers had reached it.
 		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
-		p.disk = stats.Slower(p.disk, m.Disk)
+		p.disk, p.hasRead = stats.Slower(p.disk, m.Disk), p.hasRead || m.HasRead
 		for _, u := range m.Unsent {
 			p.unsent[u.Step] = append(p.unsent[u.Step], u.Groups...)
 		}
@@ -497,7 +498,7 @@ func (l *Leader) handleSaved(m saved) {
 		l.durable, l.runs, l.cfg.CaptureAll = c.ID, p.runs, false
 		l.mover.loader.recordMemory(p.parts)
 		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
-		c.Duration = c.At.Sub(p.started)
+		c.Duration, c.IsProgress = c.At.Sub(p.started), l.isProgress(p)
 		l.cfg.Observer.Durable(c)
 		p.timeline.durable, p.uncopied = c, m.uncopied
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
@@ -514,6 +515,16 @@ func (l *Leader) handleSaved(m saved) {
 		l.cfg.Go(l.collect)
 	}
 	l.carryOut(l.coordinator.handleSaved(m.checkpoint.ID, m.err))
+}
+
+// healthyTime is how long an attempt without input must run to count as healthy.
+const healthyTime = 10 * time.Minute
+
+// isProgress reports whether a checkpoint shows that the attempt gets on. An offset that moves without records does
+// not: it also does while the same read fails again and again.
+func (l *Leader) isProgress(p *checkpoint) bool {
+	return p.hasRead || p.manifest.Unsent() < l.cfg.Deploy.Restored.Unsent() ||
+		p.started.Sub(l.cfg.Began) >= healthyTime
 }
 
 // notifySources tells the sources that a checkpoint is durable. The attempt does not end before they know of the

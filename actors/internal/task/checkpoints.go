@@ -67,6 +67,7 @@ type part struct {
 	capturedAt int64 // monotonic
 	copyTime   int64 // the task's total copyTime at the capture
 	cost       estimate.Checkpoint
+	hasRead    bool // see [message.Acked]
 }
 
 // A transaction is the output that a sink has prepared for a checkpoint.
@@ -127,6 +128,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
 	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
+	p.hasRead = t.source != nil && t.source.hasRead
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
@@ -263,7 +265,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused, Disk: disk,
+		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused, Disk: disk, HasRead: p.hasRead,
 		Acknowledges: len(p.readers) > 0 || t.fill.isOn, Unsent: p.unsent,
 		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})

@@ -111,3 +111,22 @@ func (s *source) upToListing(watermark operator.Timestamp) operator.Timestamp {
 	}
 	return min(watermark, s.supply.listed.Add(-s.spec.Disorder))
 }
+
+// FarAhead is how far event time may be ahead of the clock without a warning.
+const FarAhead = time.Hour
+
+// AheadWarning is the message of that warning.
+const AheadWarning = "event time is far ahead of the clock, so records from now on may be late; refuse such records " +
+	"with dataflow.MaxAhead, and start once with -lower-watermarks TIME"
+
+// warnIfAhead warns once if a record has moved the event time of a split far ahead of the clock.
+func (s *source) warnIfAhead(split *openSplit) {
+	if split.time.latest <= s.time.plausible {
+		return
+	}
+	s.time.plausible = s.env.Clock.Now().Add(FarAhead)
+	if split.time.latest > s.time.plausible {
+		s.time.plausible = operator.MaxTimestamp
+		s.env.WarnOnce(AheadWarning, "step", s.step.Name, "split", split.ID, "time", split.time.latest.Time().UTC())
+	}
+}

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -56,6 +57,7 @@ type source struct {
 	slice      timeSlice
 	emitted    emitted
 	captured   uint64 // latest checkpoint whose barrier the source has sent
+	hasRead    bool   // it has emitted input that a restart from its offsets would not read again
 }
 
 // life says what a source still emits. It only advances:
@@ -125,6 +127,7 @@ type sourceTime struct {
 	watermark operator.Timestamp // as announced to the chain
 	lastTime  operator.Timestamp // latest event time of the finished splits
 	endedAt   operator.Timestamp // highest watermark of a split that has ended while more may come
+	plausible operator.Timestamp // a later event time may be far ahead of the clock
 	isIdle    bool               // no split has records at the moment
 }
 
@@ -309,8 +312,11 @@ func (s *source) newError(kind message.Kind, err error) error {
 func (s *source) emit(split *openSplit) error {
 	f := split.ready
 	b, refused, isLast := f.Batch, f.Refused, f.err != nil
-	split.ready, split.Offset = nil, f.offset
 	split.wasEmpty = b.Len() == 0 && refused == nil
+	if !s.hasRead && !split.wasEmpty {
+		s.hasRead = isLast || !bytes.Equal(split.Offset, f.offset) || !s.spec.Source.Replayable()
+	}
+	split.ready, split.Offset = nil, f.offset
 	s.setContinues(split, f.continues)
 	s.recordEmitted(f)
 	if f.isUrgent {
@@ -344,6 +350,7 @@ func (s *source) emit(split *openSplit) error {
 		split.time.latest = reached
 		split.recordActivity(s.env.Conditions.Up.Load())
 	}
+	s.warnIfAhead(split)
 	s.rank(split)
 	if hasCaughtUp {
 		s.env.SendToLeader(message.CaughtUp{Task: s.taskID, Split: split.ID})

@@ -8,6 +8,7 @@
 //
 //	s, err := b.Survey(ctx)            // changes nothing
 //	_, err = s.Judge(local)            // refuses another flow's bucket
+//	p, err := b.Preview(ctx, s, …)     // the checkpoint against which the start is checked
 //	w, err := b.Claim(ctx, cfg)        // with a generation above s.Generation()
 //	err = w.Download(ctx, local, nil)  // if the directory is empty or outdated
 //	err = w.Publish(ctx, latest)       // before sinks recover

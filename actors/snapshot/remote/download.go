@@ -127,8 +127,7 @@ func (d download) fetchNamed(ctx context.Context) error {
 	}
 	err := d.fetchKept(ctx, k)
 	if isDamage(err) {
-		return operator.Permanent(fmt.Errorf("checkpoint %d is damaged: %w; restore the object, or name another "+
-			"checkpoint (-from); %s", from, err, d.found.startOver()))
+		return d.found.explainNamed(from, err)
 	}
 	return err
 }
@@ -138,7 +137,7 @@ func (d download) dropOthers() error {
 	all := d.found.kept()
 	for _, c := range d.cfg.Store.List() {
 		isKept := slices.ContainsFunc(all, func(k kept) bool { return isSame(k.Info, c) })
-		if isKept || c.Kind == snapshot.Savepoint && c.ID < d.found.newest.Number {
+		if isKept || d.found.isEarlierSavepoint(c) {
 			continue
 		}
 		if err := d.cfg.Store.Delete(c.ID, true); err != nil {
@@ -148,16 +147,23 @@ func (d download) dropOthers() error {
 	return nil
 }
 
-// has reports whether the store has a checkpoint whole and in its own directory.
-func (d download) has(c snapshot.Info) bool {
-	m, err := d.cfg.Store.Load(c.ID)
-	isElsewhere := func(store string) bool { return store != d.cfg.Store.ID() }
+func (s *Survey) isEarlierSavepoint(c snapshot.Info) bool {
+	return c.Kind == snapshot.Savepoint && c.ID < s.newest.Number
+}
+
+// has reports whether a store, which may be nil, has a checkpoint whole and in its own directory.
+func has(store *snapshot.Store, c snapshot.Info) bool {
+	if store == nil {
+		return false
+	}
+	m, err := store.Load(c.ID)
+	isElsewhere := func(id string) bool { return id != store.ID() }
 	return err == nil && isSame(m.Info, c) && (m.Kind == c.Kind || c.Kind == snapshot.Checkpoint) &&
 		!slices.ContainsFunc(m.Stores(), isElsewhere)
 }
 
 func (d download) fetchKept(ctx context.Context, k kept) error {
-	if d.has(k.Info) {
+	if has(d.cfg.Store, k.Info) {
 		return nil
 	}
 	r, err := d.bucket.readRecord(ctx, k.Version)
@@ -169,15 +175,11 @@ func (d download) fetchKept(ctx context.Context, k kept) error {
 
 // fetch copies the checkpoint of a record into the store. It reads each pack with one request.
 func (d download) fetch(ctx context.Context, r *record) error {
-	if r.Manifest == nil || d.has(r.info()) {
+	if r.Manifest == nil || has(d.cfg.Store, r.info()) {
 		return nil
 	}
-	for _, p := range r.Packs {
-		if o, ok := d.found.packs[p.Name]; !ok {
-			return d.bucket.damage(p.Name, errors.New("the object is missing"))
-		} else if o.Size != p.Size {
-			return d.bucket.damage(p.Name, fmt.Errorf("it has %d bytes, and had %d", o.Size, p.Size))
-		}
+	if err := d.bucket.checkPacks(d.found, r.Packs); err != nil {
+		return err
 	}
 	m := cloneSegments(r.Manifest)
 	m.Bucket = d.bucket.url // it may have been taken before the flow had one
@@ -209,6 +211,18 @@ func (d download) fetch(ctx context.Context, r *record) error {
 		d.progress(done)
 		return data, context.Cause(ctx)
 	})
+}
+
+// checkPacks returns the damage of a pack that the survey has not found whole.
+func (b *Bucket) checkPacks(s *Survey, packs []pack) error {
+	for _, p := range packs {
+		if o, ok := s.packs[p.Name]; !ok {
+			return b.damage(p.Name, errors.New("the object is missing"))
+		} else if o.Size != p.Size {
+			return b.damage(p.Name, fmt.Errorf("it has %d bytes, and had %d", o.Size, p.Size))
+		}
+	}
+	return nil
 }
 
 // readAhead is the number of segments that wait between the network and the disk.

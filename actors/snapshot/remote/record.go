@@ -82,7 +82,7 @@ func isAsFar(a, b *snapshot.Manifest) bool {
 		return p.Step == q.Step && p.ID == q.ID && p.Done == q.Done && bytes.Equal(p.Offset, q.Offset)
 	}
 	sameRef := func(p, q *snapshot.Ref) bool { return *p == *q }
-	return a.Final == b.Final && a.Fingerprint == b.Fingerprint &&
+	return a.Final == b.Final && a.Fingerprint == b.Fingerprint && a.LoweredTo == b.LoweredTo &&
 		slices.EqualFunc(a.Steps, b.Steps, snapshot.StepRecord.Equal) &&
 		slices.EqualFunc(a.OpenTokens(), b.OpenTokens(), bytes.Equal) &&
 		slices.EqualFunc(a.Splits(), b.Splits(), sameSplit) && slices.EqualFunc(refsOf(a), refsOf(b), sameRef)

@@ -132,7 +132,8 @@ func (b *Bucket) Load(ctx context.Context, s *Survey, number uint64) (*snapshot.
 	}
 	k, ok := s.find(number)
 	if !ok {
-		return nil, fmt.Errorf("%s has no checkpoint %d, only %d", b.url, number, s.numbers())
+		return nil, fmt.Errorf("load checkpoint %d from %s, which has %d: %w", number, b.url, s.numbers(),
+			snapshot.ErrNotFound)
 	}
 	r, err := b.readRecord(ctx, k.Version)
 	if err != nil {

@@ -175,7 +175,7 @@ func Refuse(w http.ResponseWriter, req *http.Request, err error) {
 		w.Header().Add("WWW-Authenticate", "Bearer")
 		w.Header().Add("WWW-Authenticate", `Basic realm="Flyball: any user, the token as password"`)
 	}
-	api := strings.HasPrefix(req.URL.Path, "/node.v1.") // all services
+	api := strings.HasPrefix(req.URL.Path, "/node.v1") // all services
 	if e := connect.NewErrorWriter(); api && e.IsSupported(req) {
 		_ = e.Write(w, req, err) // it fails if the client has gone
 		return

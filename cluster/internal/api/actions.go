@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
 // SubmissionHeader has the submission of a job that the sender of an action has seen. The action is refused if the job
@@ -53,6 +54,8 @@ func actionOf(request any) action {
 		return action{job: q.Name, summary: "balance"}
 	case *nodev1.TuneJobRequest:
 		return action{job: q.Name, summary: describeTuning(q)}
+	case *nodev1alpha.RereadTablesRequest:
+		return action{job: q.Name, summary: fmt.Sprintf("reread of %.100s", strings.Join(q.Tables, ", "))}
 	case *nodev1.DrainNodeRequest:
 		if q.Undo {
 			return action{node: q.Name, summary: "end of the drain of node " + q.Name}

@@ -9,6 +9,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/proto/node/v1alpha/nodev1alphaconnect"
 )
 
 // A Client calls all services of a server.
@@ -24,6 +25,7 @@ type Client struct {
 	nodev1connect.TableServiceClient
 	nodev1connect.ConsoleServiceClient
 	nodev1connect.InspectServiceClient
+	nodev1alphaconnect.SourceServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -40,6 +42,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewTableServiceClient(c, url, options...),
 		nodev1connect.NewConsoleServiceClient(c, url, options...),
 		nodev1connect.NewInspectServiceClient(c, url, options...),
+		nodev1alphaconnect.NewSourceServiceClient(c, url, options...),
 	}
 }
 

@@ -6,10 +6,11 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
 // A Process runs jobs: a node, or a program that runs one flow alone. Methods with a request and a response are those
-// of the services in proto/node/v1. Any goroutine may call them.
+// of the services in proto/node. Any goroutine may call them.
 type Process interface {
 	ListJobs(context.Context, *nodev1.ListJobsRequest) (*nodev1.ListJobsResponse, error)
 	GetJob(context.Context, *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error)
@@ -24,6 +25,7 @@ type Process interface {
 	RescaleJob(context.Context, *nodev1.RescaleJobRequest) (*nodev1.RescaleJobResponse, error)
 	BalanceJob(context.Context, *nodev1.BalanceJobRequest) (*nodev1.BalanceJobResponse, error)
 	TuneJob(context.Context, *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error)
+	RereadTables(context.Context, *nodev1alpha.RereadTablesRequest) (*nodev1alpha.RereadTablesResponse, error)
 
 	GetRow(context.Context, *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error)
 

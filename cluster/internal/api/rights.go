@@ -75,6 +75,8 @@ var rights = map[string]access.Right{
 	"ScaleService/DrainNode":  access.Operate,
 	"ScaleService/RescaleJob": access.Operate,
 
+	"SourceService/RereadTables": access.Operate,
+
 	"StatusService/GetStatus":   access.View,
 	"StatusService/WatchStatus": access.View,
 
@@ -87,8 +89,8 @@ var rights = map[string]access.Right{
 	"TuneService/TuneJob": access.Inspect, // a request that changes something is an action, and needs Operate
 }
 
-// servicePrefix begins the paths of all services.
-const servicePrefix = "/node.v1."
+// servicePrefix begins the paths of all services, also of those in v1alpha.
+const servicePrefix = "/node.v1"
 
 // A router is an [http.ServeMux] that enforces [rights].
 type router struct {
@@ -121,7 +123,7 @@ func (r *router) HandleFunc(pattern string, h http.HandlerFunc) { r.Handle(patte
 
 func guardService(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		method := strings.TrimPrefix(req.URL.Path, servicePrefix)
+		_, method, _ := strings.Cut(strings.TrimPrefix(req.URL.Path, servicePrefix), ".")
 		if _, ok := rights[method]; !ok {
 			http.NotFound(w, req) // as for a method of a later release
 		} else if permit(w, req, method) {

@@ -19,7 +19,7 @@ import (
 // allMethods returns the methods of all services of the node API, by their rows in [rights].
 func allMethods() map[string]protoreflect.MethodDescriptor {
 	all := map[string]protoreflect.MethodDescriptor{}
-	protoregistry.GlobalFiles.RangeFilesByPackage("node.v1", func(f protoreflect.FileDescriptor) bool {
+	add := func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			s := f.Services().Get(i)
 			for k := range s.Methods().Len() {
@@ -27,7 +27,9 @@ func allMethods() map[string]protoreflect.MethodDescriptor {
 			}
 		}
 		return true
-	})
+	}
+	protoregistry.GlobalFiles.RangeFilesByPackage("node.v1", add)
+	protoregistry.GlobalFiles.RangeFilesByPackage("node.v1alpha", add)
 	return all
 }
 
@@ -95,7 +97,7 @@ func TestWhoMayTap(t *testing.T) {
 	} {
 		guard := access.Guard{Token: c.token, Limits: access.Limits{Inspect: c.inspect}}
 		s := New(Config{Process: &fakeProcess{}, Guard: guard})
-		req := httptest.NewRequest("POST", servicePrefix+"ConsoleService/GetAccess", strings.NewReader("{}"))
+		req := httptest.NewRequest("POST", servicePrefix+".ConsoleService/GetAccess", strings.NewReader("{}"))
 		req.RemoteAddr = c.from
 		req.Header = http.Header{
 			"Content-Type": {jsonText}, "Authorization": {"Bearer " + c.token}, "X-Forwarded-For": {c.forwarded},

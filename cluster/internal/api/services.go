@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/proto/node/v1alpha/nodev1alphaconnect"
 )
 
 // services implements all Connect services. Most methods are those of the process and of the cluster.
@@ -71,6 +72,7 @@ func (s services) register(mux *router) {
 	mux.Handle(nodev1connect.NewHistoryServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewStatusServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewConsoleServiceHandler(s, options))
+	mux.Handle(nodev1alphaconnect.NewSourceServiceHandler(s, options))
 }
 
 // TakeSavepoint checks the label, and takes the savepoint.

@@ -71,6 +71,7 @@ type Store struct {
 	retryAt time.Time
 	warned  bool
 	closed  bool
+	isHeld  bool
 	reads   map[readKey]int64 // when callers have last tapped or read a step
 }
 
@@ -137,9 +138,22 @@ func (s *Store) addLocked(to stream, r record) {
 	}
 }
 
+// Hold keeps the records in memory until release is called. If the store is closed before, they are lost.
+func (s *Store) Hold() (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isHeld = true
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.isHeld = false
+		s.startWriter()
+	}
+}
+
 // startWriter makes sure that a goroutine writes the queues. The caller holds the lock.
 func (s *Store) startWriter() {
-	if s.writer == nil && s.Dir != "" && !s.ReadOnly {
+	if s.writer == nil && s.Dir != "" && !s.ReadOnly && !s.isHeld {
 		s.writer = make(chan struct{})
 		go s.write()
 	}

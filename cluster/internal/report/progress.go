@@ -42,6 +42,8 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 		phase = "waiting for the bucket"
 	case s.Phase == stats.Waiting && b.Downloaded > 0:
 		phase = "downloaded " + Bytes(b.Downloaded)
+	case phase == "" && s.Fills == 0 && rowsSent(s) > 0:
+		phase = "filling, " + Number(rowsSent(s)) + " rows"
 	}
 	if total.Entries > 0 {
 		state = "state " + Number(total.Entries) + " in " + StateSize(total.StateBytes, total.DiskBytes)
@@ -51,6 +53,16 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 		Watermark(total.Watermark), strings.Join(leftOut(s), ", "), latestCheckpoint(s.Checkpoints, now), state,
 		"in flight " + Bytes(s.InFlight),
 	}
+}
+
+// rowsSent returns the number of stored rows that steps have emitted for fills.
+func rowsSent(s stats.Job) (n int64) {
+	for k, count := range s.Counters {
+		if k.Name == stats.RowsSent {
+			n += count
+		}
+	}
+	return n
 }
 
 // StateSize formats the size of keyed state in memory and, if it has any there, on disk.

@@ -3802,7 +3802,9 @@ type CheckpointStats_Completed struct {
 	// Written.
 	Entries int64 `protobuf:"varint,6,opt,name=entries,proto3" json:"entries,omitempty"`
 	// Part that took longest to become durable.
-	Disk          *CheckpointStats_PartTime `protobuf:"bytes,7,opt,name=disk,proto3" json:"disk,omitempty"`
+	Disk *CheckpointStats_PartTime `protobuf:"bytes,7,opt,name=disk,proto3" json:"disk,omitempty"`
+	// The attempt has read records or filled steps before it, or has run for ten minutes.
+	IsProgress    bool `protobuf:"varint,8,opt,name=is_progress,json=isProgress,proto3" json:"is_progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3884,6 +3886,13 @@ func (x *CheckpointStats_Completed) GetDisk() *CheckpointStats_PartTime {
 		return x.Disk
 	}
 	return nil
+}
+
+func (x *CheckpointStats_Completed) GetIsProgress() bool {
+	if x != nil {
+		return x.IsProgress
+	}
+	return false
 }
 
 // PartTime is the time that the state of a task, the output of a sink or the manifest took.
@@ -4798,7 +4807,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\aHotKeys\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\bR\x05split\x12\x1a\n" +
 	"\bpossible\x18\x02 \x01(\bR\bpossible\x12\x1a\n" +
-	"\bobstacle\x18\x03 \x01(\tR\bobstacle\"\xd8\t\n" +
+	"\bobstacle\x18\x03 \x01(\tR\bobstacle\"\xf9\t\n" +
 	"\x0fCheckpointStats\x12\x1c\n" +
 	"\tcompleted\x18\x01 \x01(\x03R\tcompleted\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\x03R\x06failed\x12\x18\n" +
@@ -4832,7 +4841,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	" \x01(\x03R\buploaded\x12\x1e\n" +
 	"\n" +
 	"downloaded\x18\v \x01(\x03R\n" +
-	"downloaded\x1a\xfe\x01\n" +
+	"downloaded\x1a\x9f\x02\n" +
 	"\tCompleted\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -4840,7 +4849,9 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x0falignment_nanos\x18\x04 \x01(\x03R\x0ealignmentNanos\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\x12\x18\n" +
 	"\aentries\x18\x06 \x01(\x03R\aentries\x125\n" +
-	"\x04disk\x18\a \x01(\v2!.node.v1.CheckpointStats.PartTimeR\x04disk\x1ao\n" +
+	"\x04disk\x18\a \x01(\v2!.node.v1.CheckpointStats.PartTimeR\x04disk\x12\x1f\n" +
+	"\vis_progress\x18\b \x01(\bR\n" +
+	"isProgress\x1ao\n" +
 	"\bPartTime\x12\x1d\n" +
 	"\n" +
 	"took_nanos\x18\x01 \x01(\x03R\ttookNanos\x12\x16\n" +

@@ -1,0 +1,116 @@
+package actors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
+	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// A Resumption describes what a run would do at its start.
+type Resumption struct {
+	// Manifest is the checkpoint, with the current names of steps and without discarded contents. It is nil if
+	// there is no checkpoint, so that the flow would start from the beginning, or if the state is refused. If it is
+	// final, nothing is left to do.
+	Manifest   *snapshot.Manifest
+	Checkpoint uint64            // its number, also if it is refused
+	Left       []restore.Refusal // the contents that the run would discard, as [Config.DropState] allows
+	Changes    []restore.Change  // what the run would do with each step
+	Refusals   []error           // why it would not start
+	Unchecked  []error           // of the sources and sinks whose services do not answer
+	Damaged    []snapshot.Damage // newer checkpoints, and other damage, that the run would skip
+	Bucket     string            // URL of the bucket from which the run would download the checkpoint; "" for none
+	IsInUse    bool              // another process has the state directory open, so only its manifests were read
+}
+
+// Resume makes the checks with which a run of the graph would start. It returns their result, and the error that the
+// run would return, such as a [restore.Error]. A service that does not answer is no error for a flow without a
+// checkpoint. Resume changes nothing, and another process may run the flow meanwhile.
+func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
+	compiled, cfg, bound, err := compile(g, cfg)
+	if err != nil {
+		return nil, err
+	}
+	ctx, r := context.Background(), &Resumption{}
+	p, err := r.findState(ctx, g, cfg)
+	if p.store != nil {
+		defer p.store.Close() // a view has nothing to lose
+	}
+	if r.Damaged = p.damage; err != nil {
+		r.Refusals = []error{err}
+		return r, err
+	}
+
+	if cfg.Dir == "" {
+		cfg.Dir, p.lacksFiles = os.TempDir(), true
+	}
+	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, p.trial(g, cfg))
+	r.Changes, r.Refusals, r.Unchecked = v.changes, v.refusals, v.unanswered
+	if v.restored != nil {
+		v.restored.LowerWatermarks(cfg.LowerWatermarks)
+		r.Manifest, r.Left = v.restored.Manifest, v.restored.Left
+	}
+	if p.manifest == nil {
+		return r, errors.Join(v.refusals...)
+	}
+	r.Checkpoint = p.manifest.ID
+	return r, v.err()
+}
+
+// findState returns the state that a run would find. The caller closes its store.
+func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (prospect, error) {
+	store, err := (*snapshot.Store)(nil), fs.ErrNotExist
+	if cfg.Dir != "" {
+		store, err = snapshot.View(snapshot.Config{
+			Dir: cfg.Dir, Flow: g.Flow, Retain: cfg.Retain, MemoryBytes: cfg.StoreBytes, Logger: cfg.Logger,
+		})
+	}
+	if r.IsInUse = errors.Is(err, snapshot.ErrLocked); r.IsInUse {
+		return stateInUse(g, cfg)
+	}
+	if err != nil && (!errors.Is(err, fs.ErrNotExist) || cfg.From != 0 && cfg.Bucket == nil) {
+		return prospect{}, err
+	}
+
+	b, err := bucket.Preview(ctx, cfg.Bucket, bucket.Job{Graph: g, Dir: cfg.Dir, Log: cfg.Logger}, store, cfg.From)
+	if err != nil {
+		return prospect{store: store}, err
+	}
+	if b.Downloads {
+		r.Bucket = cfg.Bucket.URL
+	}
+	p, err := foresee(store, b, cfg.From)
+	p.isOwned = cfg.Bucket == nil
+	return p, err
+}
+
+// stateInUse returns the state in a directory that another process has open. That process owns the bucket, too.
+func stateInUse(g *plan.Graph, cfg Config) (p prospect, err error) {
+	owner, all, err := snapshot.ReadManifests(cfg.Dir)
+	if err != nil {
+		return p, err
+	}
+	if owner.Flow != g.Flow {
+		return p, fmt.Errorf("read state directory %s: it holds the state of flow %q, not of %q; name another "+
+			"directory", cfg.Dir, owner.Flow, g.Flow)
+	}
+	p.state = owner.ID
+	for _, m := range all {
+		p.kept, p.generation = append(p.kept, m.ID), m.Generation+1
+		if cfg.From == 0 || cfg.From == m.ID {
+			p.manifest = m
+		}
+	}
+	if cfg.From != 0 && !slices.Contains(p.kept, cfg.From) {
+		return p, fmt.Errorf("load checkpoint %d: %w", cfg.From, snapshot.ErrNotFound)
+	}
+	p.goesBack = cfg.From != 0 && cfg.From < newestOf(p.kept)
+	return p, nil
+}
