@@ -1,16 +1,19 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -73,6 +76,24 @@ func (s *sink) Claim(_ context.Context, r operator.Recovery) error {
 		return err
 	}
 	return s.checkFiles(of, r)
+}
+
+// Check returns the error of Claim, or says that the process may not write to the directory.
+func (s *sink) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated || s.stdout != nil || s.cfg.local && t.Dir == nil {
+		return nil
+	}
+	of, err := s.readOwner()
+	if err != nil {
+		return err
+	}
+	r := t.Recovery()
+	isLatest := !t.GoesBack && (len(t.Kept) == 0 || t.Kept[len(t.Kept)-1] <= t.Restored)
+	if isLatest && !t.IsOwner && of != nil && of.State == t.State {
+		r.Restored = math.MaxUint64 // later files are those of the process that still runs
+	}
+	return cmp.Or(s.checkFiles(of, r), s.pathError("write to", s.dir, paths.CheckWritable(s.dir)),
+		s.format.Check(ctx, t))
 }
 
 // checkFiles returns an error if a file of the given owner must not be mixed with those of the run.

@@ -8,7 +8,9 @@ import (
 	"os"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -94,6 +96,39 @@ func beginsAsListed(path string, p split.Piece) (bool, error) {
 	}
 	id, err := split.Identify(f, p.Identity.Size)
 	return id == p.Identity, err
+}
+
+// Check returns an error if a bounded source has no files, or cannot open those of the checkpoint. A source that
+// follows its files waits for them.
+func (s *source) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated || s.path == standard || s.cfg.follow || s.cfg.local && (t.Host != "" || t.Dir == nil) {
+		return nil
+	}
+	var err error
+	if len(t.Positions) == 0 {
+		_, err = s.list()
+	}
+	for _, p := range container.ToCheck(t) {
+		if err = s.tryOpen(ctx, p); err != nil {
+			break
+		}
+	}
+	if err = markPermanent(err); operator.IsPermanent(err) { // the attempt waits for others to pass
+		return err
+	}
+	return nil
+}
+
+// tryOpen opens a piece and closes it. A compressed one is opened at its start, because its offset would take long.
+func (s *source) tryOpen(ctx context.Context, at operator.Committed) error {
+	if p, err := split.Parse(at.Split); err == nil && p.Format != text.PlainFormat {
+		at.Offset = nil
+	}
+	r, err := s.open(ctx, at.Split, at.Offset)
+	if err != nil {
+		return err
+	}
+	return r.Close()
 }
 
 // Resumes returns an error if the source would not continue the splits in a checkpoint. A bounded

@@ -82,31 +82,37 @@ func (s *source) Splits(ctx context.Context) (splits []operator.Split, err error
 		return s.listFollowed(ctx)
 	}
 
-	l, err := paths.List(s.path)
+	files, err := s.list()
 	if err != nil {
 		return nil, err
 	}
-	results := paths.Each(ctx, l.Files, s.splitsOf)
+	results := paths.Each(ctx, files, s.splitsOf)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	for _, r := range results {
 		if r.Err != nil {
-			l.Unlisted = append(l.Unlisted, r.Err)
+			return nil, r.Err
 		}
 		splits = append(splits, r.Value...)
 	}
+	return splits, nil
+}
 
-	switch {
+// list returns the files of a bounded source. It has at least one.
+func (s *source) list() ([]string, error) {
+	switch l, err := paths.List(s.path); {
+	case err != nil:
+		return nil, err
 	case len(l.Unlisted) > 0:
 		return nil, l.Unlisted[0]
 	case l.Missing != nil:
 		return nil, fmt.Errorf("read: %w", l.Missing)
 	case len(l.Files) == 0:
-		return nil, fmt.Errorf("read %q: no such file; the path may be a file, "+
-			"a directory or a pattern", s.path)
+		return nil, fmt.Errorf("read %q: no such file; the path may be a file, a directory or a pattern", s.path)
+	default:
+		return l.Files, nil
 	}
-	return splits, nil
 }
 
 // splitsOf returns the splits of file i of a listing.

@@ -110,6 +110,7 @@ func describe(f any, extension string) lines.Codec {
 	if starter, ok := operator.As[operator.Starter](f); ok {
 		c.Start = starter.Start
 	}
+	c.Checker, _ = operator.As[operator.Checker](f)
 	if j, ok := operator.As[*jsonFormat](f); ok {
 		c.Columns = plaintext.MemberNames(j.record)
 	}

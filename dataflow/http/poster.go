@@ -58,6 +58,15 @@ func (p *poster) Start(ctx context.Context, site operator.Site) error {
 	return err
 }
 
+// Check returns the error of Start.
+func (p *poster) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated {
+		return nil
+	}
+	trial := *p
+	return trial.Start(ctx, t.Site())
+}
+
 // committed is the destination of an outbox.
 type committed struct{ *poster }
 
@@ -66,11 +75,17 @@ func (p committed) Header() []byte {
 	return header
 }
 
-func (p committed) Claim(context.Context, operator.Recovery) error {
-	if latest := rewound(p.client.site); latest > 0 && !p.allowsRepeats {
+func (p committed) Claim(context.Context, operator.Recovery) error { return p.claim(p.client.site) }
+
+func (p committed) Check(ctx context.Context, t operator.Trial) error {
+	return cmp.Or(p.poster.Check(ctx, t), p.claim(t.Site()))
+}
+
+func (p committed) claim(site operator.Site) error {
+	if latest := rewound(site); latest > 0 && !p.allowsRepeats {
 		return operator.Permanent(fmt.Errorf("the receiver has the records up to checkpoint %d, and would get those "+
 			"after checkpoint %d again under new idempotency keys; resume from the latest checkpoint, or use the "+
-			"option http.AllowRepeats", latest, p.client.site.Restored))
+			"option http.AllowRepeats", latest, site.Restored))
 	}
 	return nil
 }

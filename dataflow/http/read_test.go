@@ -307,11 +307,19 @@ func TestRejections(t *testing.T) {
 
 func TestSourceRefuses(t *testing.T) {
 	l := http.Listener{Address: freeAddress(t)}
-	_, err := startSource(t, l, operator.Site{Restored: 3, Kept: []uint64{3, 5}})
+	s, err := startSource(t, l, operator.Site{Restored: 3, Kept: []uint64{3, 5}})
 	wantError(t, err, "set AllowGaps")
+	back := operator.Trial{Restored: 3, Kept: []uint64{3, 5}}
+	c, _ := operator.As[operator.Checker](s)
+	wantError(t, c.Check(t.Context(), back), "set AllowGaps")
+	c, _ = operator.As[operator.Checker](dataflowtest.SinkOf(t, func(s dataflow.Stream[string]) {
+		http.PostJSON(s, "out", http.Endpoint{URL: "http://" + l.Address}, strings.Clone)
+	}))
+	wantError(t, c.Check(t.Context(), back), "http.AllowRepeats")
+	must(t, c.Check(t.Context(), operator.Trial{Restored: 5, Kept: back.Kept}))
 
 	defer openReader(t, l).Close()
-	s, err := startSource(t, l, operator.Site{Step: "other"})
+	s, err = startSource(t, l, operator.Site{Step: "other"})
 	must(t, err)
 	_, err = s.Open(t.Context(), operator.Split{}, nil)
 	wantError(t, err, "use another path or port")

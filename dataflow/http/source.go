@@ -40,6 +40,10 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 }
 
 func (s *source) Start(ctx context.Context, site operator.Site) error {
+	return s.start(ctx, site, true)
+}
+
+func (s *source) start(ctx context.Context, site operator.Site, listens bool) error {
 	s.site = site
 	if latest := rewound(site); latest > 0 {
 		gap := fmt.Sprintf("the webhooks between checkpoints %d and %d were answered, and will not come again",
@@ -49,7 +53,7 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 		}
 		site.Log.Warn(gap)
 	}
-	if _, err := s.readCredentials(); err != nil || site.Host != "" {
+	if _, err := s.readCredentials(); err != nil || site.Host != "" || !listens {
 		return err
 	}
 
@@ -59,6 +63,15 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 		context.AfterFunc(ctx, func() { r.release(linger) })
 	}
 	return err
+}
+
+// Check returns the error of Start. If a start follows, it opens the port, which answers 503 until then.
+func (s *source) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated {
+		return nil
+	}
+	trial := *s
+	return trial.start(ctx, t.Site(), t.IsStart)
 }
 
 // open waits for an address that is in use, because another node on this machine may have had the split.

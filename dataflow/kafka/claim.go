@@ -16,22 +16,26 @@ import (
 // records of later ones, which the flow would write again. The ledger or the topic itself can show that
 // it has none.
 func (s *sink[T]) Claim(ctx context.Context, r operator.Recovery) error {
+	return s.claim(ctx, r, s.currentLedger(), s.currentSite())
+}
+
+func (w *writing) claim(ctx context.Context, r operator.Recovery, notes *ledger, at site) error {
 	latest := latestOf(r.Kept)
-	if s.atLeastOnce || latest <= r.Restored || s.currentLedger().isUntouched(s.topic) {
+	if w.atLeastOnce || latest <= r.Restored || notes.isUntouched(w.topic) {
 		return nil
 	}
-	if r.Restored != 0 && s.cluster.RepeatFrom == r.Restored {
-		s.currentSite().log().Warn("writes the records after an earlier checkpoint again; consumers see them twice",
+	if r.Restored != 0 && w.cluster.RepeatFrom == r.Restored {
+		at.log().Warn("writes the records after an earlier checkpoint again; consumers see them twice",
 			"checkpoint", r.Restored)
 		return nil
 	}
 
 	where, remedy := "the topics of the step", "resume from the latest checkpoint"
-	if s.topic != "" {
-		if empty, err := isEmpty(ctx, s.cluster, s.topic); empty || err != nil {
+	if w.topic != "" {
+		if empty, err := isEmpty(ctx, w.cluster, w.topic); empty || err != nil {
 			return err
 		}
-		where, remedy = fmt.Sprintf("topic %q", s.topic), remedy+", or write to a new topic"
+		where, remedy = fmt.Sprintf("topic %q", w.topic), remedy+", or write to a new topic"
 	}
 	if r.Restored != 0 {
 		remedy += fmt.Sprintf(", or accept duplicates with -kafka-repeat-from %d (Cluster.RepeatFrom)", r.Restored)

@@ -226,7 +226,11 @@ func TestExpired(t *testing.T) {
 		t.Error(err)
 	}
 
+	trial := operator.Trial{Positions: []operator.Committed{{Split: splits[0], Offset: position{20, -1}.encode()}}}
+	wantPermanent(t, s.Check(t.Context(), trial), "starts at 50")
+
 	s.skipExpired = true
+	must(t, s.Check(t.Context(), trial))
 	if r, err = s.Open(t.Context(), splits[0], position{20, -1}.encode()); err != nil {
 		t.Fatal(err)
 	}

@@ -43,11 +43,15 @@ func (f *feed) explain(ctx context.Context, err error) error {
 	case at < first:
 		return &expiredError{f.partition, at, first}
 	case at > end:
-		return operator.Permanent(fmt.Errorf("read %v: the flow continues at offset %d, but the partition ends at %d. "+
-			"The position is from another cluster, or the brokers have lost records. Check the brokers' addresses. "+
-			"To begin again, %s", f.partition, at, end, remedy.StartAnew))
+		return errBeyondEnd(f.partition, at, end)
 	}
 	return fmt.Errorf("read %v: %w", f.partition, err) // the partition has changed; a restart checks the position
+}
+
+func errBeyondEnd(p partition, at, end int64) error {
+	return operator.Permanent(fmt.Errorf("read %v: the flow continues at offset %d, but the partition ends at %d. "+
+		"The position is from another cluster, or the brokers have lost records. Check the brokers' addresses. "+
+		"To begin again, %s", p, at, end, remedy.StartAnew))
 }
 
 // A deletedError is the error for a topic that no longer exists.

@@ -100,6 +100,10 @@ func TestBeyondEnd(t *testing.T) {
 	s.start = Earliest()
 	shown := newConsole()
 	split := listed(t, s, shown.site())[0]
+	trial := operator.Trial{Positions: []operator.Committed{{Split: split, Offset: position{10, -1}.encode()}}}
+	must(t, s.Check(t.Context(), trial))
+	trial.Positions[0].Offset = position{11, -1}.encode()
+	wantPermanent(t, s.Check(t.Context(), trial), "offset 11, but the partition ends at 10")
 	r := openAt(t, s, split, 5000)
 	got, err := readAll(t, r)
 	wantPermanent(t, err, "offset 5000, but the partition ends at 10", "-drop-state")

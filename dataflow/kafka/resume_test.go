@@ -22,6 +22,7 @@ type history struct {
 	kept      []uint64
 	s         *sink[string]
 	out       dataflow.Writer[string]
+	refusal   error // of the check before the latest start
 }
 
 func newHistory(t *testing.T, c Cluster, topic string) *history {
@@ -33,6 +34,10 @@ func newHistory(t *testing.T, c Cluster, topic string) *history {
 func (h *history) resume(from uint64) error {
 	h.place.Generation++
 	h.s = h.sink()
+	h.refusal = h.s.Check(h.t.Context(), operator.Trial{
+		Generation: h.place.Generation, Restored: from, Kept: h.kept, Host: h.host,
+		Dir: func(string) string { return h.dir },
+	})
 	err := h.s.Start(h.t.Context(), operator.Site{
 		Generation: h.place.Generation, Restored: from, Kept: slices.Clone(h.kept), Host: h.host,
 		Dir: func() (string, error) { return h.dir, nil },
@@ -45,6 +50,7 @@ func (h *history) resume(from uint64) error {
 		}
 	}
 	if err == nil {
+		must(h.t, h.refusal)
 		h.out = h.open(h.s)
 	}
 	return err
@@ -124,6 +130,7 @@ func TestGoBack(t *testing.T) {
 		h.publish("b")
 		h.sees("b")
 		wantPermanent(t, h.resume(1), fresh)
+		wantPermanent(t, h.refusal, fresh)
 
 		h.w.topic, h.w.cluster.RepeatFrom = old, 2
 		wantPermanent(t, h.resume(1), old)

@@ -76,7 +76,7 @@ func (s *sink[T]) Start(ctx context.Context, of operator.Site) error {
 	clear(s.prepared) // from writers of an earlier attempt
 	s.mu.Unlock()
 	if !s.atLeastOnce {
-		if err := s.checkTimeout(ctx, of.Interval); err != nil {
+		if err := s.checkTimeout(ctx, of.Interval, kgo.WithHooks(o)); err != nil {
 			return err
 		}
 	}

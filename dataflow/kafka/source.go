@@ -89,16 +89,20 @@ func (s *source[T]) Replayable() bool { return true }
 func (s *source[T]) Restored(positions []operator.Committed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.partitions = catalogOf(positions)
+}
 
-	s.partitions = nil
+// catalogOf returns the partitions of a checkpoint, or nil if it has none.
+func catalogOf(positions []operator.Committed) (known catalog) {
 	if len(positions) > 0 {
-		s.partitions = catalog{}
+		known = catalog{}
 	}
 	for _, c := range positions {
 		if p, err := partitionOf(c.Split); err == nil {
-			s.partitions[p.key()] = p
+			known[p.key()] = p
 		}
 	}
+	return known
 }
 
 // Resumes returns an error if the checkpoint has a topic that the source does not read.
@@ -163,18 +167,9 @@ func (s *source[T]) admin() (admin *kadm.Client, release func(), err error) {
 
 // Open returns a reader of a partition.
 func (s *source[T]) Open(_ context.Context, split operator.Split, offset []byte) (dataflow.Reader[T], error) {
-	p, err := partitionOf(split)
+	p, at, err := s.positionOf(split, offset)
 	if err != nil {
-		return nil, operator.Permanent(err)
-	}
-	if !s.bounded {
-		p.End = -1 // an earlier run may have had the option UntilEnd
-	}
-	at := position{offset: p.Start, epoch: -1}
-	if offset != nil {
-		if at, err = parsePosition(offset); err != nil {
-			return nil, operator.Permanent(fmt.Errorf("split %q: %w", split.ID, err))
-		}
+		return nil, err
 	}
 
 	s.mu.Lock()
@@ -187,6 +182,23 @@ func (s *source[T]) Open(_ context.Context, split operator.Split, offset []byte)
 	}
 	return &reader[T]{source: s, partition: p, at: at, feed: s.consumer.open(p, at),
 		decode: convertBefore(s.decode, s.converter)}, nil
+}
+
+// positionOf returns the partition of a split, and where its reader begins.
+func (r *reading) positionOf(split operator.Split, offset []byte) (p partition, at position, err error) {
+	if p, err = partitionOf(split); err != nil {
+		return p, at, operator.Permanent(err)
+	}
+	if !r.bounded {
+		p.End = -1 // an earlier run may have had the option UntilEnd
+	}
+	if offset == nil {
+		return p, position{offset: p.Start, epoch: -1}, nil
+	}
+	if at, err = parsePosition(offset); err != nil {
+		err = operator.Permanent(fmt.Errorf("split %q: %w", split.ID, err))
+	}
+	return p, at, err
 }
 
 // closeFeed ends the feed of a reader. If there is no attempt, the consumer ends with the last

@@ -17,8 +17,8 @@ import (
 
 // checkTimeout returns an error if the brokers do not allow the timeout, or if it is too short for
 // the checkpoint interval.
-func (s *sink[T]) checkTimeout(ctx context.Context, interval time.Duration) error {
-	client, err := s.cluster.connect(kgo.WithHooks(s.hook()))
+func (w *writing) checkTimeout(ctx context.Context, interval time.Duration, more ...kgo.Opt) error {
+	client, err := w.cluster.connect(more...)
 	if err != nil {
 		return err
 	}
@@ -27,18 +27,18 @@ func (s *sink[T]) checkTimeout(ctx context.Context, interval time.Duration) erro
 	most, err := maxTransactionTimeout(ctx, client)
 	switch {
 	case err != nil:
-		return clusterError("read the brokers' configuration", s.cluster, err)
-	case most == 0 || s.timeout <= most && 2*interval <= most:
+		return clusterError("read the brokers' configuration", w.cluster, err)
+	case most == 0 || w.timeout <= most && 2*interval <= most:
 		return nil
-	case s.timeout > most:
+	case w.timeout > most:
 		return operator.Permanent(fmt.Errorf("kafka.Timeout is %v, and the brokers at %s allow transactions of up to "+
 			"%v (transaction.max.timeout.ms); use a shorter timeout or raise the limit",
-			s.timeout, s.cluster.addresses(), most))
+			w.timeout, w.cluster.addresses(), most))
 	}
 
 	return operator.Permanent(fmt.Errorf("the checkpoint interval is %v, which takes transactions of %v "+
 		"(kafka.Timeout), and the brokers at %s allow up to %v (transaction.max.timeout.ms); use a shorter interval "+
-		"or raise the limit", interval, 2*interval, s.cluster.addresses(), most))
+		"or raise the limit", interval, 2*interval, w.cluster.addresses(), most))
 }
 
 // maxTransactionTimeout returns the longest timeout that brokers allow, or 0 if the user may not

@@ -79,6 +79,8 @@ func TestPatternLosesTopic(t *testing.T) {
 	}
 	_, err = readAll(t, readers[0][0])
 	wantPermanent(t, err, gone, "kafka.SkipExpired")
+	wantPermanent(t, strict.Check(t.Context(), operator.Trial{Positions: held}), gone, "kafka.SkipExpired")
+	must(t, lenient.Check(t.Context(), operator.Trial{Positions: held}))
 	_, err = readAll(t, readers[1][0])
 	if err != io.EOF || lenient.Endless() || shown.counts["deleted_partitions"] != 1 {
 		t.Errorf("with SkipExpired: got %v and counters %v, want the end of one partition", err, shown.counts)

@@ -33,6 +33,9 @@ type entries struct {
 }
 
 func openLedger(site operator.Site) (*ledger, error) {
+	if site.Dir == nil { // of a check on another host
+		return &ledger{}, nil
+	}
 	dir, err := site.Dir()
 	if err != nil {
 		return nil, err

@@ -276,8 +276,17 @@ func TestObjectChangesWhileRead(t *testing.T) {
 			putObjects(t, b, map[string]string{"a": text})
 			s, skipping := sourceOf(t, b, ""), sourceOf(t, b, "", SkipUnreadable[string]())
 			split := started(t, skipping)[0]
+			check := func(s dataflow.Source[string]) error {
+				c, _ := operator.As[operator.Checker](s)
+				return c.Check(t.Context(), operator.Trial{Positions: []operator.Committed{{Split: split}}})
+			}
+			before := check(s)
 			got, err := readSplit(t, s, started(t, s)[0], change)
 			const message = `/a": the object was replaced or deleted after it was listed. To go on`
+			wantRemedy(t, check(s), message)
+			if after := check(skipping); before != nil || after != nil {
+				t.Errorf("%s: the check returns %v before, and %v with the remedy", cause, before, after)
+			}
 			if !operator.IsPermanent(err) || !strings.Contains(err.Error(), message) ||
 				!slices.Equal(got, want[:len(got)]) {
 				t.Errorf("%s: got %d lines and the error %v, want old lines and %s", cause, len(got), err, message)

@@ -119,6 +119,7 @@ type recordTrial struct {
 
 	remainders [][]byte // of the latest checkpoint
 	uncopied   uint64
+	refusal    error // of the check before the latest start
 }
 
 func newRecordTrial(t *testing.T, b Bucket, subtasks int, opts ...WriteOption) *recordTrial {
@@ -151,12 +152,14 @@ func (x *recordTrial) restart() (err error) {
 			x.late.Add(n)
 		}
 	}
+	x.refusal = s.Check(ctx, operator.Trial{State: r.State, Restored: r.Restored, Kept: r.Kept, Tokens: x.tokens})
 	if err := s.Start(ctx, site); err != nil {
 		return err
 	}
 	if err := errors.Join(s.Claim(ctx, r), x.commitAll()); err != nil {
 		return err
 	}
+	x.must(x.refusal)
 	err = s.Recover(ctx, r)
 	for i := range x.writers {
 		var openErr error
@@ -453,6 +456,7 @@ func TestAnotherRun(t *testing.T) {
 		if err := x.restart(); !operator.IsPermanent(err) || !strings.Contains(err.Error(), "another prefix") {
 			t.Errorf("got %v, want a permanent error with a remedy", err)
 		}
+		wantRemedy(t, x.refusal, "another prefix")
 		x.opts = append(x.opts, Prefix("other"))
 		x.must(x.restart())
 	})
@@ -482,8 +486,10 @@ func TestGoingBack(t *testing.T) {
 			return x.restart()
 		}
 		wantRemedy(t, from(2), "go back to a savepoint")
+		wantRemedy(t, x.refusal, "")
 		x.must(from(2, AllowRepeats()))
 		wantRemedy(t, from(1), "Move away the objects of all checkpoints after 1")
+		wantRemedy(t, x.refusal, "Move away")
 		x.must(from(1, Prefix("other")))
 		x.want(0, "1", "2 3")
 

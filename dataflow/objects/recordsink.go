@@ -91,14 +91,39 @@ const claimedKeys = 1000
 // Claim returns an error if the flow would repeat records: because it resumes from an older checkpoint than the latest,
 // or because it starts anew where a step with its name has written.
 func (s *recordSink) Claim(ctx context.Context, r operator.Recovery) error {
+	return s.claim(ctx, s.files.current(), r)
+}
+
+// Check returns the error of Start or Claim, or that of a commit of open objects after going back.
+func (s *recordSink) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated {
+		return nil
+	}
+	if err := s.format.Check(ctx, t); err != nil {
+		return err
+	}
+	session, err := startSession(ctx, t.Site(), s.files.options)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, container.CheckTime)
+	defer cancel()
+	if err := s.claim(ctx, session, t.Recovery()); err != nil && ctx.Err() == nil {
+		return err
+	}
+	tokens, err := parseRecordTokens(t.Tokens)
+	return cmp.Or(err, s.checkOpen(latestTokens(tokens), &session.site))
+}
+
+func (s *recordSink) claim(ctx context.Context, session *session, r operator.Recovery) error {
 	if s.goesBack(r.Restored, r.Kept) {
-		return s.checkNoneAfter(ctx, r)
+		return s.checkNoneAfter(ctx, session, r)
 	}
 	if r.Restored > 0 {
 		return nil
 	}
 	other, seen := "", 0
-	err := s.files.current().list(ctx, s.files.prefix, func(o entry) bool {
+	err := session.list(ctx, s.files.prefix, func(o entry) bool {
 		if state, _ := parseKey(o.Key, s.step); state != "" && state != r.State {
 			other = o.Key
 		}
@@ -122,9 +147,9 @@ func (s *recordSink) goesBack(restored uint64, kept []uint64) bool {
 }
 
 // checkNoneAfter returns an error if the sink has objects that begin after the restored checkpoint.
-func (s *recordSink) checkNoneAfter(ctx context.Context, r operator.Recovery) error {
+func (s *recordSink) checkNoneAfter(ctx context.Context, session *session, r operator.Recovery) error {
 	later, its := "", uint64(0)
-	err := s.files.current().list(ctx, s.files.prefix, func(o entry) bool {
+	err := session.list(ctx, s.files.prefix, func(o entry) bool {
 		if state, checkpoint := parseKey(o.Key, s.step); state == r.State && checkpoint > r.Restored {
 			later, its = o.Key, checkpoint
 		}
@@ -173,21 +198,10 @@ func (s *recordSink) CommitAll(ctx context.Context, _ uint64, outputs []operator
 	if session == nil {
 		return errors.New("the sink has not been started")
 	}
-	var tokens []*recordToken
-	for _, b := range outputs[0].Tokens {
-		k, err := parseRecordToken(b)
-		if err != nil {
-			return operator.Permanent(err)
-		}
-		tokens = append(tokens, k)
-	}
-	latest, site := latestTokens(tokens), &session.site
-	for _, k := range latest {
-		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && s.goesBack(site.Restored, site.Kept) {
-			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later records "+
-				"that the flow would repeat; go back to a savepoint, or use the option objects.AllowRepeats",
-				k.Open[0].Key, site.Restored))
-		}
+	tokens, err := parseRecordTokens(outputs[0].Tokens)
+	latest := latestTokens(tokens)
+	if err := cmp.Or(err, s.checkOpen(latest, &session.site)); err != nil {
+		return err
 	}
 	if err := forEach(ctx, len(tokens), func(ctx context.Context, i int) error {
 		if len(tokens[i].finished) == 0 {
@@ -212,6 +226,29 @@ func (s *recordSink) CommitAll(ctx context.Context, _ uint64, outputs []operator
 		return nil
 	}
 	return s.mark(ctx, session, tokens)
+}
+
+func parseRecordTokens(all [][]byte) (tokens []*recordToken, err error) {
+	for _, b := range all {
+		k, err := parseRecordToken(b)
+		if err != nil {
+			return nil, operator.Permanent(err)
+		}
+		tokens = append(tokens, k)
+	}
+	return tokens, nil
+}
+
+// checkOpen returns an error if the flow goes back to a checkpoint at which objects were open.
+func (s *recordSink) checkOpen(latest map[int]*recordToken, site *operator.Site) error {
+	for _, k := range latest {
+		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && s.goesBack(site.Restored, site.Kept) {
+			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later records "+
+				"that the flow would repeat; go back to a savepoint, or use the option objects.AllowRepeats",
+				k.Open[0].Key, site.Restored))
+		}
+	}
+	return nil
 }
 
 // removeJoined deletes the pieces of the objects that committed tokens have finished, unless a bucket that is behind

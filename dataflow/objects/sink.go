@@ -69,6 +69,17 @@ func (s *sink) Claim(_ context.Context, r operator.Recovery) error {
 		s.bucket, r.Restored, r.Kept[len(r.Kept)-1]))
 }
 
+// Check returns the error of Start or Claim.
+func (s *sink) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated {
+		return nil
+	}
+	if _, err := startSession(ctx, t.Site(), s.options); err != nil {
+		return err
+	}
+	return s.Claim(ctx, t.Recovery())
+}
+
 // CheckToken returns an error if the token is from another kind of sink.
 func (s *sink) CheckToken(b []byte) error {
 	_, err := parseToken(b)

@@ -22,8 +22,8 @@ func (d *directory) Keeps() []operator.Kept {
 
 // checkJournal reports a journal that is gone although the checkpoint has positions in it. With NewOnly, a new journal
 // would take the files that have come since for old ones, and never send them.
-func (d *directory) checkJournal(path string, site operator.Site) error {
-	if !d.resumes || exists(path) {
+func (d *directory) checkJournal(path string, site operator.Site, resumes bool) error {
+	if !resumes || exists(path) {
 		return nil
 	}
 	if d.cfg.NewOnly {

@@ -37,6 +37,9 @@ func TestNewOnlyNeedsJournal(t *testing.T) {
 	write(t, s.dir, "new", "1")
 	for range 2 {
 		d := source(t, s.dir, s.wakes, s.opts...)
+		wantError(t, d.Check(t.Context(), operator.Trial{
+			Positions: []operator.Committed{{Split: s.lanes[0].Split}}, Dir: func(string) string { return s.own },
+		}), "start once without that option")
 		must(t, d.Start(t.Context(), s.site()))
 		d.Restored(s.lanes)
 		_, err := d.Open(t.Context(), s.lanes[0].Split, s.lanes[0].Offset)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -89,21 +90,11 @@ func absolute(path string) string {
 	return path
 }
 
-// Start prepares an attempt. The directory must exist when the flow starts for the first time.
-// Later the source waits for it.
+// Start prepares an attempt.
 func (d *directory) Start(ctx context.Context, site operator.Site) error {
-	stateDir, err := site.Dir()
+	path, err := d.findJournal(site)
 	if err != nil {
 		return err
-	}
-	if err := d.checkState(stateDir); err != nil {
-		return operator.Permanent(err)
-	}
-	path := filepath.Join(stateDir, "journal")
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if err := checkDirectory(d.cfg.Dir); err != nil {
-			return operator.Permanent(err)
-		}
 	}
 
 	a := &attempt{site: site, idle: idleLanes{versions: map[int]uint64{}}}
@@ -114,6 +105,37 @@ func (d *directory) Start(ctx context.Context, site operator.Site) error {
 	})
 	d.attempt = a
 	return nil
+}
+
+// Check returns the error of Start, or that of a lost journal.
+func (d *directory) Check(_ context.Context, t operator.Trial) error {
+	if t.IsRepeated || t.Dir == nil {
+		return nil
+	}
+	path, err := d.findJournal(t.Site())
+	if err != nil || t.Host != "" { // the positions may be those of other hosts
+		return err
+	}
+	return d.checkJournal(path, t.Site(), slices.ContainsFunc(t.Positions, func(p operator.Committed) bool {
+		return !p.Done
+	}))
+}
+
+// findJournal returns the path of the journal. The directory must exist when the flow starts for the first time.
+// Later the source waits for it.
+func (d *directory) findJournal(site operator.Site) (string, error) {
+	stateDir, err := site.Dir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(stateDir, "journal")
+	if err := d.checkState(stateDir); err != nil {
+		return "", operator.Permanent(err)
+	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return path, operator.Permanent(checkDirectory(d.cfg.Dir))
+	}
+	return path, nil
 }
 
 func checkDirectory(dir string) error {
@@ -147,7 +169,7 @@ func (d *directory) checkState(stateDir string) error {
 
 // scan opens the journal and starts the scanner. Both end with ctx.
 func (d *directory) scan(ctx context.Context, path string, site operator.Site) (*scan.Scanner, error) {
-	if err := d.checkJournal(path, site); err != nil {
+	if err := d.checkJournal(path, site, d.resumes); err != nil {
 		return nil, err
 	}
 	resend, replaced, err := d.resending.choose(ctx)

@@ -18,8 +18,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// paths returns the paths of the files whose last chunks were sent, in order.
-func paths(chunks []Chunk) (all []string) {
+// pathsOf returns the paths of the files whose last chunks were sent, in order.
+func pathsOf(chunks []Chunk) (all []string) {
 	for _, c := range chunks {
 		if c.Index == c.Count-1 {
 			all = append(all, c.Path)
@@ -31,7 +31,7 @@ func paths(chunks []Chunk) (all []string) {
 
 func wantPaths(t *testing.T, chunks []Chunk, want ...string) {
 	t.Helper()
-	if got := paths(chunks); !slices.Equal(got, want) {
+	if got := pathsOf(chunks); !slices.Equal(got, want) {
 		t.Errorf("sent %q, want %q", got, want)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -44,6 +45,21 @@ func (s *store) Start(_ context.Context, site operator.Site) error {
 		return nil
 	}
 	return s.checkMounted()
+}
+
+// Check returns the error of Start, or says that the process may not write to the directory.
+func (s *store) Check(ctx context.Context, t operator.Trial) error {
+	if t.IsRepeated || t.Dir == nil {
+		return nil
+	}
+	trial := *s
+	if err := trial.Start(ctx, t.Site()); err != nil {
+		return err
+	}
+	if err := paths.CheckWritable(trial.hidden); err != nil {
+		return s.describeError("make a directory for unfinished files", "", err)
+	}
+	return nil
 }
 
 // checkMounted returns an error if the step has made its hidden directory, and that is gone. The

@@ -26,6 +26,8 @@ type Format struct {
 	IsBinary  bool   // files must not be compressed as a whole
 	// Start, if not nil, is called at the start of each attempt.
 	Start func(context.Context, operator.Site) error
+	// Checker, if not nil, takes part in the checks of a start.
+	Checker operator.Checker
 
 	CannotWrite error    // why no record can be written, or nil
 	Columns     []string // of written files, as far as the type shows their names

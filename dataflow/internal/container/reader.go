@@ -118,9 +118,13 @@ func (r *reader) read(ctx context.Context, in intake, slot func() unsafe.Pointer
 		r.site.Log.Warn("left out the rest of a file", "file", name, "err", err)
 		return io.EOF
 	default:
-		return operator.Permanent(fmt.Errorf("read %q: %w. To go on without the rest of it, use the option "+
-			"%s.SkipUnreadable", name, err, r.source.Package))
+		return r.errUnreadable(err)
 	}
+}
+
+func (r *reader) errUnreadable(cause error) error {
+	return operator.Permanent(fmt.Errorf("read %q: %w. To go on without the rest of it, use the option "+
+		"%s.SkipUnreadable", r.input.file.Name, cause, r.source.Package))
 }
 
 func (r *reader) start() (err error) {

@@ -251,8 +251,7 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 		return nil, err
 	}
 	if len(files) == 0 && !s.Grows() {
-		return nil, operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot "+
-			"or an underscore are left out", s.Store))
+		return nil, s.errEmpty()
 	} else if len(files) == 0 && isFirst {
 		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern", "place",
 			s.Store.String())
@@ -269,6 +268,11 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	}
 	s.noteListing(listed, splits, began)
 	return splits, nil
+}
+
+func (s *Source) errEmpty() error {
+	return operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot or an "+
+		"underscore are left out", s.Store))
 }
 
 // list returns the files of the store that count.

@@ -19,6 +19,7 @@ import (
 type Codec struct {
 	Extension               string
 	Start                   func(context.Context, operator.Site) error
+	Checker                 operator.Checker
 	CannotWrite, CannotRead error
 	Columns                 []string
 
@@ -46,7 +47,8 @@ func Format(c Codec) container.Handle {
 func (c *Codec) format(add func([]byte, unsafe.Pointer) ([]byte, error)) *container.Format {
 	const gzipBytes = 96 << 10
 	return &container.Format{
-		Extension: c.Extension, Start: c.Start, CannotWrite: c.CannotWrite, CannotRead: c.CannotRead,
+		Extension: c.Extension, Start: c.Start, Checker: c.Checker,
+		CannotWrite: c.CannotWrite, CannotRead: c.CannotRead,
 		NewBuffer: func() container.Buffer { return &buffer{header: c.Header, add: add} },
 		Join:      c.join, ReadBytes: text.ReadBytes + gzipBytes, Columns: c.Columns,
 	}

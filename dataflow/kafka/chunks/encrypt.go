@@ -72,6 +72,9 @@ func (e *encrypter) Start(context.Context, operator.Site) error {
 	return err
 }
 
+// Check returns the error of Start.
+func (e *encrypter) Check(ctx context.Context, t operator.Trial) error { return e.Start(ctx, t.Site()) }
+
 // Convert encrypts a record.
 func (e *encrypter) Convert(r *kafka.Record) error {
 	recipients, err := e.recipients()
@@ -119,6 +122,9 @@ func (d *decrypter) Start(context.Context, operator.Site) error {
 	_, err := d.identities()
 	return err
 }
+
+// Check returns the error of Start.
+func (d *decrypter) Check(ctx context.Context, t operator.Trial) error { return d.Start(ctx, t.Site()) }
 
 // Convert decrypts a record.
 func (d *decrypter) Convert(r *kafka.Record) error {

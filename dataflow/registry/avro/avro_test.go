@@ -168,6 +168,28 @@ func TestNoRecords(t *testing.T) {
 	}
 }
 
+// TestCheckRegistersNothing checks a schema that the registry would take, and one that it would refuse.
+func TestCheckRegistersNothing(t *testing.T) {
+	r, server := fake(t)
+	r.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/compatibility/subjects/sold-value/versions/latest" {
+			return false
+		}
+		fmt.Fprint(w, `{"is_compatible": false, "messages": ["city has no default"]}`)
+		return true
+	})
+	for topic, want := range map[string]string{"shops": "<nil>", "sold": "city has no default"} {
+		f := Format[shop](server.Topic(topic))
+		err := errors.Join(f.(format.Checker).CheckAppend(), f.(operator.Checker).Check(t.Context(), operator.Trial{}))
+		if !strings.Contains(fmt.Sprint(err), want) || r.SubjectExists(topic+"-value") {
+			t.Errorf("%s: got %v, want %s and no subject", topic, err, want)
+		}
+		if err := f.(operator.Starter).Start(t.Context(), operator.Site{}); !r.SubjectExists(topic + "-value") {
+			t.Errorf("%s: the start has not registered the schema: %v", topic, err)
+		}
+	}
+}
+
 // TestSink registers a schema when a sink starts, but not when a source does.
 func TestSink(t *testing.T) {
 	r, server := fake(t)

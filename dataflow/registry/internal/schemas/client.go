@@ -35,6 +35,7 @@ type Client struct {
 	Subject registry.Subject
 
 	retryTime time.Duration // replaces the constant in tests
+	isTrial   bool          // schemas are not registered; set only while no attempt runs
 
 	mu      sync.Mutex
 	attempt context.Context

@@ -63,6 +63,17 @@ func (f *Format) Start(ctx context.Context, s operator.Site) error {
 	return err
 }
 
+// Check is like Start, but only asks whether the registry would take the schema.
+func (f *Format) Check(ctx context.Context, t operator.Trial) error {
+	if err := f.start(ctx, t.Site()); err != nil || !f.isSink {
+		return err
+	}
+	f.isTrial = !f.Subject.Server.ReadOnly
+	defer func() { f.isTrial = false }()
+	_, err := f.Register()
+	return err
+}
+
 // Version returns the schema of a sink. The first call registers it.
 func (f *Format) Version() (*Version, error) {
 	if v := f.version.Load(); v != nil || f.Invalid != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -29,6 +30,9 @@ func (c *Client) put(subject string, s sr.Schema) (id int, err error) {
 	}
 
 	action := fmt.Sprintf("register the schema of %q", subject)
+	if c.isTrial {
+		return 0, c.checkCompatible(action, subject, s)
+	}
 	err = c.request(action, lagRounds, func(ctx context.Context, n *sr.Client) (err error) {
 		if id, err = n.RegisterSchema(ctx, subject, s, -1, -1); err == nil && id == 0 {
 			err = errNoSchema
@@ -38,11 +42,33 @@ func (c *Client) put(subject string, s sr.Schema) (id int, err error) {
 	return id, c.lagging(action, err)
 }
 
+// checkCompatible returns an error if the registry says that a new schema does not fit the latest version of its
+// subject. It leaves all other errors to the registration.
+func (c *Client) checkCompatible(action, subject string, s sr.Schema) error {
+	if _, err := c.lookUp(subject, s, 0); err != errNotFound {
+		return nil
+	}
+	const latest = -1
+	var answer sr.CheckCompatibilityResult
+	if c.request(action, 0, func(ctx context.Context, n *sr.Client) (err error) {
+		answer, err = n.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), subject, latest, s)
+		return err
+	}) != nil || answer.Is {
+		return nil
+	}
+	return operator.Permanent(fmt.Errorf("%s at schema registry %v: it is incompatible with the latest version: %q; %s",
+		action, c.Subject.Server, answer.Messages, remedies[http.StatusConflict]))
+}
+
 // PutImport is Put for a schema to which others refer by a name. The name is also its subject.
 func (c *Client) PutImport(name string, s sr.Schema) (sr.SchemaReference, error) {
 	subject := c.inContext(name)
 	if _, err := c.put(subject, s); err != nil {
 		return sr.SchemaReference{}, err
+	}
+	if c.isTrial { // a schema that refers to a new import cannot be checked
+		found, _ := c.lookUp(subject, s, 0)
+		return sr.SchemaReference{Name: name, Subject: name, Version: found.Version}, nil
 	}
 	found, err := c.lookUp(subject, s, lagRounds)
 	return sr.SchemaReference{Name: name, Subject: name, Version: found.Version},
