@@ -66,7 +66,7 @@ func (p *prospect) trial(g *plan.Graph, cfg Config) operator.Trial {
 	}
 	return operator.Trial{
 		State: p.state, IsOwner: p.isOwned, GoesBack: p.goesBack, Generation: uint64(p.generation), Kept: p.kept,
-		Host: cfg.Name, Interval: max(0, cfg.CheckpointInterval), Rereads: cfg.rereads(g),
+		Host: cfg.Name, Interval: max(0, cfg.CheckpointInterval), Rereads: cfg.Rereads(g),
 		Dir: func(step string) string { return connector.DirOf(dir, step) },
 	}
 }

@@ -41,8 +41,8 @@ func tablesToReread(g *plan.Graph, names []string) (tables []string, err error) 
 	return slices.Compact(slices.Sorted(slices.Values(tables))), nil
 }
 
-// rereads returns [operator.Site.Rereads] for a configuration that has been checked.
-func (c Config) rereads(g *plan.Graph) map[string]string {
+// Rereads returns [operator.Site.Rereads]. A start refuses the names that it leaves out.
+func (c Config) Rereads(g *plan.Graph) map[string]string {
 	if len(c.Reread) == 0 {
 		return nil
 	}

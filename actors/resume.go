@@ -56,7 +56,7 @@ func (j *Job) prepareAttempt(
 	ctx, store := context.WithoutCancel(stop), j.host.Store
 	order = message.Deploy{
 		Attempt: number, Hosts: l.hosts, Leader: j.host.Name, Apart: j.cfg.isApart(),
-		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.rereads(j.graph),
+		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.Rereads(j.graph),
 	}
 	skipped, err := j.beginGeneration(stop, &order, l)
 	if err != nil {
@@ -160,6 +160,8 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 	for _, c := range r.Changes {
 		if c.Action != restore.Keep {
 			j.cfg.Logger.Info("changed", "step", c.Step, "action", c.Action, "why", c.Why)
+		} else if c.Why != "" && j.graph.Step(c.Step).Sink != nil {
+			j.cfg.Logger.Warn("the table before a sink is rebuilt", "step", c.Step, "result", c.Why)
 		}
 	}
 	if lowered > 0 {

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -36,7 +37,7 @@ func (n *Node) checkResume(ctx context.Context, j *controlv1.Job, checkpoint uin
 	if err != nil {
 		return err
 	}
-	return f.check(ctx, m, operator.Trial{State: j.Identity})
+	return f.check(ctx, m, rereadLabel(j.Job), operator.Trial{State: j.Identity, Kept: []uint64{m.ID}})
 }
 
 // checkSubmission returns an error if a flow cannot resume from the state of a job. If no node has the checkpoint, the
@@ -60,7 +61,8 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 
 	ctx, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
-	err = f.check(ctx, m, operator.Trial{State: j.Identity, GoesBack: m.ID < latest})
+	t := operator.Trial{State: j.Identity, GoesBack: m.ID < latest, Kept: slices.Compact([]uint64{m.ID, latest})}
+	err = f.check(ctx, m, "of a submission to come", t)
 	isUnchanged := m.ID == latest && m.Fingerprint == f.graph.Fingerprint()
 	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {
 		return nil // the job waits for the service
@@ -68,8 +70,11 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	return err
 }
 
-// check compares the flow with a checkpoint, and asks its sources and sinks whether they can go on from there.
-func (f builtFlow) check(ctx context.Context, m *snapshot.Manifest, t operator.Trial) error {
+// check compares the flow with a checkpoint, and asks its sources and sinks whether they can go on from there. The
+// label is that of -reread.
+func (f builtFlow) check(ctx context.Context, m *snapshot.Manifest, label string, t operator.Trial) error {
+	f.config.RereadLabel = label
+	t.Rereads, t.Interval = f.config.Rereads(f.graph), max(0, f.config.CheckpointInterval)
 	r, err := restore.New(m, nil, f.graph, f.config.DropState)
 	if err != nil || r.Finished() {
 		return err

@@ -201,7 +201,7 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 		cfg.From, cfg.Since = back, j.Trial.Undoable
 	}
 	cfg.Others = place.Without(r.Nodes, []string{cfg.Name})
-	cfg.Gossip, cfg.RereadLabel = n.members.Summary, r.GetSubmitted().AsTime().Format(time.RFC3339Nano)
+	cfg.Gossip, cfg.RereadLabel = n.members.Summary, rereadLabel(r)
 	cfg.Replicas = n.stores.Reader(j.GetIdentity())
 	cfg.Epoch = &actors.Epoch{
 		StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),

@@ -3,13 +3,18 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
+
+// rereadLabel returns the label by which the flag -reread applies once to all epochs of a submission.
+func rereadLabel(r *nodev1.Job) string { return r.GetSubmitted().AsTime().Format(time.RFC3339Nano) }
 
 // RereadTables lets the sources of a job read tables again.
 func (n *Node) RereadTables(
