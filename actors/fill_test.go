@@ -371,6 +371,16 @@ func TestPlanOfChanges(t *testing.T) {
 		"aggregate": {before: sum(), after: func(t intTable) {
 			count(dataflow.MapRows(t, "large", func(_, n int) (int, bool) { return n, true }), "totals")
 		}, want: "fill totals"},
+		"aggregate before a log": {
+			before: func(t intTable) { dataflow.Write(totals(t, 0, 5).Updates(), "log", newLedger[intUpdate]()) },
+			after: func(t intTable) {
+				large := dataflow.MapRows(t, "large", func(_, n int) (int, bool) { return n, true })
+				most := dataflow.Regroup(large, "totals", func(id, _ int) int { return id % 5 },
+					agg.Max(func(n int) int { return n }))
+				dataflow.Write(most.Updates(), "log", newLedger[intUpdate]())
+			},
+			want: "refuse totals", dropped: "fill totals",
+		},
 		"behind a join": {
 			before: func(t intTable) { join(t) }, after: func(t intTable) { count(join(t), "count") }, want: "fill count",
 		},

@@ -1,11 +1,13 @@
 package restore
 
 import (
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -30,15 +32,42 @@ const (
 )
 
 // losses returns the refusals that are left when the fill has rebuilt what it can. State that follows from the rows of
-// others is no loss, also in a step that has been removed.
-func (f *filler) losses() []Refusal {
-	left := slices.DeleteFunc(slices.Clone(f.refusals), func(r Refusal) bool {
-		if s := f.graph.Step(r.Step); s != nil {
-			return r.State != "" && (s.NeedsRows || s.PassesRows && f.dropped[content{step: r.Step, state: r.State}])
+// others is no loss, also in a step that has been removed. But no one has asked for its rebuild, so that must not break
+// the updates of a sink that appends.
+func (f *filler) losses() (left []Refusal) {
+	for _, r := range f.refusals {
+		switch s := f.graph.Step(r.Step); {
+		case s == nil && f.manifest.Step(r.Step).IsDerived && !f.manifest.HasTokens(r.Step):
+			continue
+		case s == nil || r.State == "":
+		case s.NeedsRows || s.PassesRows && f.dropped[content{step: r.Step, state: r.State}]:
+			sink := f.unfilledSink(slices.Index(f.graph.Steps, s))
+			if sink == "" || f.newVersion(s) != "" {
+				continue
+			}
+			r.Err = fmt.Errorf("%w; the step can be rebuilt, but step %q would not get its new rows: give that "+
+				"dataflow.Fill, or accept it with another dataflow.Version of this step", r.Err, sink)
 		}
-		return f.manifest.Step(r.Step).IsDerived && !f.manifest.HasTokens(r.Step)
-	})
+		left = append(left, r)
+	}
 	return append(left, f.lost...)
+}
+
+// unfilledSink returns a sink that has had the updates of a step, and does not get the rows of its rebuild, or "".
+func (f *filler) unfilledSink(step int) string {
+	isBehind := map[int]bool{step: true}
+	for i, s := range f.graph.Steps {
+		x := f.courses[i]
+		if !slices.ContainsFunc(s.RowInputs(), func(in plan.Input) bool {
+			return isBehind[in.From] && f.courses[in.From].breaks
+		}) {
+			continue
+		}
+		if isBehind[i] = true; s.Sink != nil && !x.isFilled && !x.isNew {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // changes returns what the start does with each step.

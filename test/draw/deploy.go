@@ -91,9 +91,11 @@ func (r *run) deploy(w Words) error {
 	r.disturb(5 * interval)
 
 	_, err := r.plan()
-	isOfStep := func(x restore.Refusal) bool { return !strings.HasPrefix(x.Step, "out") || x.State != "" }
+	isOfStep := func(x restore.Refusal) bool {
+		return (!strings.HasPrefix(x.Step, "out") || x.State != "") && !strings.Contains(x.Error(), "can be rebuilt")
+	}
 	if refusal, ok := errors.AsType[*restore.Error](err); ok && !slices.ContainsFunc(refusal.Refusals, isOfStep) {
-		r.dropsState.Store(true) // a sink is removed whose last output may not be committed
+		r.dropsState.Store(true) // a sink appends behind a rebuild, or is removed with output in the checkpoint
 		return nil
 	}
 	return err
