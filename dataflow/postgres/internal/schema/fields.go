@@ -68,8 +68,8 @@ func Match(fields []Field, columns []string) ([]int, error) {
 		c := slices.IndexFunc(columns, f.Matches)
 		indexes[i] = c
 		if c < 0 {
-			errs = append(errs, fmt.Errorf("field %s matches none of the columns %s; name its column with the tag "+
-				`db:"NAME", or leave it out with db:"-"`, f.Path, strings.Join(columns, ", ")))
+			errs = append(errs, fmt.Errorf("field %s matches none of the columns %s; add the column, name it with "+
+				`the tag db:"NAME", or leave the field out with db:"-"`, f.Path, strings.Join(columns, ", ")))
 		} else if other := slices.IndexFunc(columns[c+1:], f.Matches); other >= 0 {
 			errs = append(errs, fmt.Errorf(`field %s matches the columns %s and %s; choose one with the tag db:"NAME"`,
 				f.Path, columns[c], columns[c+1+other]))
