@@ -187,6 +187,10 @@ stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and prom
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
 		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
 
+stress/month: ## Play N (1) months of migrations, releases and accidents on PostgreSQL, with their days in drawn order
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 2 ./internal/month \
+		-months=$(or $(N),1) -seed=$(SEED) -orders=300000 -kills=3 $(FLAGS)
+
 stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
 		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
