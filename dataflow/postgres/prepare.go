@@ -199,6 +199,9 @@ func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
 		if v.hasGap {
 			r.addGap(b.followed, from)
 		}
+		if t.IsSuspect { // the warning is repeated until the table has been read again
+			v.suspect = cmp.Or(v.suspect, earlierSuspicion)
+		}
 		b.progress, t.Wishes = t, r.wishes(b.followed)
 		r.keepShape(b, v)
 	}

@@ -172,6 +172,30 @@ func TestChangesThatCannotBeMended(t *testing.T) {
 	}
 }
 
+// Rows that have gone with a partition stay in the flow, which says so at each start until it has read the table again.
+func TestSuspicionLasts(t *testing.T) {
+	t.Parallel()
+	f := newFeedFlow(t, pgtest.New(t, feedParts))
+	feedBoth[int, feedItem](f)
+	f.startConsistent()
+	f.stop()
+	f.Exec("DROP TABLE high")
+
+	for range 2 {
+		f.startConsistent()
+		f.awaitThat("warning", func() bool { return f.counter("suspect_tables") > 0 })
+		f.stop()
+	}
+	f.opts = append(f.opts, postgres.AutoReread())
+	f.start()
+	f.awaitBoth("*")
+	f.stop()
+	f.startConsistent()
+	if n := f.counter("suspect_tables") + f.counter("rereads"); n > 0 {
+		t.Errorf("%d warnings after the table was read again\n%s", n, &f.log)
+	}
+}
+
 func TestPartitions(t *testing.T) {
 	t.Parallel()
 	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)",

@@ -161,6 +161,8 @@ type verdict struct {
 	suspect string         // why its rows may differ although it is not read again, or ""
 }
 
+const earlierSuspicion = "partitions have come, gone or got new files since it was read"
+
 // compare returns the verdict of each table. Its error has those whose changes are not published, and those that would
 // have to be read again although no one has agreed.
 func (v *survey) compare(all []*binding, p *catalog.Publication) (verdicts []verdict, problems error) {
@@ -192,6 +194,8 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 		return x, b.stale(": " + d.Stale)
 	case d.Stale != "" && !b.skipsSnapshot:
 		x.why = d.Stale
+	case t.IsSuspect && may:
+		x.why, x.hasGap = earlierSuspicion, true
 	case d.Suspect == "" || b.table.Kind != 'p': // the stream reports the truncation of any other table
 	case may:
 		x.why, x.hasGap = d.Suspect, true
