@@ -55,8 +55,10 @@ func TestScriptsComeBack(t *testing.T) {
 		if err != nil || parsed.String() != s.String() || !reflect.DeepEqual(s, Draw(seed, Sinks)) {
 			t.Fatalf("seed %d: got %v, %v, want\n%v", seed, parsed, err, s)
 		}
-		if seed < 5 && DrawChanges(seed).String() != DrawChanges(seed).String() {
-			t.Errorf("seed %d draws different changes", seed)
+		if seed < 5 {
+			if first, again := DrawChanges(seed), DrawChanges(seed); first.String() != again.String() {
+				t.Errorf("seed %d draws different changes", seed)
+			}
 		}
 		if n := len(s.Steps); n < 2 || n > 6 {
 			t.Errorf("seed %d has %d verbs", seed, n)
