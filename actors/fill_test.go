@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -196,6 +197,9 @@ func TestFillIsInterrupted(t *testing.T) {
 		for _, s.cfg.Parallelism = range []int{3, 1} {
 			r := s.start(release)
 			time.Sleep(350 * time.Millisecond)
+			for r.Stats().Checkpoints.Completed == 0 { // a failure may have come before the first one
+				time.Sleep(10 * time.Millisecond)
+			}
 			r.halt()
 			if plan, _ := s.plan(s.flow(release)); plan != "fill added, fill totals, fill sums" {
 				t.Fatalf("the next start would %s", plan)
@@ -321,6 +325,36 @@ func TestFillBehindLatest(t *testing.T) {
 	}
 }
 
+// TestAsOfKeepsWaitingRecords changes the table of an AsOf whose last records wait for the watermark.
+func TestAsOfKeepsWaitingRecords(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		s, log := newShop(t, Config{Parallelism: 2, DropState: true}), newLedger[int]()
+		run := func(factor int) {
+			r := runJob(t, s.cfg, func(g *dataflow.Graph) {
+				in := dataflow.Read(g, "in", s.source, dataflow.EventTime(evTime, time.Hour))
+				byID := dataflow.KeyBy(in, "by-id", func(e ev) int { return e.Key }, dataflow.Parallelism(1))
+				ones := dataflow.Upsert(byID, "ones", func(ev) (int, bool) { return 1, true }, dataflow.AnyOrder())
+				rows := dataflow.MapRows(ones, "rows", func(_, n int) (int, bool) { return n * factor, true },
+					dataflow.Version(factor))
+				dataflow.Write(dataflow.AsOf(byID, "join", rows, func(_ ev, n int, _ bool) (int, bool) { return n, true }),
+					"log", log)
+			})
+			if time.Sleep(12 * time.Second); factor == 2 {
+				r.Drain()
+			}
+			r.end(factor == 1)
+		}
+		run(1)
+		early := len(log.all())
+		run(2)
+		got := log.all()
+		if early == shopOrders || len(got) != shopOrders || slices.ContainsFunc(got[early:], func(n int) bool { return n != 2 }) {
+			t.Errorf("got %d results and then %v, want %d, the later ones with the new rows", early, got[early:], shopOrders)
+		}
+	})
+}
+
 // relay makes a table whose rows the engine cannot list.
 type relay struct{ seen dataflow.Value[int] }
 
@@ -351,6 +385,16 @@ func TestPlanOfChanges(t *testing.T) {
 	windows := func(t intTable) {
 		dataflow.Aggregate(dataflow.Window(updatesOf(t, "by-digit"), window.Tumbling(time.Hour)), "hours",
 			agg.Count[intUpdate]())
+	}
+	doubled := func(t intTable, name string) intTable {
+		return dataflow.MapRows(t, name, func(_, n int) (int, bool) { return 2 * n, true })
+	}
+	copied := func(t intTable) intTable {
+		return dataflow.Upsert(updatesOf(t, "by-last"), "copy", func(u intUpdate) (int, bool) { return u.After, true },
+			dataflow.AnyOrder())
+	}
+	filtered := func(t intTable) intTable {
+		return dataflow.TableOf(dataflow.Filter(t.Updates(), "filter", func(intUpdate) bool { return true }))
 	}
 	for name, c := range map[string]struct {
 		before, after func(intTable)
@@ -393,6 +437,27 @@ func TestPlanOfChanges(t *testing.T) {
 		"stream behind a function": {
 			before: func(t intTable) { relayed(totals(t, 0, 5)) }, after: func(t intTable) { relayed(totals(t, 0, 5, v1)) },
 			want: "fill totals, refuse relay", dropped: "fill totals, fill relay",
+		},
+		"function added before a stream": {
+			before: func(t intTable) { copied(t) }, after: func(t intTable) { copied(doubled(t, "twice")) },
+			want: "add twice, refuse copy", dropped: "add twice, fill copy",
+		},
+		"function removed before a stream": {
+			before: func(t intTable) { windows(doubled(t, "twice")) }, after: windows,
+			want: "refuse hours", dropped: "reset hours",
+		},
+		"function added before a function": {
+			before: func(t intTable) { relayed(doubled(t, "twice")) },
+			after:  func(t intTable) { relayed(doubled(doubled(t, "first"), "twice")) },
+			want:   "add first, refuse relay", dropped: "add first, fill relay",
+		},
+		"filter added to a stream": {
+			before: windows, after: func(t intTable) { windows(filtered(t)) }, want: "add filter",
+		},
+		"empty table in between": {
+			before: func(t intTable) { count(relayed(t), "count") },
+			after:  func(t intTable) { count(copied(relayed(t)), "count") },
+			want:   "add copy, refuse count", dropped: "add copy, reset count",
 		},
 		"unlisted": {
 			before: func(t intTable) { relayed(t) }, after: func(t intTable) { count(relayed(t), "count") },

@@ -76,7 +76,10 @@ func asOfStep(name string, table port, row any) *plan.Step {
 				"before all other sources", from.Name, from.At))
 		}
 	}
-	return &plan.Step{Name: name, Kind: asOfKind, TakesUntimed: true, WantsRows: true, StreamInputs: 1}
+	return &plan.Step{
+		Name: name, Kind: asOfKind, TakesUntimed: true, WantsRows: true, StreamInputs: 1,
+		RowStates: []string{"rows", "rows/coming"},
+	}
 }
 
 // asOfOptions returns the options of the step. Records wait unless no update has an event time. Updates

@@ -84,6 +84,8 @@ func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
 		}
 		if x.why == isNew && action == Add || givesKeys(s) {
 			x.why = ""
+		} else if action == Fill && s.StreamInputs > 0 {
+			x.why += "; records that are older than a stored row get that row, too"
 		}
 		all = append(all, Change{s.Name, action, x.why})
 	}

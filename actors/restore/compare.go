@@ -155,10 +155,14 @@ func (c *comparison) refuseOrphans() {
 		contents, s := c.contents[name], c.graph.Step(name)
 		if s == nil {
 			orphans := slices.DeleteFunc(slices.Clone(contents), func(x content) bool { return c.refused[x] })
+			option := "Alias"
+			if slices.Contains(orphans, content{step: name, kind: positions}) {
+				option = "ReadAlias"
+			}
 			if len(orphans) > 0 {
 				c.refuse(Refusal{Step: name, Err: fmt.Errorf("the flow no longer has the step; the "+
-					"checkpoint holds %s; if the step has another name now, give it dataflow.Alias(%q)",
-					describe(orphans), name)}, orphans...)
+					"checkpoint holds %s; if the step has another name now, give it dataflow.%s(%q)",
+					describe(orphans), option, name)}, orphans...)
 			}
 			continue
 		}

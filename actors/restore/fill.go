@@ -44,11 +44,14 @@ type filler struct {
 	dropped map[content]bool  // state that is dropped, besides the refused contents
 	lost    []Refusal         // steps that cannot go on with their state, or cannot be filled
 	resumes bool              // the fill of the checkpoint goes on
+
+	earlier, present lineage // of the checkpoint and of the graph
 }
 
 // planFill decides which steps are filled, and from which others. Forced has sinks that need a fill, with the reason.
 func planFill(c *comparison, forced map[string]string) *filler {
 	f := &filler{comparison: c, forced: map[string]string{}}
+	f.earlier, f.present = lineageOf(c.manifest.Steps), lineageOf(recordsOf(c.graph))
 	maps.Copy(f.forced, forced)
 	f.decide()
 	if !c.manifest.IsFilling() {
@@ -111,6 +114,16 @@ func (f *filler) inputOf(s *plan.Step) (sum course) {
 		sum.isStale, sum.breaks = sum.isStale || from.isStale, sum.breaks || from.breaks
 		sum.ofTable = sum.ofTable || from.ofTable
 	}
+	if !sum.ofTable || sum.breaks || s.NeedsRows || givesKeys(s) {
+		return sum
+	}
+	if table := f.lostTable(s); table != "" {
+		sum.origin, sum.why = s.Name, fmt.Sprintf("it has had the updates of step %q, and gets others now", table)
+		if f.graph.Step(table) == nil {
+			sum.why += " (if that has only another name, give it dataflow.Alias)"
+		}
+		sum.isStale, sum.breaks = true, true
+	}
 	return sum
 }
 
@@ -154,7 +167,7 @@ func (f *filler) courseOfSink(s *plan.Step, x, in course) course {
 		x.why = cmp.Or(f.changeOf(s, x), in.why, f.forced[s.Name])
 		x.isFilled = x.why != ""
 	case x.isNew || in.breaks:
-		x.why = "it gets only the changes from now on; dataflow.Fill gives it all rows"
+		x.why = "it gets only the changes from now on; dataflow.Fill with another dataflow.Version gives it all rows"
 	}
 	return x
 }
@@ -173,6 +186,8 @@ func (f *filler) courseOfStateful(s *plan.Step, x, in course) course {
 		x.why = in.why
 	case in.breaks || s.WantsRows && in.ofTable && in.isStale:
 		x.why, reset = in.why, "so its state is of a table that no longer exists"
+	case s.WantsRows && in.ofTable && f.changeOf(s, x) != "":
+		x.why, reset = f.changeOf(s, x), "so its state is of a table that no longer exists"
 	}
 
 	if x.why != "" {
@@ -231,6 +246,11 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 		}
 		seen[in.From] = true
 		switch {
+		case x.isNew && x.isEmpty && !x.isFilled && to.NeedsRows:
+			if stream := f.sharedStream(from, to); stream != "" {
+				f.lost = append(f.lost, Refusal{Step: to.Name, Err: fmt.Errorf("its rows have come from step %q, and the "+
+					"new step %q in between gets only those that change from now on", stream, from.Name)})
+			}
 		case x.isEmpty || x.isFilled:
 		case f.letsRowsPass(from):
 			x.passes = x.ofTable
@@ -247,7 +267,7 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 
 // unlistedError returns the error for a step that needs rows which another has emitted and cannot emit again.
 func unlistedError(from *plan.Step) error {
-	remedy := "give that step another dataflow.Version, so that it starts empty, too"
+	remedy := "give that step another dataflow.Version, and let -drop-state discard its state"
 	switch {
 	case from.New == nil:
 		remedy = "run the flow from the beginning with new state"
@@ -311,10 +331,12 @@ func (f *filler) unfitState(s *plan.Step) string {
 	return ""
 }
 
-// drop drops all state of a step.
+// drop drops all state of a step, except for what its streams have brought beside a table.
 func (f *filler) drop(s *plan.Step) {
 	for _, name := range f.declared[s.Name] {
-		f.dropped[content{step: s.Name, state: name}] = true
+		if s.RowStates == nil || slices.Contains(s.RowStates, name) {
+			f.dropped[content{step: s.Name, state: name}] = true
+		}
 	}
 }
 

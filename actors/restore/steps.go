@@ -16,6 +16,7 @@ func recordsOf(g *plan.Graph) (all []snapshot.StepRecord) {
 	for _, s := range g.Steps {
 		all = append(all, snapshot.StepRecord{
 			Name: s.Name, Version: s.Version, Inputs: inputsOf(g, s), IsDerived: s.NeedsRows,
+			IsTable: s.NeedsRows || s.HasRows || s.Kind == "map rows",
 		})
 	}
 	return all

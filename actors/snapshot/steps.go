@@ -9,6 +9,8 @@ type StepRecord struct {
 	Inputs  []StepInput // without the steps that only give keys
 	// IsDerived says that the state or the output of the step follows from the rows of other steps.
 	IsDerived bool
+	// IsTable says that the step makes a table.
+	IsTable bool
 	// Renewal changes whenever the step begins without its state.
 	Renewal uint64
 
@@ -31,7 +33,8 @@ type StepInput struct {
 // Equal reports whether two stored records are the same.
 func (r StepRecord) Equal(o StepRecord) bool {
 	return r.Name == o.Name && r.Version == o.Version && r.IsDerived == o.IsDerived && r.Renewal == o.Renewal &&
-		r.Fill == o.Fill && r.IsLast == o.IsLast && slices.Equal(r.Inputs, o.Inputs) && slices.Equal(r.Unsent, o.Unsent)
+		r.IsTable == o.IsTable && r.Fill == o.Fill && r.IsLast == o.IsLast && slices.Equal(r.Inputs, o.Inputs) &&
+		slices.Equal(r.Unsent, o.Unsent)
 }
 
 // IsFilling reports whether the step lacks rows that a fill will bring.

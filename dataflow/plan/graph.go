@@ -155,6 +155,8 @@ type Step struct {
 	WantsRows bool
 	// StreamInputs is the number of inputs, from the first, that a fill leaves out.
 	StreamInputs int
+	// RowStates names the states that a fill replaces, if the step has others for its StreamInputs.
+	RowStates []string
 	// HasRows says that the first output is a table, and that the operator is an [operator.RowEmitter] for it.
 	HasRows bool
 	// PassesRows says that the step has state, but only delays or merges the updates of its input.
