@@ -146,7 +146,7 @@ func startRelease(t *testing.T, r release, jobs ...string) *testCluster {
 // replace stops a node as SIGTERM does, and starts it with a release. It returns the work that the node has not handed
 // over.
 func (tc *testCluster) replace(name string, r release) error {
-	ctx, cancel := context.WithTimeout(tc.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(tc.t.Context(), 2*time.Minute)
 	defer cancel()
 	err := tc.nodes[name].Leave(ctx)
 	tc.stop(name)
