@@ -25,6 +25,14 @@ func SurveyBucket(ctx context.Context, flow string, cfg Config) (stateID string,
 	return bucket.Identify(ctx, cfg.Bucket, flow, cfg.withDefaults().Logger)
 }
 
+// IsOutdated reports whether a job has a bucket in which another run has gone on, apart from a checkpoint or beyond it.
+func IsOutdated(ctx context.Context, m *snapshot.Manifest, cfg Config) (bool, error) {
+	if cfg.Bucket == nil {
+		return false, nil
+	}
+	return bucket.Outdates(ctx, cfg.Bucket, m, cfg.withDefaults().Logger)
+}
+
 // findCheckpoint returns the checkpoint with a number or, for 0, the newest checkpoint without damage, and the
 // damage that it has skipped. Elsewhere is as in [snapshot.Store.Latest].
 func findCheckpoint(

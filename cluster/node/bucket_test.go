@@ -1,6 +1,9 @@
 package node
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -72,7 +75,7 @@ func TestBucketOutlivesCluster(t *testing.T) {
 }
 
 // TestBucketIsTakenOver lets a single process go on with a running job. The job fails, and resumes from the bucket once
-// it has been deleted.
+// it has been deleted. That is the remedy even if the output of the job's own checkpoint is gone.
 func TestBucketIsTakenOver(t *testing.T) { simulate(t, testBucketIsTakenOver) }
 
 func testBucketIsTakenOver(t *testing.T) {
@@ -99,10 +102,17 @@ func testBucketIsTakenOver(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	out := filepath.Join(tc.output("x"), "out")
+	if err := os.Rename(out, out+".away"); err != nil {
+		t.Fatal(err)
+	}
 	tc.submit("a", "x", -1)
 	tc.awaitJob("a", "x", "is refused", func(j *nodev1.Job) bool {
 		return j.State == nodev1.Job_STATE_FAILED && strings.Contains(j.Reason, "cancel -forget")
 	})
+	if err := errors.Join(os.RemoveAll(out), os.Rename(out+".away", out)); err != nil {
+		t.Fatal(err)
+	}
 	tc.mustEnd("a", "x", forget)
 	tc.awaitDeleted("x")
 	tc.submit("a", "x", -1)

@@ -67,6 +67,11 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {
 		return nil // the job waits for the service
 	}
+	if err != nil && m.ID == latest {
+		if is, _ := actors.IsOutdated(ctx, m, f.config); is {
+			return nil // the other run has changed the output, and the job names that cause with its remedy
+		}
+	}
 	return err
 }
 

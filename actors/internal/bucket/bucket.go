@@ -80,6 +80,17 @@ func Identify(ctx context.Context, c *Config, flow string, log *slog.Logger) (st
 	return s.Identity().ID, uint64(s.Generation()>>32) + 1, err
 }
 
+// Outdates reports whether another run has gone on in a bucket, apart from a checkpoint or beyond it.
+func Outdates(ctx context.Context, c *Config, m *snapshot.Manifest, log *slog.Logger) (bool, error) {
+	s, err := remote.New(c.Store, c.URL, log).Survey(ctx)
+	if err != nil {
+		return false, err
+	}
+	// The run that resumes explains why it may not use the bucket.
+	outdated, _ := s.Judge(remote.Local{Identity: snapshot.Identity{Flow: m.Flow}, Latest: m, Generation: m.Generation})
+	return outdated, nil
+}
+
 // Preview returns what a run would download. The store is nil if the state directory does not exist. From is the
 // checkpoint that the user has named, or 0. It changes nothing, and needs only Graph, Dir and Log of the job.
 func Preview(ctx context.Context, c *Config, j Job, store *snapshot.Store, from uint64) (remote.Preview, error) {
