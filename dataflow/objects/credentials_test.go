@@ -86,8 +86,9 @@ func TestRoles(t *testing.T) {
 			x := newRecordTrial(t, withRole(b, role), 1, Prefix(role))
 			x.add(0, 1)
 			x.complete(running)
-			if objects, keys := len(contentsOf(t, b, role)), stub.set(0, time.Hour); objects != 1 || keys != 1 {
-				t.Errorf("%s: %d objects were written with %d keys, want 1 of each", role, objects, keys)
+			// The check of the start gets a key, and the run another one for all its requests.
+			if objects, keys := len(contentsOf(t, b, role)), stub.set(0, time.Hour); objects != 1 || keys != 2 {
+				t.Errorf("%s: %d objects were written with %d keys, want 1 and 2", role, objects, keys)
 			}
 		}
 
