@@ -296,7 +296,7 @@ func TestPreloadedTableIsWhole(t *testing.T) {
 	}
 }
 
-// TestConsultInLaterRuns renames a step that consults a table, and adds one.
+// TestConsultInLaterRuns renames a step that consults a table, and adds one, which is filled.
 func TestConsultInLaterRuns(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
@@ -310,7 +310,9 @@ func TestConsultInLaterRuns(t *testing.T) {
 					rows.Store(int64(v.Len()))
 					return slices.Values([]int{})
 				}
-				dataflow.Consult(in, "kept", table, count)
+				dataflow.Consult(in, "kept", table, func(int64, dataflow.View[string, string]) iter.Seq[int] {
+					return slices.Values([]int{})
+				})
 				dataflow.Consult(in, name, table, count, opts...)
 			})
 			pass(time.Second)
@@ -323,8 +325,9 @@ func TestConsultInLaterRuns(t *testing.T) {
 		if err := run("new", dataflow.Alias("old")); err != nil || rows.Load() != 2 {
 			t.Errorf("with an alias: %d rows, error %v", rows.Load(), err)
 		}
-		if err := run("other"); err == nil || !strings.Contains(err.Error(), `"other/rows"`) {
-			t.Errorf("a new step would miss the rows, and the error is %v", err)
+		rows.Store(0)
+		if err := run("other"); err != nil || rows.Load() != 2 {
+			t.Errorf("a new step is filled with %d rows, error %v", rows.Load(), err)
 		}
 	})
 }
