@@ -11,8 +11,8 @@ import (
 
 // An Order compares the keys of a table as their index does.
 //
-// TODO: the server sorts for each range if an index that is the replica identity has descending columns or another
-// operator class than the default one. No primary key can have these.
+// It assumes ascending columns and default operator classes, as every primary key has. If the replica identity is an
+// index with others, the server sorts the table for each range.
 type Order struct {
 	Name  string // changes with the order
 	table *Table
