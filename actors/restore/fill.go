@@ -14,7 +14,7 @@ import (
 //
 // A table is a stream of updates, so a step that begins in the middle would miss the rows that never change again. A
 // fill gives it these rows, from the nearest steps before it that store them. It is an attempt of its own, in which no
-// source reads, no watermark moves and no alarm rings.
+// source reads, no watermark moves and no timer fires.
 //
 // Invariant: a step that emits rows for a fill keeps its state, and so do all steps before it that its rows depend on.
 // Its table therefore stands still until the fill has ended, and any division into key groups and checkpoints adds up
@@ -331,7 +331,7 @@ func (f *filler) unfitState(s *plan.Step) string {
 	return ""
 }
 
-// drop drops all state of a step, except for what its streams have brought beside a table.
+// drop drops all state of a step, or only its RowStates if it names some: the waiting records of AsOf stay.
 func (f *filler) drop(s *plan.Step) {
 	for _, name := range f.declared[s.Name] {
 		if s.RowStates == nil || slices.Contains(s.RowStates, name) {

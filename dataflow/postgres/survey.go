@@ -66,7 +66,7 @@ func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
 	return all, p, err
 }
 
-// accept notes an error that is a loss. It returns any other, and one for a loss that no one has agreed to mend.
+// accept records a loss of the position. It returns other errors, and a loss if the tables may not be read again.
 func (v *survey) accept(err error) error {
 	if lost := asLoss(err); lost != nil {
 		v.lost = lost
@@ -163,8 +163,8 @@ type verdict struct {
 
 const earlierSuspicion = "partitions have come, gone or got new files since it was read"
 
-// compare returns the verdict of each table. Its error has those whose changes are not published, and those that would
-// have to be read again although no one has agreed.
+// compare returns the verdict of each table. Its error lists the tables whose changes are not published, and the tables
+// that must be read again without a request or AutoReread.
 func (v *survey) compare(all []*binding, p *catalog.Publication) (verdicts []verdict, problems error) {
 	for _, b := range all {
 		x, err := v.judge(b, b.shape(p))
