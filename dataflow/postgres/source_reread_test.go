@@ -129,7 +129,8 @@ func TestRereadsUnderWrites(t *testing.T) {
 		ID, Body string
 		N        int
 	}
-	const fill = "INSERT INTO items SELECT 'k' || i, CASE WHEN i % 50 = 0 THEN repeat('x', 3000) ELSE '' END, 0 " +
+	const fill = "LOCK items IN EXCLUSIVE MODE;" + // against a deadlock with the writer
+		"INSERT INTO items SELECT 'k' || i, CASE WHEN i % 50 = 0 THEN repeat('x', 3000) ELSE '' END, 0 " +
 		"FROM generate_series(1, 600) i ON CONFLICT DO NOTHING"
 	f := newFeedFlow(t, pgtest.New(t, `CREATE TABLE items (id text COLLATE "und-x-icu" PRIMARY KEY,
 		body text STORAGE EXTERNAL, n int) PARTITION BY HASH (id);
@@ -190,8 +191,9 @@ func TestTruncate(t *testing.T) {
 	t.Parallel()
 	const fill = "INSERT INTO items SELECT i, 0 FROM generate_series(1, %d) i"
 	f := newItemFlow(t, pgtest.New(t))
-	f.opts, f.config.Parallelism = append(f.opts, postgres.SmallSweeps(1000)), 1 // one task shows a checkpoint at once
-	var isSlow atomic.Bool                                                       // so that a checkpoint is due at the end of the transaction
+	f.opts = append(f.opts, postgres.SmallSweeps(1000), postgres.MaxTransactionWait(time.Hour))
+	f.config.Parallelism = 1 // one task shows a checkpoint at once
+	var isSlow atomic.Bool   // so that a checkpoint is due at the end of the transaction
 	f.tables = append(f.tables, func(feed *postgres.Feed) {
 		changes := postgres.ReadChanges[int, feedItem](feed, "log", "items", postgres.NoSnapshot())
 		f.collect("log", dataflow.Map(changes, "slow", func(postgres.Change[int, feedItem]) feedLine {
@@ -207,7 +209,7 @@ func TestTruncate(t *testing.T) {
 	f.Exec("TRUNCATE items; INSERT INTO items VALUES (2, 0), (3, 0)")
 	f.awaitThat("change", func() bool { return len(f.lines("items")) > 2 })
 	if got := f.lines("items"); len(got) != 4 || f.count("items", "delete") != 1 || f.counter("divided") > 0 {
-		t.Fatalf("the first checkpoint with the transaction has %v", got)
+		t.Fatalf("the first checkpoint with the transaction has %v\n%s", got, &f.log)
 	}
 
 	f.Exec("DELETE FROM items;" + fmt.Sprintf(fill, 4000))
