@@ -27,10 +27,9 @@ type monitor struct {
 	mark          atomic.Pointer[mark] // the latest
 	retained      atomic.Int64         // bytes of WAL
 	isConsistent  atomic.Bool          // a durable checkpoint has all tables at one moment
-	isReviewDue   atomic.Bool
-	hasCheckpoint atomic.Bool   // a position of this reader is durable
-	reached       atomic.Int64  // by the server's clock, in nanoseconds, when it had no more changes than the reader
-	durable       atomic.Uint64 // the serial of the latest durable position
+	hasCheckpoint atomic.Bool          // a position of this reader is durable
+	reached       atomic.Int64         // by the server's clock, in nanoseconds, when it had no more changes than the reader
+	durable       atomic.Uint64        // the serial of the latest durable position
 
 	mu                sync.Mutex
 	stream            *wal.Conn // nil unless changes are being read
@@ -62,7 +61,7 @@ func startMonitor(s *source, slot string, isLoading bool) *monitor {
 		}
 		return 0
 	})
-	m.running.Go(func() { m.run(ctx, s.reviewPeriod) })
+	m.running.Go(func() { m.run(ctx) })
 	return m
 }
 
@@ -85,19 +84,15 @@ func (m *monitor) stop() {
 	m.isConsistent.Store(false)
 }
 
-func (m *monitor) run(ctx context.Context, reviewPeriod time.Duration) {
+func (m *monitor) run(ctx context.Context) {
 	var conn *pgx.Conn
 	defer func() { hangUp(conn) }()
-	looks, reviews := time.NewTicker(monitorPeriod), time.NewTicker(reviewPeriod)
+	looks := time.NewTicker(monitorPeriod)
 	defer looks.Stop()
-	defer reviews.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-reviews.C:
-			m.isReviewDue.Store(true)
-			continue
 		case <-looks.C:
 		}
 

@@ -241,11 +241,22 @@ func (r *reader) keepShape(b *binding, v verdict) {
 // errChanged ends a session whose tables no longer fit its bindings, or have changed between two queries.
 var errChanged = errors.New("the catalog has changed")
 
+// reviewIfDue reviews all tables after a pause. The pause begins at the end of the latest review and grows with its
+// duration, so that a slow server leaves most of the time to the stream.
+func (r *reader) reviewIfDue() error {
+	began := time.Now()
+	if began.Before(r.reviewDue) {
+		return nil
+	}
+	err := r.review()
+	took := time.Since(began)
+	r.reviewDue = began.Add(took + max(r.reviewPeriod, min(4*took, 10*time.Minute)))
+	r.site.Log.Debug("compared the tables with the catalog", "took", took)
+	return err
+}
+
 // review compares all tables or some with the catalog, because the stream does not report all that happens to them.
 func (r *reader) review(only ...*binding) error {
-	if len(only) == 0 {
-		r.monitor.isReviewDue.Store(false)
-	}
 	all, p, err := r.describeTables(only...)
 	var verdicts []verdict
 	if err == nil {

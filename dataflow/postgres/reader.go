@@ -28,6 +28,7 @@ type reader struct {
 	firstSerial uint64       // of the positions in the present slot
 	withdrawal  string       // the statement for tables that the flow no longer reads, or ""
 	hasFailed   bool         // the server has refused the latest range
+	reviewDue   time.Time    // of the next comparison with the catalog
 	uncounted   int          // changes of the estimates of rows that the offset lacks
 
 	bindings []*binding

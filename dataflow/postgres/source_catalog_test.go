@@ -4,8 +4,10 @@ package postgres_test
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -53,6 +55,30 @@ func TestHarmlessChanges(t *testing.T) {
 	f.stop()
 	if strings.Count(f.log.String(), "read the rows of a table") != 2 {
 		t.Errorf("a table was read again:\n%s", &f.log)
+	}
+}
+
+// A review that takes longer than its period does not come again before each transaction.
+func TestSlowReviews(t *testing.T) {
+	t.Parallel()
+	const transactions = 1000
+	f := newFeedFlow(t, pgtest.New(t, feedItems))
+	f.config.Logger = slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	reviews := func() int64 { return int64(strings.Count(f.log.String(), "compared the tables")) }
+	var first, last atomic.Int64
+	feedChanges[int, feedItem](f, "items", func() {
+		last.Store(reviews())
+		first.CompareAndSwap(0, last.Load())
+	}, postgres.NoSnapshot())
+	f.opts = []dataflow.ReadOption[postgres.Event]{postgres.ConstantReviews()}
+	f.startConsistent()
+	f.stop()
+	f.Exec(fmt.Sprintf("DO $$ BEGIN FOR i IN 1..%d LOOP UPDATE items SET n = i WHERE id = 1; COMMIT; END LOOP; END $$",
+		transactions))
+	f.start()
+	f.awaitThat("changes", func() bool { return len(f.lines("items")) == transactions })
+	if n := last.Load() - first.Load(); first.Load() == 0 || n > transactions/4 {
+		t.Errorf("%d reviews before %d transactions, and %d among them", first.Load(), transactions, n)
 	}
 }
 

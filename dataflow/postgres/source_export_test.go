@@ -21,6 +21,14 @@ func SmallSteps(rangeRows int) dataflow.ReadOption[Event] {
 	})
 }
 
+// ConstantReviews makes a review due whenever the latest one has ended.
+func ConstantReviews() dataflow.ReadOption[Event] {
+	return feedOption("ConstantReviews", func(s *source, _ *plan.SourceSpec) error {
+		s.reviewPeriod = 0
+		return nil
+	})
+}
+
 // SmallSweeps takes a checkpoint after the sweep of some rows.
 func SmallSweeps(rows int64) dataflow.ReadOption[Event] {
 	return feedOption("SmallSweeps", func(s *source, _ *plan.SourceSpec) error {

@@ -24,7 +24,7 @@ type stream struct {
 }
 
 func (r *reader) startStream() error {
-	r.stream = &stream{relations: map[uint32]*relation{}}
+	r.stream, r.reviewDue = &stream{relations: map[uint32]*relation{}}, time.Now().Add(r.reviewPeriod)
 	err := r.resume(&r.stream.queue, r.describe)
 	if err == nil {
 		r.monitor.setStream(r.session.stream, r.at.Timeline, r.firstSerial)
@@ -79,8 +79,8 @@ func (r *reader) fits(q *wal.Queue) bool { return q.BeforeCommit()-1 <= r.in.Roo
 // fill waits for the next transaction or keepalive.
 func (r *reader) fill() error {
 	s := r.stream
-	if !s.isOpen && r.monitor.isReviewDue.Load() {
-		if err := r.review(); err != nil {
+	if !s.isOpen {
+		if err := r.reviewIfDue(); err != nil {
 			return err
 		}
 	}
