@@ -24,39 +24,57 @@ const (
 	maxPause      = 5 * time.Second // between repetitions, unless the receiver asks for more
 	maxRetryAfter = time.Hour
 	maxRedirects  = 5
-	maxAnswer     = 64 << 10 // bytes that are read, so that the connection can be used again
-	maxQuoted     = 200      // bytes of an answer in an error
+	maxAnswer     = 1 << 20 // bytes that are read, for [Judge] and so that the connection can be used again
+	maxQuoted     = 200     // bytes of an answer in an error
+	// paceSlack is by how much a request may be late without delaying the next. Timers are too coarse for high rates.
+	paceSlack = 10 * time.Millisecond
 )
 
 // A client sends the requests of one attempt.
 type client struct {
-	to        Endpoint
-	header    http.Header
-	refusing  []int
-	accepting []int
-	site      operator.Site
-	outage    *remote.Outage
-	http      http.Client
+	*options
+	site        operator.Site
+	outage      *remote.Outage
+	pacing      *remote.Outage // shows the wait for the rate limit, which is no trouble
+	http        http.Client
+	grant       *grant // nil without OAuth
+	firstLetter sync.Once
 
+	turn      chan struct{} // has an element while a request is being admitted
 	mu        sync.Mutex
-	notBefore time.Time // from Retry-After; it holds for all requests
+	notBefore time.Time // from Retry-After and the rate limit; it holds for all requests
 }
 
-// A refusal is an answer that says that the body will never be accepted.
-type refusal struct{ error }
+// A message has the parts of a request that are the same in each try.
+type message struct {
+	id          string
+	target      target
+	contentType string
+	body        []byte
+	wasDenied   bool // an access token has got 401 or 403 for it
+}
+
+// A refusal says that the body will never be accepted.
+type refusal struct {
+	error
+	status int
+}
 
 func (e refusal) Unwrap() error { return e.error }
 
 // post repeats a request until it is accepted, it is refused, or ctx ends.
-func (c *client) post(ctx context.Context, id string, body []byte) error {
+func (c *client) post(ctx context.Context, m *message) error {
+	if err := m.target.check(); err != nil {
+		return refusal{error: err}
+	}
 	shown, end := "", func() {}
 	defer func() { end() }()
 	for pauses := (remote.Backoff{Max: maxPause}); ; {
-		if err := c.awaitTurn(ctx); err != nil {
-			return err
+		token, err := c.admit(ctx)
+		if err == nil {
+			err = c.try(ctx, m, token)
 		}
-		err := c.try(ctx, id, body)
-		if err == nil || errors.As(err, new(refusal)) {
+		if err == nil || errors.As(err, new(refusal)) || isFinal(err) {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -73,22 +91,49 @@ func (c *client) post(ctx context.Context, id string, body []byte) error {
 	}
 }
 
-func (c *client) awaitTurn(ctx context.Context) error {
-	c.mu.Lock()
-	wait := time.Until(c.notBefore)
-	c.mu.Unlock()
-	if wait <= 0 {
-		return ctx.Err()
+// admit waits until a request may be sent, and returns its access token, if any. Requests are admitted one at a time.
+func (c *client) admit(ctx context.Context) (token string, err error) {
+	if c.interval > 0 {
+		defer c.pacing.Begin("its turn under the option RateLimit")()
 	}
-	return (&remote.Backoff{First: wait, Max: wait}).Pause(ctx)
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+	}
+	for wait := c.delay(0); wait > 0 && ctx.Err() == nil; wait = c.delay(0) { // an answer may ask for more meanwhile
+		_ = (&remote.Backoff{First: wait, Max: wait}).Pause(ctx)
+	}
+	if err = ctx.Err(); err == nil && c.grant != nil {
+		token, err = c.accessToken(ctx)
+	}
+	if err == nil && c.interval > 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if now := time.Now(); now.Sub(c.notBefore) > paceSlack {
+			c.notBefore = now
+		}
+		c.notBefore = c.notBefore.Add(c.interval)
+	}
+	return token, err
+}
+
+// delay holds all requests back for at least a time, and returns for how long they are held back.
+func (c *client) delay(least time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at := time.Now().Add(least); least > 0 && at.After(c.notBefore) {
+		c.notBefore = at
+	}
+	return time.Until(c.notBefore)
 }
 
 // try sends a request once. An error that is no refusal completes the sentence "the step waits for". Errors name the
 // host alone, because the rest of the URL may be a secret.
-func (c *client) try(ctx context.Context, id string, body []byte) error {
+func (c *client) try(ctx context.Context, m *message, accessToken string) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.to.Timeout, defaultTimeout))
 	defer cancel()
-	q, err := c.newRequest(ctx, id, body)
+	q, err := c.newRequest(ctx, m, accessToken)
 	if err != nil {
 		return fmt.Errorf("a usable secret (%w)", err)
 	}
@@ -97,29 +142,65 @@ func (c *client) try(ctx context.Context, id string, body []byte) error {
 		return fmt.Errorf("the receiver %s, which does not answer (%s)", q.URL.Host, causeOf(err))
 	}
 	defer r.Body.Close()
-	answer, _ := io.ReadAll(io.LimitReader(r.Body, maxAnswer))
+	a := Answer{Status: r.StatusCode, Header: r.Header}
+	if a.Body, err = io.ReadAll(io.LimitReader(r.Body, maxAnswer)); err != nil && c.judge != nil {
+		return fmt.Errorf("the receiver %s, whose answer is cut off (%s)", q.URL.Host, causeOf(err))
+	}
 
-	status := fmt.Sprint(r.StatusCode, " ", http.StatusText(r.StatusCode))
-	switch code := r.StatusCode; {
-	case code/100 == 2, slices.Contains(c.accepting, code):
+	if c.grant != nil {
+		a.Body = bytes.ReplaceAll(a.Body, []byte(accessToken), []byte(operator.Omitted))
+		c.grant.note(accessToken, isDenial(a.Status))
+		if isDenial(a.Status) && !m.wasDenied { // an old token must not make a record count as refused
+			m.wasDenied = true
+			c.delay(retryAfter(a.Header))
+			return fmt.Errorf("the receiver %s, which answers %s", q.URL.Host, statusText(a.Status))
+		}
+	}
+	return c.interpret(q.URL.Host, a)
+}
+
+// interpret returns the result of try for an answer.
+func (c *client) interpret(host string, a Answer) error {
+	verdict, status := ByStatus, statusText(a.Status)
+	if c.judge != nil {
+		if err := operator.Call(func() error { verdict = c.judge(a); return nil }); err != nil {
+			return fmt.Errorf("option Judge: %w", err)
+		}
+	}
+	switch code := a.Status; {
+	case verdict == Repeat:
+		status += " with a body for which the option Judge repeats the request"
+	case verdict == Delivered, verdict != Refused && (code/100 == 2 || slices.Contains(c.accepting, code)):
 		return nil
-	case slices.Contains(c.refusing, code):
-		return refusal{operator.Errorf("%s answers %s: %q", q.URL.Host, status,
-			operator.Private(answer[:min(len(answer), maxQuoted)]))}
+	case verdict == Refused, slices.Contains(c.refusing, code):
+		quote := operator.Private(a.Body[:min(len(a.Body), maxQuoted)])
+		return refusal{operator.Errorf("%s answers %s: %q", host, status, quote), code}
 	case code/100 == 3:
 		status += "; this redirect is not followed, so name the final URL"
-	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+	case isDenial(code) && c.grant != nil:
+		status += " to a new token, too; check Scopes, TokenParams and the client's permissions"
+	case isDenial(code):
 		status += "; check the token and the secret"
 	case code == http.StatusConflict:
 		status += "; if that says that it has the record, use the option http.AcceptOn, or else http.RefuseOn"
-	case code/100 == 4 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests:
+	case !isPassing(code):
 		status += "; check the URL, or if the record is the cause, use the option http.RefuseOn"
 	}
-	c.obey(r.Header.Get("Retry-After"))
-	return fmt.Errorf("the receiver %s, which answers %s", q.URL.Host, status)
+	c.delay(retryAfter(a.Header))
+	return fmt.Errorf("the receiver %s, which answers %s", host, status)
 }
 
-func (c *client) newRequest(ctx context.Context, id string, body []byte) (*http.Request, error) {
+func statusText(code int) string { return fmt.Sprint(code, " ", http.StatusText(code)) }
+
+func isDenial(code int) bool { return code == http.StatusUnauthorized || code == http.StatusForbidden }
+
+// isPassing reports whether a status may change without a change of the request.
+func isPassing(code int) bool {
+	return code >= 500 || code == http.StatusRequestTimeout || code == http.StatusTooManyRequests
+}
+
+// newRequest builds each request to the receiver.
+func (c *client) newRequest(ctx context.Context, m *message, accessToken string) (*http.Request, error) {
 	u, urlErr := c.to.url()
 	token, tokenErr := c.to.Token.Value()
 	keys, keysErr := readStandardKeys(c.to.Secret)
@@ -129,25 +210,28 @@ func (c *client) newRequest(ctx context.Context, id string, body []byte) (*http.
 	if c.to.Token != "" && (token == "" || !isHeaderValue(token)) {
 		return nil, fmt.Errorf("secret %s is empty, or has several lines", c.to.Token)
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(body))
+	m.target.apply(u)
+	q, err := http.NewRequestWithContext(ctx, m.target.method(), u.String(), bytes.NewReader(m.body))
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
 
 	q.Header = c.header.Clone()
 	q.Host = cmp.Or(q.Header.Get("Host"), q.Host)
-	q.Header.Set("Content-Type", cmp.Or(q.Header.Get("Content-Type"), "application/json"))
-	q.Header.Set("Idempotency-Key", id)
-	if c.to.TokenHeader != "" {
+	if m.body != nil {
+		q.Header.Set("Content-Type", cmp.Or(q.Header.Get("Content-Type"), m.contentType))
+	}
+	q.Header.Set("Idempotency-Key", m.id)
+	if token = cmp.Or(accessToken, token); c.to.TokenHeader != "" {
 		q.Header.Set(c.to.TokenHeader, token)
 	} else if token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
 	}
 	if len(keys) > 0 {
 		now := strconv.FormatInt(time.Now().Unix(), 10)
-		q.Header.Set(headerID, id)
+		q.Header.Set(headerID, m.id)
 		q.Header.Set(headerTimestamp, now)
-		q.Header.Set(headerSignature, strings.Join(sign(keys, id, now, body), " "))
+		q.Header.Set(headerSignature, strings.Join(sign(keys, m.id, now, m.body), " "))
 	}
 	return q, nil
 }
@@ -155,7 +239,7 @@ func (c *client) newRequest(ctx context.Context, id string, body []byte) (*http.
 // checkRedirect follows the redirects that keep method, body and encryption. Tokens stay with their host and port.
 func (c *client) checkRedirect(q *http.Request, via []*http.Request) error {
 	first := via[0].URL
-	if q.Method != http.MethodPost || len(via) > maxRedirects || first.Scheme == "https" && q.URL.Scheme != "https" {
+	if q.Method != via[0].Method || len(via) > maxRedirects || first.Scheme == "https" && q.URL.Scheme != "https" {
 		return http.ErrUseLastResponse
 	}
 	q.Header.Del("Referer") // the URL may be a secret
@@ -165,19 +249,14 @@ func (c *client) checkRedirect(q *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// obey delays all requests as a header Retry-After asks.
-func (c *client) obey(retryAfter string) {
-	var wait time.Duration
-	if seconds, err := strconv.ParseUint(retryAfter, 10, 32); err == nil {
+// retryAfter returns the time for which a header Retry-After asks, or 0.
+func retryAfter(h http.Header) (wait time.Duration) {
+	if seconds, err := strconv.ParseUint(h.Get("Retry-After"), 10, 32); err == nil {
 		wait = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(retryAfter); err == nil {
+	} else if at, err := http.ParseTime(h.Get("Retry-After")); err == nil {
 		wait = time.Until(at)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if at := time.Now().Add(min(wait, maxRetryAfter)); at.After(c.notBefore) {
-		c.notBefore = at
-	}
+	return min(wait, maxRetryAfter)
 }
 
 // causeOf describes the error of a request without its URL and ports.

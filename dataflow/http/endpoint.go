@@ -21,6 +21,15 @@ type Endpoint struct {
 	Token       secret.Ref `help:"bearer token, as env:NAME or @FILE"`
 	TokenHeader string     `help:"header whose whole value is the token, such as X-API-Key"`
 
+	// TokenURL turns on the client credentials grant of OAuth 2.0, whose tokens are sent as bearer tokens. One is
+	// replaced after half of its lifetime, and when the receiver answers 401 or 403.
+	TokenURL     string     `help:"OAuth token endpoint, for client credentials"`
+	ClientID     string     `help:"ID of the OAuth client"`
+	ClientSecret secret.Ref `help:"its secret, as env:NAME or @FILE"`
+	Scopes       string     `help:"OAuth scopes to ask for, separated by commas"`
+	TokenParams  string     `help:"further parameters of the token request, such as audience=orders"`
+
+	// CA, Cert and Key also apply to TokenURL.
 	CA   string `help:"PEM file of the authorities to trust instead of the system's"`
 	Cert string `help:"PEM file of the client's certificate"`
 	Key  string `help:"PEM file of its private key"`
@@ -60,11 +69,13 @@ func (e Endpoint) url() (u *url.URL, err error) {
 			return nil, err
 		}
 	}
-	if u, err = url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	if u, err = url.Parse(text); err != nil || !isWebURL(u) {
 		return nil, errors.New("the URL is not valid; want https://HOST/PATH or http://HOST/PATH")
 	}
 	return u, nil
 }
+
+func isWebURL(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }
 
 func isHeaderName(s string) bool {
 	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {

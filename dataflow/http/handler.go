@@ -1,18 +1,18 @@
 package http
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
-	"mime"
+	"math"
 	"net/http"
 	"os"
 	"strconv"
-	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 	maxID        = 256
 )
 
-// A rejection is any answer but 202.
+// A rejection is the answer to a request that is not accepted.
 type rejection struct {
 	status        int
 	reason        string
@@ -53,12 +53,8 @@ func (e *rejection) write(w http.ResponseWriter) {
 	http.Error(w, e.reason, e.status)
 }
 
-// ServeHTTP answers a request. GET shows a load balancer that this host listens.
+// ServeHTTP answers a request.
 func (r *reader) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	if q.Method == http.MethodGet || q.Method == http.MethodHead {
-		fmt.Fprintln(w, "ready; send webhooks with POST")
-		return
-	}
 	// Connections that fail these calls fail the reads and writes, too.
 	control, timeout := http.NewResponseController(w), r.source.Timeout
 	_ = control.SetReadDeadline(time.Now().Add(timeout))
@@ -66,8 +62,14 @@ func (r *reader) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 
 	taken := &request{isSafe: make(chan bool, 1), sent: make(chan struct{})}
 	defer close(taken.sent)
-	e := r.receive(w, q, taken)
-	if e == nil {
+	var e *rejection
+	if err := operator.Call(func() error { e = r.receive(w, q, taken); return nil }); err != nil {
+		e = reject(http.StatusInternalServerError, "a function of the flow has failed")
+		if r.mayLog("panic") {
+			r.source.site.Log.Error("a function has failed on a webhook", "err", err)
+		}
+	}
+	if e == nil && taken.count > 0 {
 		e = r.await(taken)
 	} else {
 		r.pending.Add(-taken.bytes)
@@ -77,8 +79,10 @@ func (r *reader) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		e.write(w)
 		return
 	}
-	w.Header().Set("Content-Length", "0")
-	w.WriteHeader(http.StatusAccepted)
+	if a := taken.answer; a.Status >= http.StatusBadRequest {
+		r.report(reject(a.Status, string(a.Body)))
+	}
+	taken.answer.write(w)
 	_ = control.Flush()
 }
 
@@ -110,44 +114,120 @@ func (r *reader) await(q *request) *rejection {
 	}
 }
 
-// receive reads and checks a request.
-func (r *reader) receive(w http.ResponseWriter, q *http.Request, into *request) *rejection {
-	l := &r.source.Listener
-	c, err := l.readCredentials()
+// receive reads and checks a request. Unless it rejects it, it sets the answer and any records.
+func (r *reader) receive(w http.ResponseWriter, raw *http.Request, into *request) *rejection {
+	s := &r.source
+	q := &Request{Method: raw.Method, Query: raw.URL.Query(), Header: raw.Header}
+	if into.isAnsweredBy(s.sender.Handshake, q) {
+		return nil
+	}
+	if q.Method == http.MethodGet || q.Method == http.MethodHead { // shows a load balancer that this host listens
+		into.answer.Body = []byte("ready; send webhooks with POST\n")
+		return nil
+	}
+	c, err := s.readCredentials(&s.sender)
 	if err != nil {
-		r.unusable.Do(func() { r.source.site.Log.Warn("webhooks are turned away", "err", err) })
+		r.unusable.Do(func() { s.site.Log.Warn("webhooks are turned away", "err", err) })
 		return reject(http.StatusServiceUnavailable, "the flow cannot read its secret")
 	}
-	if e := l.checkHeaders(q, c); e != nil {
-		return e
+	e := s.checkHeaders(raw, c)
+	if e == nil {
+		q.Body, e = r.readBody(http.MaxBytesReader(w, raw.Body, s.MaxBody), into, "the body is incomplete")
 	}
-	body, e := r.readBody(http.MaxBytesReader(w, q.Body, l.MaxBody), into)
 	if e != nil {
 		return e
 	}
-	if err := l.verify(c.keys, q.Header, body, time.Now()); err != nil {
+	if err := s.verify(&s.sender, q, c.keys); err != nil {
 		return reject(http.StatusUnauthorized, err.Error()).with("WWW-Authenticate", `Signature realm="webhooks"`)
 	}
-	if into.body, err = r.source.decode(body); err != nil {
-		return undecodable(q.Header, body, err)
+
+	select {
+	case r.decoding <- struct{}{}:
+		defer func() { <-r.decoding }()
+	case <-raw.Context().Done():
+		return reject(http.StatusServiceUnavailable, "the sender has left while other bodies were decoded")
 	}
-	into.id, into.header = toUTF8(l.idOf(q.Header)), l.keptHeaders(q.Header)
-	return r.checkID(into.id, q.Header, body)
+	if e := r.decompress(q, into); e != nil || into.isAnsweredBy(s.sender.Challenge, q) {
+		return e
+	}
+	if e := r.decode(q, into); e != nil {
+		return e
+	}
+	if s.sender.Accept != nil {
+		into.answer = s.sender.Accept(q)
+	}
+	into.answer.Status, into.header = cmp.Or(into.answer.Status, s.Status), s.keptHeaders(q.Header)
+	return r.identify(q, into)
 }
 
-// undecodable returns the answer to a body that is no record. The media type matters only if the body does not even
-// begin like JSON, because curl calls each body a form.
-func undecodable(h http.Header, body []byte, err error) *rejection {
-	media, _, _ := mime.ParseMediaType(h.Get("Content-Type"))
-	text, reason := bytes.TrimSpace(body), fmt.Sprintf("the body is %.50s; send JSON", media)
-	if media == "" || strings.HasSuffix(media, "json") || len(text) == 0 || text[0] == '{' || text[0] == '[' ||
-		json.Valid(text) {
-		return reject(http.StatusBadRequest, err.Error())
+// isAnsweredBy calls a function, unless it is nil, and reports whether that has set the answer.
+func (q *request) isAnsweredBy(answer func(*Request) *Answer, sent *Request) bool {
+	if answer == nil {
+		return false
 	}
-	if bytes.HasPrefix(text, []byte("payload=")) {
-		reason += `. On GitHub, set the webhook's "Content type" to application/json`
+	a := answer(sent)
+	if a != nil {
+		q.answer = *a
 	}
-	return reject(http.StatusUnsupportedMediaType, reason).with("Accept", "application/json")
+	return a != nil
+}
+
+// decompress replaces the body by its content.
+func (r *reader) decompress(q *Request, into *request) (e *rejection) {
+	encoding := encodingOf(q.Header)
+	open, damaged := decompressors[encoding], "the body is not valid "+encoding
+	if open == nil {
+		return nil
+	}
+	content, err := open(q.Body, r.source.MaxBody)
+	if err != nil {
+		return r.unreadable(err, damaged)
+	}
+	defer content.Close()
+	q.Body, e = r.readBody(http.MaxBytesReader(nil, content, r.source.MaxBody), into, damaged)
+	return e
+}
+
+// decode sets the records of a request.
+func (r *reader) decode(q *Request, into *request) *rejection {
+	s := &r.source
+	size := max(1, int64(s.record.Size()))
+	q.maxRecords = int(min(max(1, (s.MaxPending-requestBytes)/size), math.MaxInt32))
+	records, n, err := s.decode(q)
+	if e, ok := errors.AsType[*rejection](err); ok {
+		return e
+	}
+	switch {
+	case err != nil:
+		reason, _ := operator.Redact(err)
+		if operator.IsUnavailable(err) || operator.IsPermanent(err) {
+			return reject(http.StatusServiceUnavailable, reason)
+		}
+		return reject(http.StatusBadRequest, reason)
+	case n > q.maxRecords:
+		return errManyRecords
+	case n > 1 && !r.hold(into, int64(n)*size):
+		return errFull
+	}
+	into.records, into.count = records, n
+	return nil
+}
+
+// identify sets the ID of a request.
+func (r *reader) identify(q *Request, into *request) *rejection {
+	s, own := &r.source, ""
+	if s.sender.ID != nil {
+		own = s.sender.ID(q)
+	}
+	id := cmp.Or(own, s.idOf(q.Header))
+	if len(id) > maxID {
+		return reject(http.StatusBadRequest, fmt.Sprintf("the ID has more than %d bytes", maxID))
+	}
+	into.id = toUTF8(id)
+	if own != "" && !s.RefuseReusedIDs {
+		return nil // Stripe, for example, changes counters in the body when it repeats an event
+	}
+	return r.checkID(into.id, q.Header, q.Body)
 }
 
 // checkID reports a request that will be dropped although it is no repetition, and one whose repetitions will pass.
@@ -181,65 +261,74 @@ func (r *reader) checkID(id string, h http.Header, body []byte) *rejection {
 	return nil
 }
 
-func (l *Listener) checkHeaders(q *http.Request, c credentials) *rejection {
-	encoding := q.Header.Get("Content-Encoding")
-	switch {
-	case q.Method != http.MethodPost:
+func (s *source) checkHeaders(q *http.Request, c credentials) *rejection {
+	if q.Method != http.MethodPost {
 		return reject(http.StatusMethodNotAllowed, "send webhooks with POST").with("Allow", "GET, HEAD, POST")
-	case !c.acceptsToken(q.Header):
-		return reject(http.StatusUnauthorized, "the header Authorization lacks a valid bearer token").
-			with("WWW-Authenticate", `Bearer realm="webhooks"`)
-	case len(c.keys)+len(c.tokens) == 0 && new(http.CrossOriginProtection).Check(q) != nil:
+	}
+	if e := s.checkToken(q, c.tokens); e != nil {
+		return e
+	}
+	// A browser adds a password that it knows to the requests of any page.
+	isOpen := !s.checksSenders(&s.sender) || s.User != ""
+	switch _, isKnown := decompressors[encodingOf(q.Header)]; {
+	case isOpen && new(http.CrossOriginProtection).Check(q) != nil:
 		return reject(http.StatusForbidden, "pages of other origins may not send webhooks")
-	case encoding != "" && !strings.EqualFold(encoding, "identity"):
-		return reject(http.StatusUnsupportedMediaType, "send the body without a Content-Encoding").
-			with("Accept-Encoding", "identity")
-	case q.ContentLength > l.MaxBody:
-		return l.tooLarge()
-	case len(l.idOf(q.Header)) > maxID:
-		return reject(http.StatusBadRequest, fmt.Sprintf("the ID has more than %d bytes", maxID))
+	case !isKnown:
+		return errEncoding
+	case q.ContentLength > s.MaxBody:
+		return s.tooLarge()
 	}
 	return nil
 }
 
 func (l *Listener) tooLarge() *rejection {
-	return reject(http.StatusRequestEntityTooLarge, fmt.Sprintf("the body has more than %d bytes", l.MaxBody))
+	return reject(http.StatusRequestEntityTooLarge,
+		fmt.Sprintf("the body has more than %d bytes; raise MaxBody, or send smaller batches", l.MaxBody))
 }
 
 // readBody counts bytes as they arrive, so a slow sender does not hold the room that it has announced.
-func (r *reader) readBody(from io.Reader, into *request) ([]byte, *rejection) {
-	m := meter{from, r, into}
-	if !m.charge(requestBytes) {
+func (r *reader) readBody(from io.Reader, into *request, damaged string) ([]byte, *rejection) {
+	if !r.hold(into, 0) {
 		return nil, errFull
 	}
-	switch body, err := io.ReadAll(m); {
-	case err == nil:
-		return body, nil
-	case err == errFull:
-		return nil, errFull
-	case errors.As(err, new(*http.MaxBytesError)):
-		return nil, r.source.tooLarge()
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, reject(http.StatusRequestTimeout, fmt.Sprint("the body took more than ", r.source.Timeout))
+	body, err := io.ReadAll(&meter{from: from, reader: r, request: into})
+	if err != nil {
+		return nil, r.unreadable(err, damaged)
 	}
-	return nil, reject(http.StatusBadRequest, "the body is incomplete")
+	return body, nil
 }
 
-// A meter adds the bytes of a body to those that are pending.
+// unreadable returns the answer for an error of reading a body.
+func (r *reader) unreadable(err error, damaged string) *rejection {
+	switch {
+	case err == errFull:
+		return errFull
+	case errors.As(err, new(*http.MaxBytesError)):
+		return r.source.tooLarge()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return reject(http.StatusRequestTimeout, fmt.Sprint("the body took more than ", r.source.Timeout))
+	}
+	return reject(http.StatusBadRequest, damaged)
+}
+
+// hold counts a request as pending with the largest of its forms: as it came, decompressed, and as records.
+func (r *reader) hold(q *request, bytes int64) (fits bool) {
+	more := max(0, requestBytes+bytes-q.bytes)
+	q.bytes += more
+	return more == 0 || r.pending.Add(more) <= r.source.MaxPending
+}
+
+// A meter holds the bytes of a body as they are read.
 type meter struct {
 	from    io.Reader
 	reader  *reader
 	request *request
+	bytes   int64
 }
 
-func (m meter) charge(n int) (fits bool) {
-	m.request.bytes += int64(n)
-	return m.reader.pending.Add(int64(n)) <= m.reader.source.MaxPending
-}
-
-func (m meter) Read(p []byte) (int, error) {
+func (m *meter) Read(p []byte) (int, error) {
 	n, err := m.from.Read(p)
-	if n > 0 && !m.charge(n) {
+	if m.bytes += int64(n); !m.reader.hold(m.request, m.bytes) {
 		return n, errFull
 	}
 	return n, err

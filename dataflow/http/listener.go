@@ -2,14 +2,10 @@ package http
 
 import (
 	"cmp"
-	"crypto/hmac"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,13 +22,16 @@ type Listener struct {
 	Address string `help:"HOST:PORT to listen on"`
 	Path    string `help:"path of the requests; empty = /"`
 
-	// Secret has the keys of signatures. They are those of Standard Webhooks, unless SignatureHeader is set.
+	// Secret has the keys of signatures. They are those of Standard Webhooks, unless SignatureHeader is set or the
+	// source has a [Sender] that verifies requests.
 	Secret secret.Ref `help:"key of signatures, as env:NAME or @FILE"`
 	// SignatureHeader names a header with the HMAC-SHA256 of the body in hex or base64, which may follow "sha256=".
 	// Such a signature covers no time, so MaxAge does not apply.
 	SignatureHeader string        `help:"header with the HMAC-SHA256 of the body, such as X-Hub-Signature-256"`
 	MaxAge          time.Duration `help:"how far the time of a signature may be from now; 0 = 5m"`
 	Token           secret.Ref    `help:"bearer token of senders, as env:NAME or @FILE"`
+	TokenHeader     string        `help:"header whose whole value is the token, such as X-Gitlab-Token"`
+	User            string        `help:"user of Basic authentication, whose password is the token"`
 	Anonymous       bool          `help:"take requests without a signature or token from other machines"`
 	Cert            string        `help:"PEM file of the server's certificate, for https"`
 	Key             string        `help:"PEM file of its private key"`
@@ -47,6 +46,10 @@ type Listener struct {
 	// Headers names the headers that [Webhook.Header] gets, separated by commas.
 	Headers string `help:"headers that records keep, separated by commas"`
 
+	// Status replaces 202 for senders that demand 200 or 204.
+	Status int `help:"status of accepted requests; 0 = 202"`
+
+	// MaxBody limits a body as it comes, and again after decompression.
 	MaxBody    int64         `help:"most bytes of a body; 0 = 1 MiB"`
 	MaxPending int64         `help:"most bytes of unanswered requests; 0 = 32 MiB"`
 	Timeout    time.Duration `help:"time to send a body, and again to wait for its checkpoint; 0 = 30s"`
@@ -56,44 +59,61 @@ type Listener struct {
 	AllowGaps bool `help:"resume from an older checkpoint, although that loses webhooks"`
 }
 
-// withDefaults returns the listener with its defaults, and its mistakes.
-func (l Listener) withDefaults() (Listener, error) {
-	l.Path = cmp.Or(l.Path, "/")
+func (l Listener) withDefaults() Listener {
+	l.Path, l.Status = cmp.Or(l.Path, "/"), cmp.Or(l.Status, http.StatusAccepted)
 	l.MaxAge, l.Remember = cmp.Or(l.MaxAge, 5*time.Minute), cmp.Or(l.Remember, 24*time.Hour)
 	l.MaxBody, l.Timeout = cmp.Or(l.MaxBody, 1<<20), cmp.Or(l.Timeout, defaultTimeout)
 	l.MaxPending, l.Gather = cmp.Or(l.MaxPending, max(32<<20, 2*l.MaxBody)), cmp.Or(l.Gather, 100*time.Millisecond)
+	return l
+}
 
+// check returns the mistakes of a listener that has its defaults.
+func (l *Listener) check(from *Sender) error {
 	host, port, _ := net.SplitHostPort(l.Address)
 	isLocal := host == "localhost" || net.ParseIP(host).IsLoopback()
 	switch number, _ := strconv.ParseUint(port, 10, 16); {
 	case number == 0:
-		return l, fmt.Errorf("the address is %q; want HOST:PORT, such as localhost:8090", l.Address)
-	case !isLocal && l.Secret == "" && l.Token == "" && !l.Anonymous:
-		return l, fmt.Errorf("all who reach %s could add records; set Secret or Token, or else Anonymous", l.Address)
+		return fmt.Errorf("the address is %q; want HOST:PORT, such as localhost:8090", l.Address)
+	case from.needsSecret && from.Verify != nil && l.Secret == "":
+		return errors.New("the sender's requests cannot be verified without a Secret")
+	case !isLocal && !l.checksSenders(from) && !l.Anonymous:
+		return fmt.Errorf("all who reach %s could add records; set Secret or Token, or else Anonymous", l.Address)
 	case !strings.HasPrefix(l.Path, "/"):
-		return l, fmt.Errorf("the path is %q; it must begin with a slash", l.Path)
+		return fmt.Errorf("the path is %q; it must begin with a slash", l.Path)
 	case l.SignatureHeader != "" && l.Secret == "":
-		return l, errors.New("SignatureHeader needs a Secret")
+		return errors.New("SignatureHeader needs a Secret")
+	case l.SignatureHeader != "" && from.Verify != nil:
+		return errors.New("the sender has its own signatures; remove SignatureHeader")
+	case l.TokenHeader != "" && (l.Token == "" || l.User != "" || !isHeaderName(l.TokenHeader)):
+		return fmt.Errorf("TokenHeader is %q; want the name of a header, with a Token and no User", l.TokenHeader)
+	case l.User != "" && (l.Token == "" || strings.Contains(l.User, ":")):
+		return errors.New("a User needs a Token as its password, and has no colon")
+	case l.Status/100 != 2:
+		return fmt.Errorf("the status is %d; want 200 to 299", l.Status)
 	case l.RefuseReusedIDs && l.Remember < 0:
-		return l, errors.New("RefuseReusedIDs needs a Remember that is not negative")
+		return errors.New("RefuseReusedIDs needs a Remember that is not negative")
 	case (l.Cert == "") != (l.Key == ""):
-		return l, errors.New("https needs both Cert and Key")
+		return errors.New("https needs both Cert and Key")
 	case min(l.MaxAge, l.Timeout, l.Gather) < 0 || l.MaxBody < 0:
-		return l, errors.New("MaxAge, MaxBody, Timeout and Gather must not be negative")
+		return errors.New("MaxAge, MaxBody, Timeout and Gather must not be negative")
 	case l.MaxPending < l.MaxBody+requestBytes:
-		return l, fmt.Errorf("MaxPending is %d; one request needs %d", l.MaxPending, l.MaxBody+requestBytes)
+		return fmt.Errorf("MaxPending is %d; one request needs %d", l.MaxPending, l.MaxBody+requestBytes)
 	}
-	return l, nil
+	return nil
+}
+
+func (l *Listener) checksSenders(from *Sender) bool {
+	return l.Secret != "" || l.Token != "" || from.Verify != nil
 }
 
 // credentials are the secrets of a listener at one time.
 type credentials struct{ keys, tokens [][]byte }
 
-func (l *Listener) readCredentials() (c credentials, err error) {
+func (l *Listener) readCredentials(from *Sender) (c credentials, err error) {
 	if c.tokens, err = readKeys(l.Token); err != nil {
 		return c, err
 	}
-	if l.SignatureHeader != "" {
+	if l.SignatureHeader != "" || from.Verify != nil {
 		c.keys, err = readKeys(l.Secret)
 	} else {
 		c.keys, err = readStandardKeys(l.Secret)
@@ -101,45 +121,34 @@ func (l *Listener) readCredentials() (c credentials, err error) {
 	return c, err
 }
 
-func (c credentials) acceptsToken(h http.Header) bool {
-	scheme, token, _ := strings.Cut(h.Get("Authorization"), " ")
-	matches := func(want []byte) bool { return hmac.Equal(want, []byte(token)) }
-	return len(c.tokens) == 0 || strings.EqualFold(scheme, "Bearer") && slices.ContainsFunc(c.tokens, matches)
+func (l *Listener) checkToken(q *http.Request, tokens [][]byte) *rejection {
+	scheme, token, _ := strings.Cut(q.Header.Get("Authorization"), " ")
+	isValid, want, reason := strings.EqualFold(scheme, "Bearer"), "Bearer", "Authorization lacks a valid bearer token"
+	if l.TokenHeader != "" {
+		token, isValid = q.Header.Get(l.TokenHeader), true
+		want, reason = "Token", l.TokenHeader+" lacks a valid token"
+	} else if l.User != "" {
+		user, password, _ := q.BasicAuth()
+		token, isValid = password, user == l.User
+		want, reason = "Basic", "Authorization lacks a valid user and password"
+	}
+	if len(tokens) == 0 || hasKey(tokens, token) && isValid {
+		return nil
+	}
+	return reject(http.StatusUnauthorized, "the header "+reason).with("WWW-Authenticate", want+` realm="webhooks"`)
 }
 
 // verify checks the signature over the bytes of a body.
-func (l *Listener) verify(keys [][]byte, h http.Header, body []byte, now time.Time) error {
-	if len(keys) == 0 {
-		return nil
+func (l *Listener) verify(from *Sender, q *Request, keys [][]byte) error {
+	switch {
+	case from.Verify != nil:
+		return from.Verify(q, keys, l.MaxAge)
+	case l.SignatureHeader != "":
+		return verifyBody(l.SignatureHeader, q, keys)
+	case len(keys) > 0:
+		return verifyStandard(q, keys, l.MaxAge)
 	}
-	if l.SignatureHeader != "" {
-		text := strings.TrimPrefix(h.Get(l.SignatureHeader), "sha256=")
-		got, err := hex.DecodeString(text)
-		if err != nil {
-			got, err = base64.StdEncoding.DecodeString(text)
-		}
-		if err != nil || !slices.ContainsFunc(keys, func(k []byte) bool { return hmac.Equal(mac(k, "", body), got) }) {
-			return fmt.Errorf("the header %s lacks a valid signature", l.SignatureHeader)
-		}
-		return nil
-	}
-
-	id, timestamp := standardHeader(h, headerID), standardHeader(h, headerTimestamp)
-	seconds, err := strconv.ParseInt(timestamp, 10, 40)
-	if err != nil || id == "" {
-		return fmt.Errorf("the request lacks a valid %s or %s", headerID, headerTimestamp)
-	}
-	if now.Sub(time.Unix(seconds, 0)).Abs() > l.MaxAge {
-		return fmt.Errorf("the header %s is more than %v from now", headerTimestamp, l.MaxAge)
-	}
-	for _, want := range sign(keys, id, timestamp, body) {
-		for got := range strings.FieldsSeq(standardHeader(h, headerSignature)) {
-			if hmac.Equal([]byte(got), []byte(want)) {
-				return nil
-			}
-		}
-	}
-	return fmt.Errorf("the header %s lacks a valid signature", headerSignature)
+	return nil
 }
 
 func (l *Listener) idOf(h http.Header) string {

@@ -4,15 +4,19 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"reflect"
 	"slices"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -22,7 +26,8 @@ import (
 // after the answer to the one before. After a failure a request may be repeated, with the same Idempotency-Key.
 //
 // While the receiver is away, the flow waits. A record that is answered with 400, 413 or 422 goes to the policy of
-// [dataflow.OnRefused]. The sink has the parallelism of the step that makes s, which keeps the order.
+// [dataflow.OnRefused], or to [DeadLetters]. The sink has the parallelism of the step that makes s, which keeps the
+// order.
 func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T) string, opts ...PostOption) {
 	if !s.Graph().Need(name, "function", key) {
 		return
@@ -32,12 +37,41 @@ func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T)
 	if err := f.(format.Checker).CheckAppend(); err != nil {
 		s.Graph().Fail(name, err)
 	}
-	encode := func(dst []byte, v *T) ([]byte, error) { return f.Append(appendKey(dst, key(*v)), v) }
+	route, ok := p.route.(func(T) Target)
+	if p.layout.IsRouted && !ok {
+		s.Graph().Fail(name, errRoute(reflect.TypeFor[T]()))
+	}
+	encode := func(dst []byte, v *T) (_ []byte, err error) {
+		if dst = appendKey(dst, key(*v)); route != nil {
+			if dst, err = p.appendTarget(dst, route(*v)); err != nil {
+				return dst, err
+			}
+		}
+		return f.Append(dst, v)
+	}
+	p.recordOf = recordOf(reflect.TypeFor[T]())
 	if p.isAtOnce {
 		dataflow.Write(s, name, directSink[T]{direct{p}, encode}, others...)
 		return
 	}
 	dataflow.Write(s, name, outbox.Sink(committed{p}, encode), others...)
+}
+
+//go:noinline
+func errRoute(record reflect.Type) error {
+	return fmt.Errorf("option Route: want a func(%v) http.Target that is not nil", record)
+}
+
+// recordOf returns the function that describes a refused record by its body.
+func recordOf(record reflect.Type) func(body []byte) any {
+	if !render.HasSecret(record) {
+		return func(body []byte) any { return string(body) }
+	}
+	return func(body []byte) any {
+		v := reflect.New(record)
+		_ = json.Unmarshal(body, v.Interface()) // a part of the record is better than a text with its secrets
+		return v.Elem().Interface()
+	}
 }
 
 // keyBytes is the length of the hash of the key, which precedes the body in an encoded record.
@@ -58,7 +92,45 @@ func (postOption) Adjust(*plan.Step) {}
 
 // Batch makes each request a JSON array of up to n records. If the receiver refuses it, its halves are sent.
 func Batch(n int) PostOption {
-	return postOption(func(p *poster) { p.layout.Batch, p.layout.IsArray = n, true })
+	return postOption(func(p *poster) { p.layout.Batch, p.layout.IsArray, p.layout.IsLines = n, true, false })
+}
+
+// BatchLines is [Batch] with a line for each record instead of an array, under the type application/x-ndjson.
+func BatchLines(n int) PostOption {
+	return postOption(func(p *poster) { p.layout.Batch, p.layout.IsArray, p.layout.IsLines = n, false, true })
+}
+
+// RateLimit spaces the requests of the step evenly, so that at most n begin in a period. Repetitions count, too. While
+// records come faster, they wait, and the flow slows down. It cannot be combined with [AtOnce].
+func RateLimit(n int, period time.Duration) PostOption {
+	return postOption(func(p *poster) {
+		if n < 1 || period <= 0 {
+			p.mistake = fmt.Errorf("option RateLimit: %d in %v; want more than 0 of both", n, period)
+			return
+		}
+		p.interval = (period-1)/time.Duration(n) + 1
+	})
+}
+
+// A Verdict is the meaning of an answer for the records of its request.
+type Verdict int
+
+// The verdicts of [Judge].
+const (
+	ByStatus  Verdict = iota // the status decides
+	Delivered                // as with 200
+	Refused                  // as with 400
+	Repeat                   // as with 503
+)
+
+// Judge lets a function interpret each answer, for receivers that report a failure in the body of a 200, or a
+// repetition in the body of a 400. It gets the first MiB of the body. Several goroutines call it at the same time.
+func Judge(judge func(Answer) Verdict) PostOption {
+	return postOption(func(p *poster) {
+		if p.judge = judge; judge == nil {
+			p.mistake = errors.New("option Judge: the function is nil")
+		}
+	})
 }
 
 // Concurrency sets the most requests that are under way at a time, with [AtOnce] for each subtask. The default is 8.
@@ -96,7 +168,7 @@ const maxLanes = 1024
 func newPoster(
 	g *dataflow.Graph, name string, to Endpoint, parallelism int, opts []PostOption,
 ) (p *poster, others []dataflow.Option) {
-	p = &poster{to: to, layout: layout{Lanes: 8, Batch: 1}, header: http.Header{}}
+	p = &poster{options: options{to: to, header: http.Header{}}, layout: layout{Lanes: 8, Batch: 1}, pathOf: g.Path}
 	p.refusing = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
 	for _, o := range opts {
 		if own, ok := o.(postOption); ok {
@@ -105,7 +177,7 @@ func newPoster(
 			others = append(others, o.Adjust)
 		}
 	}
-	if err := errors.Join(to.check(), p.checkOptions()); err != nil {
+	if err := errors.Join(to.check(), to.checkOAuth(), p.mistake, p.checkOptions()); err != nil {
 		g.Fail(name, err)
 	}
 	if p.layout.Batch > 1 && slices.Contains(p.refusing, http.StatusConflict) {
@@ -126,6 +198,10 @@ func (p *poster) checkOptions() error {
 	}
 	if p.layout.Batch < 1 {
 		return fmt.Errorf("option Batch: %d; want 1 or more", p.layout.Batch)
+	}
+	if p.isAtOnce && p.interval > 0 {
+		return errors.New("option RateLimit cannot hold for the whole step with AtOnce, which sends from each host; " +
+			"remove AtOnce")
 	}
 	if slices.Min(p.refusing) < 300 || slices.Max(p.refusing) > 599 {
 		return errors.New("option RefuseOn: want statuses from 300 to 599")

@@ -134,7 +134,7 @@ func (r *receiver) post(n int64, to http.Endpoint, opts ...http.PostOption) func
 		byKey := dataflow.KeyBy(in, "by-key", keyOf)
 		rows := dataflow.Upsert(byKey, "last", func(e event) (event, bool) { return e, true })
 		out := dataflow.Map(rows.Updates(), "row", func(u dataflow.Update[string, event]) event { return u.After })
-		http.PostJSON(out, "out", to, keyOf, append(opts, http.WithTransport(r))...)
+		http.PostJSON(out, "out", to, keyOf, append([]http.PostOption{http.WithTransport(r)}, opts...)...)
 	}
 }
 
@@ -490,15 +490,26 @@ func TestOrderThroughMoves(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	r := new(receiver)
-	read := func(l http.Listener) func(*dataflow.Graph) {
-		return func(g *dataflow.Graph) { dataflowtest.Collect(http.ReadJSON[event](g, "in", l), "out") }
+	read := func(l http.Listener, opts ...dataflow.ReadOption[hook]) func(*dataflow.Graph) {
+		return func(g *dataflow.Graph) { dataflowtest.Collect(http.ReadJSON(g, "in", l, opts...), "out") }
 	}
+	const local = "localhost:8090"
 	for want, steps := range map[string]func(*dataflow.Graph){
 		"want https://":       r.post(1, http.Endpoint{URL: "receiver.test"}),
 		"has credentials":     r.post(1, http.Endpoint{URL: "https://a:b@receiver.test"}),
 		"option Batch":        r.post(1, inMemory, http.Batch(0)),
 		"option Header":       r.post(1, inMemory, http.Header("A", "b\r\nC: d")),
 		"mix up":              r.post(1, inMemory, dataflow.Parallelism(3)),
+		"option Route":        r.post(1, inMemory, http.Route(func(string) http.Target { return http.Target{} })),
+		"option RateLimit: 0": r.post(1, inMemory, http.RateLimit(0, time.Second)),
+		"remove AtOnce":       r.post(1, inMemory, http.RateLimit(1, time.Second), http.AtOnce()),
+		"option Judge":        r.post(1, inMemory, http.Judge(nil)),
+		"want a directory":    r.post(1, inMemory, http.DeadLetters("")),
+		"OAuth needs":         r.post(1, http.Endpoint{URL: inMemory.URL, ClientID: "a"}),
+		"without a Secret":    read(http.Listener{Address: local}, http.From[event](http.Stripe())),
+		"needs a Token":       read(http.Listener{Address: local, User: "a"}),
+		"TokenHeader":         read(http.Listener{Address: local, TokenHeader: "X"}),
+		"want 200 to 299":     read(http.Listener{Address: local, Status: 302}),
 		"want HOST:PORT":      read(http.Listener{}),
 		"set Secret or Token": read(http.Listener{Address: ":8090"}),
 		"needs a Secret":      read(http.Listener{Address: "localhost:8090", SignatureHeader: "X"}),

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -10,7 +9,6 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,24 +19,28 @@ import (
 
 // A poster has the options of a sink, and the client of its attempt.
 type poster struct {
-	to            Endpoint
-	header        http.Header
+	options
 	layout        layout
-	refusing      []int // statuses
-	accepting     []int
+	route         any // of [Route]
 	isAtOnce      bool
 	allowsRepeats bool
-	transport     http.RoundTripper // nil except in tests
+	transport     http.RoundTripper   // nil except in tests
+	pathOf        func(string) string // resolves the path of an option
+	mistake       error               // of an option
 
 	client *client
 }
 
-// A layout divides records into requests. A checkpoint stores it with its records, so that an idempotency key stands
-// for the same body even if the options have changed since.
-type layout struct {
-	Lanes   int // each sends one request at a time; the hash of a key selects its lane
-	Batch   int
-	IsArray bool
+// options apply to all requests of an attempt, also to those for the records of an earlier version of the flow.
+type options struct {
+	to        Endpoint
+	header    http.Header
+	refusing  []int // statuses
+	accepting []int
+	interval  time.Duration // between requests, or 0
+	judge     func(Answer) Verdict
+	keep      func(context.Context, DeadLetter) error
+	recordOf  func(body []byte) any // for errors
 }
 
 func (p *poster) Start(ctx context.Context, site operator.Site) error {
@@ -50,11 +52,17 @@ func (p *poster) Start(ctx context.Context, site operator.Site) error {
 	transport.MaxIdleConnsPerHost = maxLanes
 	context.AfterFunc(ctx, transport.CloseIdleConnections)
 
-	c := &client{to: p.to, header: p.header, site: site, outage: remote.NewOutage(site.Wait)}
-	c.refusing, c.accepting = p.refusing, p.accepting
+	c := &client{options: &p.options, site: site, turn: make(chan struct{}, 1)}
+	c.outage, c.pacing = remote.NewOutage(site.Wait), remote.NewOutage(site.Idle)
 	c.http = http.Client{Transport: cmp.Or[http.RoundTripper](p.transport, transport), CheckRedirect: c.checkRedirect}
+	if p.to.TokenURL != "" {
+		c.grant = new(grant)
+	}
 	p.client = c
-	_, err = c.newRequest(ctx, "", nil) // reads the secrets
+	if _, err := p.to.clientSecret(); err != nil {
+		return err
+	}
+	_, err = c.newRequest(ctx, new(message), "") // reads the other secrets
 	return err
 }
 
@@ -70,10 +78,7 @@ func (p *poster) Check(ctx context.Context, t operator.Trial) error {
 // committed is the destination of an outbox.
 type committed struct{ *poster }
 
-func (p committed) Header() []byte {
-	header, _ := json.Marshal(p.layout) // it has only numbers and booleans
-	return header
-}
+func (p committed) Header() []byte { return p.layout.encode() }
 
 func (p committed) Claim(context.Context, operator.Recovery) error { return p.claim(p.client.site) }
 
@@ -95,8 +100,8 @@ func (p committed) Send(ctx context.Context, _ uint64, batches []outbox.Batch) e
 	if len(pieces) == 0 {
 		return nil
 	}
-	var l layout // one attempt has written all pieces
-	if json.Unmarshal(pieces[0].Header, &l) != nil || l.Lanes < 1 || l.Batch < 1 {
+	l, ok := parseLayout(pieces[0].Header) // one attempt has written all pieces
+	if !ok {
 		return operator.Permanent(errors.New("the checkpoint has output of another kind of sink; give the step " +
 			"another name, and start once with -drop-state"))
 	}
@@ -134,8 +139,9 @@ type share struct {
 }
 
 type numbered struct {
-	index int // in the piece
-	body  []byte
+	index  int // in the piece
+	target target
+	body   []byte
 }
 
 // lead is the number of pieces by which other lanes may be ahead of a slow one.
@@ -153,7 +159,11 @@ func (d *delivery) add(piece string, records iter.Seq2[int, []byte]) {
 	byLane := make([][]numbered, len(d.lanes))
 	for i, record := range records {
 		lane := binary.LittleEndian.Uint32(record) % uint32(len(d.lanes))
-		byLane[lane] = append(byLane[lane], numbered{i, record[keyBytes:]})
+		r := numbered{index: i, body: record[keyBytes:]}
+		if d.layout.IsRouted {
+			r.target, r.body = cutTarget(r.body)
+		}
+		byLane[lane] = append(byLane[lane], r)
 	}
 	for i, records := range byLane {
 		if len(records) == 0 {
@@ -175,7 +185,7 @@ func (d *delivery) add(piece string, records iter.Seq2[int, []byte]) {
 func (d *delivery) run(lane int, shares <-chan share) {
 	skip := d.progress.before[lane]
 	for s := range shares {
-		for records := range slices.Chunk(s.records, d.layout.Batch) {
+		for records := range d.layout.requests(s.records) {
 			if skip > 0 {
 				skip--
 				continue
@@ -196,31 +206,22 @@ func (d *delivery) run(lane int, shares <-chan share) {
 // of records determine the body, so they make the idempotency key.
 func (d *delivery) send(s share) error {
 	n, site := len(s.records), d.client.site
-	err := d.client.post(d.ctx, fmt.Sprintf("%s-%x-%x", s.piece, s.records[0].index, n), d.body(s.records))
-	switch {
+	m := &message{id: fmt.Sprintf("%s-%x-%x", s.piece, s.records[0].index, n), target: s.records[0].target}
+	m.contentType, m.body = d.layout.body(s.records)
+	err := d.client.post(d.ctx, m)
+	switch cause, isRefused := errors.AsType[refusal](err); {
 	case err == nil:
 		site.Count("requests", 1)
 		return nil
-	case !errors.As(err, new(refusal)):
+	case !isRefused:
 		return err
 	case n == 1:
-		return site.Refuse(string(s.records[0].body), err)
+		return d.client.refuse(d.ctx, m, s.records[0].body, cause)
 	}
 	if err := d.send(share{s.piece, s.records[:n/2]}); err != nil {
 		return err
 	}
 	return d.send(share{s.piece, s.records[n/2:]})
-}
-
-func (d *delivery) body(records []numbered) []byte {
-	if !d.layout.IsArray {
-		return records[0].body
-	}
-	var bodies [][]byte
-	for _, r := range records {
-		bodies = append(bodies, r.body)
-	}
-	return slices.Concat([]byte("["), bytes.Join(bodies, []byte(",")), []byte("]"))
 }
 
 // wait returns when all records have been sent, or the first error.

@@ -20,10 +20,6 @@ import (
 
 // TestPython sends an event through the Python package of Standard Webhooks, and back into a flow.
 func TestPython(t *testing.T) {
-	dir := os.Getenv("WEBHOOKS_PYTHON")
-	if dir == "" {
-		t.Fatal("set $WEBHOOKS_PYTHON to the output of test/servers/webhooks.sh")
-	}
 	const key = "whsec_c2lnbmluZyBrZXkgb2YgdGhlIHRlc3QgMDEyMzQ="
 	requests := make(chan []byte, 100)
 	server := httptest.NewServer(nethttp.HandlerFunc(func(_ nethttp.ResponseWriter, q *nethttp.Request) {
@@ -40,12 +36,33 @@ func TestPython(t *testing.T) {
 
 	address := freeAddress(t)
 	stop := listen(t, "", http.Listener{Address: address, Secret: secretFile(t, key)})
-	peer := exec.Command(filepath.Join(dir, "bin", "python"), "testdata/peer.py", key, "http://"+address)
-	peer.Stdin, peer.Env = bytes.NewReader(<-requests), append(os.Environ(), "no_proxy=*")
-	if said, err := peer.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
+	runPython(t, <-requests, "testdata/peer.py", key, "http://"+address)
 	if got := stop(); len(got) != 1 || got[0].Body != want || got[0].ID != "msg_1" {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// TestVendors sends requests with right and wrong signatures, each of which the vendor's library judges, too.
+func TestVendors(t *testing.T) {
+	keys := secretFile(t, "whsec_old\nwhsec_new\n")
+	for name, sender := range map[string]http.Sender{"stripe": http.Stripe(), "slack": http.Slack()} {
+		a, taken := listenTo(t, http.Listener{Secret: keys}, http.ReadJSON[event], http.From[event](sender))
+		runPython(t, nil, "testdata/vendors.py", name, "http://"+a)
+		if got := taken(); len(got) != 3 || got[0].Body.Text != "Grüße <&>" {
+			t.Errorf("%s: got %+v, want three events", name, got)
+		}
+	}
+}
+
+func runPython(t *testing.T, input []byte, args ...string) {
+	t.Helper()
+	dir := os.Getenv("WEBHOOKS_PYTHON")
+	if dir == "" {
+		t.Fatal("set $WEBHOOKS_PYTHON to the output of test/servers/webhooks.sh")
+	}
+	python := exec.Command(filepath.Join(dir, "bin", "python"), args...)
+	python.Stdin, python.Env = bytes.NewReader(input), append(os.Environ(), "no_proxy=*")
+	if said, err := python.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, said)
 	}
 }

@@ -120,7 +120,7 @@ func TestRequests(t *testing.T) {
 	long := `{}` + strings.Repeat(" ", 99)
 	wantStatus(t, "a long body", post(a, long), 413)
 	wantStatus(t, "long chunks", send("POST", a, io.MultiReader(strings.NewReader(long))), 413)
-	wantStatus(t, "gzip", post(a, `{}`, "Content-Encoding", "gzip"), 415)
+	wantStatus(t, "brotli", post(a, `{}`, "Content-Encoding", "br"), 415)
 	got := stop()
 	if len(got) != 3 || got[0].ID != "a" || got[0].Header["X-Event"] != "püsh" || got[1].Body.N != 2 {
 		t.Errorf("got %+v", got)
@@ -263,9 +263,12 @@ func TestRejections(t *testing.T) {
 		{path: "/other", answer: "404 ", log: "answered_404.*/other"},
 		{l: http.Listener{Token: secretFile(t, "t")}, answer: "401 .*Www-Authenticate: Bearer "},
 		{l: http.Listener{Secret: secretFile(t, "whsec_a2V5")}, answer: "401 .*Www-Authenticate: Signature "},
-		{header: []string{"Content-Encoding", "gzip"}, answer: "415 .*Accept-Encoding: identity"},
+		{header: []string{"Content-Encoding", "br"}, answer: "415 .*Accept-Encoding: gzip"},
+		{body: "a=b", header: []string{"Content-Type", form}, answer: "415 ", log: "http.ReadForm"},
+		{body: "[{}]", answer: "400 ", log: "http.ReadJSONValues"},
+		{body: "{}\n{}", answer: "400 ", log: "http.ReadJSONValues"},
 		{body: "payload=%7B%7D", header: []string{"Content-Type", form}, answer: "415 .*Accept: application/json",
-			log: "GitHub.*Content type"},
+			log: "ReadForm.*GitHub.*Content type"},
 		{body: "<a/>", header: []string{"Content-Type", "text/xml; charset=utf-8"}, answer: "415 .*is text/xml;"},
 		{body: "<a/>", header: []string{"Content-Type", "application/json"}, answer: "400 "},
 		{body: `{"N":`, header: []string{"Content-Type", form}, answer: "400 "},

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"fmt"
 	"hash/maphash"
 	"slices"
 	"strconv"
@@ -15,30 +16,46 @@ import (
 // A request is a webhook that waits for its answer.
 type request struct {
 	id       string
+	idSuffix string // see division
 	received time.Time
 	header   map[string]string
-	body     any
+	records  any // a slice
+	count    int // its length
+	next     int // index of the first record that the flow has not taken
+	answer   Answer
 	bytes    int64         // its part of reader.pending
 	isSafe   chan bool     // gets one element
 	sent     chan struct{} // closed when the answer has left
 }
 
+// A division is a place within the records of a request. A checkpoint waits for the end of a request, unless the state
+// has outgrown its memory. It then has the ID and the first records of a request that was not accepted. So the reader
+// that resumes from it passes the rest of the repetition, under an ID with a suffix that the flow does not know.
+type division struct {
+	id   string // empty if there is no division
+	next int
+}
+
 // A reader passes requests to the flow, and answers them.
 //
 // Invariant: a request is accepted only if a durable checkpoint has an offset of this reader behind it. An offset is
-// the number of requests that the reader has taken. No other reader needs it, since none can read them again.
+// the number of requests that the reader has taken, and any division. No other reader needs the number, since none can
+// read them again.
 type reader struct {
 	source   source
 	route    *route
 	hasEnded func() bool // no more requests will be taken
 	arrived  chan struct{}
-	pending  atomic.Int64 // bytes of the requests that are being received, queued or taken
-	unusable sync.Once    // logs a secret that cannot be read
-	logged   sync.Map     // for each topic, such as a status, the minute of its last line in the log
+	decoding chan struct{} // has an element for each body that is being decompressed or decoded
+	pending  atomic.Int64  // bytes of the requests that are being received, queued or taken
+	unusable sync.Once     // logs a secret that cannot be read
+	logged   sync.Map      // for each topic, such as a status, the minute of its last line in the log
 
 	// Only the goroutine of Read uses these.
 	notBefore time.Time // of the next batch
 	isUrgent  bool
+	isWithin  bool     // the flow has taken a part of the first queued request
+	divided   division // of an earlier reader, until its request has come again
 
 	mu       sync.Mutex
 	queued   []*request
@@ -67,6 +84,7 @@ func (r *reader) enqueue(q *request) {
 		return
 	}
 	q.received = r.now()
+	r.latest = r.latest.Add(1) // the deduper tells requests apart by this time
 	r.queued = append(r.queued, q)
 	select {
 	case r.arrived <- struct{}{}:
@@ -105,13 +123,23 @@ func (r *reader) read(ctx context.Context, isFull func() bool, add func(*request
 	return ctx.Err()
 }
 
-// take reports whether it has taken a request.
+// take reports whether it has passed on any part of a request. A batch that begins within a request ends with it.
 func (r *reader) take(isFull func() bool, add func(*request)) (hasTaken bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := 0
-	for ; n < len(r.queued) && !isFull(); n++ {
-		add(r.queued[n])
+	for wasWithin := r.isWithin; n < len(r.queued) && !isFull() && !(wasWithin && n > 0); {
+		q := r.queued[n]
+		if d := r.divided; d.id != "" && d.id == q.id {
+			q.next, q.idSuffix, r.divided = d.next, "+"+strconv.Itoa(d.next), division{}
+		}
+		if q.next < q.count {
+			add(q)
+			q.next++
+		}
+		if hasTaken, r.isWithin = true, q.next < q.count; !r.isWithin {
+			n++
+		}
 	}
 	r.taken, r.queued = append(r.taken, r.queued[:n]...), slices.Delete(r.queued, 0, n)
 	if len(r.queued) == 0 {
@@ -120,10 +148,18 @@ func (r *reader) take(isFull func() bool, add func(*request)) (hasTaken bool) {
 			r.notBefore = time.Now().Add(r.source.Gather)
 		}
 	}
-	return n > 0
+	return hasTaken
 }
 
 func (r *reader) Urgent() bool { return r.isUrgent }
+
+// Continues lets checkpoints wait for the rest of a request. That is in memory, so the limit is only nominal.
+func (r *reader) Continues() time.Duration {
+	if r.isWithin {
+		return 24 * time.Hour
+	}
+	return 0
+}
 
 func (r *reader) Reached() operator.Timestamp {
 	r.mu.Lock()
@@ -137,12 +173,26 @@ func (r *reader) Reached() operator.Timestamp {
 func (r *reader) Offset() []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return strconv.AppendInt(nil, r.answered+int64(len(r.taken)), 10)
+	offset, d := strconv.AppendInt(nil, r.answered+int64(len(r.taken)), 10), r.divided
+	if r.isWithin && len(r.queued) > 0 && r.queued[0].id != "" && r.source.Remember >= 0 {
+		d = division{r.queued[0].id, r.queued[0].next}
+	}
+	if d.id != "" {
+		offset = fmt.Appendf(offset, " %d %q", d.next, d.id)
+	}
+	return offset
+}
+
+func parseOffset(offset []byte) (requests int64, d division, err error) {
+	if n, err := fmt.Sscanf(string(offset), "%d %d %q", &requests, &d.next, &d.id); n == 0 {
+		return 0, d, err
+	}
+	return requests, d, nil
 }
 
 // Acknowledge waits a moment for the answers to leave, because the process may end after this checkpoint.
 func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
-	safe, err := strconv.ParseInt(string(offset), 10, 64)
+	safe, _, err := parseOffset(offset)
 	if err != nil {
 		return err
 	}

@@ -4,8 +4,12 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
@@ -60,4 +64,68 @@ func sign(keys [][]byte, id, timestamp string, body []byte) (signatures []string
 		signatures = append(signatures, "v1,"+base64.StdEncoding.EncodeToString(mac(key, id+"."+timestamp+".", body)))
 	}
 	return signatures
+}
+
+// verifyStandard checks a signature of Standard Webhooks.
+func verifyStandard(q *Request, keys [][]byte, maxAge time.Duration) error {
+	id, timestamp := standardHeader(q.Header, headerID), standardHeader(q.Header, headerTimestamp)
+	if id == "" || timestamp == "" {
+		return fmt.Errorf("the request lacks a valid %s or %s; for other signatures, see SignatureHeader and http.From",
+			headerID, headerTimestamp)
+	}
+	if err := checkAge(headerTimestamp, timestamp, maxAge); err != nil {
+		return err
+	}
+	for _, want := range sign(keys, id, timestamp, q.Body) {
+		for got := range strings.FieldsSeq(standardHeader(q.Header, headerSignature)) {
+			if hmac.Equal([]byte(got), []byte(want)) {
+				return nil
+			}
+		}
+	}
+	return errSignature(headerSignature)
+}
+
+// verifyBody checks a header with the HMAC of the body alone.
+func verifyBody(header string, q *Request, keys [][]byte) error {
+	text := strings.TrimPrefix(q.Header.Get(header), "sha256=")
+	if sum, err := base64.StdEncoding.DecodeString(text); err == nil && len(sum) == sha256.Size {
+		text = hex.EncodeToString(sum)
+	}
+	if !hasHexMAC(keys, "", q.Body, text) {
+		return errSignature(header)
+	}
+	return nil
+}
+
+// hasHexMAC reports whether any signature is the HMAC of a prefix and a body under any key, in hex.
+func hasHexMAC(keys [][]byte, prefix string, body []byte, signatures ...string) bool {
+	for _, key := range keys {
+		want := mac(key, prefix, body)
+		for _, text := range signatures {
+			if got, err := hex.DecodeString(text); err == nil && hmac.Equal(got, want) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasKey reports whether a text is one of the keys, in a time that does not show how much of it is right.
+func hasKey(keys [][]byte, text string) bool {
+	return slices.ContainsFunc(keys, func(key []byte) bool { return hmac.Equal(key, []byte(text)) })
+}
+
+// checkAge checks a time of a header, in seconds since 1970.
+func checkAge(header, timestamp string, maxAge time.Duration) error {
+	seconds, err := strconv.ParseInt(timestamp, 10, 40)
+	if err != nil || time.Since(time.Unix(seconds, 0)).Abs() > maxAge {
+		return fmt.Errorf("the time in the header %s is not within %v of now; check the clocks, or raise MaxAge",
+			header, maxAge)
+	}
+	return nil
+}
+
+func errSignature(header string) error {
+	return fmt.Errorf("the header %s lacks a valid signature", header)
 }

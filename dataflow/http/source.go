@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -14,10 +16,27 @@ import (
 // A source takes the requests of a listener. It has one split, so one host listens.
 type source struct {
 	Listener
-	decode   func(body []byte) (any, error)
-	advances bool // event time is the time of arrival
+	sender   Sender
+	format   formatParts
+	record   reflect.Type
+	decode   func(*Request) (records any, n int, err error) // returns a slice
+	advances bool                                           // event time is the time of arrival
 
 	site operator.Site // of the attempt
+}
+
+// formatParts are the optional parts of the format of bodies.
+type formatParts struct {
+	start   func(context.Context, operator.Site) error
+	checker operator.Checker
+}
+
+//go:noinline
+func partsOf(format any) (p formatParts) {
+	if starter, ok := operator.As[operator.Starter](format); ok {
+		p.start = starter.Start
+	}
+	return p
 }
 
 func (s *source) Grows() bool   { return true }
@@ -40,6 +59,11 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 }
 
 func (s *source) Start(ctx context.Context, site operator.Site) error {
+	if s.format.start != nil {
+		if err := s.format.start(ctx, site); err != nil {
+			return err
+		}
+	}
 	return s.start(ctx, site, true)
 }
 
@@ -53,7 +77,7 @@ func (s *source) start(ctx context.Context, site operator.Site, listens bool) er
 		}
 		site.Log.Warn(gap)
 	}
-	if _, err := s.readCredentials(); err != nil || site.Host != "" || !listens {
+	if _, err := s.readCredentials(&s.sender); err != nil || site.Host != "" || !listens {
 		return err
 	}
 
@@ -67,6 +91,11 @@ func (s *source) start(ctx context.Context, site operator.Site, listens bool) er
 
 // Check returns the error of Start. If a start follows, it opens the port, which answers 503 until then.
 func (s *source) Check(ctx context.Context, t operator.Trial) error {
+	if s.format.checker != nil {
+		if err := s.format.checker.Check(ctx, t); err != nil {
+			return err
+		}
+	}
 	if t.IsRepeated {
 		return nil
 	}
@@ -75,7 +104,7 @@ func (s *source) Check(ctx context.Context, t operator.Trial) error {
 }
 
 // open waits for an address that is in use, because another node on this machine may have had the split.
-func (s *source) open(ctx context.Context) (*reader, error) {
+func (s *source) open(ctx context.Context, offset []byte) (*reader, error) {
 	var to *route
 	err := remote.NewOutage(s.site.Wait).Retry(ctx, func() (err error) {
 		to, err = holdRoute(&s.Listener)
@@ -90,6 +119,8 @@ func (s *source) open(ctx context.Context) (*reader, error) {
 		return nil, err
 	}
 	r := &reader{source: *s, route: to, arrived: make(chan struct{}, 1)}
+	r.decoding = make(chan struct{}, 2*runtime.GOMAXPROCS(0)) // decoders need memory that MaxPending does not count
+	_, r.divided, _ = parseOffset(offset)                     // the first one is empty
 	r.hasEnded = func() bool { return ctx.Err() != nil }
 	s.site.Gauge("pending_bytes", func() float64 { return float64(r.pending.Load()) })
 	if err := to.attach(r); err != nil {

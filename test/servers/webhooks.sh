@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# The Python package of Standard Webhooks, which checks our signatures in tests, and requests, which sends its own.
+# The Python packages of Standard Webhooks, Stripe and Slack, against which tests check signatures, and requests.
 #
 #   webhooks.sh DIR   install them in DIR once, and print DIR for $WEBHOOKS_PYTHON
 #
 # It needs Python 3.10 or later with the module venv.
 set -euo pipefail
-packages=(standardwebhooks==1.4.2 requests==2.34.2)
+packages=(standardwebhooks==1.4.2 requests==2.34.2 stripe==17.2.0 slack_sdk==3.53.0)
 dir=${1:?a directory}
 
 if [[ $(cat "$dir/version" 2>/dev/null) != "${packages[*]}" ]]; then

@@ -1,0 +1,73 @@
+package http
+
+import (
+	"encoding/json"
+	"iter"
+	"net/http"
+)
+
+// A layout divides records into requests. A checkpoint stores it with its records, so that an idempotency key stands
+// for the same request even if the options have changed since.
+type layout struct {
+	Lanes    int // each sends one request at a time; the hash of a key selects its lane
+	Batch    int
+	IsArray  bool
+	IsLines  bool `json:",omitempty"`
+	IsRouted bool `json:",omitempty"` // a target precedes the body in each record
+}
+
+// An extendedLayout is stored for a layout with lines or routes. Releases that know neither find no lanes in it, and
+// refuse the records instead of sending them in another form.
+type extendedLayout struct{ Extended *layout }
+
+func (l layout) encode() []byte {
+	var stored any = l
+	if l.IsLines || l.IsRouted {
+		stored = extendedLayout{&l}
+	}
+	header, _ := json.Marshal(stored) // it has only numbers and booleans
+	return header
+}
+
+func parseLayout(header []byte) (l layout, ok bool) {
+	ok = json.Unmarshal(header, &l) == nil && json.Unmarshal(header, &extendedLayout{&l}) == nil
+	return l, ok && l.Lanes > 0 && l.Batch > 0
+}
+
+// requests yields the records of each request.
+func (l layout) requests(records []numbered) iter.Seq[[]numbered] {
+	return func(yield func([]numbered) bool) {
+		for n := 0; len(records) > 0; records = records[n:] {
+			t, most := records[0].target, min(l.Batch, len(records))
+			if t.method() == http.MethodDelete {
+				most = 1
+			}
+			for n = 1; n < most && records[n].target == t; {
+				n++
+			}
+			if !yield(records[:n]) {
+				return
+			}
+		}
+	}
+}
+
+// body returns the body of a request, or nil if it has none.
+func (l layout) body(records []numbered) (contentType string, body []byte) {
+	switch {
+	case records[0].target.method() == http.MethodDelete:
+		return "", nil
+	case l.IsLines:
+		for _, r := range records {
+			body = append(append(body, r.body...), '\n')
+		}
+		return "application/x-ndjson", body
+	case l.IsArray:
+		for _, r := range records {
+			body = append(append(body, ','), r.body...)
+		}
+		body[0] = '['
+		return "application/json", append(body, ']')
+	}
+	return "application/json", records[0].body
+}
