@@ -201,6 +201,10 @@ stress/consistency: ## Move money between accounts through N (500) kills, and lo
 stress/webhooks: ## Take webhooks and post them on, through N (50) kills and three lost disks of a cluster
 	$(SEARCH) -v ./test/system/webhooks -kills=$(or $(N),50) -disks=3 -seed=$(SEED) $(FLAGS)
 
+stress/shippers: ## Let the OpenTelemetry collector's exporter and Prometheus send to the HTTP source; needs micromamba
+	SHIPPERS=$$(test/servers/shippers.sh "$(SERVERS)/shippers") \
+		go test -tags servers,invariants -count=$(or $(N),1) -v ./dataflow/http -run TestShipper $(FLAGS)
+
 stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with changes, and a tenth as many with the sinks of other modules
 	$(SEARCH) ./test/draw -run TestRuns -seeds=$(or $(N),5000) -from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/draw -run TestChanges -seeds=$$(($(or $(N),5000) / 5)) -from=$(SEED) $(FLAGS)
