@@ -89,8 +89,9 @@ func TestRoute(t *testing.T) {
 			}
 		})
 		to, dir := http.Endpoint{URL: dataflowtest.Serve(t, mux) + "/v%2F1/?key=k"}, t.TempDir()
-		wantError(t, start(t, slow(""), postAll(events, to, route)).wait(), "names another resource")
-		must(t, start(t, slow(""), postAll(events, to, route, http.DeadLetters(dir))).wait())
+		gone := http.RefuseOn(404) // or a wrong URL would be repeated without end
+		wantError(t, start(t, slow(""), postAll(events, to, route, gone)).wait(), "names another resource")
+		must(t, start(t, slow(""), postAll(events, to, route, gone, http.DeadLetters(dir))).wait())
 		if letters := lettersIn(t, dir); !slices.Equal(got, texts) || len(letters) != 3 {
 			t.Errorf("got %q and the letters %v", got, letters)
 		}
