@@ -15,7 +15,7 @@ import (
 )
 
 // A File is a format of whole files with records of type T, such as the objects of a bucket. [JSONLines], [CSVFile],
-// [Lines], [Delimited] and parquet.Format return one.
+// [Lines], [Delimited], [JSONValues], [JSONElements], [AccessLog], [W3CLog] and parquet.Format return one.
 type File[T any] container.Handle
 
 // JSONLines returns the format of files with one value of [JSON] in each line. Blank lines are skipped.

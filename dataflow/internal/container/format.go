@@ -72,6 +72,8 @@ type Position struct {
 	Row int64 `json:"row"`
 	// Byte is the offset in the decompressed text, for formats that have lines.
 	Byte int64 `json:"byte,omitempty"`
+	// InArray says that Byte is behind an element of an array of JSON.
+	InArray bool `json:"inArray,omitempty"`
 }
 
 // A Decoder reads the records of a file.

@@ -35,11 +35,18 @@ func (d *funcDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	return d.decode(line, record)
 }
 
-func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container.Decoder, error) {
+// sniff returns how a file stores its text.
+func sniff(f *io.SectionReader) (text.Format, error) {
 	format, err := text.SniffFile(f)
 	if other, ok := errors.AsType[*text.UnsupportedError](err); ok && !other.Compressed {
-		return nil, fmt.Errorf("the file looks like %s and not like text; read it in another format", other.Content)
-	} else if err != nil {
+		return 0, fmt.Errorf("the file looks like %s and not like text; read it in another format", other.Content)
+	}
+	return format, err
+}
+
+func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container.Decoder, error) {
+	format, err := sniff(f)
+	if err != nil {
 		return nil, err
 	}
 
@@ -53,7 +60,9 @@ func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container
 	if c.NewCSV != nil {
 		d.CSV, d.Scanner.Ends = c.NewCSV(), text.Undecided
 	}
-	if c.Decode == nil {
+	if c.NewDecoder != nil {
+		d.Decoder = c.NewDecoder()
+	} else if c.Decode == nil {
 		d.Decoder, d.Scanner.Quoted, d.Scanner.EndsInQuotes = d.CSV, true, d.CSV.EndsInQuotes
 	}
 	if err := d.Start(context.Background(), false, true); err != nil {

@@ -30,6 +30,8 @@ type Codec struct {
 	Decode func(data []byte, record unsafe.Pointer) (bool, error)
 	// NewCSV is set for CSV. Without Decode, its result decodes the rows, which may then have several lines.
 	NewCSV func() *plaintext.CSVDecoder
+	// NewDecoder, if not nil, returns the decoder of one file, in place of Decode.
+	NewDecoder func() Decoder
 }
 
 // maxRecord is the size of the largest record, in bytes. Writers refuse what readers would.

@@ -140,6 +140,8 @@ func (d *JSON) explainLine(text []byte, err error) error {
 		return errArray
 	case bytes.IndexByte(text, '\r') >= 0: // white space in JSON
 		return FormError{Err: fmt.Errorf("%w: %w", err, ErrLoneReturn)}
+	case len(value) > 0 && bytes.HasPrefix(bytes.TrimSpace(text[len(value):]), []byte{'{'}):
+		return fmt.Errorf("%w: the line has several values; read them with the format format.JSONValues", err)
 	}
 
 	return err
