@@ -235,6 +235,7 @@ type page struct {
 	IsTruncated                         bool
 	NextContinuationToken, EncodingType string
 	Contents                            []entry
+	CommonPrefixes                      []struct{ Prefix string }
 }
 
 // page returns a page of the objects with a prefix. A directory bucket lists the whole directory of the prefix.
@@ -251,6 +252,9 @@ func (c *client) page(ctx context.Context, bucket, prefix string, query url.Valu
 			o.Key, err = url.QueryUnescape(o.Key)
 		}
 	}
+	for i := 0; i < len(p.CommonPrefixes) && err == nil && p.EncodingType == "url"; i++ {
+		p.CommonPrefixes[i].Prefix, err = url.QueryUnescape(p.CommonPrefixes[i].Prefix)
+	}
 	return p, err
 }
 
@@ -259,7 +263,19 @@ func (c *client) page(ctx context.Context, bucket, prefix string, query url.Valu
 func (c *client) list(
 	ctx context.Context, bucket, prefix string, try func(context.Context, func() error) error, each func(entry) bool,
 ) error {
-	query, seen := url.Values{}, map[string]bool{"": true}
+	return c.pages(ctx, bucket, prefix, url.Values{}, try, func(p page) bool {
+		return !slices.ContainsFunc(p.Contents, func(o entry) bool {
+			return strings.HasPrefix(o.Key, prefix) && !each(o)
+		})
+	})
+}
+
+// pages is like list for the pages of a listing with a query.
+func (c *client) pages(
+	ctx context.Context, bucket, prefix string, query url.Values, try func(context.Context, func() error) error,
+	each func(page) bool,
+) error {
+	seen := map[string]bool{"": true}
 	for {
 		var p page
 		if err := try(ctx, func() (err error) {
@@ -272,15 +288,11 @@ func (c *client) list(
 			return errors.New(notOfStore + ": the listing is incomplete, and names no new page; use a store that " +
 				"has ListObjectsV2")
 		}
-		for _, o := range p.Contents {
-			if strings.HasPrefix(o.Key, prefix) && !each(o) {
-				return nil
-			}
-		}
-		if !p.IsTruncated {
+		if !each(p) || !p.IsTruncated {
 			return nil
 		}
 		seen[p.NextContinuationToken] = true
+		query.Del("start-after")
 		query.Set("continuation-token", p.NextContinuationToken)
 	}
 }

@@ -2,7 +2,7 @@
 //
 //   - [Store] describes how to connect to a store. It can be a field of a flow's parameters.
 //   - [Read] is a source of the records in objects, in a format such as JSON lines, CSV or Parquet. It takes options
-//     such as [Follow].
+//     such as [Follow] and [ByDate].
 //   - [Write] is a sink of records. It takes options such as [PartitionByTime], [Roll] and [MarkSuccess].
 //   - [WriteFiles] is a sink of whole files, such as [transfer.Files] emits. It takes the options
 //     [Prefix], [KeyFunc], [KeepOthers], [SkipLost] and [WhenStored].

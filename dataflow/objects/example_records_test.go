@@ -109,6 +109,20 @@ func ExampleFollow() {
 	// Output: <nil>
 }
 
+// The flow follows the events of all accounts and regions of a trail, and lists only the latest days.
+func ExampleByDate() {
+	type event struct{ EventName string }
+	flow := dataflow.Define("audit", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
+		events := objects.Read(g, "events", p.Store.Bucket("trail").At("AWSLogs"),
+			format.JSONElements[event]("Records"), objects.Match[event]("*_CloudTrail_*"),
+			objects.Follow[event](time.Minute), objects.ByDate[event]("*/CloudTrail/*/2006/01/02/", 6*time.Hour))
+		file.WriteJSON(events, "out", "out/")
+	})
+	_, err := flow.Build(flow.Params())
+	fmt.Println(err)
+	// Output: <nil>
+}
+
 // Only objects in Parquet can be cut.
 func ExampleRowGroups() {
 	flow := dataflow.Define("import", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {

@@ -18,12 +18,15 @@ import (
 
 // A listing is the store of the objects that a source reads.
 type listing struct {
-	bucket  Bucket
-	prefix  string
-	pattern string        // of names; empty for all
-	maxAge  time.Duration // 0 for none
+	bucket      Bucket
+	prefix      string
+	pattern     string        // of names; empty for all
+	maxAge      time.Duration // 0 for none
+	dating      *dating       // nil without ByDate
+	ignoresLogs bool          // of tables
 
-	session atomic.Pointer[session] // of the current attempt
+	session  atomic.Pointer[session]  // of the current attempt
+	progress atomic.Pointer[progress] // likewise
 }
 
 func (l *listing) String() string { return fmt.Sprintf("%q in %v", l.prefix, l.bucket) }
@@ -57,13 +60,28 @@ func (l *listing) Reads(resource string) bool {
 	return inStore && l.Covers(name) && (matches || l.pattern == "")
 }
 
+func (l *listing) fileOf(o entry) container.File {
+	return container.File{Name: objectName(l.bucket, o.Key), Version: o.ETag, Size: o.Size}
+}
+
+// wants reports whether the options choose an object, and no earlier use of [ByDate] has dealt with it.
+func (l *listing) wants(o entry, p *progress, now time.Time) bool {
+	matches, _ := path.Match(l.pattern, path.Base(o.Key))
+	return !strings.HasSuffix(o.Key, "/") && l.Covers(objectName(l.bucket, o.Key)) && (matches || l.pattern == "") &&
+		(l.maxAge == 0 || o.LastModified.After(now.Add(-l.maxAge))) &&
+		!slices.ContainsFunc(p.others, func(c *calendar) bool { return c.hasSeen(o) })
+}
+
 func (l *listing) List(ctx context.Context) (container.Listing, error) {
-	found, oldest := container.Listing{IsChosen: l.pattern != ""}, time.Now().Add(-l.maxAge)
+	p := cmp.Or(l.progress.Load(), &progress{}) // a check lists without an attempt
+	if p.err != nil {
+		return container.Listing{}, p.err
+	} else if l.dating != nil {
+		return l.listRecent(ctx, p)
+	}
+	found, now := container.Listing{IsChosen: l.pattern != ""}, time.Now()
 	err := l.session.Load().list(ctx, l.prefix, func(o entry) bool {
-		f := container.File{Name: objectName(l.bucket, o.Key), Version: o.ETag, Size: o.Size}
-		matches, _ := path.Match(l.pattern, path.Base(o.Key))
-		isRecent := l.maxAge == 0 || o.LastModified.After(oldest)
-		if !strings.HasSuffix(o.Key, "/") && l.Covers(f.Name) && (matches || l.pattern == "") && isRecent {
+		if f := l.fileOf(o); l.wants(o, p, now) {
 			found.Files = append(found.Files, f)
 		} else if rest, ok := l.below(o.Key); ok {
 			found.AddLog(f, len(f.Name)-len(rest))

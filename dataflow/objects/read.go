@@ -31,7 +31,18 @@ func (b Bucket) At(prefix string) Place { return Place{b, prefix} }
 func Read[T any](
 	g *dataflow.Graph, name string, from Place, f format.File[T], opts ...dataflow.ReadOption[T],
 ) dataflow.Stream[T] {
-	return container.Read(g, name, newSource(g, name, from, container.Handle(f)), opts)
+	s := newSource(g, name, from, container.Handle(f))
+	stream := container.Read(g, name, s, opts)
+	finishSource(g, name, s)
+	return stream
+}
+
+// finishSource checks the options of a source against each other.
+func finishSource(g *dataflow.Graph, name string, s *container.Source) {
+	l := s.Store.(*listing)
+	if l.ignoresLogs = s.IgnoresLogs; l.dating != nil && !s.Grows() {
+		g.Fail(name, errors.New("option objects.ByDate: the source lists only once; add objects.Follow"))
+	}
 }
 
 const packageName = "objects"
@@ -49,7 +60,7 @@ func newSource(g *dataflow.Graph, name string, from Place, f container.Handle) *
 // Follow lists the objects again after each interval, and reads those that are new, whatever their keys and times are.
 // An object that gets another ETag is read again. The source never ends.
 //
-// Checkpoints have the key of each object until it leaves the listing. Delete old objects, or set [MaxAge].
+// Checkpoints have the key of each object until it leaves the listing. For many objects, see [ByDate] and [MaxAge].
 func Follow[T any](interval time.Duration) dataflow.ReadOption[T] {
 	return container.Option[T](packageName, "Follow", func(s *container.Source) error {
 		if interval <= 0 {
@@ -58,6 +69,39 @@ func Follow[T any](interval time.Duration) dataflow.ReadOption[T] {
 		s.Every = interval
 		return nil
 	})
+}
+
+// ByDate makes [Follow] list only the recent periods of keys that have a date, so that neither its requests nor
+// checkpoints grow with the number of older objects. The source reads those first, some periods at a time, and does the
+// same after it was down.
+//
+// The layout is the beginning of the keys below the place: directories, which may be patterns of [path.Match], and then
+// a date of the parts 2006, 01, 02, 15 and 04, in this order, as far as the keys have them. Examples are
+// "2006/01/02/15/", "dt=2006-01-02/" and "*/CloudTrail/*/2006/01/02/". Other keys are not read, and get a warning.
+//
+// A period stays open for the lateness after its end in UTC. It also stays open until an object of a later period is
+// that old, or one has a date that much after its end. So the keys may be in any time zone, and the writer may pause.
+//
+// An object that appears in a closed period is not read. An audit walks through all keys at each start and once a day,
+// a few requests at a time. It logs such objects, and adds them to the step's counter "overdue".
+func ByDate[T any](layout string, lateness time.Duration) dataflow.ReadOption[T] {
+	return container.Option[T](packageName, "ByDate", byDate(layout, lateness))
+}
+
+func byDate(layout string, lateness time.Duration) func(*container.Source) error {
+	return func(s *container.Source) (err error) {
+		l := s.Store.(*listing)
+		if lateness <= 0 {
+			return fmt.Errorf("%v: want a lateness above 0", lateness)
+		} else if isDirectoryBucket(l.bucket.Name) {
+			return errUnordered
+		}
+		l.dating = &dating{
+			text: layout, lateness: lateness, batch: 10_000, auditPages: 10, pageKeys: 1000, now: time.Now,
+		}
+		l.dating.layout, err = parseLayout(l.prefix, layout)
+		return err
+	}
 }
 
 // MaxAge leaves out objects that were last changed longer ago, so that checkpoints can forget them. The age must be

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -208,6 +209,11 @@ func acquire(ctx context.Context, slots chan struct{}) error {
 // list calls a function with the objects below a prefix, in any order, until it returns false.
 func (s *session) list(ctx context.Context, prefix string, each func(entry) bool) error {
 	return s.explain(fmt.Sprintf("list %q in", prefix), s.client.list(ctx, s.bucket.Name, prefix, s.do, each))
+}
+
+// pages calls a function with the pages of a listing, until it returns false.
+func (s *session) pages(ctx context.Context, prefix string, query url.Values, each func(page) bool) error {
+	return s.explain(fmt.Sprintf("list %q in", prefix), s.client.pages(ctx, s.bucket.Name, prefix, query, s.do, each))
 }
 
 // put stores an object with one request, which makes it visible.

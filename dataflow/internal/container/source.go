@@ -53,7 +53,7 @@ func (u Unreadable) Unwrap() error { return u.Err }
 
 // A Source reads the files of a store. Each version of a file is a split, or each of its sections is. The source has
 // no cursor, because neither names nor times of change grow in the order in which files appear. Checkpoints have all
-// splits instead, until their files have left the store.
+// splits instead, until their files have left the store, or a [Window] has closed them.
 type Source struct {
 	Store   Store
 	Format  *Format
@@ -77,6 +77,8 @@ type Source struct {
 	done                map[string]*doneSplit     // by ID
 	selected            selection                 // by the latest listing
 	hidden              map[string]string         // of the latest listing
+	isPartial           bool                      // likewise
+	notes               notes
 }
 
 // A Partition sets a field of records to a value in the path of their file.
@@ -87,8 +89,9 @@ type Partition struct {
 
 // A doneSplit is read to its end, according to a durable checkpoint.
 type doneSplit struct {
-	file   File
-	missed int // listings in a row that did not have the file
+	file     File
+	missed   int // listings in a row that did not have the file
+	closedBy int // the number of the note that closes the file, or 0
 }
 
 // A payload describes a split.
@@ -96,7 +99,8 @@ type payload struct {
 	File
 	Extension string `json:"format"`
 	Section   int    `json:"section,omitempty"`
-	End       int    `json:"end,omitempty"` // see Position
+	End       int    `json:"end,omitempty"`  // see Position
+	Note      *note  `json:"note,omitempty"` // if not nil, the other fields are zero
 }
 
 func (p payload) split() operator.Split {
@@ -109,7 +113,7 @@ func (p payload) split() operator.Split {
 }
 
 func parsePayload(s operator.Split) (p payload, err error) {
-	if json.Unmarshal(s.Payload, &p) != nil || p.Name == "" || p.Extension == "" {
+	if json.Unmarshal(s.Payload, &p) != nil || p.Note == nil && (p.Name == "" || p.Extension == "") {
 		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; give the step another name",
 			s.ID)
 	}
@@ -119,10 +123,10 @@ func parsePayload(s operator.Split) (p payload, err error) {
 // Grows reports whether the source looks for new files.
 func (s *Source) Grows() bool { return s.Every > 0 }
 
-// CatchesUp returns true, because each split ends.
-func (s *Source) CatchesUp() bool { return true }
+// CatchesUp reports whether the first listing has all files. Each split ends.
+func (s *Source) CatchesUp() bool { return s.window() == nil }
 
-// Polls returns true for the same reason.
+// Polls returns true, because each split ends.
 func (s *Source) Polls() bool { return true }
 
 // ListedAt implements [operator.CachedLister].
@@ -169,12 +173,13 @@ func (s *Source) Start(ctx context.Context, site operator.Site) error {
 
 // Resumes returns an error if a checkpoint has unfinished splits of another place or format.
 func (s *Source) Resumes(positions []operator.Committed) error {
+	_, takesNotes := s.Store.(Window)
 	for _, c := range positions {
 		p, err := parsePayload(c.Split)
 		switch {
 		case err != nil:
 			return err
-		case c.Done && s.Grows():
+		case c.Done && s.Grows(), p.Note != nil && takesNotes:
 		case !s.Store.Covers(p.Name):
 			return fmt.Errorf("the checkpoint reads %q, and the flow reads %v; restore the place, or give the step "+
 				"another name to read from the start", p.Name, s.Store)
@@ -192,8 +197,10 @@ func (s *Source) Restored(positions []operator.Committed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listed, s.splits, s.listedAt, s.done = map[File][]operator.Split{}, nil, time.Time{}, map[string]*doneSplit{}
+	s.listBegan, s.isPartial = time.Time{}, false
+	s.restoreNotes(positions)
 	for _, c := range positions {
-		if p, err := parsePayload(c.Split); err == nil {
+		if p, err := parsePayload(c.Split); err == nil && p.Note == nil {
 			s.listed[p.File] = append(s.listed[p.File], c.Split)
 		}
 	}
@@ -213,7 +220,9 @@ func (s *Source) noteDone(positions []operator.Committed) {
 		if !c.Done || !s.Grows() || s.done[c.Split.ID] != nil {
 			continue
 		}
-		if p, err := parsePayload(c.Split); err == nil {
+		if p, err := parsePayload(c.Split); err == nil && p.Note != nil {
+			s.noteDurable(c.Split.ID, p.Note)
+		} else if err == nil {
 			s.done[c.Split.ID] = &doneSplit{file: p.File}
 		}
 	}
@@ -222,42 +231,47 @@ func (s *Source) noteDone(positions []operator.Committed) {
 // forgetAfter is the number of listings in a row that must lack a file. A store that starts may list too few.
 const forgetAfter = 3
 
-// Forgotten returns the finished splits whose files have left the store.
+// Forgotten returns the finished splits whose files have left the store or are closed.
 func (s *Source) Forgotten() (ids []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, d := range s.done {
-		if d.missed >= forgetAfter {
+		if d.missed >= forgetAfter || 0 < d.closedBy && d.closedBy <= s.notes.durable {
 			ids = append(ids, id)
 			delete(s.done, id)
 		}
 	}
-	return ids
+	return append(ids, s.forgetNotes()...)
 }
 
 // Splits lists the files, unless the latest listing is recent.
 func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	s.mu.Lock()
-	known, splits, isRecent := s.listed, s.splits, time.Since(s.listedAt) < s.Every
+	known, splits, isDue := s.listed, s.splits, s.isPartial || time.Since(s.listedAt) >= s.Every
 	isFirst, log := s.listedAt.IsZero(), s.site.Log
+	var added []operator.Split
+	if w := s.window(); w != nil && isDue {
+		added, isDue = s.mayList(w)
+	}
 	s.mu.Unlock()
-	if isRecent {
+	if !isDue {
 		return splits, nil
 	}
 
 	began := time.Now()
-	files, err := s.list(ctx)
+	l, err := s.list(ctx)
 	if err != nil {
 		return nil, err
 	}
+	files := l.Files
 	if len(files) == 0 && !s.Grows() {
 		return nil, s.errEmpty()
-	} else if len(files) == 0 && isFirst {
+	} else if len(files) == 0 && isFirst && !l.IsPartial {
 		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern", "place",
 			s.Store.String())
 	}
 	listed := make(map[File][]operator.Split, len(files))
-	splits = nil
+	splits = added
 	for _, f := range files {
 		if listed[f] = known[f]; listed[f] == nil {
 			if listed[f], err = s.splitsOf(ctx, f); err != nil {
@@ -266,7 +280,7 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 		}
 		splits = append(splits, listed[f]...)
 	}
-	s.noteListing(listed, splits, began)
+	s.noteListing(listed, splits, began, l.IsPartial)
 	return splits, nil
 }
 
@@ -275,15 +289,15 @@ func (s *Source) errEmpty() error {
 		"underscore are left out", s.Store))
 }
 
-// list returns the files of the store that count.
-func (s *Source) list(ctx context.Context) ([]File, error) {
+// list returns the listing of the store with only the files that count.
+func (s *Source) list(ctx context.Context) (Listing, error) {
 	l, err := s.Store.List(ctx)
 	if err != nil {
-		return nil, err
+		return Listing{}, err
 	}
 	s.warnOfHidden(l.Hidden)
 	if s.IgnoresLogs || len(l.Logs) == 0 {
-		return l.Files, nil
+		return l, nil
 	}
 	s.mu.Lock()
 	before, log := s.selected, s.site.Log
@@ -297,7 +311,7 @@ func (s *Source) list(ctx context.Context) ([]File, error) {
 		return names, errors.Join(in.explain(err), in.close())
 	})
 	if err != nil {
-		return nil, err
+		return Listing{}, err
 	}
 	for dir, text := range now.warnings {
 		if before.warnings[dir] == "" {
@@ -307,8 +321,8 @@ func (s *Source) list(ctx context.Context) ([]File, error) {
 	maps.Copy(now.warnings, before.warnings) // a job that runs has uncommitted files again and again
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.selected = now
-	return now.files, nil
+	s.selected, l.Files = now, now.files
+	return l, nil
 }
 
 // warnOfHidden warns once of each hidden place that has output of a sink.
@@ -324,10 +338,19 @@ func (s *Source) warnOfHidden(hidden map[string]string) {
 	s.hidden = hidden
 }
 
-func (s *Source) noteListing(listed map[File][]operator.Split, splits []operator.Split, began time.Time) {
+func (s *Source) noteListing(
+	listed map[File][]operator.Split, splits []operator.Split, began time.Time, isPartial bool,
+) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.listed, s.splits, s.listBegan, s.listedAt = listed, splits, began, time.Now()
+	if s.splits, s.listedAt, s.isPartial = splits, time.Now(), isPartial; !isPartial {
+		s.listBegan = began
+	}
+	if s.window() != nil { // a file that the listing lacks may be in the next, so only notes let go of files
+		maps.Copy(s.listed, listed)
+		return
+	}
+	s.listed = listed
 	for _, d := range s.done {
 		d.missed++
 		if listed[d.file] != nil {
@@ -367,9 +390,9 @@ func (s *Source) Omitted([]operator.Committed) operator.Unlisted {
 	known := s.listed
 	s.mu.Unlock()
 	defer cancel()
-	files, _ := s.list(ctx) // readers report a store that fails
+	l, _ := s.list(ctx) // readers report a store that fails
 	var names []string
-	for _, f := range files {
+	for _, f := range l.Files {
 		if known[f] == nil {
 			names = append(names, f.Name)
 		}

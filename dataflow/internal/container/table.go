@@ -30,7 +30,9 @@ var LogNames = []string{SparkLog, deltaLog, hudiLog}
 
 // A Listing has the files of a store at one time.
 type Listing struct {
-	Files []File // in the order of their names
+	Files []File // in the order in which they should be read
+	// IsPartial says that a [Window] has later files, for the next listing.
+	IsPartial bool
 	// Logs has the logs of tables, by their directories. It has all files of Spark's logs, and one of each other.
 	Logs map[string][]File
 	// Hidden has the hidden directories and files with output of a sink, each with one of its files.
