@@ -21,29 +21,32 @@ type deleteFlags struct {
 	Force bool `help:"delete even a savepoint or the newest checkpoint, which loses state"`
 }
 
-// checkpointsCommand returns the commands on checkpoints in a state directory. They work on directories of all flows,
-// also of flows that the program does not have. Some of them also work on a job of a cluster.
+// checkpointsCommand returns the commands on checkpoints in a state directory or a bucket. They work on those of all
+// flows, also of flows that the program does not have. Some of them also work on a job of a cluster.
 func (a *app) checkpointsCommand() *cli.Command {
 	command := func(call, usage string, action cli.ActionFunc) *cli.Command {
 		name, args, _ := strings.Cut(call, " ")
-		return &cli.Command{Name: name, ArgsUsage: args, Usage: usage, Flags: a.flags("state"), Action: action}
+		return &cli.Command{
+			Name: name, ArgsUsage: args, Usage: usage, Flags: a.flags("state", "copies-url"), Action: action,
+		}
 	}
 	return &cli.Command{
 		Name: "checkpoints", Usage: "list, show, keep, verify, delete, export or import checkpoints",
-		Flags: append(a.flags("state"), hideFlags(flags(a.clusterFlags, ""))...),
+		Flags: append(a.flags("state", "copies-url"), hideFlags(flags(a.clusterFlags, ""))...),
 		Commands: []*cli.Command{
 			a.acceptJob(command("list", "list the complete checkpoints", a.listCheckpoints), a.listJobCheckpoints),
 			a.acceptJob(command("show ID", "show what a checkpoint holds",
 				withID(a.needStateOrJob, a.showCheckpoint)), a.showJobCheckpoint),
 			withFlags(command("dump ID STEP", "print the state of a step as JSON lines; ID may be latest",
 				a.dumpCheckpoint), &a.dumpFlags),
-			command("keep ID LABEL", "keep a checkpoint until it is deleted", withID(a.needState, a.keepCheckpoint)),
+			command("keep ID LABEL", "keep a checkpoint until it is deleted",
+				withID(a.needCheckpoints, a.keepCheckpoint)),
 			command("verify ID", "read a checkpoint in full and compare its checksums",
-				withID(a.needState, a.verifyCheckpoint)),
+				withID(a.needCheckpoints, a.verifyCheckpoint)),
 			a.acceptJob(withFlags(command("delete ID", "delete a checkpoint and free its space",
 				withID(a.needStateOrJob, a.deleteCheckpoint)), &a.deleteFlags, &a.confirmFlags), a.deleteJobCheckpoint),
 			command("export ID FILE", "write a checkpoint with all its state to an archive; - is standard output",
-				withID(a.needState, a.exportCheckpoint)),
+				withID(a.needCheckpoints, a.exportCheckpoint)),
 			command("import FILE", "make -state DIR of an archive that export has written; - is standard input",
 				a.importCheckpoint),
 		},
@@ -70,13 +73,8 @@ func (a *app) needState() error {
 	return usagef("%s: name the state directory with -state DIR", a.call())
 }
 
-// needStateOrJob is needState for a command that also works on a job.
-func (a *app) needStateOrJob() error {
-	if err := a.needState(); err != nil {
-		return usagef("%w, or a job of a cluster", err)
-	}
-	return nil
-}
+// needStateOrJob is needCheckpoints for a command that also works on a job.
+func (a *app) needStateOrJob() error { return a.needCheckpointsOr(", or a job of a cluster") }
 
 // changeCheckpoint opens the state directory, calls change and closes the directory. It prints what change returns,
 // such as "is deleted", after the checkpoint's number.
@@ -86,15 +84,26 @@ func (a *app) changeCheckpoint(id uint64, change func(*snapshot.Store) (done str
 		return err
 	}
 	done, err := change(s)
-	if err == nil && done != "" {
-		_, err = fmt.Fprintf(a.Stdout, "checkpoint %d %s\n", id, done)
+	if err == nil {
+		err = a.printOutcome(id, done)
 	}
 	return errors.Join(err, s.Close())
+}
+
+// printOutcome prints what has become of a checkpoint, unless that is "".
+func (a *app) printOutcome(id uint64, done string) (err error) {
+	if done != "" {
+		_, err = fmt.Fprintf(a.Stdout, "checkpoint %d %s\n", id, done)
+	}
+	return err
 }
 
 func (a *app) keepCheckpoint(_ context.Context, id uint64, label string) error {
 	if err := report.CheckLabel(label); err != nil {
 		return &usageError{err}
+	}
+	if a.inBucket() {
+		return a.errNeedsOwner("take a savepoint of the flow, or export the checkpoint")
 	}
 
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
@@ -102,7 +111,10 @@ func (a *app) keepCheckpoint(_ context.Context, id uint64, label string) error {
 	})
 }
 
-func (a *app) verifyCheckpoint(_ context.Context, id uint64, _ string) error {
+func (a *app) verifyCheckpoint(ctx context.Context, id uint64, _ string) error {
+	if a.inBucket() {
+		return a.verifyInBucket(ctx, id)
+	}
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
 		defer a.showProgress("reading the checkpoint", nil)()
 		var damages []error
@@ -117,6 +129,9 @@ func (a *app) verifyCheckpoint(_ context.Context, id uint64, _ string) error {
 }
 
 func (a *app) deleteCheckpoint(ctx context.Context, id uint64, _ string) error {
+	if a.inBucket() {
+		return a.deleteInBucket(ctx, id)
+	}
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
 		force := a.deleteFlags.Force
 		if err := s.Delete(id, force); err != nil {
@@ -135,6 +150,9 @@ func (a *app) deleteCheckpoint(ctx context.Context, id uint64, _ string) error {
 }
 
 func (a *app) exportCheckpoint(ctx context.Context, id uint64, path string) error {
+	if a.inBucket() {
+		return a.exportFromBucket(ctx, id, path)
+	}
 	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
 		return a.writeArchive(ctx, s, id, path)
 	})
@@ -160,6 +178,9 @@ func (a *app) writeArchive(ctx context.Context, s *snapshot.Store, id uint64, pa
 }
 
 func (a *app) importCheckpoint(ctx context.Context, cmd *cli.Command) error {
+	if a.inBucket() {
+		return a.errNeedsOwner("import into -state DIR, and run the flow with that and a new prefix")
+	}
 	if a.settings.State == "" {
 		return usagef("checkpoints import: name the directory to make with -state DIR")
 	}

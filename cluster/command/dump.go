@@ -31,13 +31,17 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	if text := cmd.Args().First(); text != "latest" {
 		id, err = checkpointID(text)
 	}
-	if err = cmp.Or(err, a.needState()); err != nil {
+	if err = cmp.Or(err, a.needCheckpoints()); err != nil {
 		return err
 	}
 	if key := a.dumpFlags.Key; key != "" && !json.Valid([]byte(key)) {
 		return usagef(`-key %s: want JSON, such as 7, '"a"' or '{"Shop":"a"}'`, key)
 	}
-	return a.viewCheckpoint(id, func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) })
+	dump := func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) }
+	if a.inBucket() {
+		return a.withDownload(ctx, id, func(s *snapshot.Store) error { return viewState(s, s.List()[0].ID, dump) })
+	}
+	return a.viewCheckpoint(id, dump)
 }
 
 // viewCheckpoint lets f read the state in a checkpoint, or in the latest for 0. It changes nothing in the state
@@ -64,6 +68,11 @@ func (a *app) viewCheckpoint(id uint64, f func(*restore.Restored) error) (err er
 			return noCheckpoints(dir)
 		}
 	}
+	return viewState(s, id, f)
+}
+
+// viewState lets f read the state in a checkpoint of a store.
+func viewState(s *snapshot.Store, id uint64, f func(*restore.Restored) error) error {
 	m, err := s.Load(id)
 	if err != nil {
 		return err

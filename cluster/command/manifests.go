@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -17,12 +16,12 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// listCheckpoints lists the readable checkpoints of a state directory and returns an error for each damaged one.
-func (a *app) listCheckpoints(context.Context, *cli.Command) error {
+// listCheckpoints lists the readable checkpoints and returns an error for each damaged one.
+func (a *app) listCheckpoints(ctx context.Context, _ *cli.Command) error {
 	if err := a.needStateOrJob(); err != nil {
 		return err
 	}
-	list, err := readCheckpoints(a.settings.State, a.logger())
+	list, err := a.readCheckpoints(ctx)
 	if list == nil && err != nil {
 		return err
 	}
@@ -34,8 +33,8 @@ func (a *app) listCheckpoints(context.Context, *cli.Command) error {
 	return errors.Join(err, a.printAs(map[string]any{"checkpoints": all}, "checkpoints", list))
 }
 
-func (a *app) showCheckpoint(_ context.Context, id uint64, _ string) error {
-	list, err := readCheckpoints(a.settings.State, a.logger())
+func (a *app) showCheckpoint(ctx context.Context, id uint64, _ string) error {
+	list, err := a.readCheckpoints(ctx)
 	if list == nil && err != nil {
 		return err
 	}
@@ -55,11 +54,15 @@ func (a *app) printAs(fields any, text string, data any) error {
 	return a.writeText(a.Stdout, text, data)
 }
 
-// readCheckpoints returns the checkpoints in a state directory, the oldest first. Its error joins one error for each
-// checkpoint that cannot be read or, unless a flow has the directory open, lacks a segment. A running flow may have
-// the directory open.
-func readCheckpoints(dir string, log *slog.Logger) ([]*snapshot.Manifest, error) {
-	list, err := snapshot.Checkpoints(dir, log)
+// readCheckpoints returns the checkpoints in the state directory or the bucket, the oldest first. Its error joins one
+// error for each checkpoint that cannot be read or, unless a flow has the directory open, lacks a segment. A running
+// flow may have the directory open.
+func (a *app) readCheckpoints(ctx context.Context) ([]*snapshot.Manifest, error) {
+	if a.inBucket() {
+		return a.bucketCheckpoints(ctx)
+	}
+	dir := a.settings.State
+	list, err := snapshot.Checkpoints(dir, a.logger())
 	if errors.Is(err, fs.ErrNotExist) && list == nil {
 		return nil, noCheckpoints(dir)
 	}

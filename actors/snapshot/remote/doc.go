@@ -3,6 +3,7 @@
 //   - [Bucket] makes the requests. It repeats those that fail, and gives up those that stall.
 //   - [Survey] is the content of a bucket at one time. [Survey.Judge] compares a state directory with it.
 //   - [Writer] is the one owner of a bucket. It downloads what the state directory lacks, and uploads checkpoints.
+//   - [Bucket.Manifests], [Bucket.Verify], [Bucket.Copy] and [Bucket.DeleteSavepoint] serve commands, without a claim.
 //
 // An attempt of a job does this:
 //

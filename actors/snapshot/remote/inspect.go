@@ -1,0 +1,155 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+)
+
+// The methods in this file serve commands. None claims the bucket, so a flow may go on writing to it, and may retire a
+// checkpoint of the survey at any time.
+
+// ErrRetired reports that a running flow has deleted a checkpoint after the survey.
+var ErrRetired = errors.New("the running flow has replaced it while it was read; name a savepoint, or raise the " +
+	"flow's -retain")
+
+// IsEmpty reports whether no flow has written a record to the bucket.
+func (s *Survey) IsEmpty() bool { return len(s.records) == 0 }
+
+// IsBehind reports whether sinks may have committed later checkpoints than the bucket has.
+func (s *Survey) IsBehind() bool { return s.head != nil && s.head.Behind }
+
+// Newest returns the number of the head, or 0.
+func (s *Survey) Newest() uint64 { return s.newest.Number }
+
+// Manifests returns the kept checkpoints, the oldest first. Its error joins a [snapshot.Damage] for each one that
+// cannot be read or lacks a pack.
+func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Manifest, err error) {
+	var damage []error
+	for _, number := range s.numbers() {
+		err := b.inspect(ctx, s, number, func(r *record) error {
+			all = append(all, r.Manifest)
+			return nil
+		})
+		if isDamage(err) {
+			damage = append(damage, err)
+		} else if err != nil && !errors.Is(err, ErrRetired) {
+			return nil, err
+		}
+	}
+	return all, errors.Join(append(damage, blame(s.damage, s.newest.Number))...)
+}
+
+// Verify reads a checkpoint and compares its checksums. It calls progress with the bytes of each segment.
+func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress func(bytes int)) error {
+	return b.inspect(ctx, s, number, func(r *record) (err error) {
+		segments := make(chan []byte, readAhead)
+		go func() {
+			defer close(segments)
+			err = download{Writer: &Writer{bucket: b}}.readPacks(ctx, r.Packs, partsOf(r.Manifest, r), segments)
+		}()
+		for data := range segments {
+			progress(len(data))
+		}
+		return err
+	})
+}
+
+// Copy downloads a checkpoint into a new state directory, which the caller closes.
+func (b *Bucket) Copy(
+	ctx context.Context, s *Survey, number uint64, dir string, progress func(Progress),
+) (store *snapshot.Store, err error) {
+	err = b.inspect(ctx, s, number, func(r *record) (err error) {
+		store, err = snapshot.Open(snapshot.Config{Dir: dir, Flow: r.Identity.Flow, Retain: math.MaxInt, Logger: b.log})
+		if err != nil {
+			return err
+		}
+		w := &Writer{bucket: b, found: s, cfg: Config{Store: store}}
+		if err = store.Adopt(r.Identity.ID); err == nil {
+			w.cfg.Generation, err = store.Begin(ctx, r.Manifest.Generation)
+		}
+		if err == nil {
+			err = download{Writer: w, progress: progress}.fetch(ctx, r)
+		}
+		if err != nil {
+			return errors.Join(err, store.Close())
+		}
+		return nil
+	})
+	return store, err
+}
+
+// DeleteSavepoint deletes the record of a savepoint, which no writer reads after its start. The next writer frees the
+// packs, or uploads the savepoint again if its store has it.
+func (b *Bucket) DeleteSavepoint(ctx context.Context, s *Survey, number uint64, force bool) error {
+	k, ok := s.findSavepoint(number)
+	switch _, isKept := s.find(number); {
+	case number == s.newest.Number:
+		return errors.New("it is the newest, which a restart needs; " + s.startOver())
+	case !isKept:
+		return s.errNotFound()
+	case !ok:
+		return errors.New("it is no savepoint; only the flow deletes other checkpoints, as its -retain says")
+	case !force:
+		return fmt.Errorf("it is the savepoint %q; force the deletion, with -force", k.Info.Label)
+	}
+	return b.repeat(ctx, "delete "+k.Version.String(), func(ctx context.Context, _ func()) error {
+		return b.store.Delete(ctx, []string{k.Version.String()})
+	})
+}
+
+func (s *Survey) findSavepoint(number uint64) (kept, bool) {
+	for _, k := range s.kept() {
+		if k.Version.Savepoint && k.Info.ID == number {
+			return k, true
+		}
+	}
+	return kept{}, false
+}
+
+func (s *Survey) errNotFound() error {
+	return fmt.Errorf("%s has %d: %w", s.url, s.numbers(), snapshot.ErrNotFound)
+}
+
+// inspect calls read with the record of a checkpoint whose packs are there.
+func (b *Bucket) inspect(ctx context.Context, s *Survey, number uint64, read func(*record) error) error {
+	k, isSavepoint := s.findSavepoint(number)
+	if isKept := isSavepoint; !isKept {
+		if k, isKept = s.find(number); !isKept && s.damage != nil && number == s.newest.Number {
+			return blame(s.damage, number)
+		} else if !isKept {
+			return s.errNotFound()
+		}
+	}
+	r, err := b.readRecord(ctx, k.Version)
+	if err == nil && !isSavepoint { // it may have been one
+		r.Manifest.Kind, r.Manifest.Label = snapshot.Checkpoint, ""
+	}
+	if err == nil {
+		err = b.checkPacks(s, r.Packs)
+	}
+	if err == nil {
+		err = read(r)
+	}
+	if !isDamage(err) {
+		return err
+	}
+	now, again := b.Survey(ctx)
+	if again == nil && !slices.ContainsFunc(now.kept(), func(n kept) bool { return n.Version == k.Version }) {
+		return ErrRetired
+	}
+	return blame(err, number)
+}
+
+// blame adds the number of its checkpoint to the damage of an object, which may be nil.
+func blame(err error, number uint64) error {
+	if d, ok := errors.AsType[snapshot.Damage](err); ok {
+		d.Checkpoint = number
+		return d
+	}
+	return err
+}

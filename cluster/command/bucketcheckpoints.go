@@ -1,0 +1,128 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+)
+
+// inBucket reports whether a command on checkpoints works on a bucket. A state directory comes first, because the
+// environment of a flow may name both.
+func (a *app) inBucket() bool { return a.settings.State == "" && a.settings.CopiesURL != "" }
+
+// needCheckpoints returns an error if the command line names neither a state directory nor a bucket.
+func (a *app) needCheckpoints() error { return a.needCheckpointsOr("") }
+
+// needCheckpointsOr is needCheckpoints with a further choice for the error.
+func (a *app) needCheckpointsOr(other string) error {
+	if s := &a.settings; s.State != "" && s.CopiesURL != "" {
+		a.warn(fmt.Sprintf(`using the state directory %s; for the bucket, pass -state ""`, s.State))
+	}
+	if err := a.needState(); err != nil && !a.inBucket() {
+		return usagef("%w%s, or a bucket with -copies-url URL", err, other)
+	}
+	return nil
+}
+
+// survey reads what the bucket holds. It does not claim the bucket.
+func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error) {
+	store, url, err := a.openBlobs(a.settings.CopiesURL)
+	if err != nil {
+		return nil, nil, usagef("-copies-url: %w", err)
+	}
+	defer a.showProgress("listing the bucket", nil)()
+	b := remote.New(store, url, a.logger())
+	s, err := b.Survey(ctx)
+	switch {
+	case err != nil:
+	case s.IsEmpty():
+		err = fmt.Errorf("%s holds no checkpoints; name the prefix that the flow ran with", url)
+	case s.IsBehind():
+		a.warn("the bucket is written behind, so sinks may have the output of later checkpoints")
+	}
+	return b, s, err
+}
+
+// bucketCheckpoints is readCheckpoints for the bucket.
+func (a *app) bucketCheckpoints(ctx context.Context) ([]*snapshot.Manifest, error) {
+	b, s, err := a.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer a.showProgress("reading the manifests", nil)()
+	return b.Manifests(ctx, s)
+}
+
+func (a *app) verifyInBucket(ctx context.Context, id uint64) error {
+	b, s, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	read := &counter{}
+	done := a.showProgress("reading the checkpoint", read)
+	err = b.Verify(ctx, s, id, func(n int) { read.bytes.Add(int64(n)) })
+	if done(); err != nil {
+		return fmt.Errorf("verify checkpoint %d: %w", id, err)
+	}
+	return a.printOutcome(id, "is intact")
+}
+
+func (a *app) deleteInBucket(ctx context.Context, id uint64) error {
+	b, s, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.DeleteSavepoint(ctx, s, id, a.deleteFlags.Force); err != nil {
+		return fmt.Errorf("delete checkpoint %d: %w", id, err)
+	}
+	return a.printOutcome(id, "is deleted from the bucket; the flow's next start frees its space, or uploads it again "+
+		"if the state directory has it")
+}
+
+func (a *app) exportFromBucket(ctx context.Context, id uint64, path string) error {
+	if _, err := os.Lstat(path); err == nil && path != "-" { // before the download
+		return fmt.Errorf("export checkpoint %d: %s exists; name a new file", id, path)
+	}
+	return a.withDownload(ctx, id, func(s *snapshot.Store) error {
+		done, err := a.writeArchive(ctx, s, id, path)
+		if err != nil {
+			return err
+		}
+		return a.printOutcome(id, done)
+	})
+}
+
+// withDownload calls f with a temporary state directory that has a checkpoint of the bucket, or the latest for 0.
+func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Store) error) (err error) {
+	b, s, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if id = cmp.Or(id, s.Newest()); id == 0 {
+		return errors.New("the flow has taken no checkpoint yet")
+	}
+	dir, err := os.MkdirTemp("", "flyball-download-")
+	if err != nil {
+		return fmt.Errorf("%w; set TMPDIR to a directory with room for the checkpoint", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	read := &counter{}
+	done := a.showProgress("downloading the checkpoint", read)
+	store, err := b.Copy(ctx, s, id, dir, func(p remote.Progress) { read.bytes.Store(p.Done) })
+	if done(); err != nil {
+		return fmt.Errorf("download checkpoint %d: %w", id, err)
+	}
+	return errors.Join(f(store), store.Close())
+}
+
+// errNeedsOwner is the error of a command that would have to write the bucket's catalogue.
+func (a *app) errNeedsOwner(remedy string) error {
+	return usagef("%s: only the owner of a bucket adds to it, and a claim would stop a running flow; %s", a.call(),
+		remedy)
+}
