@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 )
@@ -83,6 +84,8 @@ type Config struct {
 	// Memory is the controller of a program that leaves its garbage collector to its jobs. If it is nil, the job
 	// changes no setting of the GC, and its tables adapt to those that they find.
 	Memory *memory.Controller
+	// SharesProcess says that the process has other work, whose memory does not count for the memory goal.
+	SharesProcess bool
 	// StopTimeout is the time for the final checkpoint after a stop. Default 20 s. After that [Job.Run] returns
 	// [ErrUnfinished].
 	StopTimeout time.Duration
@@ -91,6 +94,8 @@ type Config struct {
 	HaltTimeout time.Duration
 	// Logger receives the log of the job. Default none.
 	Logger *slog.Logger
+	// Tracer returns the tracer of a step, if it is not nil.
+	Tracer func(step string) operator.Tracer
 	// Events has functions that the job calls.
 	Events Events
 	// Faults is for tests of crashes. Any goroutine calls it at each of [env.Points]. It may end the process.
@@ -234,6 +239,7 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
 		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
+		SharesProcess: c.SharesProcess,
 	}
 }
 
@@ -242,7 +248,7 @@ func (c Config) taskSettings() task.Settings {
 	return task.Settings{
 		Policy: c.Policy, Goals: c.Goals, Window: c.Window, ControlPeriod: c.ControlPeriod,
 		Linger: c.Linger, SendsWhenIdle: c.Linger <= defaultLinger && c.MicroBatch == nil,
-		MicroBatches: c.MicroBatch != nil, Log: c.Logger, Fault: c.fault,
+		MicroBatches: c.MicroBatch != nil, Log: c.Logger, Tracer: c.Tracer, Fault: c.fault,
 	}
 }
 

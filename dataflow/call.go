@@ -21,6 +21,8 @@ import (
 // last attempt fails, the record goes to the second stream. If no step consumes that, the
 // error fails the flow.
 //
+// If the program has a provider of OpenTelemetry, each attempt has a span, which is in ctx.
+//
 // A checkpoint waits for the open calls. So each result counts once, but after a failure
 // the calls since the last checkpoint are made again. A service that changes something
 // should recognize repeated requests, for example by an ID in the record.

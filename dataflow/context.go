@@ -1,6 +1,7 @@
 package dataflow
 
 import (
+	"log/slog"
 	"time"
 	"unsafe"
 
@@ -42,6 +43,10 @@ func (c *Context[K, U]) AtEnd() bool { return c.s.Ended }
 
 // Count adds n to a counter of the step. Metrics show it under the step's name.
 func (c *Context[K, U]) Count(name string, n int) { c.s.Count(name, n) }
+
+// Logger returns the log of the flow. Its entries have the attributes flow, step and
+// subtask. After a failure, records are processed and logged again.
+func (c *Context[K, U]) Logger() *slog.Logger { return c.s.Log }
 
 // Emit emits a record with the event time [Context.Time]. From a timer, the record is
 // always on time for the steps that follow. From Process, it is on time if the record

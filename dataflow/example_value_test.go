@@ -28,6 +28,7 @@ func (m *consumption) Process(c *dataflow.Context[string, string], r meterReadin
 	}
 	if known && r.KWh < last {
 		c.Count("replaced", 1)
+		c.Logger().Info("a meter was replaced", "meter", c.Key())
 		return m.last.Clear(c)
 	}
 	if known {

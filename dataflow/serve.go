@@ -12,7 +12,7 @@ import (
 // GET /tables/NAME/KEY, and by the TableService of the node API. A single process needs
 // the flag -http. In a cluster, any node answers. Requests need the credentials of the
 // port. KEY is the text of a string or an [encoding.TextUnmarshaler], and JSON for other
-// keys, such as 42.
+// keys, such as 42. A service that embeds the flow reads rows with cluster.Job.Row.
 //
 // A read sees the latest committed checkpoint, so no failure takes back what it returns,
 // and a change becomes visible after up to one checkpoint interval. During a restart or a

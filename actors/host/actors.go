@@ -1,8 +1,10 @@
 package host
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
+	"runtime/pprof"
 	"slices"
 	"sync"
 
@@ -75,12 +77,17 @@ func (m mailbox) Send(msg any) { m.root.Send(m.pid, msg) }
 
 // start starts an actor and returns its mailbox. Receive handles its messages, and end is called when it stops. An
 // actor never restarts after a panic: its state would be gone.
+//
+// Profiles show the labels for the actor's goroutine, and for all that it starts.
 func (g *actorGroup) start(
-	name string, onPanic actor.PropsOption, receive func(msg any), end func(),
+	name string, labels pprof.LabelSet, onPanic actor.PropsOption, receive func(msg any), end func(),
 ) (mailbox, error) {
 	stopped := make(chan struct{})
 	w := newWorker(stopped)
-	g.workers.Go(w.run)
+	g.workers.Go(func() {
+		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), labels))
+		w.run()
+	})
 	pid, err := g.root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started, *actor.Restarting, *actor.Stopping:

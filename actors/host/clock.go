@@ -60,10 +60,10 @@ func (d *deployment) runClock(ctx context.Context) {
 			used = meter.CPUTime()
 			available := now.Sub(controlled).Seconds() * float64(runtime.GOMAXPROCS(0))
 			d.env.Conditions.CPUShare.Store(math.Float64bits((used - before).Seconds() / available))
-			d.env.Conditions.Memory.Store(memory.InUse())
+			d.env.Conditions.Memory.Store(d.memoryInUse())
 			controlled = now
 			if sampler.isDue() {
-				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used))
+				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used, d.env.Conditions.Memory.Load()))
 			}
 			d.env.SendToLeader(workloads.omit(d.report()))
 		}
@@ -71,6 +71,15 @@ func (d *deployment) runClock(ctx context.Context) {
 			d.env.SendToLeader(lead.Tick{Now: now})
 		}
 	}
+}
+
+// memoryInUse returns the bytes that count for the memory goal. Go's runtime cannot tell whose an object is, so in a
+// process that the job shares, these are the bytes of its keyed state.
+func (d *deployment) memoryInUse() int64 {
+	if d.host.SharesProcess {
+		return d.env.Memory.Bytes()
+	}
+	return memory.InUse()
 }
 
 // linger returns the time for which batches wait to fill, and the time between two beats. A time from the tuner is a

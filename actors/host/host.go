@@ -42,6 +42,8 @@ type Config struct {
 
 	// Memory steers the memory of tables. It may be nil.
 	Memory *memory.Controller
+	// SharesProcess says that the memory of the process is not the job's alone.
+	SharesProcess bool
 	// DiskFailed is as in [snapshot.Config].
 	DiskFailed func(error)
 	// LeaderPanicked is called if the actor of StartLeader panics. The actor has stopped then.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"runtime/pprof"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
@@ -14,7 +15,8 @@ import (
 // waits for it.
 func (h *Host) StartLeader(order *message.Deploy, receive func(msg any)) (stop func(), err error) {
 	g := newActorGroup(h.system)
-	_, err = g.start(leaderName(order.Generation), h.onLeaderPanic, receive, func() {})
+	_, err = g.start(leaderName(order.Generation), pprof.Labels("flow", h.graph.Flow), h.onLeaderPanic, receive,
+		func() {})
 	return g.stop, err
 }
 
@@ -56,6 +58,6 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	}
 	return connector.Start(ctx, connector.Config{
 		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: memory.ConnectorBuffers(p, settings.Goals.Memory),
-		Dir: h.Dir, Log: h.Log, Now: h.Clock.Wall,
+		Dir: h.Dir, Log: h.Log, Tracer: h.Tracer, Now: h.Clock.Wall,
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/task"
-	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -150,9 +149,8 @@ func (s *sampler) isDue() bool {
 }
 
 // read takes a sample.
-func (s *sampler) read(now int64, used time.Duration) sample {
-	r := sample{at: now, used: used, tasks: map[message.TaskID]task.Totals{}}
-	r.memory = memory.InUse()
+func (s *sampler) read(now int64, used time.Duration, memory int64) sample {
+	r := sample{at: now, used: used, memory: memory, tasks: map[message.TaskID]task.Totals{}}
 	r.worked, r.collected = meter.GCTime()
 	r.waited = meter.GoroutinesWaited() + time.Duration(meter.ThreadsWaited()).Seconds()
 	r.machineBusy, r.machineAll = meter.MachineTime()

@@ -31,6 +31,9 @@ func NewState(b Bound, restored, evictAt int64) *State {
 // IsLimited reports whether the job has a memory goal.
 func (s *State) IsLimited() bool { return s.bound.Goal > 0 }
 
+// Bytes returns the memory that the tasks have reported.
+func (s *State) Bytes() int64 { return s.memory.Load() }
+
 // Report replaces the size that a task has reported before. Refusal is the error with which the disk has refused its
 // entries, or nil.
 func (s *State) Report(before, now Size, refusal error) Verdict {

@@ -85,12 +85,16 @@ func (c *client) awaitTurn(ctx context.Context) error {
 
 // try sends a request once. An error that is no refusal completes the sentence "the step waits for". Errors name the
 // host alone, because the rest of the URL may be a secret.
-func (c *client) try(ctx context.Context, id string, body []byte) error {
+func (c *client) try(ctx context.Context, id string, body []byte) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.to.Timeout, defaultTimeout))
 	defer cancel()
 	q, err := c.newRequest(ctx, id, body)
 	if err != nil {
 		return fmt.Errorf("a usable secret (%w)", err)
+	}
+	if trace := c.site.Trace; trace != nil {
+		_, end := trace(ctx, "POST", q.Header.Set)
+		defer func() { end(err) }()
 	}
 	r, err := c.http.Do(q)
 	if err != nil {

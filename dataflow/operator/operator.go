@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -136,8 +137,11 @@ type Runtime struct {
 	// Count adds n to one of the step's counters, such as "late". Metrics show it
 	// under the step's name. Goroutines of Background may call it, too.
 	Count func(name string, n int)
-	// Log is the log of the flow. Its records name the step. It may be nil in tests.
+	// Log is the log of the flow. Its records name the flow, the step and the subtask.
+	// It may be nil in tests.
 	Log *slog.Logger
+	// Trace is as in [Site].
+	Trace Tracer
 	// Background runs goroutines for the operator. It is nil in the stages of package
 	// dataflowtest, which have one goroutine. The operator then does such work itself.
 	Background Background
@@ -212,13 +216,19 @@ type Server interface {
 	Row(key []byte, hash uint64) (row []byte, found bool, err error)
 }
 
-// RowText converts the keys and rows of a [Server] from and to the text of requests and answers. It is
-// safe for concurrent use.
+// RowText converts the keys and rows of a [Server] from and to the text of requests and answers, and
+// Go values. It is safe for concurrent use.
 type RowText interface {
 	// ParseKey returns the encoding and the hash of a key.
 	ParseKey(text string) (key []byte, hash uint64, err error)
 	// JSON returns an encoded row as JSON.
 	JSON(row []byte) ([]byte, error)
+	// Types returns the types of keys and rows.
+	Types() (key, row reflect.Type)
+	// EncodeKey is ParseKey for a value of the type of keys.
+	EncodeKey(value any) (key []byte, hash uint64, err error)
+	// Decode returns an encoded row as a value.
+	Decode(row []byte) (reflect.Value, error)
 }
 
 // A Stamper is an operator that gives the records of a source their event times, in the task

@@ -37,6 +37,9 @@ type Site struct {
 	Dir func() (string, error)
 	// Log is the log of the flow. Its records name the step.
 	Log *slog.Logger
+	// Trace records spans of the step. It is nil unless the program has a provider of
+	// OpenTelemetry.
+	Trace Tracer
 	// Count adds n to the step's counter with the given name. Metrics and summaries
 	// show it.
 	Count func(name string, n int64)
@@ -55,6 +58,13 @@ type Site struct {
 	// Otherwise the writer must return the error.
 	Refuse func(record any, err error) error
 }
+
+// A Tracer starts a span. It returns a context with the span, and a function that
+// ends the span with its error, which may be nil. If setHeader is not nil, the span is
+// that of a request, and setHeader gets the headers of W3C Trace Context.
+type Tracer func(
+	ctx context.Context, name string, setHeader func(key, value string),
+) (_ context.Context, end func(error))
 
 // A Starter is a source or sink whose readers or writers share a resource, such as
 // the client of a service.

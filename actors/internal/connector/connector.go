@@ -41,6 +41,7 @@ type Config struct {
 	Buffers  map[string]int64   // the result of [Buffers]
 	Dir      string             // state directory of the host
 	Log      *slog.Logger
+	Tracer   func(step string) operator.Tracer // may be nil
 	Now      func() time.Time
 }
 
@@ -146,6 +147,9 @@ func (s *Set) newSite(step *plan.Step) operator.Site {
 	site.Fill = restore.FillOf(s.cfg.Restored, step.Name)
 	site.Renewal = func(step string) uint64 { return s.cfg.Restored.Step(step).Renewal }
 	site.Log = s.cfg.Log.With("step", step.Name)
+	if s.cfg.Tracer != nil {
+		site.Trace = s.cfg.Tracer(step.Name)
+	}
 	site.Dir = func() (string, error) {
 		dir := DirOf(s.cfg.Dir, step.Name)
 		return dir, os.MkdirAll(dir, 0o700)

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 )
@@ -29,7 +30,16 @@ type Settings struct {
 	MicroBatches  bool            // sources read one micro-batch at a time
 	Bound         memory.Bound
 	Log           *slog.Logger
-	Fault         func(point string) // called at each fault point
+	Fault         func(point string)                // called at each fault point
+	Tracer        func(step string) operator.Tracer // may be nil
+}
+
+// tracerOf returns the tracer of a step, or nil.
+func (s *Settings) tracerOf(step string) operator.Tracer {
+	if s.Tracer == nil {
+		return nil
+	}
+	return s.Tracer(step)
 }
 
 // An Environment is shared by the tasks of an attempt on one host.

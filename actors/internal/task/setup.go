@@ -147,7 +147,8 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 	err := s.open(&operator.Runtime{
 		Step: s.step.Name, Subtask: t.subtask, Parallelism: t.parallelism(),
 		State: s.state, Watermark: s.watermark, Groups: s.groups, Now: e.Clock.Now,
-		Log: e.Log.With("step", s.step.Name), Background: background{t, s},
+		Log:   e.Log.With("flow", e.Flow, "step", s.step.Name, "subtask", t.subtask),
+		Trace: e.tracerOf(s.step.Name), Background: background{t, s},
 		Stopped: func() error {
 			select {
 			case <-t.stop:

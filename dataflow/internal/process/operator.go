@@ -9,7 +9,9 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -132,7 +134,7 @@ func (m *Operator) Open(rt *operator.Runtime) error {
 		s.stopped = func() error { return nil }
 	}
 
-	s.Count = rt.Count
+	s.Count, s.Log = rt.Count, cmp.Or(rt.Log, slog.New(slog.DiscardHandler))
 	if o, ok := m.User.(operator.Opener); ok {
 		if err := o.Open(rt); err != nil {
 			return err

@@ -3,6 +3,7 @@ package process
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"slices"
 	"time"
@@ -52,6 +53,7 @@ type Scope struct {
 	outErr error           // first error of out, which ends the call
 
 	outputs []sideOutlet
+	Log     *slog.Logger
 }
 
 // setKeys sets the keys of the stream.

@@ -2,6 +2,7 @@ package call
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -51,3 +52,17 @@ func (c *Config) heldBytes() int64 {
 
 // Buffers returns the memory that a subtask may need.
 func (c *Config) Buffers() int64 { return c.heldBytes() + int64(c.Concurrency)*stackBytes }
+
+var errPanicked = errors.New("the function has panicked")
+
+// traceAttempts gives each attempt a span. The function gets its context.
+func (c *Config) traceAttempts(trace operator.Tracer, step string) {
+	do, name := c.Do, "call "+step
+	c.Do = func(ctx context.Context, records raw.Slice, results *raw.Slice) error {
+		ctx, end := trace(ctx, name, nil)
+		err := errPanicked
+		defer func() { end(err) }()
+		err = do(ctx, records, results)
+		return err
+	}
+}

@@ -56,6 +56,9 @@ func New(cfg Config) operator.Operator {
 func (o *caller) Open(rt *operator.Runtime) error {
 	o.rt = rt
 	o.workers.background, o.workers.count = rt.Background, rt.Count
+	if rt.Trace != nil {
+		o.cfg.traceAttempts(rt.Trace, rt.Step)
+	}
 	return nil
 }
 

@@ -62,17 +62,38 @@ func (t *Text) ParseKey(text string) (encoded []byte, hash uint64, err error) {
 	if err := keytext.Parse(text, key, of); err != nil {
 		return nil, 0, err
 	}
+	return t.encode(key)
+}
 
+// Types returns the types of keys and rows.
+func (t *Text) Types() (key, row reflect.Type) { return t.keyType.Reflect(), t.row }
+
+// EncodeKey returns the encoding and the hash of a value of the type of keys.
+func (t *Text) EncodeKey(value any) (encoded []byte, hash uint64, err error) {
+	key := reflect.New(t.keyType.Reflect())
+	key.Elem().Set(reflect.ValueOf(value))
+	return t.encode(key)
+}
+
+// encode returns the encoding and the hash of the key that a pointer points at.
+func (t *Text) encode(key reflect.Value) (encoded []byte, hash uint64, err error) {
 	t.keyType.Canonicalize(key.UnsafePointer())
 	encoded, err = t.keyCodec.Append(nil, key.UnsafePointer())
 	return encoded, t.hasher.Hash(key.UnsafePointer()), err
 }
 
+// Decode returns an encoded row as a value.
+func (t *Text) Decode(encoded []byte) (reflect.Value, error) {
+	row := reflect.New(t.row)
+	_, err := t.rowCodec.Decode(encoded, row.UnsafePointer())
+	return row.Elem(), err
+}
+
 // JSON returns an encoded row as JSON.
 func (t *Text) JSON(encoded []byte) ([]byte, error) {
-	row := reflect.New(t.row)
-	if _, err := t.rowCodec.Decode(encoded, row.UnsafePointer()); err != nil {
+	row, err := t.Decode(encoded)
+	if err != nil {
 		return nil, err
 	}
-	return plaintext.NewJSONEncoder(t.row).Append(nil, row.Interface())
+	return plaintext.NewJSONEncoder(t.row).Append(nil, row.Addr().Interface())
 }
