@@ -5,6 +5,7 @@
 //   - [Options] configure a program. [Run] executes a command line and returns the exit code, for tests and for
 //     programs that do more in their main function.
 //   - A [Command] is an additional command of a program.
+//   - [Start] runs a flow inside a service that has its own main function, logger, mux and registry.
 //
 // A program:
 //
@@ -97,7 +98,7 @@
 // With -http the process serves:
 //
 //	GET  /                      the console
-//	GET  /metrics               metrics for Prometheus
+//	GET  /metrics               metrics for Prometheus, with those of its default registry
 //	GET  /why                   what limits the flow
 //	GET  /healthz               200 while the flow runs
 //	GET  /debug/pprof/          Go's profiles
@@ -121,8 +122,9 @@
 // flow is finished.
 //
 // Standard output has only the output that a command is for. Messages, progress and logs go to standard error; with the
-// flag -log-format json, each line there is a JSON record, including errors. Every error is printed once. If standard
-// error is not read, messages are dropped and counted, and the flow continues.
+// flag -log-format json, each line there is a JSON record, including errors and, under [Main], the program's own
+// entries of packages slog and log. Every error is printed once. If standard error is not read, messages are dropped
+// and counted, and the flow continues.
 //
 // # See also
 //

@@ -94,3 +94,37 @@ func ExampleRun() {
 	// FOUR
 	// exit code 0
 }
+
+// A service starts a flow with values, and waits for its error.
+func ExampleStart() {
+	dir, err := os.MkdirTemp("", "loud-")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer os.RemoveAll(dir)
+	p := Params{In: filepath.Join(dir, "in.txt"), Out: filepath.Join(dir, "out"), Keep: "e"}
+	if err := os.WriteFile(p.In, []byte("one\ntwo\nthree\n"), 0o644); err != nil {
+		fmt.Println(err)
+		return
+	}
+
+	job, err := cluster.Start(context.Background(), loud, p, cluster.Config{State: filepath.Join(dir, "state")})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(job.Wait(), result(p, os.Stdout))
+	// Output:
+	// ONE
+	// THREE
+	// <nil> <nil>
+}
+
+// Keep has the tag default:"o".
+func ExampleSetDefaults() {
+	p := Params{In: "in.txt"}
+	err := cluster.SetDefaults(&p)
+	fmt.Printf("%+v %v\n", p, err)
+	// Output: {In:in.txt Out: Keep:o} <nil>
+}

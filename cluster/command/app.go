@@ -26,6 +26,9 @@ func Run(ctx context.Context, o Options) int {
 	o = o.withDefaults()
 	a := &app{Options: o, out: newConsole(o.Stderr)}
 	a.out.json = a.flagBeforeParsing("log-format") == "json" // before the first message
+	if a.out.json && o.signals {
+		logAsJSON()
+	}
 	a.Stderr, a.called = a.out, a.name()
 	defer a.out.close()
 

@@ -46,11 +46,3 @@ func (o *Options) bucket(s *settings) (*actors.Bucket, error) {
 	}
 	return &actors.Bucket{Store: store, URL: name, Lag: s.CopiesLag, AllowRepeats: s.AllowRepeats}, nil
 }
-
-// describeBucket says how a run uses its bucket.
-func describeBucket(b *actors.Bucket) string {
-	if b.Lag > 0 {
-		return fmt.Sprintf("checkpoints are copied to %s, which may be %v behind the output", b.URL, b.Lag)
-	}
-	return fmt.Sprintf("checkpoints are copied to %s before output is committed", b.URL)
-}

@@ -10,7 +10,7 @@
 //   - param.go converts a struct to flags, environment variables and lines of help texts. This serves the parameters of
 //     flows, the settings of all programs (settings.go) and the flags of single commands.
 //   - names.go keeps new flags from taking the names of a flow's parameters.
-//   - run.go runs a flow, from the first message to the summary.
+//   - run.go runs a flow for the command line, and embed.go for a service. Both use package runner.
 //   - console.go lets messages and the progress line share the terminal. Messages are text or JSON records
 //     (messages.go).
 //   - examples.txt has the examples of the help texts, and output.txt the output of commands.
@@ -19,7 +19,7 @@
 //
 //	func main() { os.Exit(command.Main(command.Options{Flows: []*dataflow.Flow{Late}})) }
 //
-// Package actors runs the flow, package api serves -http, and package report draws pages and pictures.
+// Package runner runs the flow, package api serves -http, and package report draws pages and pictures.
 //
 // The package belongs to the engine: programs do not import it.
 package command

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 )
 
 // A usageError reports a wrong command line.
@@ -23,7 +24,7 @@ func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(fo
 func (e *usageError) Unwrap() error { return e.error }
 
 // errAborted reports that the process ends before its work is saved.
-var errAborted = errors.New("aborted")
+var errAborted = runner.ErrAborted
 
 // printError prints err, if it is not nil, and returns the exit code.
 func (a *app) printError(err error) int {
@@ -40,7 +41,7 @@ func (a *app) printError(err error) int {
 func (a *app) describeError(err error) (text string, code int) {
 	text = err.Error()
 	if errors.Is(err, actors.ErrUnfinished) {
-		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, a.nextStart()), ExitAborted
+		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, runner.NextStart(a.settings.State)), ExitAborted
 	}
 	if errors.Is(err, errAborted) {
 		return text, ExitAborted
@@ -87,14 +88,6 @@ func (a *app) isStateDiskFull(err error) bool {
 	}
 	file, isOfFile := errors.AsType[*fs.PathError](err)
 	return !isOfFile || strings.Contains(file.Path, a.settings.State)
-}
-
-// nextStart describes where the next run starts if this one could not save its work.
-func (a *app) nextStart() string {
-	if a.settings.State == "" {
-		return "the next run starts from the beginning, as without -state no checkpoint is kept"
-	}
-	return "the next run resumes from the previous checkpoint"
 }
 
 // describeTaskError returns the stack of a panic in the flow's code and the remedy of the failure. It omits the

@@ -162,7 +162,7 @@ func (a *app) historyOf(ctx context.Context, job string) (history.Part, error) {
 		return nil, usagef("-state %s: name only one of a job, -http and -state", a.settings.State)
 	case job == "" && a.settings.State != "" && !isSet("http"):
 		h, err := openPast(ctx, a.settings.State)
-		return history.Whole{Own: h.store}, err
+		return history.Whole{Own: h.Store}, err
 	}
 	c, err := a.connectionTo(job)
 	if usage, ok := errors.AsType[*usageError](err); ok {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -13,31 +12,10 @@ import (
 	"time"
 	"unicode"
 
-	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/flyball-stream/flyball/actors"
-	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
-	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 )
-
-// InspectService implements [apiserver.Inspectable].
-func (s service) InspectService() nodev1connect.InspectServiceHandler {
-	j, _ := s.job.(*actors.Job)
-	return apiserver.Inspection{Job: j}
-}
-
-// CheckInspection implements [apiserver.Inspectable].
-func (s service) CheckInspection(name string) error {
-	if flow := s.plan.Graph.Flow; name != "" && name != flow {
-		return connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", name, flow))
-	}
-	if _, ok := s.job.(*actors.Job); !ok {
-		return connect.NewError(connect.CodeFailedPrecondition, errors.New("the job shows neither records nor state"))
-	}
-	return nil
-}
 
 // subjectArguments are the arguments of the commands tap and state.
 const subjectArguments = "[JOB] [STEP] [KEY]"

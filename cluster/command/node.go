@@ -23,6 +23,8 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
+	"github.com/flyball-stream/flyball/cluster/internal/tracing"
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -167,6 +169,7 @@ func (a *app) buildJob(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Con
 	g, err := i.build(j.Directory)
 	cfg := i.config()
 	cfg.Logger, cfg.Faults = log, a.faults
+	tracing.Add(&cfg, a.TracerProvider, j.Flow, j.Name)
 	if err == nil {
 		cfg.Bucket, err = a.bucket(&i.settings)
 	}
@@ -192,7 +195,7 @@ func (a *app) runNode(
 	defer controller.Start(func(error) {
 		c.Log.Warn("the functions of jobs keep more memory than the goals of these allow; set higher ones")
 	})()
-	defer every(2*watchPeriod, func() { controller.Report(n.Uses()...) })()
+	defer runner.Every(2*runner.WatchPeriod, func() { controller.Report(n.Uses()...) })()
 
 	select {
 	case <-ctx.Done():

@@ -7,6 +7,8 @@ import (
 	"os"
 	"time"
 
+	"go.opentelemetry.io/otel/trace"
+
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -37,6 +39,9 @@ type Options struct {
 	// Blobs opens the stores that -copies-url may name, by the scheme of the URL.
 	// Package objects has one for "s3", and "file" is built in.
 	Blobs map[string]blob.Opener
+	// TracerProvider gets spans of checkpoints, of calls, and of POSTs, also on nodes.
+	// Default none. [Main] does not shut it down, and exiting loses buffered spans.
+	TracerProvider trace.TracerProvider
 	// Args is the command line, the program's name first. Default [os.Args].
 	Args []string
 	// Stdout gets the results of commands, Stderr messages, progress and logs.

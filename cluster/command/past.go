@@ -52,13 +52,13 @@ func (a *app) serveConsole(ctx context.Context, _ *cli.Command) error {
 
 	guard.ReadOnly = true
 	server := apiserver.New(apiserver.Config{
-		Process: pastRun{h}, Histories: h, Name: h.job, Address: browsable(l.Addr()), Release: node.Release(),
+		Process: pastRun{h}, Histories: h, Name: h.Job, Address: browsable(l.Addr()), Release: node.Release(),
 		Guard: guard, Log: a.logger(),
 	})
 	ctx, done := a.interruptible(ctx)
 	defer done()
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	a.printf("the history of %s is at http://%s/; interrupt to end", h.job, server.Address)
+	a.printf("the history of %s is at http://%s/; interrupt to end", h.Job, server.Address)
 	if guard.IsOpen() && !access.IsLoopback(l.Addr().String()) {
 		a.warn(fmt.Sprintf("anyone who reaches %s can read it; give it a token (-token env:NAME), or listen at "+
 			"localhost (-http)", a.settings.HTTP))
@@ -68,7 +68,7 @@ func (a *app) serveConsole(ctx context.Context, _ *cli.Command) error {
 
 // openPast opens the history in a state directory, or in the directory of a job on a node. It locks and changes
 // nothing.
-func openPast(ctx context.Context, dir string) (h ownHistory, err error) {
+func openPast(ctx context.Context, dir string) (h apiserver.OwnHistory, err error) {
 	if _, err := os.ReadDir(dir); err != nil {
 		return h, fmt.Errorf("read the history (-state): %w", err)
 	}
@@ -77,14 +77,14 @@ func openPast(ctx context.Context, dir string) (h ownHistory, err error) {
 		return h, fmt.Errorf("%s has no history; name the state directory of a flow that has run with this release, "+
 			"or jobs/NAME in the directory of a node (-state)", dir)
 	}
-	h.store = history.Open(history.Config{Dir: filepath.Join(dir, slices.Max(found)), ReadOnly: true})
-	last, err := h.store.ReadMoment(ctx, &nodev1.ReadMomentRequest{})
-	h.job = cmp.Or(last.GetJob(), filepath.Base(dir))
+	h.Store = history.Open(history.Config{Dir: filepath.Join(dir, slices.Max(found)), ReadOnly: true})
+	last, err := h.Store.ReadMoment(ctx, &nodev1.ReadMomentRequest{})
+	h.Job = cmp.Or(last.GetJob(), filepath.Base(dir))
 	return h, err
 }
 
 // A pastRun is the [apiserver.Process] of the command console. It knows its job from the history alone.
-type pastRun struct{ ownHistory }
+type pastRun struct{ apiserver.OwnHistory }
 
 // errPast refuses a request that needs the job itself.
 func errPast() error {
@@ -99,11 +99,11 @@ var endStates = map[string]nodev1.Job_State{
 
 // GetJob describes the job as its latest events and its last sample do.
 func (p pastRun) GetJob(ctx context.Context, _ *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
-	last, err := p.store.ReadMoment(ctx, &nodev1.ReadMomentRequest{})
+	last, err := p.Store.ReadMoment(ctx, &nodev1.ReadMomentRequest{})
 	if err != nil {
 		return nil, err
 	}
-	list, err := p.store.ListEvents(ctx, &nodev1.ListEventsRequest{Limit: 1000, Kinds: []nodev1.JobEvent_Kind{
+	list, err := p.Store.ListEvents(ctx, &nodev1.ListEventsRequest{Limit: 1000, Kinds: []nodev1.JobEvent_Kind{
 		nodev1.JobEvent_KIND_STARTED, nodev1.JobEvent_KIND_ENDED,
 		nodev1.JobEvent_KIND_FAILED, nodev1.JobEvent_KIND_LOST,
 	}})
@@ -112,7 +112,7 @@ func (p pastRun) GetJob(ctx context.Context, _ *nodev1.GetJobRequest) (*nodev1.G
 	}
 
 	t := last.Overview.GetTiles()
-	j := &nodev1.Job{Name: p.job, Flow: last.Flow, State: nodev1.Job_STATE_RUNNING, Figures: &nodev1.Figures{
+	j := &nodev1.Job{Name: p.Job, Flow: last.Flow, State: nodev1.Job_STATE_RUNNING, Figures: &nodev1.Figures{
 		RecordsRead: uint64(t.GetRecordsRead()), RecordsWritten: uint64(t.GetRecordsWritten()),
 		Watermark: t.GetWatermark(), StateBytes: uint64(t.GetStateBytes()),
 		Restarts: uint64(last.Overview.GetRestarts()),

@@ -1,14 +1,12 @@
 package command
 
 import (
-	"context"
 	"io"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 )
 
 // A counter counts the bytes that pass through it.
@@ -37,7 +35,7 @@ const progressDelay = time.Second
 // counter, how many bytes have passed. The function that it returns removes the progress line.
 func (a *app) showProgress(activity string, c *counter) (done func()) {
 	began := a.now()
-	stop := every(watchPeriod, func() {
+	stop := runner.Every(runner.WatchPeriod, func() {
 		took := a.now().Sub(began)
 		if took < progressDelay {
 			return
@@ -51,21 +49,5 @@ func (a *app) showProgress(activity string, c *counter) (done func()) {
 	return func() {
 		stop()
 		a.out.show("")
-	}
-}
-
-// every calls f once per period until stop is called, and a last time then.
-func every(period time.Duration, f func()) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var calls sync.WaitGroup
-	calls.Go(func() {
-		for env.Wait(ctx, period); ctx.Err() == nil; env.Wait(ctx, period) {
-			f()
-		}
-	})
-	return func() {
-		cancel()
-		calls.Wait()
-		f()
 	}
 }

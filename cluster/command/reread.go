@@ -2,13 +2,9 @@ package command
 
 import (
 	"context"
-	"errors"
 
-	"connectrpc.com/connect"
 	"github.com/urfave/cli/v3"
 
-	"github.com/flyball-stream/flyball/actors"
-	"github.com/flyball-stream/flyball/cluster/node"
 	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
@@ -37,19 +33,4 @@ func (a *app) reread(ctx context.Context, job string, tables []string) error {
 	r, err := ask(ctx, c, api.RereadTables, &nodev1alpha.RereadTablesRequest{Name: job, Tables: tables})
 	done()
 	return a.print("reread", r, err)
-}
-
-// RereadTables lets the sources of the job read tables again.
-func (s service) RereadTables(
-	ctx context.Context, q *nodev1alpha.RereadTablesRequest,
-) (*nodev1alpha.RereadTablesResponse, error) {
-	j, ok := s.job.(*actors.Job)
-	if !ok {
-		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no sources"))
-	}
-	r, err := node.Reread(ctx, j, q)
-	if errors.Is(err, actors.ErrNotRunning) {
-		err = s.refuseChange(err)
-	}
-	return r, err
 }

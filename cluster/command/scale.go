@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -123,7 +124,7 @@ func (a *app) showRemoteProgress(ctx context.Context, c *connection, activity st
 	own.urls = slices.Clone(c.urls)
 	ctx, cancel := context.WithCancel(ctx)
 	began := a.now()
-	stop := every(queryPeriod, func() {
+	stop := runner.Every(queryPeriod, func() {
 		parts := []string{activity, report.Duration(a.now().Sub(began).Round(time.Second)), q(ctx, &own)}
 		a.out.show(report.Line(parts, a.out.width()-1))
 	})

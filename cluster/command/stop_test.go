@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	"github.com/flyball-stream/flyball/dataflow"
 )
 
@@ -56,7 +57,7 @@ func TestStopHasAnEnd(t *testing.T) {
 		began := time.Now()
 		o := Options{Flows: []*dataflow.Flow{copyFlow("copy")}, Interrupts: interrupts}
 		got := try(t, job, o, "-stop-timeout 3s")
-		if took := time.Since(began); got.code != ExitAborted || took > 3*time.Second+grace+2*flushTimeout {
+		if took := time.Since(began); got.code != ExitAborted || took > 3*time.Second+runner.Grace+2*flushTimeout {
 			t.Errorf("exit code %d after %v; %s", got.code, took, got.stderr)
 		}
 	})

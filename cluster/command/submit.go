@@ -15,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	"github.com/flyball-stream/flyball/cluster/node"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -153,7 +154,7 @@ func (a *app) warnWithoutLeader(ctx context.Context) (stop func()) {
 	own, warned := a.cluster, false // the command uses its connection at the same time
 	own.urls = slices.Clone(own.urls)
 	ctx, cancel := context.WithCancel(ctx)
-	stopAsking := every(leaderPeriod, func() {
+	stopAsking := runner.Every(leaderPeriod, func() {
 		r, err := ask(ctx, &own, api.ListNodes, &nodev1.ListNodesRequest{})
 		if err == nil && !warned && !slices.ContainsFunc(r.Nodes, (*nodev1.Node).GetLeads) {
 			a.warn(fmt.Sprintf("the cluster has no leader, so the job waits for a quorum; \"%s nodes\" shows which "+

@@ -3,15 +3,12 @@ package command
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"connectrpc.com/connect"
 	"github.com/urfave/cli/v3"
 
 	"github.com/flyball-stream/flyball/actors"
-	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/governor/tune"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -31,15 +28,6 @@ func (a *app) tuneJob(ctx context.Context, c *connection, job string) error {
 	q := &nodev1.TuneJobRequest{Name: job, Mode: a.tuneFlags.Mode, Undo: a.tuneFlags.Undo}
 	r, err := ask(ctx, c, api.TuneJob, q)
 	return cmp.Or(err, a.printRendered(r.GetText(), r.GetJson()))
-}
-
-// TuneJob controls the tuner of the job.
-func (s service) TuneJob(_ context.Context, q *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error) {
-	j, ok := s.job.(*actors.Job)
-	if !ok {
-		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no tuner"))
-	}
-	return node.Tune(j, q)
 }
 
 // tunedFlags has the knob of each flag that the tuner may change. Only earlier releases have changed

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
+	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
+	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 )
@@ -16,8 +18,15 @@ import (
 func TestWhyCommand(t *testing.T) {
 	job := &fakeJob{}
 	job.stats = slowCopy()
-	a := &app{Options: Options{}.withDefaults(), invocation: &invocation{}}
-	srv := httptest.NewServer((&runner{app: a, job: job, plan: &plan.Plan{Graph: &plan.Graph{}}}).newServer())
+	r, err := runner.New(t.Context(), runner.Config{
+		Plan: &plan.Plan{Graph: &plan.Graph{}}, NewJob: engineOf(job), IsServed: true, Now: time.Now,
+		Print: func(runner.Message) {},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Discard()
+	srv := httptest.NewServer(r.NewServer(apiserver.Config{}))
 	defer srv.Close()
 	address := strings.TrimPrefix(srv.URL, "http://")
 	got := try(t, job, Options{}, "why -http "+address)

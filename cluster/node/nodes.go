@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -175,19 +174,11 @@ func (n *Node) checkDisk() {
 
 // Release returns the version of the program and of Flyball in it, as the build recorded them.
 func Release() string {
-	const flyball = "github.com/flyball-stream/flyball"
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
+	b := report.ThisBuild()
+	if b.Program == "" && b.Flyball == "" {
 		return "unknown version"
 	}
-	engine := info.Main.Version
-	for _, m := range info.Deps {
-		if m.Path == flyball {
-			engine = m.Version
-		}
-	}
-	return fmt.Sprintf("%s %s, Flyball %s, %s", info.Main.Path, cmp.Or(info.Main.Version, "(devel)"), engine,
-		info.GoVersion)
+	return fmt.Sprintf("%s %s, Flyball %s, %s", b.Program, b.Version, b.Flyball, b.Go)
 }
 
 // ListNodes lists this node and the others, as this one sees them.

@@ -67,8 +67,11 @@ var libraries = []row{
 	{"github.com/hashicorp/memberlist/...", "cluster/internal/member", "one package knows who the members are"},
 	{"github.com/hashicorp/raft/... go.etcd.io/bbolt/...", "cluster/internal/control",
 		"one package knows how nodes agree"},
-	{"github.com/prometheus/client_golang/... connectrpc.com/connect/... github.com/urfave/cli/...", "cluster/...",
-		"metrics, the node API and the command line are at the edge"},
+	{"github.com/prometheus/client_golang/... connectrpc.com/connect/... github.com/urfave/cli/...",
+		"cluster/... examples/service", "metrics, the node API and the command line are at the edge"},
+	{"go.opentelemetry.io/otel/...", "cluster cluster/command cluster/internal/tracing",
+		"steps and connectors get an operator.Tracer, and cost nothing without one"},
+	{"net/http/pprof", "", "importing it adds routes to the DefaultServeMux of a service that embeds a flow"},
 	{"google.golang.org/protobuf/...", "proto/... actors/... cluster/... dataflow/registry/...",
 		"schemas are for disk and wire; operators and deciders see Go types"},
 }

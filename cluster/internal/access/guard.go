@@ -34,6 +34,10 @@ type Guard struct {
 	// rebinding). Such requests carry that name in their Host header. So a request to a loopback address that needs no
 	// credentials must be for an IP address, localhost, the name of the machine, or one of Hosts.
 	Hosts []string
+	// AnyHost leaves that check to the server in front of the guard, which knows its names.
+	AnyHost bool
+	// Rephrase adapts the reasons of refusals, which name flags. It may be nil.
+	Rephrase func(string) string
 }
 
 // Limits has the settings that give some clients less than all rights.
@@ -57,6 +61,9 @@ func (g Guard) Handler(h http.Handler) http.Handler {
 
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		grant, err := g.admit(req, hosts)
+		if g.Rephrase != nil {
+			grant, err = grant.rephrased(err, g.Rephrase)
+		}
 		isProbe := req.URL.Path == "/healthz" || req.URL.Path == "/readyz" || req.URL.Path == "/readyz/node"
 		if err != nil && !isProbe {
 			Refuse(w, req, err)
@@ -75,7 +82,7 @@ func (g Guard) admit(req *http.Request, hosts []string) (Grant, error) {
 	switch {
 	case g.TLS && req.TLS == nil && !IsLoopback(req.RemoteAddr):
 		return grant.refuseAll(connect.CodePermissionDenied, "this node speaks TLS: ask at https://, or with -ca")
-	case g.IsOpen() && isForLoopback(req) && !isKnown(nameOf(req.Host), hosts):
+	case g.IsOpen() && !g.AnyHost && isForLoopback(req) && !isKnown(nameOf(req.Host), hosts):
 		return grant.refuseAll(connect.CodePermissionDenied, fmt.Sprintf("the request is for the host %q: ask at "+
 			"localhost or an IP address, or start the server with -allow-host and that name", nameOf(req.Host)))
 	case req.TLS != nil && len(req.TLS.PeerCertificates) > 0:

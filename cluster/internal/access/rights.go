@@ -58,3 +58,14 @@ func (g Grant) refuseAll(code connect.Code, why string) (Grant, error) {
 	}
 	return g, connect.NewError(code, errors.New(why))
 }
+
+// rephrased returns the grant and the error of refuseAll, which may be nil, with other texts.
+func (g Grant) rephrased(err error, rephrase func(string) string) (Grant, error) {
+	if err != nil {
+		return g.refuseAll(connect.CodeOf(err), rephrase(g.refusals[View]))
+	}
+	for r, why := range g.refusals {
+		g.refusals[r] = rephrase(why)
+	}
+	return g, nil
+}

@@ -28,6 +28,10 @@ func (s services) GetAccess(ctx context.Context, _ *nodev1.GetAccessRequest) (*n
 		Alone: s.server.Cluster == nil, Name: s.server.Name, Release: s.server.Release,
 		Program: "flyball", Connection: "-to " + s.server.Address,
 	}
+	if s.server.IsEmbedded {
+		a.Program, a.Connection = "", ""
+		return a, nil
+	}
 	if path, err := os.Executable(); err == nil {
 		a.Program = report.Quote(filepath.Base(path))
 	}
@@ -82,7 +86,11 @@ func (s services) GetOverview(ctx context.Context, q *nodev1.GetOverviewRequest)
 		return nil, err
 	}
 	m = withoutPasswords(m)
-	return &nodev1.GetOverviewResponse{Overview: overview.Of(m), Job: m.Job, Submission: submissionOf(m.Job)}, nil
+	o := overview.Of(m)
+	for _, f := range o.Findings {
+		f.Remedy = s.server.Rephrase(f.Remedy)
+	}
+	return &nodev1.GetOverviewResponse{Overview: o, Job: m.Job, Submission: submissionOf(m.Job)}, nil
 }
 
 // withoutPasswords masks passwords before long texts are cut, which could leave a password without the @ behind it.

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"connectrpc.com/connect"
 
@@ -18,6 +19,23 @@ type Histories interface {
 	// JobsOn returns the names of the jobs that run on a node, without waiting.
 	JobsOn(node string) []string
 }
+
+// An OwnHistory is the history of the only job of a process.
+type OwnHistory struct {
+	Job   string
+	Store *history.Store
+}
+
+// History implements [Histories].
+func (h OwnHistory) History(_ context.Context, job string) (history.Whole, error) {
+	if job != "" && job != h.Job || h.Store == nil {
+		return history.Whole{}, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", job, h.Job))
+	}
+	return history.Whole{Own: h.Store}, nil
+}
+
+// JobsOn implements [Histories].
+func (OwnHistory) JobsOn(string) []string { return nil }
 
 // Record adds an event to the history of a job. It does not wait. It does nothing for a request that another node has
 // passed on, because that node records it.

@@ -98,7 +98,7 @@ type runningJob struct {
 }
 
 func (j runningJob) serveMetrics(w http.ResponseWriter, req *http.Request) {
-	metrics(func() []*nodev1.Status { return []*nodev1.Status{j.status} }, false).ServeHTTP(w, req)
+	j.server.metrics(func() []*nodev1.Status { return []*nodev1.Status{j.status} }, false).ServeHTTP(w, req)
 }
 
 const (
@@ -111,7 +111,7 @@ func (j runningJob) servePhase(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (j runningJob) serveWhy(w http.ResponseWriter, req *http.Request) {
-	text, json := explain(j.status)
+	text, json := j.server.explain(j.status)
 	if req.URL.Query().Get("format") == "json" {
 		write(w, http.StatusOK, jsonText, json)
 		return

@@ -1,11 +1,7 @@
 package api
 
 import (
-	"io"
 	"net/http"
-	_ "net/http/pprof" // serves the profiles of the process
-	"os"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,16 +10,15 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
-	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // metrics serves the metrics of the process, of some jobs and of more collectors for Prometheus. If labeled is set,
-// those of jobs have the label "job".
-func metrics(jobs func() []*nodev1.Status, labeled bool, more ...prometheus.Collector) http.Handler {
+// those of jobs have the label "job", and its value again as "job_name", which Prometheus does not rename.
+func (s *Server) metrics(jobs func() []*nodev1.Status, labeled bool, more ...prometheus.Collector) http.Handler {
 	process := prometheus.NewRegistry()
-	process.MustRegister(append(more, collectors.NewGoCollector(),
+	process.MustRegister(append(more, report.BuildInfo(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))...)
 
 	// Jobs come and go, so each scrape has a registry for them.
@@ -34,11 +29,23 @@ func metrics(jobs func() []*nodev1.Status, labeled bool, more ...prometheus.Coll
 			if labeled {
 				labels["job"] = m.Job.Name
 			}
-			prometheus.WrapRegistererWith(labels, current).MustRegister(report.JobCollector(m), verdictCollector{m})
+			if labeled || s.IsEmbedded {
+				labels["job_name"] = m.Job.Name
+			}
+			prometheus.WrapRegistererWith(labels, current).MustRegister(jobCollectors(m)...)
 		}
-		return prometheus.Gatherers{process, current}.Gather()
+		own, err := prometheus.Gatherers{process, current}.Gather()
+		if s.program != nil && err == nil {
+			own = s.program.addTo(own)
+		}
+		return own, err
 	})
 	return promhttp.HandlerFor(gather, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
+}
+
+// jobCollectors returns the collectors of the metrics in the status of a job.
+func jobCollectors(m *nodev1.Status) []prometheus.Collector {
+	return []prometheus.Collector{report.JobCollector(m), verdictCollector{m}}
 }
 
 // ledVerdicts are the verdicts that a job with a leader may have.
@@ -67,16 +74,4 @@ func (c verdictCollector) Collect(ch chan<- prometheus.Metric) {
 	dropped := prometheus.NewDesc("flyball_records_dropped_total", "Records that have contributed to no result.", nil,
 		flow)
 	ch <- prometheus.MustNewConstMetric(dropped, prometheus.CounterValue, float64(o.Tiles.GetDropped()))
-}
-
-// profiles serves the pages of package net/http/pprof. Tokens and passwords are masked in the command line.
-func profiles() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", http.DefaultServeMux)
-	mux.HandleFunc("/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("X-Content-Type-Options", "nosniff")
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, strings.Join(redact.CommandLine(os.Args), "\x00")) // fails only if the client has gone
-	})
-	return mux
 }

@@ -32,7 +32,7 @@ func scrapeAll() string {
 		return report.NodeMetrics{CertificateEnd: time.Unix(1, 0)}
 	})
 	w := httptest.NewRecorder()
-	metrics(func() []*nodev1.Status { return []*nodev1.Status{m} }, true, node).
+	new(Server).metrics(func() []*nodev1.Status { return []*nodev1.Status{m} }, true, node).
 		ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	return w.Body.String()
 }
@@ -68,7 +68,7 @@ func TestDurationHistogram(t *testing.T) {
 	served := scrapeAll()
 	for _, want := range []string{
 		`le="0.01"} 1`, `le="0.02"} 2`, `le="40.96"} 2`, `le="81.92"} 3`, `le="655.36"} 3`, `le="+Inf"} 4`,
-		`flyball_checkpoint_duration_seconds_sum{flow="x",job="x"} 3650.021`,
+		`flyball_checkpoint_duration_seconds_sum{flow="x",job="x",job_name="x"} 3650.021`,
 	} {
 		if !strings.Contains(served, want+"\n") {
 			t.Errorf("the metrics lack %s", want)

@@ -27,7 +27,7 @@ func (s *Server) routes() *router {
 
 	if s.Cluster != nil {
 		mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-		mux.Handle("GET /metrics", metrics(s.Process.LedJobs, true, report.NodeCollector(s.Cluster.NodeMetrics)))
+		mux.Handle("GET /metrics", s.metrics(s.Process.LedJobs, true, report.NodeCollector(s.Cluster.NodeMetrics)))
 		return mux
 	}
 
@@ -39,7 +39,7 @@ func (s *Server) routes() *router {
 			})
 		}
 	}
-	mux.Handle(metricsRoute, metrics(s.Process.LedJobs, false))
+	mux.Handle(metricsRoute, s.metrics(s.Process.LedJobs, false))
 	return mux
 }
 

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
@@ -34,6 +36,11 @@ type Config struct {
 	Internal http.Handler
 	// Context ends when a node stops, and with it all requests. It may be nil.
 	Context context.Context
+	// IsEmbedded says that a service has started the flow. The service has no commands of Flyball, and serves its own
+	// metrics.
+	IsEmbedded bool
+	// Rephrase adapts remedies and refusals, which name flags. It may be nil.
+	Rephrase func(string) string
 	// Log gets the errors of connections. It may be nil.
 	Log *slog.Logger
 }
@@ -42,7 +49,8 @@ type Config struct {
 type Server struct {
 	Config
 	clients, nodes *http.Server
-	forNodes       http.Handler // without deadlines
+	forNodes       http.Handler    // without deadlines
+	program        *programMetrics // nil if IsEmbedded
 
 	closing      context.Context // ends when Shutdown begins
 	beginClosing context.CancelFunc
@@ -54,7 +62,14 @@ func New(c Config) *Server {
 	if c.Tiers == nil {
 		c.Tiers = nodev1connect.UnimplementedTierServiceHandler{}
 	}
+	c.Guard.Rephrase = c.Rephrase
+	if c.Rephrase == nil {
+		c.Rephrase = func(text string) string { return text }
+	}
 	s := &Server{Config: c}
+	if !c.IsEmbedded {
+		s.program = newProgramMetrics(prometheus.DefaultGatherer, c.Log)
+	}
 	s.closing, s.beginClosing = context.WithCancel(context.Background())
 	routes := s.routes()
 	public := http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(routes), MaxRequest)

@@ -101,12 +101,13 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 	if err != nil {
 		return nil, err
 	}
-	text, json := explain(m)
+	text, json := s.server.explain(m)
 	return &nodev1.ExplainJobResponse{Text: text, Json: json}, nil
 }
 
 // explain returns the answer of the command why. It begins with the sentence of the overview.
-func explain(m *nodev1.Status) (text, json string) {
+func (s *Server) explain(m *nodev1.Status) (text, json string) {
 	o := overview.Of(m)
-	return report.Explain(status.Stats(m), report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence})
+	text, json = report.Explain(status.Stats(m), report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence})
+	return s.Rephrase(text), json
 }

@@ -69,6 +69,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		send(m, "job_phase", "1 for the phase the job is in.", oneIf(p == s.Phase))
 	}
 
+	sendSteps(m, &s)
 	sendStates(m, &s)
 	for vertex, h := range s.Latencies() {
 		m.labels = prometheus.Labels{"flow": s.Flow, "step": vertex}
@@ -96,6 +97,7 @@ func (c *collector) sendJob(m metricSet, s *stats.Job) {
 		s.Schedule.Interval)
 	send(m, "key_groups_moving", "Key groups that are still to move to other tasks.", s.Moving)
 	send(m, "restarts_total", "Attempts after the first.", s.Restarts())
+	send(m, "processing_latency_seconds", "Time from reading a record to its last result; an estimate.", s.Transit())
 	c.sendWatermark(m, s.Total().Watermark)
 }
 
@@ -178,6 +180,20 @@ func (c *collector) sendTask(m metricSet, t *stats.Task) {
 	send(m, "state_entries", "Keyed state entries.", t.Entries)
 	send(m, "state_memory_bytes", "Memory of the keyed state; an estimate.", t.StateBytes)
 	c.sendWatermark(m, t.Watermark)
+}
+
+// sendSteps says which vertex runs each step. The metrics of tasks have the vertex as their label "step".
+func sendSteps(m metricSet, s *stats.Job) {
+	sent := map[string]bool{}
+	for i := range s.Tasks {
+		for _, step := range s.Tasks[i].Steps {
+			if !sent[step] {
+				sent[step] = true
+				m.labels = prometheus.Labels{"flow": s.Flow, "step": step, "vertex": s.Tasks[i].Vertex}
+				send(m, "step_info", "1 for each step, with the vertex whose tasks run it.", 1)
+			}
+		}
+	}
 }
 
 // sendStates sends the metrics of each state, summed over the subtasks of its step.

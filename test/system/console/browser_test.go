@@ -36,7 +36,7 @@ func TestBrowser(t *testing.T) {
 	}
 	cmd := exec.CommandContext(t.Context(), runner, "test", "--project", project, "--grep", cmp.Or(*only, "."))
 	cmd.Dir, cmd.Stdout, cmd.Stderr = web, t.Output(), t.Output()
-	cmd.Env = append(os.Environ(), "CHROMIUM="+browser,
+	cmd.Env = append(os.Environ(), "CHROMIUM="+browser, "SERVICE="+program.Build(t, "examples/service"),
 		"SHOP="+program.Build(t, "examples/shop"), "ODD="+program.Build(t, "test/system/console/odd"))
 
 	// The flows never end. Those that a broken run leaves behind are in its process group.

@@ -6,8 +6,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** The example shop, or the flows in test/system/console/odd. */
-export type Program = 'shop' | 'odd';
+/** The examples shop and service, or the flows in test/system/console/odd. */
+export type Program = 'shop' | 'service' | 'odd';
+
+/** The password of the service's login. */
+export const password = 'of the service';
 
 function pathOf(program: Program): string {
 	const path = process.env[program.toUpperCase()];
@@ -31,8 +34,8 @@ export class Server {
 		return `http://${this.address}/`;
 	}
 
-	async kill() {
-		this.child.kill('SIGKILL');
+	async kill(signal: NodeJS.Signals = 'SIGKILL') {
+		this.child.kill(signal);
 		await this.ended;
 	}
 }
@@ -44,7 +47,8 @@ export class Programs {
 
 	/** Starts a program, and waits until it has printed its address. */
 	async start(program: Program, ...args: string[]): Promise<Server> {
-		const server = new Server(spawn(pathOf(program), args, { cwd: this.dir }));
+		const env = { ...process.env, ADMIN_PASSWORD: password };
+		const server = new Server(spawn(pathOf(program), args, { cwd: this.dir, env }));
 		this.servers.push(server);
 		const address = /http:\/\/(127\.0\.0\.1:[1-9]\d*)\//;
 		await expect.poll(() => server.output, { intervals: [50] }).toMatch(address);

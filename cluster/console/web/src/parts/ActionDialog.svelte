@@ -58,7 +58,7 @@
 				{/if}
 			</label>
 		{/if}
-		<Command line={action.command(value)} />
+		{#if access.program}<Command line={action.command(value)} />{/if}
 		{#if !access.operate}
 			<p class="notice quiet">{capital(access.whyNoOperate)}</p>
 		{:else if action.confirmation !== undefined && result === undefined}

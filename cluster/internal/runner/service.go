@@ -1,89 +1,32 @@
-package command
+package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
-	"net/url"
 	"slices"
-	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/cluster/internal/access"
-	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
-	"github.com/flyball-stream/flyball/cluster/internal/journal"
+	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
-// listen starts the API server if -http is set. The function that it returns stops the server.
-func (r *runner) listen() (closeServer func(), err error) {
-	if r.settings.HTTP == "" {
-		r.announceTables(nil)
-		return func() {}, nil
-	}
-	l, err := net.Listen("tcp", r.settings.HTTP)
-	if err != nil {
-		return nil, fmt.Errorf("serve metrics and status (-http): %w", err)
-	}
-
-	server, done := r.newServer(), make(chan struct{})
-	server.Address = browsable(l.Addr())
-	go func() {
-		defer close(done)
-		if err := server.Serve(l); err != nil {
-			r.say("the status server stopped: %v", err)
-		}
-	}()
-	r.say("console and status at http://%s/", browsable(l.Addr()))
-	r.announceTables(l.Addr())
-	if r.guard.IsOpen() && !access.IsLoopback(l.Addr().String()) {
-		stop := "stop the flow and "
-		if r.guard.ReadOnly {
-			stop = ""
-		}
-		r.warn(fmt.Sprintf("anyone who reaches %s can %sread its metrics and keys; give it a token "+
-			"(-token env:NAME), or listen at localhost (-http)", r.settings.HTTP, stop))
-	}
-
-	return func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-		defer cancel()
-		_ = server.Shutdown(ctx) // the run is over either way
-		<-done
-	}, nil
-}
-
-func (r *runner) newServer() *apiserver.Server {
-	r.trend.Store(&report.Trend{})
-	return apiserver.New(apiserver.Config{
-		Process: service{runner: r, began: r.now()}, Name: r.plan.Graph.Flow, Log: r.logger(),
-		Guard: r.guard, Release: node.Release(), Histories: ownHistory{r.plan.Graph.Flow, r.history},
-	})
-}
-
-// browsable returns the address of a listener for a client on the same machine, which cannot ask all addresses.
-func browsable(a net.Addr) string {
-	if tcp, ok := a.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
-		return fmt.Sprint("localhost:", tcp.Port)
-	}
-	return a.String()
-}
-
-// A service is the [apiserver.Process] of a program that runs one flow alone. The methods of earlier releases ignore
+// A service is the [api.Process] of a flow that runs outside a cluster. The methods of earlier releases ignore
 // the name of the job.
 type service struct {
-	*runner
-	began time.Time
+	*Runner
 }
 
 // ListJobs lists the job of the program.
@@ -99,7 +42,7 @@ func (s service) GetJob(context.Context, *nodev1.GetJobRequest) (*nodev1.GetJobR
 // describe returns the record of the job.
 func (s service) describe(now stats.Job) *nodev1.Job {
 	r := &nodev1.Job{
-		Name: now.Flow, Flow: now.Flow, Arguments: s.arguments(), State: nodev1.Job_STATE_RUNNING,
+		Name: cmp.Or(s.Name, now.Flow), Flow: now.Flow, Arguments: s.Arguments, State: nodev1.Job_STATE_RUNNING,
 		Submitted: timestamppb.New(s.began), Moving: uint32(now.Moving),
 		Figures: status.AddFigures(&nodev1.Figures{Since: timestamppb.New(s.began)}, &now),
 	}
@@ -133,11 +76,11 @@ func (s service) Status(_ context.Context, q *nodev1.GetStatusRequest, _ bool) (
 
 // LedJobs returns the status of the job.
 func (s service) LedJobs() []*nodev1.Status {
-	now, p := s.job.Stats(), s.plan
+	now, p := s.job.Stats(), s.Plan
 	if j, ok := s.job.(interface{ Plan() *plan.Plan }); ok { // a rescale changes the plan
 		p = j.Plan()
 	}
-	return []*nodev1.Status{status.New(s.describe(now), &now, p, s.job.Bound(), s.now())}
+	return []*nodev1.Status{status.New(s.describe(now), &now, p, s.job.Bound(), s.Now())}
 }
 
 // Manifest returns a checkpoint of the job.
@@ -147,6 +90,9 @@ func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snap
 	}
 	return nil, snapshot.ErrNotFound
 }
+
+// Graph returns the graph of the job.
+func (s service) Graph(context.Context, string) (*plan.Graph, error) { return s.Plan.Graph, nil }
 
 // Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint.
 func (s service) Readiness() (warning string, err error) {
@@ -174,13 +120,13 @@ func (s service) NodeReady() error {
 func (s service) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.StopJobResponse, error) {
 	if q.How == nodev1.StopJobRequest_HOW_FORGET {
 		remedy := "it has no -state, so nothing is kept after a stop (stop -http ADDRESS)"
-		if dir := s.settings.State; dir != "" {
+		if dir := s.Engine.Dir; dir != "" {
 			remedy = "stop it (stop -http ADDRESS), then run the program on its machine with forget -state " +
 				report.Quote(dir) + " and the flags of the flow"
 		}
 		return nil, connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf(
 			"flow %s runs alone there and goes on, because only a cluster can forget a running job; %s",
-			s.plan.Graph.Flow, remedy))
+			s.Plan.Graph.Flow, remedy))
 	}
 	if err := s.stopAndWait(ctx, q.How == nodev1.StopJobRequest_HOW_DRAIN); err != nil {
 		return nil, err
@@ -202,7 +148,7 @@ func (s service) RescaleJob(_ context.Context, q *nodev1.RescaleJobRequest) (*no
 	if err != nil {
 		return nil, s.refuseChange(err)
 	}
-	s.say("the parallelism is now %d", q.Parallelism)
+	s.say(fmt.Sprint("the parallelism is now ", q.Parallelism), "parallelism", q.Parallelism)
 	return &nodev1.RescaleJobResponse{Previous: uint32(r.Previous), RestartReason: r.Restarted}, nil
 }
 
@@ -223,77 +169,16 @@ func (s service) refuseChange(err error) error {
 	return connect.NewError(connect.CodeFailedPrecondition, err)
 }
 
-// stopAndWait stops or drains the job on request and returns its error when it is over.
-func (r *runner) stopAndWait(ctx context.Context, drain bool) error {
-	if !drain {
-		r.requestStop("stop requested: stopping with a final checkpoint")
-	} else if r.running.Err() == nil {
-		r.drained.Store(true)
-		r.job.Drain()
-		r.say("drain requested: ending the input here")
-	}
-
-	select {
-	case <-r.over:
-		return r.err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// announceTables prints the URL of each served table. The address is that of the API server, nil if there is none.
-func (r *runner) announceTables(address net.Addr) {
-	for _, name := range r.plan.Graph.ServedTables() {
-		if address == nil {
-			r.warn(fmt.Sprintf("nobody can read table %q, because the run listens at no address; give it one, such as "+
-				"-http localhost:8080", name))
-			continue
-		}
-		r.say("table %s at http://%s/tables/%s/KEY", name, address, url.PathEscape(name))
-		if r.settings.Interval < 0 && r.settings.Batch == 0 {
-			r.warn(fmt.Sprintf("table %q shows only what a checkpoint has committed, and the run takes none before "+
-				"its end; set an interval (-interval)", name))
-		}
-	}
-}
-
 // GetRow returns the committed row of a key.
 func (s service) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
-	if flow := s.plan.Graph.Flow; q.Name != "" && q.Name != flow {
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", q.Name, flow))
+	if name := s.name(); q.Name != "" && q.Name != name {
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", q.Name, name))
 	}
-	j, ok := s.job.(apiserver.RowReader)
+	j, ok := s.job.(api.RowReader)
 	if !ok {
 		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no table %q", q.Table))
 	}
-	return apiserver.ReadRow(ctx, j, q)
-}
-
-// findUnreadInput returns a warning about the input that a drain left unread, judged by the job's last checkpoint. It
-// returns "" if everything was read, or if the job was not drained.
-func (r *runner) findUnreadInput() string {
-	j, ok := r.job.(interface{ Store() *snapshot.Store })
-	if !ok || !r.drained.Load() {
-		return ""
-	}
-	checkpoints := j.Store().List()
-	if len(checkpoints) == 0 {
-		return ""
-	}
-	m, err := j.Store().Load(checkpoints[len(checkpoints)-1].ID)
-	if err != nil {
-		return fmt.Sprintf("the drain may have left input unread: %v", err)
-	}
-	return report.UnreadInput(m)
-}
-
-// jobLogger returns the logger of the job. With -http it also keeps the latest entries for clients.
-func (r *runner) jobLogger() *slog.Logger {
-	if r.settings.HTTP == "" {
-		return r.logger()
-	}
-	r.journal = journal.New("", r.now())
-	return slog.New(slog.NewMultiHandler(r.logger().Handler(), r.journal.Handler()))
+	return api.ReadRow(ctx, j, q)
 }
 
 // ReadLogs returns the log entries of the job, the oldest first.
@@ -330,4 +215,45 @@ func (s service) ListCheckpoints(
 		a.Checkpoints = append(a.Checkpoints, c)
 	}
 	return a, nil
+}
+
+// TuneJob controls the tuner of the job.
+func (s service) TuneJob(_ context.Context, q *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error) {
+	j, ok := s.job.(*actors.Job)
+	if !ok {
+		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no tuner"))
+	}
+	return node.Tune(j, q)
+}
+
+// RereadTables lets the sources of the job read tables again.
+func (s service) RereadTables(
+	ctx context.Context, q *nodev1alpha.RereadTablesRequest,
+) (*nodev1alpha.RereadTablesResponse, error) {
+	j, ok := s.job.(*actors.Job)
+	if !ok {
+		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no sources"))
+	}
+	r, err := node.Reread(ctx, j, q)
+	if errors.Is(err, actors.ErrNotRunning) {
+		err = s.refuseChange(err)
+	}
+	return r, err
+}
+
+// InspectService implements [api.Inspectable].
+func (s service) InspectService() nodev1connect.InspectServiceHandler {
+	j, _ := s.job.(*actors.Job)
+	return api.Inspection{Job: j}
+}
+
+// CheckInspection implements [api.Inspectable].
+func (s service) CheckInspection(name string) error {
+	if own := s.name(); name != "" && name != own {
+		return connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", name, own))
+	}
+	if _, ok := s.job.(*actors.Job); !ok {
+		return connect.NewError(connect.CodeFailedPrecondition, errors.New("the job shows neither records nor state"))
+	}
+	return nil
 }

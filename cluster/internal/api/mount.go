@@ -1,0 +1,63 @@
+package api
+
+import (
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Mounted returns a handler that serves h below any path of a service. It removes the pattern of the [http.ServeMux]
+// that has called it from the path, unless [http.StripPrefix] has done so.
+func Mounted(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		asked, rest := req.URL, req.URL.EscapedPath()
+		if u, err := url.ParseRequestURI(req.RequestURI); err == nil {
+			asked = u
+		}
+		if whole := asked.EscapedPath(); rest == "" && !strings.HasSuffix(whole, "/") {
+			// The addresses in the console's page are relative to a directory.
+			w.Header().Set("Location", "./"+path.Base(whole)+"/")
+			w.WriteHeader(http.StatusTemporaryRedirect)
+			return
+		}
+
+		removed := segments(strings.TrimSuffix(strings.TrimSuffix(asked.EscapedPath(), rest), "/"))
+		parts, mount := segments(rest), mountOf(req.Pattern)
+		isStripped := len(removed) >= len(mount) && begins(removed[len(removed)-len(mount):], mount)
+		if !isStripped && begins(parts, mount) {
+			parts = parts[len(mount):]
+		}
+		local := req.Clone(req.Context())
+		local.URL.RawPath = "/" + strings.Join(parts, "/")
+		local.URL.Path, _ = url.PathUnescape(local.URL.RawPath) // it consists of escaped segments
+		h.ServeHTTP(w, local)
+	})
+}
+
+// segments splits a path at its slashes, of which the first is optional.
+func segments(path string) []string {
+	if path == "" {
+		return nil
+	}
+	return strings.Split(strings.TrimPrefix(path, "/"), "/")
+}
+
+// mountOf returns the segments of a pattern for a subtree, and nil for any other pattern.
+func mountOf(pattern string) []string {
+	_, path, _ := strings.Cut(pattern, "/") // a method and a host may stand before it
+	all := strings.Split(path, "/")
+	if last := all[len(all)-1]; last != "" && !strings.HasSuffix(last, "...}") {
+		return nil
+	}
+	return all[:len(all)-1]
+}
+
+// begins reports whether the segments of a path begin with those of a pattern.
+func begins(path, pattern []string) bool {
+	return len(path) >= len(pattern) && slices.EqualFunc(path[:len(pattern)], pattern, func(got, want string) bool {
+		unescaped, _ := url.PathUnescape(got)
+		return got == want || unescaped == want || strings.HasPrefix(want, "{")
+	})
+}
