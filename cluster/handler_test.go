@@ -42,15 +42,18 @@ func TestHandlerBelowAnyPath(t *testing.T) {
 				code         int
 			}{
 				{"GET", "/", 200}, {"GET", "/console/icon.svg", 200}, {"GET", "/tables/totals/0", 200},
-				{"POST", "/node.v1.NodeService/GetJob", 200}, {"GET", "/tables/totals/a%2Fb", 400}, {"GET", "/none/", 404},
+				{"POST", "/node.v1.NodeService/GetJob", 200}, {"GET", "/tables/totals/a%2Fb", 400},
+				{"GET", "/none/", 404},
 			} {
 				if w := ask(c.h, r.method+" "+c.path+r.path); w.Code != r.code {
 					t.Errorf("mount %d: %s: got %d %s, want %d", i, c.path+r.path, w.Code, w.Body, r.code)
 				}
 			}
 		}
-		if to := ask(http.StripPrefix("/admin/flows", h), "GET /admin/flows").Header().Get("Location"); to != "./flows/" {
-			t.Errorf("without the last slash: redirected to %q", to)
+		for path, want := range map[string]string{"/flows": "./flows/", "/flows/debug/pprof": "./pprof/"} {
+			if to := ask(http.StripPrefix("/flows", h), "GET "+path).Header().Get("Location"); to != want {
+				t.Errorf("%s is redirected to %q, want %q", path, to, want)
+			}
 		}
 	})
 }
@@ -90,7 +93,8 @@ func TestHandlerRights(t *testing.T) {
 			job, _ := start(t, nil, c.config)
 			proxied := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 				local := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080}
-				job.Handler().ServeHTTP(w, req.WithContext(context.WithValue(req.Context(), http.LocalAddrContextKey, local)))
+				ctx := context.WithValue(req.Context(), http.LocalAddrContextKey, local)
+				job.Handler().ServeHTTP(w, req.WithContext(ctx))
 			})
 			for _, r := range c.requests {
 				w := ask(proxied, r.line, r.headers...)

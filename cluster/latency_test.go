@@ -50,7 +50,6 @@ func TestProcessingLatency(t *testing.T) {
 				want += time.Duration(age.Load()).Seconds() / 20
 			}
 			stop()
-			t.Log(got, want)
 			if err := job.Wait(); err != nil || got < want/2 || got > 2*want {
 				t.Errorf("goal %v: the metric has %.3f s, and the records %.3f s; %v", goal, got, want, err)
 			}

@@ -43,24 +43,24 @@ func Start(ctx context.Context, flow *dataflow.Flow, params any, c Config) (*Job
 	if flow == nil {
 		return nil, errors.New("start a flow: it is nil; define it before calling Start")
 	}
-	refuse := func(err error, text string) (*Job, error) {
-		return nil, explained(err, fmt.Sprintf("start flow %q: %s", flow.Name(), text))
+	refuse := func(err error) (*Job, error) {
+		return nil, explained(err, fmt.Sprintf("start flow %q: %v", flow.Name(), err))
 	}
 	if err := cmp.Or(ctx.Err(), checkName(c.Name)); err != nil {
-		return refuse(err, err.Error())
+		return refuse(err)
 	}
 	zeros := c.takeZeros()
 	e, err := command.Embed(command.Embedding{
 		Flow: flow, Params: params, Settings: &c, Zeros: zeros, Blobs: c.Blobs, ControlsGC: c.ControlGC,
 	})
 	if err != nil {
-		return refuse(err, err.Error())
+		return refuse(err)
 	}
 
 	c.Name = cmp.Or(c.Name, flow.Name())
 	j, err := start(ctx, e, &c)
 	if err != nil {
-		return refuse(err, e.Describe(err))
+		return nil, explained(err, e.Describe(err))
 	}
 	return j, nil
 }
@@ -70,7 +70,8 @@ var plainName = regexp.MustCompile(`^(\w[\w.-]{0,79})?$`)
 
 func checkName(name string) error {
 	if !plainName.MatchString(name) {
-		return fmt.Errorf("Config.Name is %.100q: want up to 80 letters, digits and _ . -, not starting with . or -", name)
+		return fmt.Errorf("field Config.Name is %.100q: want up to 80 letters, digits and _ . -, with neither . nor "+
+			"- first", name)
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/gen"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -301,6 +302,50 @@ func TestStartRefusesState(t *testing.T) {
 		} {
 			_, err := job.Row(t.Context(), args[0].(string), args[1], args[2])
 			wantAll(t, fmt.Sprint(err), want)
+		}
+	})
+}
+
+// A broker is a source without splits, whose service may be away.
+type broker struct{ isAway bool }
+
+func (b broker) Start(context.Context, operator.Site) error {
+	if b.isAway {
+		return operator.Unavailable(errors.New("the broker is away"))
+	}
+	return nil
+}
+
+func (broker) Splits(context.Context) ([]operator.Split, error) { return nil, nil }
+func (broker) Grows() bool                                      { return true }
+func (broker) Replayable() bool                                 { return true }
+
+func (broker) Open(context.Context, operator.Split, []byte) (dataflow.Reader[int], error) {
+	return nil, errors.New("there are no splits")
+}
+
+// TestStartWhileServiceIsAway refuses a new job, whose address may be wrong. One that resumes does not hold up the
+// start of the service.
+func TestStartWhileServiceIsAway(t *testing.T) {
+	virtual.TestOrLive(t, func(t *testing.T) {
+		flow := dataflow.Define("reads", dataflow.BestEffort, func(g *dataflow.Graph, b broker) {
+			dataflow.Read[int](g, "broker", b)
+		})
+		c := cluster.Config{State: t.TempDir(), CopiesURL: "file://" + filepath.ToSlash(t.TempDir())}
+		_, err := cluster.Start(t.Context(), flow, broker{isAway: true}, c)
+		wantAll(t, fmt.Sprint(err), "the broker is away")
+
+		for _, b := range []broker{{isAway: false}, {isAway: true}} {
+			ctx, stop := context.WithCancel(t.Context())
+			job, err := cluster.Start(ctx, flow, b, c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ready := ask(job.Handler(), "GET /readyz")
+			stop()
+			if err := job.Wait(); (err != nil) != b.isAway || (ready.Code != http.StatusOK) != b.isAway {
+				t.Errorf("%+v: /readyz has %d %s, and the job ends with %v", b, ready.Code, ready.Body, err)
+			}
 		}
 	})
 }

@@ -48,7 +48,8 @@ func newTraced(t *testing.T) *traced {
 	}))
 	t.Cleanup(receiver.Close)
 	f.flow = dataflow.Define("traced", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		out, _ := dataflow.Call(gen.Sequence(g, "numbers", 3), "ask", func(ctx context.Context, n int64) (int64, error) {
+		numbers := gen.Sequence(g, "numbers", 3)
+		out, _ := dataflow.Call(numbers, "ask", func(ctx context.Context, n int64) (int64, error) {
 			note(&f.called, traceparent(trace.SpanContextFromContext(ctx)))
 			if !hasFailed.Swap(true) {
 				return 0, errors.New("no route to postgres://app:hunter2@db/shop")
@@ -70,12 +71,14 @@ func (f *traced) check(t *testing.T, spans []sdk.ReadOnlySpan) {
 			failures = append(failures, s.Name()+": "+s.Status().Description)
 		}
 		isPhase := slices.Contains([]string{"align", "persist", "commit"}, s.Name())
-		if s.Parent().IsValid() != isPhase || !slices.Contains(s.Attributes(), attribute.String("flyball.flow", "traced")) {
+		hasFlow := slices.Contains(s.Attributes(), attribute.String("flyball.flow", "traced"))
+		if s.Parent().IsValid() != isPhase || !hasFlow {
 			t.Errorf("span %s has the parent %v and the attributes %v", s.Name(), s.Parent().SpanID(), s.Attributes())
 		}
 	}
 	for name, want := range map[string][]string{"call ask": f.called, "POST": f.posted} {
-		if len(want) < 3 || !slices.Equal(slices.Sorted(slices.Values(byName[name])), slices.Sorted(slices.Values(want))) {
+		slices.Sort(want)
+		if len(want) < 3 || !slices.Equal(slices.Sorted(slices.Values(byName[name])), want) {
 			t.Errorf("%s: got the spans %q, want %q", name, byName[name], want)
 		}
 	}

@@ -79,7 +79,7 @@ func (i *invocation) setFields(settings any, zeros []string) (token string, err 
 			token = field.String()
 		} else if !field.value.IsZero() {
 			if err := selectParams(i.settingFlags, field.name)[0].Set(field.String()); err != nil {
-				errs = append(errs, fmt.Errorf("Config.%s is %s: %w", field.field, field, err))
+				errs = append(errs, fmt.Errorf("field Config.%s is %s: %w", field.field, field, err))
 			}
 		}
 	}

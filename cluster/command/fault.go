@@ -41,7 +41,8 @@ func (a *app) printError(err error) int {
 func (a *app) describeError(err error) (text string, code int) {
 	text = err.Error()
 	if errors.Is(err, actors.ErrUnfinished) {
-		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, runner.NextStart(a.settings.State)), ExitAborted
+		next := runner.NextStart(a.settings.State)
+		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, next), ExitAborted
 	}
 	if errors.Is(err, errAborted) {
 		return text, ExitAborted
@@ -111,7 +112,7 @@ const modulePath = "github.com/flyball-stream/flyball"
 // engine: the flow's functions and the operator that called them. Each frame has two lines, the function and its
 // position. Other stack traces do not match and are printed whole.
 var flowFrames = regexp.MustCompile(
-	`(?s).*\npanic\([^\n]*\n[^\n]*\n(.*?)\n` + regexp.QuoteMeta(modulePath) + `/actors\..*`)
+	`(?s).*\npanic\([^\n]*\n[^\n]*\n(.*?)\n` + regexp.QuoteMeta(modulePath) + `/actors[./].*`)
 
 // The remedies for a flow that has changed too much to restore its state.
 const (

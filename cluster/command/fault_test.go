@@ -44,9 +44,9 @@ main.parse(0x40?)
 	main.go:70 +0x4f
 github.com/flyball-stream/flyball/dataflow/operator.(*mapper[...]).apply(0xcdb320)
 	map.go:32 +0x113
-github.com/flyball-stream/flyball/actors.(*node).apply(0x1199d0d3e3c0?)
+github.com/flyball-stream/flyball/actors/internal/task.(*stage).apply(0x1199d0d3e3c0?)
 	chain.go:46 +0x74
-github.com/flyball-stream/flyball/actors.(*node).process(0x1199cf4457a0)
+github.com/flyball-stream/flyball/actors/internal/task.(*stage).process(0x1199cf4457a0)
 	chain.go:41 +0x88`
 	want := `main.parse(0x40?)
 	main.go:70 +0x4f

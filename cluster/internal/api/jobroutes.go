@@ -29,7 +29,7 @@ var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
 }
 
 // profilesRoute is a route of the process, and of a job for the process of its leader.
-const profilesRoute = "GET /debug/pprof/"
+const profilesRoute = "GET " + profilesPath
 
 // jobPatterns finds the patterns of the routes below /jobs/NAME.
 var jobPatterns = func() *http.ServeMux {

@@ -16,22 +16,24 @@ func Mounted(h http.Handler) http.Handler {
 		if u, err := url.ParseRequestURI(req.RequestURI); err == nil {
 			asked = u
 		}
-		if whole := asked.EscapedPath(); rest == "" && !strings.HasSuffix(whole, "/") {
-			// The addresses in the console's page are relative to a directory.
-			w.Header().Set("Location", "./"+path.Base(whole)+"/")
-			w.WriteHeader(http.StatusTemporaryRedirect)
-			return
-		}
-
-		removed := segments(strings.TrimSuffix(strings.TrimSuffix(asked.EscapedPath(), rest), "/"))
+		whole := asked.EscapedPath()
+		removed := segments(strings.TrimSuffix(strings.TrimSuffix(whole, rest), "/"))
 		parts, mount := segments(rest), mountOf(req.Pattern)
 		isStripped := len(removed) >= len(mount) && begins(removed[len(removed)-len(mount):], mount)
 		if !isStripped && begins(parts, mount) {
 			parts = parts[len(mount):]
 		}
+		rest = "/" + strings.Join(parts, "/")
+		if (rest == "/" || rest+"/" == profilesPath) && !strings.HasSuffix(whole, "/") {
+			// The addresses in these pages are relative to a directory. A ServeMux would redirect without the mount.
+			w.Header().Set("Location", "./"+path.Base(whole)+"/")
+			w.WriteHeader(http.StatusTemporaryRedirect)
+			return
+		}
+
 		local := req.Clone(req.Context())
-		local.URL.RawPath = "/" + strings.Join(parts, "/")
-		local.URL.Path, _ = url.PathUnescape(local.URL.RawPath) // it consists of escaped segments
+		local.URL.RawPath = rest
+		local.URL.Path, _ = url.PathUnescape(rest) // it consists of escaped segments
 		h.ServeHTTP(w, local)
 	})
 }

@@ -18,17 +18,18 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 )
 
+const profilesPath = "/debug/pprof/"
+
 // profiles serves Go's profiles as package net/http/pprof does. Importing that would add them to
 // [http.DefaultServeMux], where a service that embeds a flow serves them to everyone. If the program has routes for
 // profiles there, they take precedence. Tokens and passwords are masked in the command line.
 func profiles() http.HandlerFunc {
-	const root = "/debug/pprof/"
 	return func(w http.ResponseWriter, req *http.Request) {
 		own, pattern := http.DefaultServeMux.Handler(req)
-		switch name := strings.TrimPrefix(req.URL.Path, root); {
+		switch name := strings.TrimPrefix(req.URL.Path, profilesPath); {
 		case name == "cmdline":
 			write(w, http.StatusOK, plainText, strings.Join(redact.CommandLine(os.Args), "\x00"))
-		case strings.Contains(pattern, root):
+		case strings.Contains(pattern, profilesPath):
 			own.ServeHTTP(w, req)
 		case name == "":
 			w.Header().Set("Content-Type", "text/html; charset=utf-8")

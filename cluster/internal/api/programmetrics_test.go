@@ -37,9 +37,10 @@ func TestBrokenCollector(t *testing.T) {
 			r := prometheus.NewRegistry()
 			r.MustRegister(gauge("good", seven), gauge("flyball_build_info", seven), c.broken)
 			s := &Server{program: newProgramMetrics(r, slog.New(slog.NewTextHandler(&log, nil)))}
+			h := s.metrics(func() []*nodev1.Status { return nil }, true)
 			for range 2 {
 				w := httptest.NewRecorder()
-				s.metrics(func() []*nodev1.Status { return nil }, true).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+				h.ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
 				for _, want := range []string{"flyball_build_info{", "flyball_program_metrics_failed 1\n", c.want} {
 					if !strings.Contains(w.Body.String(), "\n"+want) {
 						t.Errorf("a collector %s: no %q in\n%s", name, want, w.Body)

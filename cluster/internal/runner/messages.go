@@ -51,7 +51,7 @@ func (r *Runner) Describe(verbose bool) {
 		r.advise("-spill-dir has no effect without -disk")
 	}
 	if cfg.Tune.Mode == tune.On {
-		r.say("the tuner tries other settings while the flow runs; the console and the log at level info show its steps")
+		r.say("the tuner tries other settings while the flow runs; the console or a log at level info shows them")
 	}
 
 	bound := r.job.Bound()
