@@ -146,7 +146,7 @@ func (j *Job) Wait() error {
 //
 //	mux.Handle("/admin/flows/", login(job.Handler()))
 //
-// Without a Token in the [Config], everyone who reaches it may see keys and stop the job, so put it behind the
+// Without a Token in the [Config], any client that reaches it may see keys and stop the job, so put it behind the
 // service's login. It accepts any Host header, and refuses actions that a page of another site requests. After the end
 // of the job it shows how that has ended.
 func (j *Job) Handler() http.Handler { return j.handler }

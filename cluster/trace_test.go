@@ -64,6 +64,8 @@ func newTraced(t *testing.T) *traced {
 // check compares the spans of a run with what the function and the receiver have seen.
 func (f *traced) check(t *testing.T, spans []sdk.ReadOnlySpan) {
 	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	byName, failures := map[string][]string{}, []string{}
 	for _, s := range spans {
 		byName[s.Name()] = append(byName[s.Name()], traceparent(s.SpanContext()))

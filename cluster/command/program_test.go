@@ -61,12 +61,16 @@ func TestOwnMetricsAreServed(t *testing.T) {
 	prometheus.MustRegister(own)
 	defer prometheus.Unregister(own)
 	check := func(address string) {
-		r, err := http.Get("http://" + address + "/metrics")
-		if err != nil {
-			t.Fatal(err)
+		var text []byte
+		// On a busy machine, a scrape may give up on the program's collectors.
+		for i := 0; i < 10 && !strings.Contains(string(text), "flyball_program_metrics_failed 0"); i++ {
+			r, err := http.Get("http://" + address + "/metrics")
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, _ = io.ReadAll(r.Body)
+			r.Body.Close()
 		}
-		defer r.Body.Close()
-		text, _ := io.ReadAll(r.Body)
 		for _, line := range []string{
 			"shop_orders_total 0", "go_goroutines ", "flyball_build_info{", "flyball_program_metrics_failed 0",
 		} {

@@ -93,7 +93,7 @@ func (c *client) try(ctx context.Context, id string, body []byte) (err error) {
 		return fmt.Errorf("a usable secret (%w)", err)
 	}
 	if trace := c.site.Trace; trace != nil {
-		_, end := trace(ctx, "POST", q.Header.Set)
+		_, end := trace(ctx, q.Method, q.Header.Set)
 		defer func() { end(err) }()
 	}
 	r, err := c.http.Do(q)
