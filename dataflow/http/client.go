@@ -130,12 +130,16 @@ func (c *client) delay(least time.Duration) time.Duration {
 
 // try sends a request once. An error that is no refusal completes the sentence "the step waits for". Errors name the
 // host alone, because the rest of the URL may be a secret.
-func (c *client) try(ctx context.Context, m *message, accessToken string) error {
+func (c *client) try(ctx context.Context, m *message, accessToken string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.to.Timeout, defaultTimeout))
 	defer cancel()
 	q, err := c.newRequest(ctx, m, accessToken)
 	if err != nil {
 		return fmt.Errorf("a usable secret (%w)", err)
+	}
+	if trace := c.site.Trace; trace != nil {
+		_, end := trace(ctx, q.Method, q.Header.Set)
+		defer func() { end(err) }()
 	}
 	r, err := c.http.Do(q)
 	if err != nil {
