@@ -26,6 +26,7 @@ require (
 )
 
 require (
+	github.com/google/pprof v0.0.0-20261118010117-084b33a85f63 // indirect
 	github.com/pandatix/go-abnf v0.5.5 // indirect
 	github.com/pierrec/lz4/v4 v4.2.0 // indirect
 	github.com/prometheus/otlptranslator v1.0.0 // indirect

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"html/template"
@@ -13,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/google/pprof/profile"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
@@ -34,6 +37,8 @@ func profiles() http.HandlerFunc {
 		case name == "":
 			w.Header().Set("Content-Type", "text/html; charset=utf-8")
 			_ = profileIndex.Execute(w, pprof.Profiles()) // fails only if the client has gone
+		case name == "symbol":
+			serveSymbols(w, req)
 		case name == "profile":
 			record(w, req, "30", pprof.StartCPUProfile, pprof.StopCPUProfile)
 		case name == "trace":
@@ -56,12 +61,19 @@ var profileIndex = template.Must(template.New("").Parse(`<!DOCTYPE html>
 
 const binary = "application/octet-stream"
 
+// parseSeconds answers the request unless it returns true.
+func parseSeconds(w http.ResponseWriter, seconds string) (d time.Duration, ok bool) {
+	d, err := time.ParseDuration(seconds + "s")
+	if ok = err == nil && d > 0; !ok {
+		writeError(w, http.StatusBadRequest, fmt.Errorf("seconds=%.20s: want a number above 0", seconds))
+	}
+	return d, ok
+}
+
 // record serves what the runtime records in the seconds that the request names.
 func record(w http.ResponseWriter, req *http.Request, seconds string, start func(io.Writer) error, stop func()) {
-	seconds = cmp.Or(req.FormValue("seconds"), seconds)
-	d, err := time.ParseDuration(seconds + "s")
-	if err != nil || d <= 0 {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("seconds=%.20s: want a number above 0", seconds))
+	d, ok := parseSeconds(w, cmp.Or(req.FormValue("seconds"), seconds))
+	if !ok {
 		return
 	}
 	w.Header().Set("Content-Type", binary)
@@ -81,8 +93,7 @@ func serveProfile(w http.ResponseWriter, req *http.Request, name string) {
 		http.NotFound(w, req)
 		return
 	case req.FormValue("seconds") != "":
-		writeError(w, http.StatusBadRequest, fmt.Errorf("profile %s has no seconds; compare two of them with "+
-			"go tool pprof -base, or import net/http/pprof in the program", name))
+		serveDifference(w, req, p)
 		return
 	}
 	if gc, _ := strconv.Atoi(req.FormValue("gc")); gc > 0 && name == "heap" {
@@ -94,4 +105,49 @@ func serveProfile(w http.ResponseWriter, req *http.Request, name string) {
 		w.Header().Set("Content-Type", plainText)
 	}
 	_ = p.WriteTo(w, debug) // fails only if the client has gone
+}
+
+// serveDifference serves by how much a profile changes in the seconds that the request names.
+func serveDifference(w http.ResponseWriter, req *http.Request, p *pprof.Profile) {
+	d, ok := parseSeconds(w, req.FormValue("seconds"))
+	if !ok {
+		return
+	}
+	before, err := parseProfile(p)
+	var after, difference *profile.Profile
+	if err == nil {
+		env.Wait(req.Context(), d)
+		after, err = parseProfile(p)
+	}
+	if err == nil {
+		before.Scale(-1)
+		difference, err = profile.Merge([]*profile.Profile{before, after})
+	}
+	if err != nil {
+		writeError(w, http.StatusInternalServerError, err)
+		return
+	}
+	difference.TimeNanos, difference.DurationNanos = after.TimeNanos, after.TimeNanos-before.TimeNanos
+	w.Header().Set("Content-Type", binary)
+	_ = difference.Write(w) // fails only if the client has gone
+}
+
+func parseProfile(p *pprof.Profile) (*profile.Profile, error) {
+	var b bytes.Buffer
+	if err := p.WriteTo(&b, 0); err != nil {
+		return nil, err
+	}
+	return profile.Parse(&b)
+}
+
+// serveSymbols names the functions at the addresses in the query, which plus signs separate.
+func serveSymbols(w http.ResponseWriter, req *http.Request) {
+	text := []byte("num_symbols: 1\n") // pprof only asks whether there are any
+	for word := range strings.SplitSeq(req.URL.RawQuery, "+") {
+		address, _ := strconv.ParseUint(word, 0, 64)
+		if f := runtime.FuncForPC(uintptr(address)); f != nil {
+			text = fmt.Appendf(text, "%#x %s\n", address, f.Name())
+		}
+	}
+	write(w, http.StatusOK, plainText, string(text))
 }
