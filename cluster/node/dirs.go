@@ -22,7 +22,7 @@ import (
 // The directory of a node contains:
 //
 //	jobs/NAME/state-IDENTITY/    this node's part of a job's state
-//	jobs/NAME/history-IDENTITY/  what this node has recorded of the job
+//	jobs/NAME/history-IDENTITY/  what this node has recorded of the job, and copies from other nodes
 //	copies/                      replicas of other nodes' state
 //	control/                     the Raft log and its snapshots
 //	peers.json                   the addresses of other nodes

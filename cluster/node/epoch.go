@@ -68,9 +68,10 @@ type epoch struct {
 	result  *nodev1.Job
 	earlier *nodev1.Figures // stats of the epochs before; never changed
 
-	recorder *history.Recorder
-	resumes  bool // it is not the first epoch after a submission
-	trial    trial
+	recorder    *history.Recorder
+	stopCopying func(isLast bool) // of the history
+	resumes     bool              // it is not the first epoch after a submission
+	trial       trial
 
 	mu          sync.Mutex
 	current     *nodev1.Job               // the record with the current nodes; replaced, never changed

@@ -72,6 +72,10 @@ func (h histories) History(ctx context.Context, name string) (history.Whole, err
 		return history.Whole{}, err
 	}
 	w := history.Whole{Own: n.job(name).openHistory()}
+	identity := n.control.State().GetJobs()[name].GetIdentity()
+	w.HasOriginal = func(ctx context.Context, c history.Copy) bool {
+		return copyService{n}.hasOriginal(ctx, identity, c)
+	}
 	w.Others, w.Absent = n.otherHistories()
 	return w, nil
 }
@@ -114,12 +118,14 @@ func (e *epoch) startRecording() {
 		l.Restart = cmp.Or(r.Reason, "another epoch has begun")
 	}
 	e.recorder.Start(l)
+	e.stopCopying = startCopying(e)
 }
 
 // stopRecording ends the epoch's stretch of the history, after its flow has ended with err.
 func (e *epoch) stopRecording(err error) {
 	e.mu.Lock()
 	how, goesOn := e.how, e.superseded || e.next != nil
+	defer e.stopCopying(!e.superseded && how != nodev1.StopJobRequest_HOW_FORGET)
 	e.mu.Unlock()
 
 	n, unasked := e.job.node, how == nodev1.StopJobRequest_HOW_UNSPECIFIED

@@ -23,8 +23,8 @@ func (n *Node) serve() {
 		Limits: access.Limits{ViewToken: n.ViewToken, Inspect: n.Inspect, ReadOnly: n.ReadOnly},
 	}
 	n.server = api.New(api.Config{
-		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(), Internal: n.stores.Handler(),
-		Guard: guard, Release: Release(), Context: n.ctx, Log: n.Log,
+		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(),
+		Internal: withCopyService(n, n.stores.Handler()), Guard: guard, Release: Release(), Context: n.ctx, Log: n.Log,
 		Tiers: newTierService(n), Histories: histories{n},
 	})
 

@@ -50,7 +50,7 @@ func askHistory[Q historyRequest, A any](
 	}
 	var part history.Part = w
 	if q.GetOwn() {
-		part = w.Own
+		part = w.Local()
 	}
 	switch a, err = method(part, ctx, q); {
 	case errors.Is(err, history.ErrRequest):

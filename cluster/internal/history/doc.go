@@ -32,6 +32,11 @@
 // A process that is killed loses the coarse points that it was summing up. The next one makes them from the finer
 // points, and records that its predecessor was lost.
 //
+// # Copies
+//
+// A [Sender] mirrors the segments to other nodes, whose stores keep them in copies/ORIGIN-NODE. ORIGIN is random, and
+// is in the file origin of the sender's directory. A copy is read only while its original is out of reach.
+//
 // # No keys and no records
 //
 // Samples are made of what a caller without the right to inspect may see. The texts of errors are stored without the

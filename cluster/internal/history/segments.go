@@ -71,17 +71,23 @@ func listSegments(dir string, of stream) (all []segment, err error) {
 		return nil, nil
 	}
 	for _, f := range files {
-		s := segment{stream: of}
-		rest, ok := strings.CutPrefix(f.Name(), layouts[of].name+"-")
-		if !ok {
-			continue
-		}
-		if _, err := fmt.Sscanf(rest, segmentName, &s.start, &s.number); err == nil && s.path("") == f.Name() {
+		if s, ok := parseSegment(f.Name(), of); ok {
 			all = append(all, s)
 		}
 	}
 	slices.SortFunc(all, func(a, b segment) int { return cmp.Compare(a.number, b.number) })
 	return all, err
+}
+
+// parseSegment returns the segment of a stream that has the name of a file, if there is one.
+func parseSegment(name string, of stream) (segment, bool) {
+	s := segment{stream: of}
+	rest, ok := strings.CutPrefix(name, layouts[of].name+"-")
+	if !ok {
+		return s, false
+	}
+	_, err := fmt.Sscanf(rest, segmentName, &s.start, &s.number)
+	return s, err == nil && s.path("") == name
 }
 
 // An appender writes one stream. After an error it must be replaced, because its last segment may have a torn end.

@@ -56,6 +56,7 @@ type Store struct {
 	Config
 	clock   env.Clock
 	readers chan struct{} // a semaphore for the goroutines that read the disk
+	copying chan struct{} // a semaphore for the one that writes a copy
 
 	repairing  chan struct{} // a semaphore that guards isRepaired
 	isRepaired bool
@@ -80,6 +81,7 @@ func Open(c Config) *Store {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	return &Store{
 		Config: c, readers: make(chan struct{}, 2), repairing: make(chan struct{}, 1), reads: map[readKey]int64{},
+		copying: make(chan struct{}, 1),
 	}
 }
 
@@ -266,21 +268,33 @@ func (s *Store) Close() {
 	if !s.closed && slices.ContainsFunc(s.queues[:], func(q queue) bool { return len(q.records) > 0 }) {
 		s.startWriter()
 	}
-	writer := s.writer
 	s.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	for range 2 { // a record may have started another writer before the store was marked
-		if writer != nil {
-			select {
-			case <-writer:
-			case <-ctx.Done():
-			}
-		}
+		s.awaitWriter(ctx)
 		s.mu.Lock()
-		s.closed, writer = true, s.writer
+		s.closed = true
 		s.mu.Unlock()
+	}
+	select {
+	case s.copying <- struct{}{}: // so no copy is being written when the caller deletes the directory
+		<-s.copying
+	case <-ctx.Done():
+	}
+}
+
+// awaitWriter waits until the goroutine that writes has ended, if there is one.
+func (s *Store) awaitWriter(ctx context.Context) {
+	s.mu.Lock()
+	writer := s.writer
+	s.mu.Unlock()
+	if writer != nil {
+		select {
+		case <-writer:
+		case <-ctx.Done():
+		}
 	}
 }
 

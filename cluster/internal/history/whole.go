@@ -30,6 +30,37 @@ type Whole struct {
 	Own    *Store
 	Others map[string]Part // by the names of the nodes
 	Absent []string        // nodes that cannot be reached
+	// HasOriginal reports whether the node from which a copy in Own has come still answers for it. Otherwise the copy
+	// is a part. If the function is nil, no copy is.
+	HasOriginal func(context.Context, Copy) bool
+}
+
+// Local returns the parts that this node has.
+func (w Whole) Local() Whole { return Whole{Own: w.Own, HasOriginal: w.HasOriginal} }
+
+// copies returns the copies that stand in for their originals, or none if the disk does not respond.
+func (w Whole) copies(ctx context.Context) (parts []Part) {
+	if w.HasOriginal == nil {
+		return nil
+	}
+	all, _ := query(ctx, w.Own, func(v *view) []Copy {
+		if v.dir == "" {
+			return nil
+		}
+		return w.Own.Copies()
+	})
+	isThere := make([]bool, len(all))
+	var calls sync.WaitGroup
+	for i, c := range all {
+		calls.Go(func() { isThere[i] = w.HasOriginal(ctx, c) })
+	}
+	calls.Wait()
+	for i, c := range all {
+		if !isThere[i] {
+			parts = append(parts, c.Open())
+		}
+	}
+	return parts
 }
 
 // ErrNoSample is part of the error of a request for a time of which a history has no sample.
@@ -51,6 +82,14 @@ func gather[Q, A any](
 	for i, name := range names {
 		calls.Go(func() { answers[i], errs[i] = method(w.Others[name], ctx, q) })
 	}
+	var copied []A
+	calls.Go(func() {
+		for _, c := range w.copies(ctx) {
+			if a, err := method(c, ctx, q); err == nil { // the store has the same error
+				copied = append(copied, a)
+			}
+		}
+	})
 	own, err := method(w.Own, ctx, q)
 	calls.Wait()
 	if err != nil {
@@ -58,8 +97,8 @@ func gather[Q, A any](
 	}
 
 	for _, name := range w.Absent {
-		warnings = append(warnings, fmt.Sprintf("node %s cannot be reached; what it has recorded is missing until "+
-			"it is back", name))
+		warnings = append(warnings, fmt.Sprintf("node %s cannot be reached; until it is back, what it has "+
+			"recorded is shown as far as other nodes have a copy", name))
 	}
 	for i, name := range names {
 		if errs[i] == nil {
@@ -70,7 +109,10 @@ func gather[Q, A any](
 			warnings = append(warnings, validText(text))
 		}
 	}
-	return warnings, add(own)
+	for _, a := range copied {
+		err = errors.Join(err, add(a))
+	}
+	return warnings, errors.Join(err, add(own))
 }
 
 // ReadHistory returns figures over time.
@@ -150,6 +192,9 @@ func (w Whole) ListEvents(ctx context.Context, q *nodev1.ListEventsRequest) (*no
 		return nil, err
 	}
 	slices.SortFunc(all.Events, func(a, b *nodev1.JobEvent) int { return cursorOf(b).compare(cursorOf(a)) })
+	all.Events = slices.CompactFunc(all.Events, func(a, b *nodev1.JobEvent) bool { // several nodes may have a copy
+		return proto.Equal(a, b)
+	})
 	if n := min(len(all.Events), int(cmp.Or(q.Limit, defaultEvents))); n > 0 && (more || n < len(all.Events)) {
 		all.Events, all.Next = all.Events[:n], cursorOf(all.Events[n-1]).String()
 	}
@@ -175,6 +220,7 @@ func (w Whole) ListCheckpointRuns(
 	slices.SortFunc(all.Runs, func(a, b *nodev1.CheckpointRun) int {
 		return cmp.Compare(nanos(b.Started, 0), nanos(a.Started, 0))
 	})
+	all.Runs = slices.CompactFunc(all.Runs, func(a, b *nodev1.CheckpointRun) bool { return proto.Equal(a, b) })
 	if limit := int(cmp.Or(q.Limit, defaultRuns)); len(all.Runs) > limit {
 		all.Runs, all.More = all.Runs[:limit], true
 	}

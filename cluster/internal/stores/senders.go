@@ -88,6 +88,18 @@ func (m *Manager) Replicate(store *snapshot.Store, job string, epoch uint64) (st
 	return func() { m.stopSending(s) }
 }
 
+// ReplicaNodes returns the nodes that have or get replicas of this node's state of a running job.
+func (m *Manager) ReplicaNodes(job string) (nodes []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for s := range m.sent {
+		if s.name == job && !s.idle {
+			nodes = append(nodes, place.Without(s.nodes(), []string{""})...)
+		}
+	}
+	return nodes
+}
+
 // startSending starts a goroutine for each replica of a state directory, and returns at once.
 func (m *Manager) startSending(s *sentState) {
 	s.slots = make([]slot, s.replicas)
