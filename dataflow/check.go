@@ -25,6 +25,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 		g.checkEventTimes()
 		g.warnUnconsumed()
 		g.warnKeyedCopies()
+		g.markSecrets()
 	}
 	if len(g.plan.Steps) == 0 {
 		g.errs = append(g.errs, fmt.Errorf("flow %q has no steps", g.plan.Flow))

@@ -48,7 +48,8 @@ func (r *Restored) askCheckers(
 				kind = message.Sink
 			}
 			all = errors.Join(all, &message.TaskError{
-				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, kind), Err: fmt.Errorf("check: %w", err),
+				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, kind),
+				Err: fmt.Errorf("check: %w", s.Conceal(err)),
 			})
 		}
 	}

@@ -55,13 +55,16 @@ func (c CommitGroup) HasWork() bool {
 }
 
 // Commit commits the outputs of a checkpoint.
-func (c CommitGroup) Commit(ctx context.Context, flow string, checkpoint uint64) *message.TaskError {
+func (c CommitGroup) Commit(ctx context.Context, g *plan.Graph, checkpoint uint64) *message.TaskError {
 	err := operator.Call(func() error { return c[0].Sink.CommitAll(ctx, checkpoint, c) })
 	if err == nil {
 		return nil
 	}
+	for _, o := range c {
+		err = g.Step(o.Step).Conceal(err)
+	}
 	return &message.TaskError{
-		Flow: flow, Step: c[0].Step, Kind: message.KindOf(err, message.Sink),
+		Flow: g.Flow, Step: c[0].Step, Kind: message.KindOf(err, message.Sink),
 		Err: fmt.Errorf("commit checkpoint %d: %w", checkpoint, err),
 	}
 }

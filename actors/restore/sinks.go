@@ -75,7 +75,7 @@ func (r *Restored) eachSink(
 		if err := operator.Call(func() error { return f(s.Sink, of) }); err != nil {
 			return &message.TaskError{
 				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, message.Sink),
-				Err: fmt.Errorf("%s: %w", action, err),
+				Err: fmt.Errorf("%s: %w", action, s.Conceal(err)),
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) er
 			if err := operator.Call(func() error { return s.Sink.Commit(ctx, c.Token) }); err != nil {
 				return &message.TaskError{
 					Flow: g.Flow, Step: c.Step, Subtask: c.Subtask, Kind: message.KindOf(err, message.Sink),
-					Err: fmt.Errorf("commit checkpoint %d again: %w", r.ID(), err),
+					Err: fmt.Errorf("commit checkpoint %d again: %w", r.ID(), s.Conceal(err)),
 				}
 			}
 		}
@@ -110,7 +110,7 @@ func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) er
 		return nil
 	}
 	for _, group := range CommitGroups(g, m) {
-		if err := group.Commit(ctx, g.Flow, r.ID()); err != nil {
+		if err := group.Commit(ctx, g, r.ID()); err != nil {
 			return err
 		}
 	}

@@ -42,8 +42,8 @@ func (r refuser) refuse(b batch, i int, err error) error {
 // blameRecord adds record *i of n to *err if that is a panic. It must be deferred before
 // [operator.Recover].
 func blameRecord(err *error, b batch, i *int, n int) {
-	if p, ok := (*err).(*operator.Panic); ok && *i < n {
-		p.Record = operator.Describe(recordAt(b, *i))
+	if *err != nil && *i < n {
+		*err = operator.Blame(*err, recordAt(b, *i))
 	}
 }
 

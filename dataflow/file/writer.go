@@ -50,7 +50,7 @@ func (w *writer) write(b batch, n int) (err error) {
 		} else if err = w.current.write(v, w.line); errors.Is(err, errLongPartition) {
 			err = w.refuser.refuse(b, i, err)
 		} else if err != nil {
-			err = operator.Errorf("%w, at record %s", err, operator.Quote(recordAt(b, i)))
+			err = operator.Errorf("%w, at record %s", operator.Conceal(err, v), operator.Quote(recordAt(b, i)))
 		}
 		if err != nil {
 			return err

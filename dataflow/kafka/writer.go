@@ -141,7 +141,7 @@ func (w *writer[T]) Write(ctx context.Context, b *operator.Records[T]) error {
 		w.record = Record{}
 		if err := w.sink.encode(v, &w.record); err != nil {
 			if !concernsRecord(ctx, err) {
-				return operator.Errorf("encode %s: %w", operator.Quote(v), err)
+				return operator.Errorf("encode %s: %w", operator.Quote(v), operator.Conceal(err, v))
 			}
 			if err := w.site.refuse(v, fmt.Errorf("encode: %w", err)); err != nil {
 				return err

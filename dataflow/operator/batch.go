@@ -182,15 +182,18 @@ const maxKeyText = 60
 // KeyHashes returns the hash of the key of each record.
 func (h *keyedHeader) KeyHashes() []uint64 { return keyedOf(recordsOf(&h.header)).Hashes }
 
-// KeyText returns the key of a record as text for people. It shortens long keys.
-func (k *Keyed[K, T]) KeyText(record int) string { return keyText(k.Keys[record]) }
+// KeyText returns the key of a record as text for people. It shortens long keys, and masks the record's secrets.
+func (k *Keyed[K, T]) KeyText(record int) string {
+	return keyText(k.Keys[record], &k.Values[record])
+}
 
 //go:noinline
-func keyText(key any) string {
+func keyText(key, record any) string {
 	text, isMasked := render.Masked(key)
 	if !isMasked {
 		text = fmt.Sprint(key)
 	}
+	text = render.MaskIn(text, reflect.ValueOf(record))
 	if len(text) > maxKeyText {
 		text = text[:maxKeyText] + "…"
 	}

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 )
 
 // An Origin is the position in the input of the piece that a reader is at. A piece
@@ -38,6 +40,9 @@ type DeadLetter struct {
 	Raw    []byte
 	Error  string
 }
+
+// HasSecret reports whether Raw may have the value of a field that is tagged flyball:"secret". Error never has one.
+func (l DeadLetter) HasSecret() bool { return strings.HasSuffix(l.Error, render.SecretInput) }
 
 // A Fetch is the request and the result of one call of [Reader.Read].
 type Fetch struct {
@@ -298,6 +303,12 @@ func refuse(in *intake, err error, record unsafe.Pointer) {
 		l.Raw = []byte(Describe(in.view.Value.Value(record)))
 	}
 
+	if record == nil {
+		err = ConcealInput(err, in.view.Value.Reflect(), l.Raw)
+	}
+	if isConcealed(err) || render.HasSecret(in.view.Value.Reflect()) {
+		err = &concealed{err.Error() + render.SecretInput, err}
+	}
 	l.Error = err.Error()
 	if in.fetch.Refused == nil {
 		text, values := Redact(err)

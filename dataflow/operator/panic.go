@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"runtime/debug"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
@@ -78,15 +79,46 @@ func GuardFunc(err *error, describe func() string) {
 	}
 }
 
+// GuardRecord is [Guard] for the record that a function returns, which is nil if there is none.
+func GuardRecord(err *error, record func() any) {
+	if v := recover(); v != nil {
+		*err = Blame(errorOf(v, ""), record())
+	}
+}
+
+// Blame adds a record to err if that is a [Panic], and conceals the record's secrets in it. It returns err.
+func Blame(err error, record any) error {
+	p, ok := err.(*Panic)
+	if !ok || record == nil {
+		return err
+	}
+	p.Record = Describe(record)
+	if c, ok := Conceal(p.cause(), record).(*concealed); ok {
+		p.Value, p.Stack = c, arguments.ReplaceAll(p.Stack, []byte("(...)"))
+	}
+	return p
+}
+
+// arguments matches those of a call in a stack. They show numbers.
+var arguments = regexp.MustCompile(`(?m)\([^()\n]+\)$`)
+
+// cause returns the value of the panic as an error.
+func (p *Panic) cause() error {
+	if err := p.Unwrap(); err != nil {
+		return err
+	}
+	return fmt.Errorf("%v", p.Value)
+}
+
 // panicAt returns the error for a panic with the value v at an index of a slice.
 //
 //go:noinline
 func panicAt(v, values any, at int) error {
-	record := ""
+	err := errorOf(v, "")
 	if s := reflect.ValueOf(values); at < s.Len() {
-		record = Describe(s.Index(at).Interface())
+		return Blame(err, s.Index(at).Interface())
 	}
-	return errorOf(v, record)
+	return err
 }
 
 // errorOf returns the error for a panic with the value v.
@@ -94,7 +126,11 @@ func errorOf(v any, record string) error {
 	if failed, ok := v.(*state.ReadError); ok {
 		return failed
 	}
-	return &Panic{Value: v, Record: record, Stack: debug.Stack()}
+	p := &Panic{Value: v, Record: record, Stack: debug.Stack()}
+	if text, isMasked := render.Masked(v); isMasked {
+		p.Value = &concealed{text, p.Unwrap()}
+	}
+	return p
 }
 
 // Recover turns a panic into a [Panic] in *err. It must be deferred. Use it for

@@ -62,6 +62,7 @@ func Redact(err error) (text string, values []string) {
 			values = append(values, quoted...)
 		}
 		switch e := tree[0].(type) {
+		case *concealed: // the errors below it have secrets
 		case interface{ Unwrap() error }:
 			tree = append(tree, e.Unwrap())
 		case interface{ Unwrap() []error }:

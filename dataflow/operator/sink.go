@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"io"
 )
 
@@ -143,6 +144,11 @@ func OpenSplit(ctx context.Context, from Source, s Split, offset []byte) (in Rea
 // it returns io.EOF, with or without records. It returns a panic of the reader as
 // an error.
 func ReadBatch(ctx context.Context, in Reader, f *Fetch) (offset []byte, err error) {
+	defer func() {
+		if _, ok := errors.AsType[*Panic](err); ok { // of a parser, perhaps with its input
+			err = ConcealInput(err, ViewOf(f.Batch).Value.Reflect(), latestInput(in))
+		}
+	}()
 	defer Recover(&err)
 	if err = in.Read(ctx, f); err != nil && err != io.EOF {
 		return nil, err

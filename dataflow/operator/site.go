@@ -54,6 +54,9 @@ type Site struct {
 	// policy. If Refuse returns nil, the writer must continue without the record.
 	// Otherwise the writer must return the error.
 	Refuse func(record any, err error) error
+	// AtEnd has f called when the attempt ends. Unlike a function that waits for the context, f returns before the
+	// process ends, so it must be fast. AtEnd is nil without an engine.
+	AtEnd func(f func())
 }
 
 // A Starter is a source or sink whose readers or writers share a resource, such as

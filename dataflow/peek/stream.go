@@ -83,6 +83,9 @@ func (s *Stream) Record(b operator.Batch, i int, text string) (r Record, ok bool
 	case s.Keys != nil:
 		r.Key, r.HasKey = formatKey(s.Keys.keyType.Reflect(), s.keyAt(b, i)), true
 	}
+	if r.HasKey && value.IsMasked {
+		r.Key = render.MaskIn(r.Key, reflect.NewAt(s.view.Value.Reflect(), s.view.Value.At(in.Values, i)))
+	}
 	return r, true
 }
 
@@ -98,13 +101,12 @@ func Value(record any) Record {
 	return Record{JSON: value.JSON, IsCut: value.IsCut, At: operator.MinTimestamp}
 }
 
-// Input returns a piece of input that a source could not read. It is masked as a whole if the source's records have a
-// secret, whose place in it is unknown.
-func Input(source *plan.Step, input []byte) Record {
-	if render.HasSecret(viewOf(source, 0).Value.Reflect()) {
+// Letter returns the input of a dead letter. It is masked as a whole if it may have a secret.
+func Letter(l *operator.DeadLetter) Record {
+	if l.HasSecret() {
 		return Record{JSON: render.Mask, At: operator.MinTimestamp}
 	}
-	return Value(input)
+	return Value(l.Raw)
 }
 
 // HasFailures reports whether the records of an output port are of a type [operator.Failure].
@@ -119,5 +121,5 @@ func Failure(b operator.Batch, i int) (r Record, err string) {
 	in := view.Records(b)
 	f := reflect.NewAt(view.Value.Reflect(), view.Value.At(in.Values, i)).Elem()
 	value := render.Value(f.Field(0))
-	return Record{JSON: value.JSON, IsCut: value.IsCut, At: in.Times[i]}, f.Field(1).String()
+	return Record{JSON: value.JSON, IsCut: value.IsCut, At: in.Times[i]}, render.MaskIn(f.Field(1).String(), f.Field(0))
 }

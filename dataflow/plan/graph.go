@@ -98,13 +98,18 @@ func (s *SourceSpec) ReadsAll() bool {
 
 // A Warning points at a part of a flow that is allowed but may be a mistake.
 type Warning struct {
-	Step string
+	Step string // empty if it is about the flow
 	At   Position
 	Text string
 }
 
 // String returns the warning with the line of the flow in front, as in errors.
-func (w Warning) String() string { return fmt.Sprintf("%s: step %q: %s", w.At, w.Step, w.Text) }
+func (w Warning) String() string {
+	if w.Step == "" {
+		return fmt.Sprintf("%s: %s", w.At, w.Text)
+	}
+	return fmt.Sprintf("%s: step %q: %s", w.At, w.Step, w.Text)
+}
 
 // A Step is one named line of a flow.
 type Step struct {
@@ -178,6 +183,9 @@ type Step struct {
 	// Client is the client of a service that the operators of the step share, or nil. Like a source or sink it may be
 	// an [operator.Starter] and [operator.Buffered].
 	Client any
+
+	// HasSecrets says that the step is a source or sink whose records have fields that are tagged flyball:"secret".
+	HasSecrets bool
 
 	// OnRefused is the policy for records that the service of a sink refuses: [Fail] or [Drop].
 	OnRefused OnError

@@ -165,7 +165,8 @@ func (r *reader) emit(b *binding, change unsafe.Pointer, key [][]byte, size int,
 		r.refused = operator.Origin{
 			Place: b.table.SQL, Offset: int64((*changeHead)(change).commit), Raw: bytes.Join(key, []byte(", ")),
 		}
-		r.in.Refuse(fmt.Errorf("table %s, key (%s): %w", b.table.SQL, r.refused.Raw, err))
+		err = operator.Errorf("table %s, key (%s): %w", b.table.SQL, operator.Private(r.refused.Raw), err)
+		r.in.Refuse(operator.ConcealInput(err, b.change, nil))
 		return
 	}
 	if b.keepsRows {

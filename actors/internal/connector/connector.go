@@ -59,6 +59,7 @@ type Set struct {
 	mu     sync.Mutex
 	gauges map[stats.CounterKey]func() float64
 	waits  map[*stats.Wait]bool // current waits, and whether they have been logged
+	atEnd  []func()             // see [operator.Site.AtEnd]
 }
 
 // Start starts the connectors, until ctx ends. Their own context lasts until [Set.End], or until a connector
@@ -127,7 +128,16 @@ func (s *Set) start(connector any, site operator.Site) error {
 }
 
 // End ends the context of all connectors.
-func (s *Set) End() { s.cancel() }
+func (s *Set) End() {
+	s.cancel()
+	s.mu.Lock()
+	all := s.atEnd
+	s.atEnd = nil
+	s.mu.Unlock()
+	for _, f := range all {
+		f()
+	}
+}
 
 // filesDir is the directory within a state directory that has the connectors' own files.
 const filesDir = "connectors"
@@ -146,6 +156,14 @@ func (s *Set) newSite(step *plan.Step) operator.Site {
 	site.Fill = restore.FillOf(s.cfg.Restored, step.Name)
 	site.Renewal = func(step string) uint64 { return s.cfg.Restored.Step(step).Renewal }
 	site.Log = s.cfg.Log.With("step", step.Name)
+	if step.HasSecrets {
+		site.Log = slog.New(concealer{site.Log.Handler()})
+	}
+	site.AtEnd = func(f func()) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.atEnd = append(s.atEnd, f)
+	}
 	site.Dir = func() (string, error) {
 		dir := DirOf(s.cfg.Dir, step.Name)
 		return dir, os.MkdirAll(dir, 0o700)
@@ -180,6 +198,13 @@ func (s *Set) addWait(w stats.Wait) (done func()) {
 
 // refuse applies the error policy of a sink to a record that the sink's service has refused.
 func (s *Set) refuse(step *plan.Step, record any, err error) error {
+	switch record.(type) {
+	case string, []byte:
+		if step.HasSecrets { // the sink has only the encoding of its record
+			record = "***"
+		}
+	}
+	err = step.Conceal(operator.Conceal(err, record))
 	if step.OnRefused != plan.Drop {
 		return operator.Permanent(operator.Errorf("%s is refused: %w%s", operator.Quote(record), err,
 			remedy.DropRefused))

@@ -35,7 +35,9 @@ func TryReaders(ctx context.Context, g *plan.Graph, order *message.Deploy) error
 		}
 		splits := order.SplitsOn(order.Leader, order.Restored.SplitsOf(s.Name))
 		if err := operator.Call(func() error { return trySplits(ctx, s, splits) }); err != nil {
-			return &message.TaskError{Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, message.Source), Err: err}
+			return &message.TaskError{
+				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, message.Source), Err: s.Conceal(err),
+			}
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 		l.cfg.Go(func() {
 			began := l.mono()
 			l.cfg.Fault(env.BeforeCommit)
-			if err := group.Commit(l.cfg.Context, g.Flow, m.ID); err != nil {
+			if err := group.Commit(l.cfg.Context, g, m.ID); err != nil {
 				err.Attempt = order.Attempt
 				l.cfg.Messenger.SendLeader(&order, message.Failed{Err: err})
 				return

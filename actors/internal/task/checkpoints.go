@@ -348,7 +348,7 @@ func (t *Task) commitTransactions(checkpoint uint64, transactions []*transaction
 			t.env.SendToLeader(message.Failed{Err: &message.TaskError{
 				Flow: t.env.Flow, Step: x.step, Subtask: t.subtask,
 				Attempt: t.env.Attempt, Kind: message.KindOf(err, message.Sink),
-				Err: fmt.Errorf("commit checkpoint %d: %w", checkpoint, err),
+				Err: fmt.Errorf("commit checkpoint %d: %w", checkpoint, t.env.Plan.Graph.Step(x.step).Conceal(err)),
 			}})
 			return
 		}

@@ -102,6 +102,6 @@ func (s *stage) keepUnreadable(split string, letters []operator.DeadLetter) {
 		if l.Line > 0 {
 			origin = fmt.Sprintf("%s, line %d", cmp.Or(l.Place, split), l.Line)
 		}
-		return message.Dropped{Record: peek.Input(s.step, l.Raw), Reason: l.Error, Origin: origin}
+		return message.Dropped{Record: peek.Letter(l), Reason: l.Error, Origin: origin}
 	})
 }

@@ -55,7 +55,7 @@ func ListSplits(env *Environment, x Listing) (watch func(context.Context), _ *me
 func (l *lister) newError(err error) *message.TaskError {
 	return &message.TaskError{
 		Flow: l.env.Flow, Step: l.step.Name, Attempt: l.env.Attempt,
-		Kind: message.KindOf(err, message.Source), Err: err,
+		Kind: message.KindOf(err, message.Source), Err: l.step.Conceal(err),
 	}
 }
 

@@ -208,7 +208,7 @@ func (p *persister) persistTransactions(r *persisted) error {
 		took := time.Duration(p.env.Clock.Mono() - began)
 		r.slowestSink = stats.Slower(r.slowestSink, stats.PartTime{Took: took, Step: x.step})
 		if err != nil {
-			return fmt.Errorf("step %q: prepare sink: %w", x.step, err)
+			return fmt.Errorf("step %q: prepare sink: %w", x.step, p.env.Plan.Graph.Step(x.step).Conceal(err))
 		}
 		x.token = token
 	}

@@ -299,6 +299,8 @@ func invalidInput(split string, f *operator.Fetch) error {
 	cause := cmp.Or(f.Refusal, errors.New(l.Error))
 	if l.Line > 0 || l.Place == "" {
 		return fmt.Errorf("read split %q: %w", split, cause)
+	} else if l.HasSecret() {
+		return fmt.Errorf("read split %q: at offset %d: %w", split, l.Offset, cause)
 	}
 	raw := operator.Private(l.Raw[:min(len(l.Raw), maxQuoted)])
 	return operator.Errorf("read split %q: at offset %d: %w, in %q", split, l.Offset, cause, raw)

@@ -359,6 +359,7 @@ func (t *Task) fail(err error) {
 	if !ok {
 		e = &message.TaskError{Step: t.chain.head().step.Name, Kind: message.Internal, Err: err}
 	}
+	e.Err = t.env.Plan.Graph.Step(e.Step).Conceal(e.Err)
 	e.Flow, e.Subtask, e.Attempt = t.env.Flow, t.subtask, t.env.Attempt
 	// Another attempt has another spill file, so a failed read does not show that the state cannot be opened.
 	t.env.SendToLeader(message.Failed{Err: e, Opening: !t.isOpen && t.assignment.Version == 1 && !isRead})

@@ -165,7 +165,8 @@ func (r *rows) apply(
 		if err := r.complete(change, before, r.rt.Count); err == ErrIgnore {
 			return nil
 		} else if err != nil {
-			return operator.Errorf("record %s: %w", operator.Quote(r.in.Value.Value(change)), operator.Permanent(err))
+			v := r.in.Value.Value(change)
+			return operator.Errorf("record %s: %w", operator.Quote(v), operator.Permanent(operator.Conceal(err, v)))
 		}
 	}
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // separators are the characters that Header tries as separators of columns.
@@ -120,7 +122,7 @@ func (d *CSVDecoder) bindHeaderWith(line []byte, comma rune) binding {
 	for i := range d.columns {
 		at, err := indexOf(b.names, d.columns[i].name)
 		if err != nil && b.err == nil {
-			b.err = fmt.Errorf("%w; the columns are %s", err, quoteNames(b.names))
+			b.err = operator.Errorf("%w; the columns are %s", err, operator.Private(quoteNames(b.names)))
 		}
 		b.columnOf = append(b.columnOf, at)
 		if at >= 0 {
@@ -204,8 +206,8 @@ func (d *CSVDecoder) checkBinding(b binding) error {
 	}
 
 	if len(missing) > 0 {
-		return fmt.Errorf("the header has no column %s; its columns are %s; rename the fields with csv tags, "+
-			"mark them optional, or %s", strings.Join(missing, ", "), quoteNames(b.names),
+		return operator.Errorf("the header has no column %s; its columns are %s; rename the fields with csv tags, "+
+			"mark them optional, or %s", strings.Join(missing, ", "), operator.Private(quoteNames(b.names)),
 			d.options.Caller.Advice().NoHeader)
 	}
 	return nil
@@ -241,8 +243,8 @@ func (d *CSVDecoder) unboundError(b binding) error {
 		remedy = "it is not in UTF-8: " + caller.Advice().Encoding
 	}
 
-	return fmt.Errorf("the header has no column %s; its columns are %s; %s",
-		strings.Join(ColumnNames(d.columns), ", "), quoteNames(b.names), remedy)
+	return operator.Errorf("the header has no column %s; its columns are %s; %s",
+		strings.Join(ColumnNames(d.columns), ", "), operator.Private(quoteNames(b.names)), remedy)
 }
 
 // quoteNames returns a list of columns for an error, of about one line.

@@ -324,11 +324,15 @@ func (h *heldInput) record(entry unsafe.Pointer, hash uint64) keyedRecord {
 	return keyedRecord{unsafe.Add(entry, h.keyOffset), unsafe.Add(entry, h.recordOffset), hash, at}
 }
 
+// errorAt returns the error of a processor together with its record.
+func errorAt(record any, err error) error {
+	return operator.Errorf("record %s: %w", operator.Quote(record), operator.Conceal(err, record))
+}
+
 // applyOne is [Operator.apply] for one record of type t.
 func (m *Operator) applyOne(t *raw.Type, process func(record unsafe.Pointer) error, r keyedRecord) (err error) {
 	s := m.s
-	describe := func() string { return operator.Describe(t.Value(r.value)) }
-	defer operator.GuardFunc(&err, describe)
+	defer operator.GuardRecord(&err, func() any { return t.Value(r.value) })
 	if err = m.enterRecord(r.key, r.hash, r.at); err == nil {
 		err = m.callError(process(r.value))
 	}
@@ -337,7 +341,7 @@ func (m *Operator) applyOne(t *raw.Type, process func(record unsafe.Pointer) err
 	case s.outErr != nil:
 		return s.outErr
 	case err != nil:
-		return fmt.Errorf("record %s: %w", describe(), err)
+		return errorAt(t.Value(r.value), err)
 	case s.eventClock.timers.isDue(s.watermark):
 		return m.fireEvent(s.watermark)
 	}

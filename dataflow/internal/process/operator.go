@@ -245,7 +245,7 @@ func (m *Operator) apply(input *processorInput, in *operator.UntypedKeyed) (err 
 		case s.outErr != nil:
 			return s.outErr
 		case err != nil:
-			return operator.Errorf("record %s: %w", operator.Quote(input.Value.Value(record)), err)
+			return errorAt(input.Value.Value(record), err)
 		case !s.eventClock.timers.isDue(s.watermark):
 			continue
 		}

@@ -28,7 +28,7 @@ type field struct {
 
 // contents describes all that values of a type may lead to.
 type contents struct {
-	hasSecret, hasInterface, hasReferences, isRecursive bool
+	hasSecret, hasInterface, hasLetter, hasReferences, isRecursive bool
 }
 
 // A method is the way to the text of a value.
@@ -95,6 +95,7 @@ func (c *contents) add(t reflect.Type, open map[reflect.Type]bool) {
 	open[t] = true
 	switch t.Kind() {
 	case reflect.Struct:
+		c.hasLetter = c.hasLetter || isOfEngine(t, "DeadLetter")
 		for f := range t.Fields() {
 			c.hasSecret = c.hasSecret || isSecret(f)
 			c.add(f.Type, open)
@@ -168,7 +169,7 @@ func Masked(v any) (text string, ok bool) {
 		return "", false
 	}
 	f := formOf(reflect.TypeOf(v))
-	if !f.hasSecret && !f.hasInterface {
+	if !f.hasSecret && !f.hasInterface && !f.hasLetter {
 		return "", false
 	}
 	t := Value(reflect.ValueOf(v))

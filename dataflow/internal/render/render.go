@@ -170,6 +170,11 @@ func (p *printer) fields(v reflect.Value, fields []field, depth int) {
 			p.isMasked = true
 			return
 		}
+		if masked := maskedField(v, f.name); masked != "" {
+			p.string(masked, depth+1)
+			p.isMasked = true
+			return
+		}
 		p.value(v.Field(f.index), depth+1)
 	})
 }

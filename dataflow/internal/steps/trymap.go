@@ -44,7 +44,7 @@ func (m *tryMapper[T, U]) apply(in *operator.Records[T], out operator.Outbox) (e
 			err = m.bad.Put(operator.Failure[T]{Record: in.Values[i], Err: err.Error()}, in.Times[i], out)
 		default:
 			return operator.Errorf("record %s: %w (to continue past such records, consume "+
-				"the step's second stream)", operator.Quote(in.Values[i]), err)
+				"the step's second stream)", operator.Quote(in.Values[i]), operator.Conceal(err, &in.Values[i]))
 		}
 
 		if err != nil {

@@ -190,6 +190,9 @@ func (o *caller) emit(c *call, out operator.Outbox) error {
 
 	o.rt.Count("failed", len(c.times))
 	text := c.err.Error()
+	if c.records.Len > 1 { // the failure of one record must not have the secrets of another
+		text = operator.Conceal(c.err, c.all(o.cfg.In.Value)).Error()
+	}
 	for i, at := range c.times {
 		failure, err := o.failures.Add(at, out)
 		if err != nil {

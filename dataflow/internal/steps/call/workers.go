@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -32,10 +33,16 @@ type call struct {
 // wrap returns an error of the call that names its records.
 func (c *call) wrap(record *raw.Type, err error) error {
 	first := operator.Quote(record.Value(c.records.Data))
+	err = operator.Conceal(err, c.all(record))
 	if c.records.Len == 1 {
 		return operator.Errorf("record %s: %w", first, err)
 	}
 	return operator.Errorf("%d records from %s on: %w", c.records.Len, first, err)
+}
+
+// all returns the records of the call as a slice of their type.
+func (c *call) all(record *raw.Type) any {
+	return reflect.SliceAt(record.Reflect(), c.records.Data, c.records.Len).Interface()
 }
 
 // workers make the calls of a subtask. There are as many as calls have been open at a time.
@@ -119,7 +126,12 @@ func (w *workers) run(ctx context.Context, c *call) {
 	began := time.Since(w.epoch)
 	defer w.handBack(c, began)
 	c.err, c.isFatal = errExited, true
-	defer operator.GuardFunc(&c.err, func() string { return operator.Describe(w.cfg.In.Value.Value(c.records.Data)) })
+	defer func() {
+		if _, ok := c.err.(*operator.Panic); ok && c.records.Len > 1 {
+			c.err = operator.Conceal(c.err, c.all(w.cfg.In.Value))
+		}
+	}()
+	defer operator.GuardRecord(&c.err, func() any { return w.cfg.In.Value.Value(c.records.Data) })
 
 	err := w.retry(ctx, c)
 	switch {

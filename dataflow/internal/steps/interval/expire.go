@@ -13,7 +13,7 @@ func (j *join) Watermark(at operator.Timestamp, out operator.Outbox) (err error)
 		passed = at.Add(-1)
 	}
 	x := expiry{join: j, passed: passed, out: out}
-	defer operator.GuardFunc(&err, x.describe)
+	defer operator.GuardRecord(&err, x.current)
 	for n := 1; ; n++ {
 		m, ok := j.nextDue(passed)
 		if !ok {
@@ -43,11 +43,11 @@ type expiry struct {
 	record unsafe.Pointer // the one that the user's function has got, or nil
 }
 
-func (x *expiry) describe() string {
+func (x *expiry) current() any {
 	if x.record == nil {
-		return ""
+		return nil
 	}
-	return operator.Describe(x.side.Value.Value(x.record))
+	return x.side.Value.Value(x.record)
 }
 
 // expire removes the due records of a member. It removes the member, or makes it due again.
