@@ -83,6 +83,7 @@ type Revision[K comparable, R any] = window.Revision[K, R]
 func AggregateEarly[K comparable, T, A, R any](
 	w Windowed[K, T], name string, a agg.Aggregate[T, A, R], when Release, opts ...Option,
 ) Stream[Revision[K, R]] {
+	w.keyed.g.WarnIfTiny(name, "the time between releases", when.delay)
 	g := w.keyed.g
 	g.failIf(name, errors.Join(checkAggregate(w.spec, a), checkEarly(w.spec, when)))
 

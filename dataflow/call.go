@@ -103,6 +103,7 @@ func addCall(in port, s *plan.Step, cfg call.Config, opts []CallOption) int {
 		}
 	}
 	g.failIf(s.Name, set.check())
+	g.WarnIfTiny(s.Name, "option Timeout", set.Timeout)
 
 	set.Results, set.Out = s.Outputs[0], operator.ViewOf(s.Outputs[0].New())
 	s.Spare, s.Buffers = 1, set.Buffers()

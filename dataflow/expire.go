@@ -48,6 +48,7 @@ func addExpiring(in port, s *plan.Step, spec *process.Spec, new func() *process.
 	if expires && d <= 0 {
 		in.g.Fail(s.Name, fmt.Errorf("keys expire after %v; want more than 0", d))
 	}
+	in.g.WarnIfTiny(s.Name, "option Expire", d)
 	spec.Expire, s.MakesOrder = d, true
 	return addProcessor(s, spec.Out, new, []port{in}, takes(opts, expire))
 }

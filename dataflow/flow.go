@@ -99,6 +99,7 @@ func (f *Flow) Build(params any) (g *plan.Graph, err error) {
 	}()
 
 	f.check(b)
+	f.warnOfDefinition(b)
 	if err := f.goals.check(); err != nil {
 		b.errs = append(b.errs, err)
 	}

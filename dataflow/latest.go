@@ -76,6 +76,7 @@ func Latest[K comparable, T any](
 	s.g.Need(name, "function", key)
 	hash, err := codec.HashFor[K]()
 	s.g.failIf(name, errors.Join(about("key", err), when.check(), checkState[T]("record")))
+	s.g.WarnIfTiny(name, "the time between releases", when.delay)
 
 	keyed := rekey(s.port, name+"/key",
 		func(pool *operator.KeyedPool[K, T]) operator.Operator {

@@ -83,6 +83,7 @@ func addLookup(in port, s *plan.Step, side any, newLookup func() operator.Operat
 			return steps.LookupIn(newLookup(), rows)
 		}, opts)
 	case refreshed:
+		in.g.WarnIfTiny(s.Name, "the time between refreshes", side.refreshEvery())
 		s.New = func() operator.Operator { return steps.Refresh(newLookup(), side.refreshEvery()) }
 	}
 	return in.g.add(s, []port{in}, opts)

@@ -40,6 +40,7 @@ func Over[K comparable, T, A, R, U any](
 ) Stream[U] {
 	k.g.Need(name, "function", f)
 	k.g.failIf(name, errors.Join(a.Validate(), checkState[A]("accumulator"), checkOver(frame.of, a.Merge != nil, opts)))
+	k.g.WarnIfTiny(name, "the frame", frame.of.Span)
 	spec := process.FrameSpec{
 		Frame: frame.of, Expire: expiryOf(opts), Aggregate: a.Name, Accumulator: (*A)(nil),
 		Zero:  func(to unsafe.Pointer) { *(*A)(to) = a.Zero() },

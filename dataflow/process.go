@@ -221,6 +221,9 @@ func inspect(g *Graph, s *plan.Step, new func() any, types processorTypes) {
 	for _, err := range errs {
 		g.Fail(step, err)
 	}
+	for name, ttl := range process.TTLs(first) {
+		g.WarnIfTiny(step, fmt.Sprintf("the time to live of state %q", name), ttl)
+	}
 	_, timers := reflect.TypeOf(first).MethodByName("OnTimer")
 	hasRows, err := process.CheckRows(first, types.key, types.result)
 	g.failIf(step, err)

@@ -207,6 +207,7 @@ func Read[T any](g *Graph, name string, src Source[T], opts ...ReadOption[T]) St
 
 	r := &Reading[T]{Source: src, Step: s, Clock: clock}
 	applyReadOptions(g, r, opts)
+	g.warnOfReading(s, clock.Ahead)
 	clock.Required = s.Source.EventTime
 	if s.Source.Preload { // it must not wait for the sources that wait for it
 		s.Source.Drift = -1

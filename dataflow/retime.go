@@ -43,6 +43,7 @@ const retimeKind = "retime"
 func setUpRetime(in port, i int, disorder time.Duration) {
 	g := in.g
 	s := g.plan.Steps[i]
+	g.WarnIfTiny(s.Name, "the disorder", disorder)
 	switch {
 	case disorder < 0:
 		g.Fail(s.Name, fmt.Errorf("the event times are out of order by up to %v; want 0 or more", disorder))

@@ -33,6 +33,7 @@ var errNeverLate = errors.New("no record is late in processing time, which is th
 // Window divides a keyed stream into windows.
 func Window[K comparable, T any](k Keyed[K, T], spec window.Spec) Windowed[K, T] {
 	k.g.failIf("", spec.Validate())
+	warnOfWindows(k.port, spec)
 	return Windowed[K, T]{k, spec, &latePort{}, operator.NewPool[T]()}
 }
 

@@ -33,6 +33,7 @@ func WindowTable[K comparable, R any](
 	s.g.mustBeOpen(name)
 	hash, err := codec.HashFor[window.ID[K]]()
 	s.g.failIf(name, errors.Join(err, checkKeep(keep)))
+	s.g.WarnIfTiny(name, "the time to keep rows", keep)
 	byID := rekey(s.port, name+"/key", func(pool *operator.KeyedPool[window.ID[K], Revision[K, R]]) operator.Operator {
 		return operator.KeyBy(pool, Revision[K, R].ID, hash)
 	})

@@ -64,6 +64,7 @@ func addWithin(name string, inputs [2]port, spec interval.Spec, opts []Option) i
 		g.Fail(name, fmt.Errorf("the bounds %v and %v are not in order, so no records would be paired; "+
 			"pass the least and the greatest value of the right time minus the left time", spec.From, spec.To))
 	}
+	g.WarnIfTiny(name, "the time between the bounds", spec.To-spec.From)
 	for i, record := range []reflect.Type{
 		operator.ViewOf(spec.Left).Value.Reflect(), operator.ViewOf(spec.Right).Value.Reflect(),
 	} {

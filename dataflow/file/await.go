@@ -11,6 +11,9 @@ import (
 // Start stores the site of an attempt.
 func (s *source) Start(_ context.Context, site operator.Site) error {
 	s.awaited = awaited{site: site}
+	if s.cfg.watch != nil {
+		s.cfg.watch.Start(site)
+	}
 	return nil
 }
 

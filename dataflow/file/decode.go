@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow"
+
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
@@ -35,7 +37,27 @@ type jsonDecoder struct {
 }
 
 func newJSON(record reflect.Type) func(*config) decoder {
-	return func(*config) decoder { return &jsonDecoder{JSON: plaintext.NewJSON(record)} }
+	return func(cfg *config) decoder {
+		d := &jsonDecoder{JSON: plaintext.NewJSON(record)}
+		if cfg != nil {
+			d.Watch = cfg.watch
+		}
+		return d
+	}
+}
+
+// jsonInput returns the decoders of a type of record, and adds its warnings to the graph.
+func jsonInput(g *dataflow.Graph, name string, record reflect.Type) func(*config) decoder {
+	warnOfJSON(g, name, record)
+	return newJSON(record)
+}
+
+func warnOfJSON(g *dataflow.Graph, name string, record reflect.Type) {
+	for _, text := range plaintext.JSONWarnings(record) {
+		if g != nil { // the step reports that
+			g.Warn(name, text)
+		}
+	}
 }
 
 func (d *jsonDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {

@@ -34,6 +34,8 @@ func (c Compression) suffix() string { return [...]string{"", "", ".gz", ".zst",
 
 // config has the options of a source.
 type config struct {
+	watch *plaintext.Watch // of the fields of JSON; may be nil
+
 	compression Compression
 	splitBytes  int64
 	maxLine     int

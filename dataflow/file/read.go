@@ -64,13 +64,13 @@ func ReadCSV[T any](
 
 // ReadJSON reads files with one JSON value per line, as encoding/json decodes it. Blank lines are
 // skipped. A null is not a record unless T can represent it, as pointers can. Paths are those of
-// [ReadLines].
+// [ReadLines]. The log warns of fields that none of the first thousand records sets.
 //
 // A line that is not a record fails the flow, unless [dataflow.OnError] sets another policy.
 func ReadJSON[T any](
 	g *dataflow.Graph, name, path string, opts ...dataflow.ReadOption[T],
 ) dataflow.Stream[T] {
-	return read(g, name, path, newJSON(reflect.TypeFor[T]()), opts)
+	return read(g, name, path, jsonInput(g, name, reflect.TypeFor[T]()), opts)
 }
 
 // TryReadCSV is [ReadCSV] with a second stream of the lines that are not records. It is short for
@@ -101,7 +101,14 @@ func read[T any](
 	src := newSource(g.Path(path), decode, adderOf[T]())
 	stream := dataflow.Read(g, name, newTypedSource[T](src), opts...)
 	src.reportInvalid(g, name)
+	src.watchFields(reflect.TypeFor[T]())
 	return stream
+}
+
+// watchFields makes a source of JSON warn of fields that its input never sets. Other decoders ignore the watch.
+func (s *source) watchFields(record reflect.Type) {
+	s.cfg.watch = plaintext.NewWatch(record)
+	s.cfg.watch.IsOnlySetter = s.cfg.setPosition == nil
 }
 
 // reportInvalid adds an error to the graph if options contradict each other.

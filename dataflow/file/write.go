@@ -82,6 +82,7 @@ func WriteLines(s dataflow.Stream[string], name, path string, opts ...WriteOptio
 // contain, such as one with NaN or with a string that is not UTF-8, is refused; see
 // [dataflow.OnRefused]. The package comment describes how files appear.
 func WriteJSON[T any](s dataflow.Stream[T], name, path string, opts ...WriteOption) {
+	warnOfJSON(s.Graph(), name, reflect.TypeFor[T]())
 	write(s, name, newJSONSink(name, s.Graph().Path(path), reflect.TypeFor[T]()), opts)
 }
 
@@ -114,6 +115,7 @@ func newPartitionedSink(
 	s := newSink(name, filepath.Clean(g.Path(dir))+"/", ".jsonl", newJSONEncoder(record))
 	s.invalid, s.columns = plaintext.CheckJSON(record), plaintext.MemberNames(record)
 	s.setPartition(name, dir, partition)
+	warnOfJSON(g, name, record)
 	return s
 }
 

@@ -24,14 +24,14 @@ func JSONLines[T any]() File[T] {
 }
 
 func jsonLines(record reflect.Type) container.Handle {
-	f, decoder := newJSON(record), plaintext.NewJSON(record)
-	decoder.Caller = plaintext.Format
+	f := newJSON(record)
+	f.decoder.Caller = plaintext.Format
 	return lines.Format(lines.Codec{
 		Extension: ".jsonl", CannotWrite: f.CheckAppend(), Columns: plaintext.MemberNames(record),
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			return f.append(dst, reflect.NewAt(record, p).Interface())
 		},
-		Decode: decoder.DecodeLine,
+		Decode: f.decoder.DecodeLine, Start: f.Start,
 	})
 }
 

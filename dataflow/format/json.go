@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // JSON returns the format of JSON values. It encodes like encoding/json, but does not escape HTML.
@@ -16,14 +18,31 @@ import (
 // bytes that are not UTF-8, this format returns an error, both ways.
 func JSON[T any]() Format[T] { return &typedFormat[T]{format: newJSON(reflect.TypeFor[T]())} }
 
-func newJSON(record reflect.Type) untypedFormat {
-	return &jsonFormat{record: record, decoder: plaintext.NewJSON(record)}
+func newJSON(record reflect.Type) *jsonFormat {
+	f := &jsonFormat{record: record, decoder: plaintext.NewJSON(record)}
+	f.decoder.Watch = plaintext.NewWatch(record)
+	return f
 }
 
 type jsonFormat struct {
 	record   reflect.Type
 	decoder  *plaintext.JSON
 	encoders sync.Pool // of *plaintext.JSONEncoder
+	warned   sync.Once
+}
+
+// Start warns of fields that JSON leaves out, and begins to look for those that the input never sets.
+func (f *jsonFormat) Start(_ context.Context, site operator.Site) error {
+	if site.Log == nil || site.AtEnd == nil { // no attempt runs
+		return nil
+	}
+	f.warned.Do(func() {
+		for _, text := range plaintext.JSONWarnings(f.record) {
+			site.Log.Warn(text)
+		}
+	})
+	f.decoder.Watch.Start(site)
+	return nil
 }
 
 func (f *jsonFormat) CheckAppend() error { return plaintext.CheckJSON(f.record) }

@@ -100,7 +100,7 @@ func plainKeys[K comparable](values any) func([]byte, *K) error {
 //
 //go:noinline
 func textKeys(values any) func([]byte) (string, error) {
-	_, hasRegistry := operator.As[operator.Starter](values)
+	_, hasRegistry := operator.As[operator.Checker](values)
 	envelopes := &connect.Unwrapper{Plan: func(*connect.Schema) connect.Conversion { return nil }}
 	return func(key []byte) (text string, err error) {
 		if hasSchemaID(key) && (hasRegistry || isAvroString(key[schemaIDBytes:])) {

@@ -65,6 +65,7 @@ func report(g *dataflow.Graph, name string, p spec, within time.Duration) {
 	if err := p.check(); err != nil {
 		g.Fail(name, err)
 	}
+	g.WarnIfTiny(name, "the time limit", within)
 	if within <= 0 {
 		g.Fail(name, fmt.Errorf("the time limit is %v; it must be positive", within))
 	}

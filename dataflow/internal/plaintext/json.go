@@ -18,6 +18,7 @@ import (
 // encoding/json would replace bytes in it.
 type JSON struct {
 	Caller Package // whose options the errors of DecodeLine recommend
+	Watch  *Watch  // sees the values that are decoded; may be nil
 
 	record      reflect.Type
 	allowsNull  bool          // a record can represent null
@@ -49,6 +50,9 @@ var errNull = errors.New("null is not a record, because it has no fields")
 // Decode sets a record, which is zero, to the value in text. There must be no white space around
 // the value.
 func (d *JSON) Decode(text []byte, record unsafe.Pointer) error {
+	if d.Watch != nil && d.Watch.isOn.Load() && json.Valid(text) {
+		d.Watch.see(text)
+	}
 	if d.simple != nil && d.simple.decode(text, record) {
 		return nil
 	}

@@ -22,9 +22,39 @@ func CheckJSON(t reflect.Type) error {
 	return errors.Join(w.errs...)
 }
 
+// JSONWarnings returns a warning for each part of a type that encoding/json leaves out, although that can hardly be
+// meant.
+func JSONWarnings(t reflect.Type) []string {
+	w := jsonWalk{seen: map[reflect.Type]bool{}}
+	w.walk(t, "")
+	return w.warnings
+}
+
 type jsonWalk struct {
-	seen map[reflect.Type]bool
-	errs []error
+	seen     map[reflect.Type]bool
+	errs     []error
+	warnings []string
+}
+
+// warnOfHidden warns of unexported fields of a struct: of all if it has no others, and otherwise of those with a tag.
+func (w *jsonWalk) warnOfHidden(t reflect.Type) {
+	if hasOwnForm(t) || t.PkgPath() == "sync" {
+		return
+	}
+	all := reflect.VisibleFields(t)
+	hasData := func(f reflect.StructField) bool {
+		return f.Name != "_" && f.Tag.Get("json") != "-" && f.Type.Size() > 0
+	}
+	if !slices.ContainsFunc(all, reflect.StructField.IsExported) && slices.ContainsFunc(all, hasData) {
+		w.warnings = append(w.warnings, fmt.Sprintf("%v has no exported fields, so JSON sets none of them and is "+
+			"always {}; begin their names with capital letters", t))
+		return
+	}
+	for _, f := range fields.Of(t, "json", fields.Whole) {
+		if f.Err != nil {
+			w.warnings = append(w.warnings, fmt.Sprintf("JSON leaves out the field %s of %v: %v", f.Name, t, f.Err))
+		}
+	}
 }
 
 func (w *jsonWalk) refuse(t reflect.Type, path string) {
@@ -52,6 +82,7 @@ func (w *jsonWalk) walk(t reflect.Type, path string) {
 	case reflect.Pointer:
 		w.walk(t.Elem(), path)
 	case reflect.Struct:
+		w.warnOfHidden(t)
 		for _, f := range fields.Of(t, "json", fields.Whole) {
 			if f.Err == nil {
 				w.walk(f.Type, path+"."+f.Name)

@@ -3,6 +3,7 @@ package process
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 	"strings"
@@ -196,6 +197,18 @@ func CheckHandles(first, second any) (byEventTime bool, errs []error) {
 		}
 	}
 	return slices.ContainsFunc(handles, cell.byEventTime), errs
+}
+
+// TTLs returns the names of a processor's states with their times to live.
+func TTLs(processor any) iter.Seq2[string, time.Duration] {
+	return func(yield func(string, time.Duration) bool) {
+		handles, _ := findHandles(processor)
+		for _, h := range handles {
+			if !yield(h.label(), h.declaration().ttl) {
+				return
+			}
+		}
+	}
 }
 
 // foundHandle is a handle found in a processor's fields.
