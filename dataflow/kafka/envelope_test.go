@@ -69,7 +69,7 @@ func TestEnvelopesInTables(t *testing.T) {
 		Key:   []byte(`{"schema":{"type":"string"},"payload":"L\u00fcnd"}`),
 		Value: []byte(`{"schema":{"type":"struct"},"payload":{"cents":5}}`),
 	}
-	decode := rowDecoder(plainKeys[string](nil), format.JSON[sale]())
+	decode := rowDecoder(plainKeys[string](nil, true), format.JSON[sale]())
 	var set, deleted Change[string, sale]
 	if err := decode(r, &set); err != nil || set.Key != "Lünd" || set.Row.Cents != 5 || set.Deleted {
 		t.Errorf("got %+v, %v", set, err)
@@ -80,7 +80,8 @@ func TestEnvelopesInTables(t *testing.T) {
 	}
 
 	var key struct{ ID int }
-	if err := plainKeys[struct{ ID int }](nil)(debeziumRecords(t)[endlessRecord].Key, &key); err != nil || key.ID != 3 {
+	decodeKey := plainKeys[struct{ ID int }](nil, true)
+	if err := decodeKey(debeziumRecords(t)[endlessRecord].Key, &key); err != nil || key.ID != 3 {
 		t.Errorf("got the key %v, %v", key, err)
 	}
 }

@@ -83,12 +83,12 @@ func keyError(err error) error {
 }
 
 // plainKeys returns the function that decodes keys without a format: text for a string, and JSON for other types.
-// The argument is the format of the values.
-func plainKeys[K comparable](values any) func([]byte, *K) error {
+// The arguments describe the format of the values.
+func plainKeys[K comparable](values any, isJSON bool) func([]byte, *K) error {
 	if reflect.TypeFor[K]().Kind() != reflect.String {
 		return decodeWith(format.JSON[K]())
 	}
-	text := textKeys(values)
+	text := textKeys(values, isJSON)
 	return func(key []byte, to *K) error {
 		s, err := text(key)
 		reflect.ValueOf(to).Elem().SetString(s)
@@ -99,8 +99,9 @@ func plainKeys[K comparable](values any) func([]byte, *K) error {
 // textKeys returns a function that returns the text of a key, without the envelope of Kafka Connect.
 //
 //go:noinline
-func textKeys(values any) func([]byte) (string, error) {
-	_, hasRegistry := operator.As[operator.Checker](values)
+func textKeys(values any, isJSON bool) func([]byte) (string, error) {
+	_, starts := operator.As[operator.Starter](values)
+	hasRegistry := starts && !isJSON
 	envelopes := &connect.Unwrapper{Plan: func(*connect.Schema) connect.Conversion { return nil }}
 	return func(key []byte) (text string, err error) {
 		if hasSchemaID(key) && (hasRegistry || isAvroString(key[schemaIDBytes:])) {

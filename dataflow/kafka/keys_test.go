@@ -98,10 +98,13 @@ func TestKeysAsText(t *testing.T) {
 		{"\x00\x00\x00\x00\x01\x0e", new(avroStrings), true}, // a number
 		{"\x00\x00\x00\x00\x01\x0e", format.Text(), false},
 		{"\x00\x00\x00\x00\x00\x00\x00\x2a", new(avroStrings), false}, // of Java's LongSerializer
+		{"\x00\x00\x00\x00\x01\x0e", format.JSON[string](), false},
 		{"", new(avroStrings), false},
 	} {
 		var got string
-		err := plainKeys[string](c.values)([]byte(c.key), &got)
+		f, _ := c.values.(format.Format[string])
+		isJSON := format.IsJSON(f)
+		err := plainKeys[string](c.values, isJSON)([]byte(c.key), &got)
 		if (err != nil) != c.isRefused || err == nil && got != c.key {
 			t.Errorf("%q with values of %T: got %q, %v", c.key, c.values, got, err)
 		}

@@ -41,7 +41,8 @@ func ReadTable[K comparable, V any](
 func ReadTableFormat[K comparable, V any](
 	g *dataflow.Graph, name string, from Topic, f format.Format[V], opts ...dataflow.ReadOption[Change[K, V]],
 ) dataflow.Table[K, V] {
-	return ReadTableFunc(g, name, from, rowDecoder(plainKeys[K](f), f), withFormats(g, name, opts, f)...)
+	keys := plainKeys[K](f, format.IsJSON(f))
+	return ReadTableFunc(g, name, from, rowDecoder(keys, f), withFormats(g, name, opts, f)...)
 }
 
 // ReadTableWithKeys is [ReadTable] for keys and values in any format, such as Avro.

@@ -150,7 +150,7 @@ func (w *Watch) report(o *object, isStrict bool) {
 			}
 		} else if key := similarKey(f.name, o.unknown); key != "" {
 			w.log.Warn(fmt.Sprintf("no record so far has set the field %s, but the input has the key %s; if that is "+
-				"meant, tag the field `json:%q`", f.path, key, key), "records", w.records)
+				"meant, name that key in the field's json tag", f.path, key), "records", w.records)
 		} else if isStrict && !f.isOptional {
 			others = append(others, f.path)
 		}
