@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -226,7 +227,10 @@ func TestLowerWatermarks(t *testing.T) {
 		if log := run(3100, 3200, 5100); strings.Contains(log, "MaxAhead") {
 			t.Errorf("still warned: %s", log)
 		}
-		run(3300, 5200) // the first is late, unless the watermark is lowered again
+		// The first is late, unless the watermark is lowered again.
+		if log := run(3300, 5200); !strings.Contains(log, "an earlier start has used this value") {
+			t.Errorf("no word that the setting does nothing: %s", log)
+		}
 		cfg.LowerWatermarks = time.Time{}
 		run()
 		cfg.LowerWatermarks = time.UnixMilli(3000)
@@ -243,3 +247,22 @@ func TestLowerWatermarks(t *testing.T) {
 }
 
 func startOf(p window.Pane[int, int64]) int64 { return p.Start.UnixMilli() }
+
+func TestRefusedSourceIsNotKept(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		cfg := pulseState(t)
+		src := &checkedPulse{check: func(operator.Trial) error { return errPulse }}
+		f := dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+			countPulses(src, "count")(g)
+		})
+		g, err := f.Build(f.Params())
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Resume(g, cfg)
+		if !errors.Is(err, errPulse) || r.Changes[0].Action != restore.Refuse || r.Changes[1].Action != restore.Keep {
+			t.Errorf("got %+v, %v", r, err)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -52,7 +53,7 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 		cfg.Dir, p.lacksFiles = os.TempDir(), true
 	}
 	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, p.trial(g, cfg))
-	r.Changes, r.Refusals, r.Unchecked = v.changes, v.refusals, v.unanswered
+	r.Changes, r.Refusals, r.Unchecked = withRefusals(v.changes, v.refusals), v.refusals, v.unanswered
 	if v.restored != nil {
 		v.restored.LowerWatermarks(cfg.LowerWatermarks)
 		r.Manifest, r.Left = v.restored.Manifest, v.restored.Left
@@ -62,6 +63,20 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 	}
 	r.Checkpoint = p.manifest.ID
 	return r, v.err()
+}
+
+// withRefusals returns changes in which the sources and sinks that refuse the start say so.
+func withRefusals(changes []restore.Change, refusals []error) []restore.Change {
+	changes = slices.Clone(changes)
+	for _, err := range refusals {
+		task, ok := errors.AsType[*message.TaskError](err)
+		for i, c := range changes {
+			if ok && c.Step == task.Step && c.Action != restore.Refuse {
+				changes[i].Action, changes[i].Why = restore.Refuse, task.Err.Error()
+			}
+		}
+	}
+	return changes
 }
 
 // findState returns the state that a run would find. The caller closes its store.

@@ -174,6 +174,9 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 	}
 	if lowered > 0 {
 		j.cfg.Logger.Warn("lowered the watermarks of the checkpoint", "to", j.cfg.LowerWatermarks, "count", lowered)
+	} else if to := j.cfg.LowerWatermarks; !to.IsZero() && m != nil && m.LoweredTo == restore.LoweredTo(to, nil) {
+		j.cfg.Logger.Warn("-lower-watermarks does nothing, because an earlier start has used this value; leave the "+
+			"flag out or, to lower the watermarks again, give it another time", "to", to)
 	}
 	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(task.FarAhead) {
 		j.cfg.Logger.Warn(task.AheadWarning, "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)

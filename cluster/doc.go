@@ -74,8 +74,8 @@
 //
 // Environment variables set flags that are not on the command line:
 //
-//	FLYBALL_LOG_LEVEL     the flag -log-level: flags of the first release
-//	FLYBALL__VERBOSE      the flag -verbose: flags of later releases
+//	FLYBALL_LOG_LEVEL     the flag -log-level
+//	FLYBALL__VERBOSE      the flag -verbose, even if the program has a parameter -verbose
 //	FLYBALL_IN            the flow's parameter -in, unless a command for clusters has a flag -in
 //	FLYBALL_PARAM__TOKEN  the flow's parameter -token, always
 //	GOGC, GOMEMLIMIT      as in every Go program; by default they follow the available memory

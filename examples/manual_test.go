@@ -69,11 +69,11 @@ var flagLine = regexp.MustCompile(`(?m)^ +-([a-z-]+)( \w+)? {2,}.*?(?:\(default 
 func TestManualFlags(t *testing.T) {
 	var help bytes.Buffer
 	flow := dataflow.Define("empty", dataflow.BestEffort, func(*dataflow.Graph, struct{}) {})
-	options := cluster.Options{Flows: []*dataflow.Flow{flow}, Args: []string{"empty", "-help"}, Stdout: &help}
+	options := cluster.Options{Flows: []*dataflow.Flow{flow}, Args: []string{"empty", "help", "flags"}, Stdout: &help}
 	if code := cluster.Run(context.Background(), options); code != cluster.ExitOK {
 		t.Fatalf("-help: exit code %d", code)
 	}
-	_, general, _ := strings.Cut(help.String(), "General\n")
+	general, _, _ := strings.Cut(help.String(), "Other:\n")
 
 	page := string(read(t, "../docs/flags.md"))
 	flags := flagLine.FindAllStringSubmatch(general, -1)

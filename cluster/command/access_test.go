@@ -203,10 +203,22 @@ func TestAskedNodeStops(t *testing.T) {
 // TestHelpOfCommand compares the command help with the flag -help.
 func TestHelpOfCommand(t *testing.T) {
 	for _, command := range []string{"", "why", "node", "submit", "submit count", "checkpoints", "checkpoints list"} {
-		want := expect(t, command+" -help", ExitOK, "USAGE")
+		want := expect(t, command+" -help", ExitOK, "prog")
 		if got := expect(t, "help "+command, ExitOK, ""); got != want {
 			t.Errorf("help %s: got\n%s\nwant\n%s", command, got, want)
 		}
 	}
 	expect(t, "help submitt", ExitUsage, "did you mean submit?")
+}
+
+// TestAnswerNeedsNoAdviceOnHTTP asks a program that answers, but cannot do what is asked for now.
+func TestAnswerNeedsNoAdviceOnHTTP(t *testing.T) {
+	stuck := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = connect.NewErrorWriter().Write(w, r, connect.NewError(connect.CodeUnavailable, errors.New("it is stuck")))
+	}))
+	defer stuck.Close()
+	got := try(t, nil, Options{}, "state -http "+stuck.Listener.Addr().String()+" count ann")
+	if !strings.HasSuffix(got.stderr, "it is stuck\n") {
+		t.Errorf("got %q", got.stderr)
+	}
 }

@@ -99,10 +99,10 @@ func (a *app) prepare() error {
 	}
 
 	a.clusterFlags = paramsIn(&a.cluster)
-	if a.invocation, err = newInvocation(f, a.Env); err != nil {
+	if a.invocation, err = newInvocation(f, a.Env, a.takenNames()...); err != nil {
 		return err
 	}
-	if err := fromEnv(a.clusterFlags, a.Env); err != nil {
+	if err := fromEnv(a.clusterFlags, a.Env, a.takenNames()...); err != nil {
 		return err
 	}
 	a.custom, err = a.customCommands(a.root().Commands)
@@ -190,7 +190,7 @@ func (a *app) root() *cli.Command {
 	}
 	askFlags := slices.DeleteFunc(slices.Clone(a.clusterFlags), func(p *param) bool { return p == a.tokenFlag() })
 	c := &cli.Command{
-		Name: a.name(), Usage: usage, Description: about,
+		Name: a.name(), Usage: usage,
 		Flags: slices.Concat(
 			runFlags, a.yieldingFlags(paramsIn(&a.rootFlags), ""), hideFlags(a.yieldingFlags(askFlags, "")),
 		),
@@ -213,12 +213,13 @@ func (a *app) root() *cli.Command {
 		sub.Hidden = needsFlow && len(a.Flows) == 0
 	}
 	a.checkUsage(c, "")
+	a.setHelp(c)
 	return c
 }
 
 // runFlags returns the flags of the command run.
 func (a *app) runFlags() []cli.Flag {
-	return append(a.invocation.flags(), a.yieldingFlags([]*param{a.tokenFlag()}, "General")...)
+	return append(a.invocation.flags(), a.yieldingFlags([]*param{a.tokenFlag()}, general)...)
 }
 
 // commands returns the commands below root, in the order of the help text.
@@ -250,19 +251,6 @@ func (a *app) commands() []*cli.Command {
 		{Name: "version", Usage: "print the version", Action: a.version},
 	}, slices.Concat(a.clusterCommands(), a.custom)...)
 }
-
-// about is part of the help text of every program.
-const about = `Flags may have one dash or two, and each may be set by an environment
-variable instead: -log-level by FLYBALL_LOG_LEVEL, those of later releases, such
-as -verbose, by FLYBALL__VERBOSE. A flag whose name the flow has taken is reached
-as -flyball.NAME. -to, -o, -ca, -cert, -key and -token may stand before a command.
-
-SIGINT, SIGTERM and SIGHUP stop the flow with a final checkpoint; a second signal,
-half a second later or more, aborts it at once.
-
-Exit codes: 0 if the flow ended or stopped, 1 if it failed, 2 if the command line
-is wrong, and 130 if it was aborted or its final checkpoint took longer than
--stop-timeout. After 130 the next run resumes from the previous checkpoint.`
 
 // flags returns flags that several commands share, by name.
 func (a *app) flags(names ...string) []cli.Flag {

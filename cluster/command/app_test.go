@@ -20,7 +20,8 @@ import (
 func TestHelp(t *testing.T) {
 	o := Options{Flows: []*dataflow.Flow{copyFlow("copy")}}
 	for name, args := range map[string]string{
-		"help.txt": "-h", "help-run.txt": "run --help", "help-plan.txt": "plan -help",
+		"help.txt": "-h", "help-flags.txt": "help flags", "help-commands.txt": "help commands",
+		"help-run.txt": "run --help", "help-plan.txt": "plan -help",
 		"help-checkpoints.txt": "checkpoints -h", "help-delete.txt": "checkpoints delete -h",
 	} {
 		got := try(t, nil, o, args)
@@ -28,8 +29,11 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s: exit code %d, stderr %q", args, got.code, got.stderr)
 		}
 		golden.Compare(t, name, got.stdout)
+		if lines := strings.Count(got.stdout, "\n"); name == "help.txt" && lines > 24 {
+			t.Errorf("-help has %d lines", lines)
+		}
 	}
-	client := try(t, nil, Options{}, "-help").stdout
+	client := try(t, nil, Options{}, "-help").stdout + try(t, nil, Options{}, "help commands").stdout
 	if strings.Contains(client, "  submit ") || strings.Contains(client, "-parallelism") ||
 		!strings.Contains(client, "prog jobs -to") {
 		t.Errorf("a program without flows offers to run some:\n%s", client)

@@ -166,6 +166,7 @@ func ask[Q, A any](
 	}
 
 	var errs []error
+	hasAnswered := false
 	token := connect.WithInterceptors(connect.UnaryInterceptorFunc(c.bearer))
 	for i, url := range c.urls {
 		client := apiserver.NewClient(c.http, url, token)
@@ -190,11 +191,12 @@ func ask[Q, A any](
 			// The node has refused the request, or may have carried it out, so no other node is asked.
 			return a, &askError{apiserver.Plain(err), errors.Join(append([]error{err}, errs...)...)}
 		}
+		hasAnswered = hasAnswered || connect.IsWireError(err)
 		err = &askError{apiserver.Plain(err), err}
 		errs = append(errs, fmt.Errorf("ask the %s at %s: %w", c.otherEnd(), address, err))
 	}
 	err = errors.Join(errs...)
-	if c.alone {
+	if c.alone && !hasAnswered {
 		err = fmt.Errorf("%w; check that it runs with -http", err)
 	}
 	return a, err

@@ -9,6 +9,7 @@
 //     request to a cluster or to a running program.
 //   - param.go converts a struct to flags, environment variables and lines of help texts. This serves the parameters of
 //     flows, the settings of all programs (settings.go) and the flags of single commands.
+//   - help.go has the first screen of -help, and the groups of flags and commands.
 //   - names.go keeps new flags from taking the names of a flow's parameters.
 //   - run.go runs a flow, from the first message to the summary.
 //   - console.go lets messages and the progress line share the terminal. Messages are text or JSON records

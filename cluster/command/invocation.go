@@ -21,8 +21,9 @@ type invocation struct {
 	flowFlags    []*param       // the fields of params
 }
 
-// newInvocation returns an invocation of f, which may be nil, with the values that the environment sets.
-func newInvocation(f *dataflow.Flow, env func(string) string) (i *invocation, err error) {
+// newInvocation returns an invocation of f, which may be nil, with the values that the environment sets. Taken is
+// as for [fromEnv], and need not have the parameters of f.
+func newInvocation(f *dataflow.Flow, env func(string) string, taken ...string) (i *invocation, err error) {
 	i = &invocation{flow: f}
 	if f != nil {
 		i.settings.setDefaultGoals(f.Goals())
@@ -35,7 +36,8 @@ func newInvocation(f *dataflow.Flow, env func(string) string) (i *invocation, er
 			return i, err
 		}
 	}
-	return i, cmp.Or(fromEnv(i.settingFlags, env), fromEnv(i.flowFlags, env))
+	taken = append(namesOf(i.flowFlags), taken...)
+	return i, cmp.Or(fromEnv(i.settingFlags, env, taken...), fromEnv(i.flowFlags, env))
 }
 
 // flags returns the flags of the flow and of Flyball, without the excluded flags of Flyball.
@@ -44,10 +46,10 @@ func (i *invocation) flags(excluded ...string) []cli.Flag {
 	if len(i.flowFlags) > 0 {
 		list = flags(i.flowFlags, "Flow "+i.flow.Name())
 	}
-	general := slices.DeleteFunc(slices.Clone(i.settingFlags), func(p *param) bool {
+	own := slices.DeleteFunc(slices.Clone(i.settingFlags), func(p *param) bool {
 		return slices.Contains(excluded, p.name)
 	})
-	return append(list, i.yieldingFlags(general, "General")...)
+	return append(list, i.yieldingFlags(own, general)...)
 }
 
 // yieldingFlags returns flags of Flyball. Where the flow has a parameter with the same name, the parameter keeps it.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -11,7 +12,8 @@ import (
 // of the first release are listed here, and these lists never change. All other flags give way to a parameter:
 //
 //   - If a parameter has the flag's name, the flag is only available as -flyball.NAME, a name for flags only.
-//   - The flag's environment variable is FLYBALL__NAME, which sets no parameter.
+//   - FLYBALL__NAME always sets the flag, and no parameter. FLYBALL_NAME sets it unless the program has a parameter
+//     with the name.
 var (
 	// runNames are flags that a flow's parameters cannot have.
 	runNames = strings.Fields(`help h format flow state parallelism governor latency recovery memory batch
@@ -39,14 +41,19 @@ func variable(prefix, name string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// variables returns the names of the environment variables that set the flag. The first one with a value wins.
-func (p *param) variables() (list []string) {
+// variables returns the names of the environment variables that set the flag. The first one with a value wins. Taken
+// is as for [fromEnv].
+func (p *param) variables(taken ...string) (list []string) {
 	if !p.ofFlow {
-		prefix := "FLYBALL_"
-		if givesWay(p.name) {
-			prefix = "FLYBALL__"
+		short := variable("FLYBALL_", p.name)
+		if !givesWay(p.name) {
+			return []string{short}
 		}
-		return []string{variable(prefix, p.name)}
+		list = []string{variable("FLYBALL__", p.name)}
+		if !slices.ContainsFunc(taken, func(name string) bool { return variable("FLYBALL_", name) == short }) {
+			list = append(list, short)
+		}
+		return list
 	}
 	for _, name := range p.names() {
 		list = append(list, variable("FLYBALL_PARAM__", name))
@@ -57,10 +64,11 @@ func (p *param) variables() (list []string) {
 	return list
 }
 
-// fromEnv sets flags from the environment. Values on the command line replace them later.
-func fromEnv(params []*param, lookup func(string) string) error {
+// fromEnv sets flags from the environment. Values on the command line replace them later. Taken has the names of the
+// program's parameters.
+func fromEnv(params []*param, lookup func(string) string, taken ...string) error {
 	for _, p := range params {
-		for _, name := range p.variables() {
+		for _, name := range p.variables(taken...) {
 			text := lookup(name)
 			if text == "" {
 				continue
@@ -75,6 +83,28 @@ func fromEnv(params []*param, lookup func(string) string) error {
 		}
 	}
 	return nil
+}
+
+// takenNames returns the names of the parameters of all flows and commands of the program.
+func (o Options) takenNames() (names []string) {
+	for _, f := range o.Flows {
+		_, params, _ := flowParams(f) // the error comes when the flow is used
+		names = append(names, namesOf(params)...)
+	}
+	for _, c := range o.Commands {
+		if t := reflect.TypeOf(c.Flags); t != nil && t.Kind() == reflect.Pointer {
+			params, _ := paramsOf(reflect.New(t.Elem()).Interface()) // likewise
+			names = append(names, namesOf(params)...)
+		}
+	}
+	return names
+}
+
+func namesOf(params []*param) (names []string) {
+	for _, p := range params {
+		names = append(names, p.names()...)
+	}
+	return names
 }
 
 // hideNodeVariables returns a lookup of environment variables for jobs, which hides the variables in nodeNames.

@@ -61,7 +61,7 @@ func TestFlagsGiveWay(t *testing.T) {
 			t.Errorf("%q, %q: got a warning without a reason: %q", c.args, c.env, got.stderr)
 		}
 	}
-	help := try(t, nil, Options{Flows: []*dataflow.Flow{takenFlow()}}, "-help").stdout
+	help := try(t, nil, Options{Flows: []*dataflow.Flow{takenFlow()}}, "help flags").stdout
 	if !strings.Contains(help, "-flyball.verbose ") || strings.Contains(help, "-gone") ||
 		strings.Contains(help, "stale") {
 		t.Errorf("the help text has hidden names, or lacks the other name of -verbose:\n%s", help)
@@ -117,9 +117,22 @@ func TestArgumentsOfJobs(t *testing.T) {
 func TestEnvironmentVariables(t *testing.T) {
 	for name, want := range map[string]string{
 		"log-level": "FLYBALL_LOG_LEVEL", "copies-dir": "FLYBALL_COPIES_DIR", "verbose": "FLYBALL__VERBOSE",
+		"spill-dir": "FLYBALL__SPILL_DIR FLYBALL_SPILL_DIR",
 	} {
-		if got := (&param{name: name}).variables(); len(got) != 1 || got[0] != want {
+		if got := (&param{name: name}).variables("verbose"); strings.Join(got, " ") != want {
 			t.Errorf("-%s: got %v, want %s", name, got, want)
+		}
+	}
+}
+
+// TestOneUnderscore sets a later flag by its short variable, unless any flow of the program has taken the name.
+func TestOneUnderscore(t *testing.T) {
+	env := func(name string) string { return map[string]string{"FLYBALL_VERBOSE": "true"}[name] }
+	for n, isVerbose := range map[int]bool{1: true, 2: false} {
+		flows := []*dataflow.Flow{copyFlow("copy"), takenFlow()}[:n]
+		got := try(t, &fakeJob{}, Options{Flows: flows, Env: env}, "-flow copy")
+		if got.code != ExitOK || strings.Contains(got.stderr, "fingerprint ") != isVerbose {
+			t.Errorf("with %d flows: exit code %d, %q", n, got.code, got.stderr)
 		}
 	}
 }

@@ -56,7 +56,7 @@ type nodeFlags struct {
 func (a *app) nodeCommand() *cli.Command {
 	f := &nodeFlags{}
 	list, _ := paramsOf(f)
-	err := fromEnv(list, a.Env)
+	err := fromEnv(list, a.Env, a.takenNames()...)
 	return &cli.Command{
 		Name: "node", Usage: "take part in a cluster", Category: clusterHeading, Flags: flags(list, ""),
 		Action: func(ctx context.Context, _ *cli.Command) error {

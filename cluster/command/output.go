@@ -32,11 +32,12 @@ var outputs = template.Must(template.New("outputs").Funcs(template.FuncMap{
 	"time":  func(watermark int64) string { return report.Time(operator.Timestamp(watermark)) },
 	"date":  func(t time.Time) string { return t.UTC().Format(time.DateTime) },
 	"state": report.StateOf, "join": strings.Join, "nanos": func(n int64) time.Duration { return time.Duration(n) },
-	"local":  func(t *timestamppb.Timestamp, layout string) string { return t.AsTime().Local().Format(layout) },
-	"ago":    func(now, t time.Time) string { return report.Duration(now.Sub(t)) },
-	"ubytes": func(n uint64) string { return report.Bytes(int64(min(n, math.MaxInt64))) },
-	"moving": func(groups uint32) string { return report.Moving(int(groups)) },
-	"cell":   firstLine, "lines": func(text string) []string { return strings.FieldsFunc(text, isNewline) },
+	"local":        func(t *timestamppb.Timestamp, layout string) string { return t.AsTime().Local().Format(layout) },
+	"ago":          func(now, t time.Time) string { return report.Duration(now.Sub(t)) },
+	"ubytes":       func(n uint64) string { return report.Bytes(int64(min(n, math.MaxInt64))) },
+	"moving":       func(groups uint32) string { return report.Moving(int(groups)) },
+	"changesFirst": changesFirst,
+	"cell":         firstLine, "lines": func(text string) []string { return strings.FieldsFunc(text, isNewline) },
 }).Parse(outputSource))
 
 func isNewline(r rune) bool { return r == '\n' }

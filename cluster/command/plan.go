@@ -134,6 +134,22 @@ func (a *app) describeResumption(w io.Writer, p *plan.Plan) (*actors.Resumption,
 	return r, a.writeText(w, "checkpoint", r.Manifest)
 }
 
+// changesFirst returns the steps of a start in the order of their importance: refused, changed, and kept.
+func changesFirst(all []restore.Change) []restore.Change {
+	rank := func(c restore.Change) int {
+		switch {
+		case c.Action == restore.Refuse:
+			return 0
+		case c.Action != restore.Keep:
+			return 1
+		case c.Why != "":
+			return 2
+		}
+		return 3
+	}
+	return slices.SortedStableFunc(slices.Values(all), func(a, b restore.Change) int { return rank(a) - rank(b) })
+}
+
 // startJSON is the member "start" of a plan in JSON.
 type startJSON struct {
 	Checkpoint uint64       `json:"checkpoint"`

@@ -2,8 +2,14 @@ package command
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/file"
 )
 
 func TestPlanWithMemoryGoal(t *testing.T) {
@@ -18,5 +24,35 @@ func TestPlanWithMemoryGoal(t *testing.T) {
 	got := plan("-memory 70MiB -parallelism 8")
 	if got.code == ExitOK || !strings.Contains(got.stderr, "cannot be met") {
 		t.Errorf("too low: exit code %d, stderr %q", got.code, got.stderr)
+	}
+}
+
+// TestSecondRun checks that the remedy for the output of another run comes first.
+func TestSecondRun(t *testing.T) {
+	type params struct{ In, Out string }
+	f := dataflow.Define("copy", dataflow.ExactlyOnce, func(g *dataflow.Graph, p params) {
+		file.WriteLines(file.ReadLines(g, "in", p.In), "out", p.Out)
+	})
+	o := Options{Flows: []*dataflow.Flow{f}}
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "in"), []byte("a\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run := func(args string) trial { return try(t, nil, o, strings.ReplaceAll(args, "@", dir+"/")) }
+	if got := run("-in @in -out @a/x"); got.code != ExitOK {
+		t.Fatal(got.stderr)
+	}
+	got := run("-in @in -out @a/x")
+	if !strings.Contains(got.stderr, "belongs to another run. If its results are not needed, remove them:\n  rm -f ") {
+		t.Errorf("a second run: %s", got.stderr)
+	}
+}
+
+func TestChangesFirst(t *testing.T) {
+	got := changesFirst([]restore.Change{
+		{Step: "a", Action: restore.Keep}, {Step: "b", Action: restore.Add}, {Step: "c", Action: restore.Refuse},
+	})
+	if got[0].Step+got[1].Step+got[2].Step != "cba" {
+		t.Errorf("the steps are in the order %v", got)
 	}
 }

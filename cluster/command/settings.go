@@ -13,10 +13,10 @@ import (
 // settings has the flags that all programs share. The parameters of a flow are flags, too.
 type settings struct {
 	Flow        string `help:"flow to run, if the program has several"`
-	State       string `help:"directory for checkpoints; resumes from the latest; without it no state is kept"`
-	Parallelism int    `default:"1" want:"more than 0" help:"subtasks of each step that does not set its own"`
+	State       string `help:"directory for checkpoints; the next run resumes from it"`
+	Parallelism int    `default:"1" want:"more than 0" help:"subtasks of steps that set no number"`
 
-	Governor string `default:"governor" want:"none, pid or governor" help:"pid (Spark's law) or none (fixed windows)"`
+	Governor string `default:"governor" want:"none, pid or governor" help:"policy of flow control: governor, pid or none"`
 	Balance  string `default:"auto" want:"auto, on or off" help:"move keys off busy subtasks; auto = in spatial flows"`
 
 	Latency  time.Duration `want:"0 or more" help:"goal: time from reading a record to the last of its results"`
@@ -24,22 +24,22 @@ type settings struct {
 	Memory   size          `help:"goal: memory of the process, such as 512MiB"`
 
 	Disk     diskSize `help:"disk space for state that does not fit into -memory, such as 100GiB"`
-	SpillDir string   `help:"directory for that state; default the state directory"`
+	SpillDir string   `help:"directory for state that does not fit into -memory; default -state"`
 
 	Batch           time.Duration `want:"0 or more" help:"run in micro-batches of this length, as Spark Streaming does"`
-	BatchCheckpoint int           `default:"10" want:"0 or more" help:"micro-batches per checkpoint"`
+	BatchCheckpoint int           `default:"10" want:"0 or more" help:"with -batch, micro-batches per checkpoint"`
 
-	Interval  time.Duration `default:"10s" help:"time between checkpoints; 0 = chosen automatically, negative = off"`
+	Interval  time.Duration `default:"10s" help:"time between checkpoints; 0 auto, -1s off"`
 	Timeout   time.Duration `default:"10m" want:"more than 0" help:"abort a checkpoint that takes longer"`
 	Retain    int           `default:"3" want:"more than 0" help:"number of checkpoints to keep"`
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`
 	DropState bool          `help:"discard saved state of removed or changed steps"`
 
 	Reread          []string  `help:"tables that sources read again at this start, or all"`
-	LowerWatermarks time.Time `help:"lower later watermarks of the checkpoint to this time, once"`
+	LowerWatermarks time.Time `help:"take watermarks from the future back to this time, once"`
 
 	CopiesURL    string        `flag:"copies-url" help:"bucket for checkpoints, such as s3://bucket/prefix"`
-	CopiesLag    time.Duration `want:"0 or more" help:"upload in the background, at most this far behind the output"`
+	CopiesLag    time.Duration `want:"0 or more" help:"upload to -copies-url in the background, at most this late"`
 	AllowRepeats bool          `help:"resume from a bucket that was behind, and write some output again"`
 
 	RestartAttempts int           `default:"10" want:"0 or more" help:"restarts in a row before the flow fails"`
@@ -49,7 +49,7 @@ type settings struct {
 	CreditBytes int           `default:"1048576" want:"more than 0" help:"most bytes in flight on each channel"`
 	Linger      time.Duration `default:"5ms" want:"more than 0" help:"longest time a batch waits to fill"`
 
-	Tune           string   `want:"off, advise or on" help:"on: choose values for flags that are not set; advise; off"`
+	Tune           string   `want:"off, advise or on" help:"tuner: on (sets flags that you have not), advise or off"`
 	TuneAlso       []string `help:"flags that are set, and that the tuner may change all the same"`
 	TuneProcessors float64  `want:"0 or more" help:"goal: CPUs that the tuner may let the flow use"`
 
@@ -57,14 +57,14 @@ type settings struct {
 
 	StopTimeout time.Duration `default:"20s" want:"more than 0" help:"abort a stop whose final checkpoint takes longer"`
 
-	HTTP      string   `flag:"http" help:"address for the console and metrics, such as localhost:8080"`
+	HTTP      string   `flag:"http" help:"address for console and metrics, such as localhost:8080"`
 	AllowHost []string `help:"further names by which this machine may ask -http without a token"`
 	ViewToken string   `help:"token for -http that only shows figures: the token, env:NAME or @FILE"`
 	Inspect   string   `want:"on or off" help:"serve records and state at -http; default locally or with a token"`
 	ReadOnly  bool     `help:"refuse all actions at -http, such as stop"`
 	Picture   string   `help:"SVG file for a chart of the run, written at its end"`
-	LogLevel  string   `default:"warn" want:"debug, info, warn or error"`
-	LogFormat string   `default:"text" want:"text or json"`
+	LogLevel  string   `default:"warn" want:"debug, info, warn or error" help:"log from debug, info, warn or error up"`
+	LogFormat string   `default:"text" want:"text or json" help:"format of messages and logs: text or json"`
 	Quiet     bool     `help:"print only errors and the summary"`
 	Verbose   bool     `help:"print the plan, its fingerprint and what the memory bound consists of at the start"`
 }

@@ -197,7 +197,7 @@ func TestRefusedStartSparesOldVersion(t *testing.T) {
 
 	own := d.flags(filepath.Join(d.dir, "state"))
 	got := try(t, nil, slowCounts(16, nil), "plan -more in.txt"+own)
-	want := regexp.MustCompile(`(?s)another process uses.*count +keep.*more +add`)
+	want := regexp.MustCompile(`(?s)another process uses.*more +add.*count +keep`)
 	if got.code != ExitOK || !want.MatchString(got.stdout) {
 		t.Errorf("exit code %d, stdout %q, stderr %q", got.code, got.stdout, got.stderr)
 	}

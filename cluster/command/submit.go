@@ -30,7 +30,7 @@ func (a *app) submitCommand() *cli.Command {
 		Category: clusterHeading, Flags: append(flags(how, ""), hideFlags(flags(run, ""))...),
 	}
 	for _, f := range a.Flows {
-		i, err := newInvocation(f, hideNodeVariables(a.Env))
+		i, err := newInvocation(f, hideNodeVariables(a.Env), a.takenNames()...)
 		c.Commands = append(c.Commands, &cli.Command{
 			Name: f.Name(), Usage: fmt.Sprintf("%v", f.Guarantee()),
 			Flags: append(i.flags(runOnlyFlags...), i.yieldingFlags(how, "Cluster")...),

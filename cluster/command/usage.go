@@ -26,32 +26,12 @@ func (a *app) checkUsage(c *cli.Command, call string) {
 	}
 	c.ArgValidator = func(_ context.Context, cmd *cli.Command) error {
 		if cmd != c && cmd.Name == "help" { // the library's own command has no validator
-			cmd.Action = showHelp
+			cmd.Action = help{a, cmd.Root()}.show
 			return nil
 		}
 		a.called = cmd.FullName()
 		return x.check(cmd.Args().Slice())
 	}
-}
-
-// showHelp executes the command help. Its arguments name a command, which may be below another one.
-func showHelp(ctx context.Context, help *cli.Command) error {
-	var parent *cli.Command
-	c := help.Root()
-	for _, name := range help.Args().Slice() {
-		if c.Command(name) == nil {
-			var names []string
-			for _, sub := range c.Commands {
-				names = append(names, sub.Name)
-			}
-			return didYouMean(usagef("help: %s has no command %q", c.Name, name), "", name, names)
-		}
-		parent, c = c, c.Command(name)
-	}
-	if parent == nil {
-		return cli.ShowRootCommandHelp(c)
-	}
-	return cli.ShowCommandHelp(ctx, parent, c.Name)
 }
 
 // A syntax describes what may follow the name and the flags of a command.
@@ -73,7 +53,8 @@ func (x syntax) check(args []string) error {
 		return didYouMean(err, "", first, x.commands)
 	}
 	if len(x.commands) > 0 && len(args) > 0 {
-		return didYouMean(usagef("unexpected argument %q; -help lists the commands", first), "", first, x.commands)
+		return didYouMean(usagef("unexpected argument %q; \"help commands\" lists the commands", first), "", first,
+			x.commands)
 	}
 
 	names := strings.Fields(x.arguments)

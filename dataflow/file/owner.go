@@ -105,12 +105,12 @@ func (s *sink) checkFiles(of *owner, r operator.Recovery) error {
 	for _, n := range names {
 		switch {
 		case of != nil && of.State != r.State:
-			return s.pathError("open", n.path, fmt.Errorf("the file belongs to another run: %v. Write to another "+
-				"path, or continue that run with its state directory (-state). Only if its results are not needed, "+
-				"such as those of a trial without -state, remove them: %s", of, s.removeCommand()))
+			return s.pathError("open", n.path, fmt.Errorf("the file belongs to another run. If its results are not "+
+				"needed, remove them:\n  %s\nOtherwise write to another path, or continue that run with its state "+
+				"directory (-state). The run is of %v", s.removeCommand(), of))
 		case of == nil && n.isPending:
 			return s.pathError("open", n.path, fmt.Errorf("the file belongs to an unknown, unfinished "+
-				"run; write to another path, or remove that run's output: %s", s.removeCommand()))
+				"run; remove that run's output: %s; or write to another path", s.removeCommand()))
 		case n.isDir && !n.isPending && n.number > r.Restored:
 			return s.pathError("open", n.path, errors.New("a directory has the name of a file that the flow "+
 				"will write; move it away, or write to another path"))

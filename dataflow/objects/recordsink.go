@@ -131,9 +131,9 @@ func (s *recordSink) claim(ctx context.Context, session *session, r operator.Rec
 		return other == "" && seen < claimedKeys
 	})
 	if other != "" {
-		return operator.Permanent(fmt.Errorf("%s has the object %q of another run, whose records this run may repeat. "+
-			"Continue that run with its state directory (-state), write to another prefix, or remove its objects. To "+
-			"add to them, give the step another name", s.files.bucket, other))
+		return operator.Permanent(fmt.Errorf("%s has the object %q of another run. If its results are not needed, "+
+			"remove its objects. Otherwise write to another prefix, or continue that run with its state directory "+
+			"(-state). To add records that may repeat them, give the step another name", s.files.bucket, other))
 	}
 	if codeOf(err) == accessDenied && s.rolling.age == 0 && !s.marksSuccess {
 		return nil // the access key may only write

@@ -22,7 +22,7 @@ type listedFlag struct{ name, kind string }
 var (
 	commandLineOfHelp = regexp.MustCompile(`^ {3,5}([a-z]+)(?:  |$)`)
 	flagLineOfHelp    = regexp.MustCompile(`^   -([a-z][a-z.-]*)(?: ([a-z]+))?(?:  |$)`)
-	groupLineOfHelp   = regexp.MustCompile(`^   (Flow|General)\b`)
+	groupLineOfHelp   = regexp.MustCompile(`^   ([A-Z]\w+)\b.*:$`)
 )
 
 // listCommands reads the help texts of the programs. The program suite stands for Flyball's own commands and flags,
@@ -60,20 +60,26 @@ func listCommands(t *testing.T) (all []command) {
 func readHelp(t *testing.T, words string) (c command, below []string) {
 	t.Helper()
 	c.words = words
-	ignored := "General"
-	if strings.HasPrefix(words, "suite") {
-		ignored = "Flow"
+	isIgnored := func(group string) bool {
+		if strings.HasPrefix(words, "suite") {
+			return group == "Flow"
+		}
+		return !slices.Contains([]string{"", "Flow", "Plan", "Cluster"}, group)
+	}
+	text := withFlags(t, words, "-help").run(t)
+	if strings.Contains(text, "help flags") { // the first screen of a program
+		text = withFlags(t, words+" help commands").run(t) + withFlags(t, words+" help flags").run(t)
 	}
 	section, group := "", ""
-	for line := range strings.SplitSeq(withFlags(t, words, "-help").run(t), "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if line != "" && line[0] != ' ' {
-			section = line
+			section, group = line, ""
 		} else if m := groupLineOfHelp.FindStringSubmatch(line); m != nil {
 			group = m[1]
 		} else if m := commandLineOfHelp.FindStringSubmatch(line); m != nil && section == "COMMANDS:" {
 			below = append(below, m[1])
 		} else if m := flagLineOfHelp.FindStringSubmatch(line); m != nil && strings.HasSuffix(section, "OPTIONS:") &&
-			group != ignored {
+			!isIgnored(group) {
 			c.flags = append(c.flags, listedFlag{m[1], m[2]})
 		}
 	}
