@@ -28,6 +28,7 @@ test('actions and their command lines change a flow that runs alone', async ({ p
 
 	await openTab(page, 'Overview');
 	dialog = await choose(page, 'Rescale');
+	await expect(dialog).toContainText('now');
 	await dialog.getByLabel('Parallelism').fill('3');
 	await carryOut(dialog, 'Rescale', '3');
 	await expect(page.getByRole('group', { name: 'Graph of the flow' })).toContainText('×3');

@@ -118,6 +118,15 @@ test('focus, selection and scrolling survive updates, and a link restores the vi
 	await page.keyboard.press('Escape');
 	await expect(page.getByRole('complementary')).toBeHidden();
 
+	// The graph is wider than this page.
+	const graph = page.getByRole('group', { name: 'Graph of the flow' });
+	const width = () => graph.evaluate((e) => e.clientWidth);
+	const before = await width();
+	await page.getByRole('button', { name: 'Zoom in' }).click();
+	await expect.poll(width).toBeGreaterThan(1.2 * before);
+	await page.keyboard.press('0');
+	await expect.poll(width).toBeLessThan(600);
+
 	// Berlin is one or two hours ahead.
 	await openTab(page, 'Timeline');
 	const started = page.getByTestId('event').filter({ hasText: 'Started' });

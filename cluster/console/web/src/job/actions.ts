@@ -1,8 +1,18 @@
 import { call } from '../lib/api';
-import { capital, count } from '../lib/format';
+import { capital, count, num } from '../lib/format';
 import type { Action } from '../parts/action';
 import type { StopJobRequest_HowJson } from '../schema/node/v1/node_pb';
 import type { Job } from './job';
+
+/** Says how many subtasks the steps have now, or nothing if that is not known. */
+function presentParallelism(job: Job): string {
+	const vertices = job.overview?.vertices ?? job.plan.data?.plan?.vertices ?? [];
+	const numbers = [...new Set(vertices.map(({ parallelism }) => num(parallelism)))].sort((a, b) => a - b);
+	if (numbers.length === 0) return '';
+	return numbers.length === 1
+		? ` The parallelism is now ${numbers[0]}.`
+		: ` The steps now have ${numbers.slice(0, -1).join(', ')} or ${numbers.at(-1)} subtasks.`;
+}
 
 /** Returns the actions that a job allows now. Each acts on the submission that the page shows at this moment. */
 export function actionsOn(job: Job): Action[] {
@@ -26,7 +36,9 @@ export function actionsOn(job: Job): Action[] {
 		},
 		{
 			title: 'Rescale',
-			effect: 'Sets the number of subtasks of each step that does not set its own. State moves while records flow.',
+			effect:
+				'Sets the number of subtasks of each step that does not set its own. State moves while records flow.' +
+				presentParallelism(job),
 			field: { label: 'Parallelism', kind: 'number' },
 			command: (n) => job.command(['rescale'], n || 'N'),
 			async run(n) {

@@ -9,7 +9,7 @@
 	import Problem from '../parts/Problem.svelte';
 	import Scroll from '../parts/Scroll.svelte';
 	import type { ListEventsResponseJson } from '../schema/node/v1/history_pb';
-	import { fold, kindOf, majorKinds } from './events';
+	import { circumstances, fold, kindOf, majorKinds, summaryOf } from './events';
 
 	interface Props {
 		job: Job;
@@ -53,13 +53,9 @@
 					<span class="dim time">{moment(latest.time)}</span>
 					<span class="kind"><span class="pill {kind.tone}">{kind.word}</span></span>
 					<div>
-						{capital(latest.summary)}
+						{capital(summaryOf({ id, latest, earliest, count }))}
 						{#if count > 1}<strong>{count} times since {moment(earliest.time)}</strong>{/if}
-						<span class="dim">
-							{[latest.node && `on node ${latest.node}`, latest.caller && `by ${latest.caller}`]
-								.filter(Boolean)
-								.join(', ')}
-						</span>
+						<span class="dim">{circumstances(latest)}</span>
 						{#if latest.detail}<pre class={['dim', { cut: brief }]}>{latest.detail}</pre>{/if}
 					</div>
 				</li>

@@ -44,6 +44,27 @@ export interface Fold {
 	count: number;
 }
 
+/** Describes a fold. The numbers of the latest event would be wrong for the others. */
+export function summaryOf({ latest, earliest, count }: Fold): string {
+	const [summary, first] = [latest.summary ?? '', earliest.summary ?? ''];
+	if (count === 1 || summary === first) return summary;
+	const [from, to] = [first, summary].map((text) => /\d+/.exec(text)?.[0]);
+	switch (latest.kind) {
+		case 'KIND_RESTARTED':
+			return 'the job has restarted';
+		case 'KIND_RESTORED':
+			return from === to ? `resumed from checkpoint ${to}` : 'resumed from a checkpoint';
+		default:
+			return summary.replace(/^checkpoint \d+/, 'a checkpoint');
+	}
+}
+
+/** Says where an event has happened and who has caused it, as far as its summary does not. */
+export function circumstances({ summary = '', node, caller }: JobEventJson): string {
+	const namesNode = ` ${summary} `.includes(` node ${node} `);
+	return [node && !namesNode && `on node ${node}`, caller && `by ${caller}`].filter(Boolean).join(', ');
+}
+
 const recurring: JobEventJson['kind'][] = ['KIND_FAILED', 'KIND_CHECKPOINT_FAILED', 'KIND_RESTARTED', 'KIND_RESTORED'];
 
 /**
