@@ -16,7 +16,7 @@ type settings struct {
 	State       string `help:"directory for checkpoints; the next run resumes from it"`
 	Parallelism int    `default:"1" want:"more than 0" help:"subtasks of steps that set no number"`
 
-	Governor string `default:"governor" want:"none, pid or governor" help:"policy of flow control: governor, pid or none"`
+	Governor string `default:"governor" want:"none, pid or governor" help:"flow control: governor, pid or none"`
 	Balance  string `default:"auto" want:"auto, on or off" help:"move keys off busy subtasks; auto = in spatial flows"`
 
 	Latency  time.Duration `want:"0 or more" help:"goal: time from reading a record to the last of its results"`
