@@ -279,3 +279,28 @@ func TestDividedRequest(t *testing.T) {
 		t.Errorf("got the IDs %v and the offset %q", ids, offset)
 	}
 }
+
+// The answer to a body that is no record is also logged.
+func TestAnswersHaveNoSecrets(t *testing.T) {
+	type payment struct {
+		Card int64 `flyball:"secret"`
+	}
+	const card = "4111111111111111"
+	for name, c := range map[string]struct {
+		read verb[payment]
+		body string
+	}{
+		"value":  {http.ReadJSON[payment], `{"Card": ` + card + `.5}`},
+		"values": {http.ReadJSONValues[payment], `{"Card": 1} {"Card": ` + card + `.5}`},
+		"file":   {ofFormat(format.CSVFile[payment]()), "Card\n" + card + "x\n"},
+		"function": {ofFunc(func(q *http.Request) ([]payment, error) {
+			return nil, fmt.Errorf("cannot parse %s", q.Body)
+		}), "card " + card},
+	} {
+		address, stop := listenTo(t, http.Listener{}, c.read)
+		if a := ask(t, "POST", address, c.body); a.Status != 400 || bytes.Contains(a.Body, []byte(card)) {
+			t.Errorf("%s: got %d %s", name, a.Status, a.Body)
+		}
+		stop()
+	}
+}

@@ -199,7 +199,7 @@ func (r *reader) decode(q *Request, into *request) *rejection {
 	}
 	switch {
 	case err != nil:
-		reason, _ := operator.Redact(err)
+		reason, _ := operator.Redact(operator.ConcealInput(err, s.record, q.Body))
 		if operator.IsUnavailable(err) || operator.IsPermanent(err) {
 			return reject(http.StatusServiceUnavailable, reason)
 		}
