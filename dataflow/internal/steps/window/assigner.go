@@ -24,6 +24,8 @@ type assigner interface {
 	matchAgain(a arrival, watermark operator.Timestamp, out operator.Outbox) error
 	// advance matches the windows that end by the watermark.
 	advance(watermark operator.Timestamp, out operator.Outbox) error
+	// next returns the earliest watermark at which advance has something to do, or MaxTimestamp.
+	next() operator.Timestamp
 }
 
 // An arrival is a record without its value.
