@@ -235,7 +235,7 @@ func (j *Job) Stats() stats.Job {
 		j.stats.Reported(r)
 	}
 	s := j.stats.Snapshot(j.host.Clock.Wall(), time.Duration(j.host.Clock.Mono()))
-	s.Tuning = j.tuning.Status()
+	s.Tuning, s.LatencyGoal = j.tuning.Status(), j.cfg.Goals.Latency
 	j.bucket.AddStats(&s)
 	return s
 }

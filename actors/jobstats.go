@@ -28,6 +28,8 @@ type jobStats struct {
 	earlier  []stats.Task
 	counters map[stats.CounterKey]int64
 
+	past stats.Tracker
+
 	own    int          // index of the job's own host
 	left   map[int]bool // indexes of the hosts that have left the running attempt
 	halted map[int]bool // indexes of the hosts whose report is their last one
@@ -86,11 +88,13 @@ func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	}
 }
 
-func (j *jobStats) startAttempt(number int, p *plan.Plan) {
+func (j *jobStats) startAttempt(number int, p *plan.Plan, isFilling bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.job.Attempt, j.job.Phase, j.running = number, stats.Running, true
 	j.plan, j.earlier = p, forPlan(p, j.earlier)
+	j.job.Filling = isFilling
+	j.past.SetGraph(p.Graph)
 }
 
 // Reported records the stats of a host.
@@ -119,6 +123,7 @@ func (j *jobStats) endAttempt(o lead.Outcome) {
 		t := &table.tasks[i]
 		t.Queued, t.CreditsHeld, t.Workload = 0, t.Credits, nil
 		t.Lately, t.Governed, t.PendingCall = stats.Lately{}, stats.Governed{}, stats.PendingCall{}
+		t.Received, t.Due, t.Splits, t.Hang = nil, nil, nil, nil
 	}
 	j.earlier, j.counters = table.tasks, counters
 	clear(j.reports)
@@ -237,6 +242,7 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 		s.Waits[i].Lasted = max(0, now.Sub(s.Waits[i].Since))
 	}
 	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, j.scattered, s.Checkpoints.Overdue())
+	j.past.Observe(now, &s)
 	return s
 }
 
@@ -251,7 +257,7 @@ func (j *jobStats) addHosts(s *stats.Job) {
 
 	s.Processes, s.Gauges = map[string]stats.Process{}, map[stats.CounterKey]float64{}
 	for host, r := range j.reports {
-		s.Waits = append(s.Waits, r.Waits...)
+		s.Waits, s.Rooms = append(s.Waits, r.Waits...), append(s.Rooms, r.Rooms...)
 		for k, v := range r.Gauges {
 			s.Gauges[k] += v
 		}
@@ -265,4 +271,5 @@ func (j *jobStats) addHosts(s *stats.Job) {
 		}
 	}
 	slices.SortFunc(s.Waits, stats.Wait.Compare)
+	slices.SortStableFunc(s.Rooms, func(a, b stats.Room) int { return cmp.Compare(a.Host, b.Host) })
 }

@@ -17,7 +17,7 @@ func TestTrouble(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
 	s := newJobStats("flow", Events{})
-	s.startAttempt(1, &plan.Plan{})
+	s.startAttempt(1, &plan.Plan{Graph: &plan.Graph{}}, false)
 	s.Reported(message.Report{Attempt: 1, Interval: 10 * time.Second, Tasks: []message.TaskReport{{}}})
 	for _, c := range []struct {
 		do   func()
@@ -50,12 +50,12 @@ func TestLateReport(t *testing.T) {
 	}
 	s := newJobStats("flow", Events{})
 
-	s.startAttempt(1, &plan.Plan{})
+	s.startAttempt(1, &plan.Plan{Graph: &plan.Graph{}}, false)
 	s.record(report(1, 100), true)
 	s.Reported(report(1, 90))
 	s.endAttempt(lead.Outcome{})
 
-	s.startAttempt(2, &plan.Plan{})
+	s.startAttempt(2, &plan.Plan{Graph: &plan.Graph{}}, false)
 	s.Reported(report(2, 5))
 	if _, counters := s.sums(); counters[key] != 105 {
 		t.Errorf("the count is %d, want 105", counters[key])

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -175,7 +176,7 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 	if lowered > 0 {
 		j.cfg.Logger.Warn("lowered the watermarks of the checkpoint", "to", j.cfg.LowerWatermarks, "count", lowered)
 	}
-	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(task.FarAhead) {
+	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(stats.FarAhead) {
 		j.cfg.Logger.Warn(task.AheadWarning, "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)
 	}
 	if m != nil && j.cfg.Events.Restored != nil {

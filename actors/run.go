@@ -30,6 +30,7 @@ func (j *Job) Run(ctx context.Context) error {
 	defer context.AfterFunc(j.canceled, stop)()
 	defer j.startBalancing(ctx)()
 	defer j.tuning.Start(ctx)()
+	defer j.startJudging(ctx)()
 
 	restarts, logged := restarts{policy: j.cfg.Restart}, ""
 	first := 1
@@ -128,7 +129,7 @@ func stoppedEarly(isSaved bool, err error) lead.Outcome {
 
 // runTasks makes an attempt the current one, calls leadTasks for its outcome, and halts it.
 func (j *Job) runTasks(stop context.Context, a *attempt, leadTasks func() lead.Outcome) lead.Outcome {
-	j.stats.startAttempt(a.order.Attempt, a.plan)
+	j.stats.startAttempt(a.order.Attempt, a.plan, a.order.Restored.IsFilling())
 	j.stats.setBalance(j.cfg.isBalanced, keyedSteps(j.Plan()))
 	if before := j.current.Swap(a); before != nil {
 		close(before.followed)

@@ -4,6 +4,7 @@
 //   - [Clock] reads processing time, wall time, and monotonic time for differences.
 //   - [Wait] and [Within] limit how long a goroutine waits.
 //   - [Notify] wakes a goroutine, and [ForEach] runs one for each of several hosts.
+//   - [Stacks] finds the line of the user's code at which a goroutine is.
 //   - [Points] lists the fault points in the order in which a run passes them.
 //
 // Operators get the time as an argument, and deciders get it with events.

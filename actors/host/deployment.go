@@ -41,6 +41,8 @@ type deployment struct {
 	actors  *actorGroup
 	failure atomic.Pointer[message.TaskError] // why the attempt cannot go on
 
+	freeDisk atomic.Pointer[int64] // bytes; nil until they are known
+
 	// These fields belong to the holder of Host.deploying.
 	hasEnded   bool
 	endErr     error               // of shutDown
@@ -181,6 +183,7 @@ func (d *deployment) start(m message.Start) {
 	d.storeRoster(*d.order(), m.Stores)
 	d.env.Go(func() { d.runClock(d.env.Ctx) })
 	d.env.Go(func() { d.host.Memory.Steer(d.env.Ctx, d.env.Memory, d, d.env.ControlPeriod) })
+	d.env.Go(func() { d.watchDisks(d.env.Ctx) })
 	if from := d.order().Restored; !from.IsFilling() {
 		d.startListing(from, true)
 	}

@@ -22,6 +22,7 @@ func (d *deployment) report() message.Report {
 	if s := d.env.Spill; s != nil {
 		r.Spill.Used, r.Spill.Size = s.Bytes()
 	}
+	r.Rooms = d.rooms(r.Spill.Used)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

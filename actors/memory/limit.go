@@ -34,12 +34,11 @@ type Verdict struct {
 
 // judge returns the verdict on the state of a host. Refusal is the error with which the disk has refused entries.
 func (b *Bound) judge(all Size, refusal error) Verdict {
-	limit := b.State + extraFor(all.Index)
 	switch {
 	case b.Goal == 0:
 	case refusal != nil:
 		return Verdict{Over: &message.StateOverLimit{State: all.Memory, Refusal: refusal.Error()}}
-	case b.Disk > 0 && all.Pinned > limit-limit/4:
+	case b.Disk > 0 && all.Pinned > b.maxPinned(all.Index):
 		return Verdict{Over: &message.StateOverLimit{State: all.Memory, Pinned: all.Pinned}}
 	case b.Disk > 0: // tables evict the rest
 	case all.Tables > b.Tables:
@@ -104,7 +103,7 @@ func (b *Bound) Explain(over *message.StateOverLimit, s stats.Job) (cause, remed
 	case over.Pinned > 0:
 		cause = fmt.Sprintf("%s of its keyed state%s cannot go to the disk, more than three quarters of the %s that a "+
 			"memory goal of %s leaves for it%s", size(over.Pinned), where, size(b.State), size(b.Goal),
-			describePinned(s))
+			describePinned(s, over.Pinned))
 		remedy = "set a higher goal (-memory), such as " + size(b.Goal+max(b.Goal/2, 2*over.Pinned))
 		if b.State < b.Goal/8 {
 			remedy += ", or a lower parallelism (-parallelism), whose buffers take most of the goal"
@@ -115,13 +114,22 @@ func (b *Bound) Explain(over *message.StateOverLimit, s stats.Job) (cause, remed
 		size(over.State), where, size(b.State), size(b.Goal)), remedyFor(over.State)
 }
 
-// describePinned names the step with the most memory that cannot be evicted.
-func describePinned(s stats.Job) string {
+// describePinned says what has most of some bytes that cannot be evicted.
+func describePinned(s stats.Job, pinned int64) string {
 	steps := s.StateBySteps()
 	if len(steps) == 0 {
 		return ""
 	}
 	most := slices.MaxFunc(steps, func(a, b stats.StepState) int { return cmp.Compare(a.Pinned(), b.Pinned()) })
+	var all int64
+	for i := range steps {
+		all += steps[i].Pinned()
+	}
+	if all < pinned/2 {
+		return ": most of it lists the segments of the latest checkpoint, whose number depends on steps and key groups"
+	} else if most.Pinned() < all/4 {
+		return fmt.Sprintf(": it is spread over the indexes, queues and lists of %d steps", len(steps))
+	}
 	return fmt.Sprintf(": step %q has %s in indexes of its keys, and %s in queues and lists that it derives",
 		most.Step, size(most.Pinned()-most.Derived), size(most.Derived))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -119,6 +120,7 @@ func FailureOf(err error) *stats.Failure {
 		*f = remote.failure
 	}
 	f.Cause, f.Values = operator.Redact(err)
+	f.At = env.ParseStack(string(stackOf(err))).UserLine()
 	return f
 }
 

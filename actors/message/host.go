@@ -54,6 +54,7 @@ type (
 		Measured      time.Duration                // covered by Process and by Lately of the tasks
 		Process       stats.Process
 		Spill         stats.Spill
+		Rooms         []stats.Room
 	}
 )
 

@@ -35,6 +35,9 @@ func NewCall(began int64, records int) Call {
 // Swap sets the call that is under way. It returns the one before, which is the caller's in a chain of steps.
 func (c *Calls) Swap(call Call) Call { return Call(c.current.Swap(int64(call))) }
 
+// Current returns the call that is under way.
+func (c *Calls) Current() Call { return Call(c.current.Load()) }
+
 // SetCost records the model of a step.
 func (c *Calls) SetCost(step int, cost stats.Cost) {
 	c.mu.Lock()
@@ -102,6 +105,9 @@ func (s *Service) SetLoad(l operator.CallLoad) {
 	s.latency.Store(int64(l.Latency))
 	s.silent.Store(int64(l.Silent))
 }
+
+// Silence returns for how long no call had returned at the latest SetLoad, even if the step does not wait yet.
+func (s *Service) Silence() time.Duration { return time.Duration(s.silent.Load()) }
 
 // Read returns the load of the step, without its name and its waits.
 func (s *Service) Read() stats.Calling {

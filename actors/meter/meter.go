@@ -47,6 +47,8 @@ type Meter struct {
 	Governed    atomic.Pointer[stats.Governed]
 	Workload    atomic.Pointer[Workload]          // nil for a task without keys
 	PendingCall atomic.Pointer[stats.PendingCall] // what the persister of a checkpoint waits for, or nil
+	Progress    atomic.Pointer[Progress]          // nil before the first control period
+	HungReader  atomic.Pointer[stats.Hang]        // nil if there is none
 
 	Partial atomic.Bool  // records wait for a full batch, so the task needs a tick within the linger time
 	Alarm   atomic.Int64 // processing time at which the task needs a tick
@@ -61,6 +63,13 @@ type Meter struct {
 type States struct {
 	All     []stats.State
 	Derived []int64 // bytes, by step of the chain
+}
+
+// Progress has the fields of [stats.Task] that tell how far its steps and splits have come. It never changes.
+type Progress struct {
+	Received []int64
+	Due      []operator.Timestamp
+	Splits   *stats.Splits
 }
 
 // New returns the meter of a new task.
@@ -83,6 +92,9 @@ func (m *Meter) CopyTo(s *stats.Task) {
 	s.Opened, s.Ended, s.Timing = m.Opened.Load(), m.Ended.Load(), m.Timing.Read()
 	if states := m.States.Load(); states != nil {
 		s.States, s.Derived = states.All, states.Derived
+	}
+	if p := m.Progress.Load(); p != nil {
+		s.Received, s.Due, s.Splits = p.Received, p.Due, p.Splits
 	}
 	if g := m.Governed.Load(); g != nil {
 		s.Governed = *g

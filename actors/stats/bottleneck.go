@@ -41,14 +41,8 @@ func (s Job) findLimits() (paths []Finding, checkpoint *Finding) {
 	if slow.Kind = s.limitOfCheckpoints(&slow); slow.Kind != 0 {
 		checkpoint = &slow
 	}
-
-	isWell := checkpoint == nil && s.Trouble == "" && s.Checkpoints.Failure == "" &&
-		!slices.ContainsFunc(paths, func(f Finding) bool { return !f.KeepsUp }) &&
-		!slices.ContainsFunc(s.Waits, Wait.IsProblem)
-	for i := range paths {
-		if isWell && paths[i].Kind == NoInput {
-			paths[i].Kind = AllWell
-		}
+	if slow.Kind >= PendingBacklog && slices.ContainsFunc(s.Tasks, func(t Task) bool { return s.hangOf(&t) != 0 }) {
+		checkpoint = nil // it follows from the hang
 	}
 	return paths, checkpoint
 }
@@ -76,7 +70,7 @@ func (t *Task) isOccupied() bool { return !t.Ended && 1-t.Lately.Idle() >= fullT
 // rank says how much a path matters. It depends on the cause alone, so that noise does not change the order.
 func (f Finding) rank() int {
 	switch c := f.Kind.Cause(); {
-	case c == CauseOutside && !f.KeepsUp:
+	case c == CauseOutside && !f.KeepsUp || c == CauseStuck || f.Kind == HungCall:
 		return 3 // nothing flows
 	case c == CauseDrift || c == CausePreload:
 		return 1 // it waits for another path
@@ -104,7 +98,7 @@ func (s Job) mostBlockedSources() (all []int) {
 	isAheadOrIdle := func(i int) bool {
 		l := &s.Tasks[i].Lately
 		hasNoSplit := l.Records == 0 && l.Blocked == 0 && l.Calling.Waited == 0 // as far as the measurements show
-		return l.PausedByDrift > notable || hasNoSplit || s.Tasks[i].Ended
+		return (l.PausedByDrift > notable || hasNoSplit || s.Tasks[i].Ended) && s.Tasks[i].Hang == nil
 	}
 	for _, name := range names {
 		candidates := slices.DeleteFunc(slices.Clone(subtasks[name]), isAheadOrIdle)
@@ -176,6 +170,10 @@ func (s Job) blockedBy(t Task) int {
 func (s Job) limitOf(f *Finding) Kind {
 	t := &s.Tasks[f.Task]
 	l := &t.Lately
+	if kind := s.hangOf(t); kind != 0 {
+		f.Step = t.Hang.Step
+		return kind
+	}
 	for _, w := range s.Waits {
 		if w.Lasted >= minExplainedWait && w.Host == t.Host && slices.Contains(t.Steps, w.Step) {
 			f.Step, f.Wait, f.KeepsUp = w.Step, w, w.Normal

@@ -2,9 +2,11 @@
 //
 //   - A [Job] is a snapshot of a job: its phase, its checkpoints, and a [Task] with counters for each subtask.
 //   - [Lately] tells how a task spent the last seconds, and [Process] how much of the machine the process used.
+//   - A [Tracker] adds the [Past]: for how long watermarks have stood, recent drops and restarts, and growth.
 //   - [Job.Judge] returns a [Verdict] and ranked findings. A [Finding] has a [Kind], a step and numbers.
 //   - [Job.Words] and [Job.Sentence] put these into words. [Job.Why] does that for each source: its [WaitPath] has the
 //     source, the task for which it waits, and so on to the bottleneck.
+//   - [News] picks the findings that have come and gone, for the log.
 //
 // To print the judgment:
 //
@@ -15,7 +17,8 @@
 //		fmt.Println(s.Words(f).Evidence)
 //	}
 //
-// A new finding needs a kind in finding.go, a rule in judge.go or a case in bottleneck.go, and a row in wording.go.
+// A new finding needs a kind in finding.go, a rule that judge.go lists or a case in bottleneck.go, and a row in
+// wording.go. Rules and their words are in files by subject, such as watermark.go.
 //
 // The package is pure: it neither measures nor changes anything. Equal jobs get equal answers, and among tasks that are
 // similarly busy it always names the same one.

@@ -1,11 +1,17 @@
 package stats
 
+import (
+	"slices"
+	"time"
+)
+
 // A Finding is one thing that is wrong with a job, or worth knowing. It has no sentences: [Job.Words] makes them.
 type Finding struct {
 	Kind     Kind
 	Severity Severity
 	Step     string // "" if it concerns no step
-	IsSink   bool   // Step is a sink
+	// IsSource and IsSink say what Step is.
+	IsSource, IsSink bool
 
 	// Task is an index in [Job.Tasks], or -1. The fields below it name the same task.
 	Task    int
@@ -21,9 +27,11 @@ type Finding struct {
 	Share        float64
 	Count, Total int64
 	Rate         float64 // records a second
-	Other        int     // a further task
+	Other        int     // a further task, or an index in [Past.Waiters] or [Job.Rooms]
+	Lasted       time.Duration
 	Wait         Wait
-	Name         string // of a counter
+	Name         string // of a counter, a limit or nodes
+	At           string // see [Failure.At]
 	Private      string // a key or the text of an error, which only the evidence may have
 }
 
@@ -44,6 +52,8 @@ type Kind int
 const (
 	// Limits of the last task of a path.
 	Outage         Kind = iota + 1 // it waits for something outside the flow: Wait
+	Hung                           // its code does not return: [Task.Hang]
+	HungCall                       // the same for the calls of a service
 	EndOfInput                     // it has ended
 	AwaitsPreload                  // other sources are being preloaded
 	SilentService                  // no call of a service returns: Share of the time
@@ -87,22 +97,48 @@ const (
 	PendingTasks    // it waits for tasks, for no known reason
 
 	// Findings about the whole job.
-	JobFailed        // the error Private has ended it
-	AttemptFailed    // the error Private has ended its latest attempt
-	NotRecovered     // the same, and the next one works but has no checkpoint yet
-	NoLeader         // its leader does not answer: Private
-	AwaitsNodes      // it cannot start: Private
-	AwaitsBucket     // the same, because of the bucket
-	StepWaits        // a source or sink has a Wait, which need not hold up another task
-	SourceWaits      // the same, and that is normal
-	Lag              // a source has Count records to read at Rate, and nothing in the flow holds it up
-	CheckpointFailed // the error Private has ended its latest checkpoint
-	StateAtRisk      // it has the trouble Private, which no other finding explains
-	Dropped          // the counter Name has Count of the Total records that were left out
-	LongFiring       // the work of a task for one watermark or alarm exceeds the latency goal
+	JobFailed         // the error Private has ended it
+	AttemptFailed     // the error Private has ended its latest attempt
+	NotRecovered      // the same, and the next one works but has no checkpoint yet
+	NoLeader          // its leader does not answer: Private
+	AwaitsNodes       // it cannot start: Private
+	AwaitsBucket      // the same, because of the bucket
+	StepWaits         // a source or sink has a Wait, which need not hold up another task
+	SourceWaits       // the same, and that is normal
+	Lag               // a source has Count records to read at Rate, and nothing in the flow holds it up
+	CheckpointFailed  // the error Private has ended its latest checkpoint
+	StateAtRisk       // it has the trouble Private, which no other finding explains
+	Dropped           // the counter Name has Count of the Total records that were left out, the last one Lasted ago
+	AllDropped        // the counter Name has Count of the latest Total records of its step
+	RecurringRestarts // it has often restarted, last because of the error Private
+	NoQuorum          // the cluster needs the nodes Name
+	Fill              // it fills changed steps with stored rows
+	NearLimit         // the room Other, whose limit is Name, is nearly used up
+	SilentSplit       // a silent split of a task holds the watermark of the waiter Other
+	QuietInput        // all splits before that waiter are silent
+	FrozenTime        // records come, but its watermark stands
+	WatermarkAhead    // a split of a task before it is ahead of the clock
+	GoalConflict      // the governor of a task cannot meet the latency goal
+	HighLatency       // the sinks of a task have a latency of Lasted, which is above the goal
+	LongFiring        // the work of a task for one watermark or alarm exceeds the latency goal
 
 	endOfKinds
 )
+
+// IsLimit reports whether the finding is part of an [Answer].
+func (f Finding) IsLimit() bool {
+	return f.Path != nil || BucketAway <= f.Kind && f.Kind <= PendingTasks
+}
+
+// Causes returns all causes of findings.
+func Causes() (all []Cause) {
+	for k := Kind(1); k < endOfKinds; k++ {
+		if !slices.Contains(all, k.Cause()) {
+			all = append(all, k.Cause())
+		}
+	}
+	return all
+}
 
 // Cause returns the class of a kind, by which users know it.
 func (k Kind) Cause() Cause { return wordings[k].cause }
@@ -137,4 +173,12 @@ const (
 	CauseLeader            Cause = "leader"             // the leader does not answer
 	CauseReplicas          Cause = "replicas"           // the state is not safe
 	CauseDropped           Cause = "dropped"            // records were left out
+	CauseAllDropped        Cause = "all dropped"        // a step leaves out nearly all its input
+	CauseRestarts          Cause = "restarts"           // restarts recur
+	CauseQuorum            Cause = "quorum"             // too few servers of the cluster answer
+	CauseFill              Cause = "fill"               // changed steps are being filled
+	CauseLimit             Cause = "limit"              // state nears a limit at which the job stops
+	CauseStuck             Cause = "stuck"              // code does not return
+	CauseWatermark         Cause = "watermark"          // a watermark stands still
+	CauseFuture            Cause = "future"             // event time is ahead of the clock
 )

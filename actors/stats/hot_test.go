@@ -29,11 +29,11 @@ func TestWhyNamesHotKeys(t *testing.T) {
 		cause       Cause
 		says, helps string
 	}{
-		{KeyedStep{}, 0.8, CauseHotKey, `the key "a\nb" has 72% of the records of 2`, "not an Aggregate of windows"},
+		{KeyedStep{}, 0.8, CauseHotKey, `The key "a\nb" has 72% of the records of 2`, "not an Aggregate of windows"},
 		{KeyedStep{HotKeys: plan.HotKeys{Possible: true}}, 0.8, CauseHotKey, "72%", `SplitHotKeys for step "count"`},
 		{KeyedStep{HotKeys: plan.HotKeys{Possible: true, Split: true}}, 0.8, CauseHotKey, "72%", "already"},
-		{KeyedStep{Grid: grid}, 0.8, CauseHotKey, "the tile from (-10, 5) to (0, 10) has 72%", "smaller tiles"},
-		{KeyedStep{}, 0.3, CauseUneven, "it has 90% of the work of 2 subtasks", "-balance on"},
+		{KeyedStep{Grid: grid}, 0.8, CauseHotKey, "The tile from (-10, 5) to (0, 10) has 72%", "smaller tiles"},
+		{KeyedStep{}, 0.3, CauseUneven, "One has 90% of the work of 2 subtasks", "-balance on"},
 	} {
 		path := unevenStats(c.step, c.share).Why().Paths[0]
 		h := path[len(path)-1]

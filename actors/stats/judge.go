@@ -2,12 +2,10 @@ package stats
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/flyball-stream/flyball/governor"
 )
 
 // Verdict says in a word how a job is doing.
@@ -32,9 +30,11 @@ const (
 type Record struct {
 	// State is the verdict on a job that is over or has no stats, and 0 for other jobs.
 	State          Verdict
-	Reason         string // for State
-	FailedStep     string // the step that Reason is about, or ""
-	Sources, Sinks []string
+	Reason         string   // for State
+	FailedStep     string   // the step that Reason is about, or ""
+	FailedAt       string   // see [Failure.At]
+	Sources, Sinks []string // if they are nil, those of the job's tasks count
+	LostVoters     []string // servers that do not answer, if the cluster has no quorum without them
 }
 
 // A Judgment says whether a job is well, and why not.
@@ -48,6 +48,10 @@ type Judgment struct {
 // Judge judges the job. The command why, the console, the history and the metrics all show its result.
 func (s Job) Judge(r Record) Judgment {
 	j := &judge{Job: s, record: r}
+	if r.Sources == nil {
+		j.record.Sources, j.record.Sinks = s.connectors()
+	}
+	j.findQuorum()
 	switch {
 	case r.State != noVerdict:
 		j.findInRecord()
@@ -61,8 +65,26 @@ func (s Job) Judge(r Record) Judgment {
 			rule(j)
 		}
 	}
+	if r.State == noVerdict {
+		j.findRestarts()
+	}
 	j.findDrops()
 	return j.Judgment
+}
+
+// connectors returns the names of the sources and sinks.
+func (s *Job) connectors() (sources, sinks []string) {
+	for i := range s.Tasks {
+		t := &s.Tasks[i]
+		for k, step := range t.Steps {
+			if k == 0 && t.Source && !slices.Contains(sources, step) {
+				sources = append(sources, step)
+			} else if k < len(t.Sinks) && t.Sinks[k] && !slices.Contains(sinks, step) {
+				sinks = append(sinks, step)
+			}
+		}
+	}
+	return sources, sinks
 }
 
 // rules judge a job whose attempt is under way. Their order is the ranking: what stops the job, what slows it down, and
@@ -70,13 +92,19 @@ func (s Job) Judge(r Record) Judgment {
 var rules = []func(*judge){
 	(*judge).findStop,
 	(*judge).findRestart,
+	(*judge).findHangs,
 	(*judge).findOutages,
+	(*judge).findFill,
 	(*judge).findPreloads,
+	(*judge).findLeaps,
+	(*judge).findLosses,
 	(*judge).findBottlenecks,
+	(*judge).findStands,
 	(*judge).findLag,
 	(*judge).findCheckpointTrouble,
+	(*judge).findRooms,
 	(*judge).findRisk,
-	(*judge).findLongFirings,
+	(*judge).findMissedGoals,
 	(*judge).findDrift,
 	(*judge).findNothing,
 }
@@ -88,14 +116,23 @@ type judge struct {
 	record     Record
 	paths      []Finding // the limit of each source
 	checkpoint *Finding  // why checkpoints are slow, or nil
+	leapt      []string  // steps before which event time is ahead of the clock
+}
+
+// about returns a finding about a step of a task.
+func (j *judge) about(kind Kind, task int, step string) Finding {
+	t := &j.Tasks[task]
+	return Finding{Kind: kind, Step: step, Task: task, Vertex: t.Vertex, Subtask: t.Subtask, Host: t.Host}
 }
 
 // add adds a finding, and gives the verdict unless there is one.
 func (j *judge) add(v Verdict, severity Severity, f Finding) {
-	j.Verdict = cmp.Or(j.Verdict, v)
-	f.Severity, f.IsSink = severity, slices.Contains(j.record.Sinks, f.Step)
+	f.Severity = severity
+	f.IsSource, f.IsSink = slices.Contains(j.record.Sources, f.Step), slices.Contains(j.record.Sinks, f.Step)
 	at := slices.IndexFunc(j.Findings, func(k Finding) bool { return k.Severity == Note })
-	if at < 0 || severity == Note {
+	if j.Verdict == noVerdict && v != noVerdict {
+		j.Verdict, at = v, 0
+	} else if at < 0 || severity == Note {
 		at = len(j.Findings)
 	}
 	j.Findings = slices.Insert(j.Findings, at, f)
@@ -123,10 +160,18 @@ func (c Cause) is(other Cause) bool { return c == other }
 
 func (j *judge) findInRecord() {
 	r := &j.record
-	j.Verdict = r.State
+	j.Verdict = cmp.Or(j.Verdict, r.State)
 	kind := map[Verdict]Kind{VerdictFailed: JobFailed, VerdictWaiting: AwaitsNodes, VerdictUnknown: NoLeader}[r.State]
 	if kind != 0 {
-		j.add(r.State, Grave, Finding{Kind: kind, Task: -1, Step: r.FailedStep, Private: r.Reason})
+		j.add(r.State, Grave, Finding{Kind: kind, Task: -1, Step: r.FailedStep, Private: r.Reason, At: r.FailedAt})
+	}
+}
+
+// findQuorum finds the servers without which a job that is not over commits nothing.
+func (j *judge) findQuorum() {
+	r := &j.record
+	if r.LostVoters != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, r.State) {
+		j.add(VerdictWaiting, Grave, Finding{Kind: NoQuorum, Task: -1, Name: strings.Join(r.LostVoters, ", ")})
 	}
 }
 
@@ -141,8 +186,8 @@ func (j *judge) findStartWait() {
 // failure returns a finding for the failure of the latest attempt.
 func (j *judge) failure(kind Kind) Finding {
 	f := Finding{Kind: kind, Task: -1, Private: j.Failure}
-	if j.LastFailure != nil {
-		f.Step = j.LastFailure.Step
+	if last := j.LastFailure; last != nil { // its cause has no values of records
+		f.Step, f.At, f.Private = last.Step, last.At, cmp.Or(last.Cause, j.Failure)
 	}
 	return f
 }
@@ -166,7 +211,7 @@ func (j *judge) findOutages() {
 		f := Finding{Kind: StepWaits, Task: -1, Step: w.Step, Host: w.Host, Wait: w}
 		if w.IsProblem() {
 			j.addOnce(VerdictWaiting, Grave, f)
-		} else if w.Normal && w.Lasted >= MinReportedWait {
+		} else if w.Normal && w.Lasted >= MinReportedWait && !j.Filling {
 			f.Kind = SourceWaits
 			j.addOnce(noVerdict, Note, f)
 		}
@@ -185,12 +230,28 @@ func (j *judge) addCheckpoint(isStuck bool) {
 	}
 }
 
+func (j *judge) findFill() {
+	if j.Filling {
+		f := Finding{Kind: Fill, Task: -1}
+		for k, n := range j.Counters {
+			if k.Name == RowsSent {
+				f.Count += n
+			}
+		}
+		j.add(VerdictWaiting, Warning, f)
+	}
+}
+
 func (j *judge) findPreloads() { j.addPaths(VerdictWaiting, Warning, CausePreload.is) }
 
 func (j *judge) findBottlenecks() {
-	j.addPaths(VerdictBehind, Warning, func(c Cause) bool {
-		return c != CauseOutside && c != CausePreload && c != CauseDrift
-	})
+	for _, f := range j.paths {
+		isFound := f.Kind == HungCall ||
+			slices.Contains([]Cause{CauseOutside, CausePreload, CauseDrift, CauseStuck}, f.Kind.Cause())
+		if !f.KeepsUp && !isFound {
+			j.addOnce(VerdictBehind, Warning, f)
+		}
+	}
 }
 
 // A source is behind if it has more unread records than minLag, and than it reads in lagTime.
@@ -240,17 +301,6 @@ func (j *judge) findRisk() {
 	}
 }
 
-// findLongFirings finds the steps whose windows or timers make the latency goal impossible, at any load.
-func (j *judge) findLongFirings() {
-	for i := range j.Tasks {
-		if t := &j.Tasks[i]; t.Governed.Reason.Conflict == governor.LatencyBelowFiring && len(t.Steps) > 0 {
-			j.addOnce(noVerdict, Warning, Finding{
-				Kind: LongFiring, Step: t.Steps[0], Task: i, Vertex: t.Vertex, Subtask: t.Subtask, Host: t.Host,
-			})
-		}
-	}
-}
-
 func (j *judge) findDrift() { j.addPaths(noVerdict, Note, CauseDrift.is) }
 
 // findNothing gives the verdict if no finding has.
@@ -259,30 +309,4 @@ func (j *judge) findNothing() {
 		j.Verdict = cmp.Or(j.Verdict, VerdictStarting)
 	}
 	j.Verdict = cmp.Or(j.Verdict, VerdictKeepsUp)
-}
-
-// LeftOutCounters names the counters of input that contributes to no result.
-var LeftOutCounters = []string{
-	"late", "dropped", "refused", "expired", "invalid", "outside", "tied", "timers dropped", "deleted_partitions",
-	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated",
-}
-
-// findDrops finds the largest count of records that were left out.
-func (j *judge) findDrops() {
-	f := Finding{Kind: Dropped, Task: -1}
-	for _, k := range slices.SortedFunc(maps.Keys(j.Counters), CounterKey.compare) {
-		if n := j.Counters[k]; n > 0 && slices.Contains(LeftOutCounters, k.Name) {
-			f.Total += n
-			if n > f.Count {
-				f.Step, f.Name, f.Count = k.Step, k.Name, n
-			}
-		}
-	}
-	if f.Total > 0 {
-		j.add(noVerdict, Warning, f)
-	}
-}
-
-func (k CounterKey) compare(other CounterKey) int {
-	return cmp.Or(cmp.Compare(k.Step, other.Step), cmp.Compare(k.Name, other.Name))
 }

@@ -5,11 +5,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/governor"
 )
 
 // TestEachKindHasWords also wants no private text in a title.
 func TestEachKindHasWords(t *testing.T) {
 	s := Job{Measured: time.Second, Tasks: []Task{{Vertex: "v", Steps: []string{"s"}, Costs: []Cost{{}}}}}
+	s.Tasks[0].Splits, s.Tasks[0].Hang = &Splits{Highest: Split{Name: "4711"}}, &Hang{}
+	s.Rooms, s.Past.Waiters = []Room{{Limit: MemoryLimit}}, []Waiter{{Sources: []string{"s"}}}
 	for kind := Kind(1); kind < endOfKinds; kind++ {
 		if kind.Cause() == "" {
 			t.Fatalf("kind %d has no wording", kind)
@@ -17,7 +21,7 @@ func TestEachKindHasWords(t *testing.T) {
 		w := s.Words(Finding{Kind: kind, Step: "s", Private: "4711"})
 		keepsUp := kind.Cause() == CauseInput && kind != Lag
 		if w.Evidence == "" || (w.Title == "") != keepsUp || strings.Contains(w.Title, "4711") ||
-			strings.Contains(w.Title+w.Evidence+w.Remedy, "%!") {
+			strings.Contains(w.Title+w.Evidence+w.Remedy, "%!") || strings.Contains(w.Remedy, "whatever") {
 			t.Errorf("kind %d: got %+v", kind, w)
 		}
 	}
@@ -58,6 +62,20 @@ func TestJudgeRanks(t *testing.T) {
 		}
 		c.mend()
 		kinds = kinds[1:]
+	}
+}
+
+// TestLaterTaskMissesGoal has a source that keeps up, so no path leads to the task.
+func TestLaterTaskMissesGoal(t *testing.T) {
+	for want, change := range map[Kind]func(t *Task){
+		GoalConflict: func(t *Task) { t.Governed.Reason.Conflict = governor.LatencyBelowStall },
+		HighLatency:  func(t *Task) { t.Lately.Latency.Add(time.Second, 1000) },
+	} {
+		s := flowStats(func(s *Job) { readOnly(s, 0); change(&s.Tasks[3]) })
+		s.LatencyGoal = 100 * time.Millisecond
+		if got := s.Judge(Record{}).Findings; len(got) != 1 || got[0].Kind != want || got[0].Step != "files" {
+			t.Errorf("got %+v, want the kind %d", got, want)
+		}
 	}
 }
 

@@ -15,6 +15,9 @@ func (s Job) limitOfCheckpoints(f *Finding) Kind {
 		return BucketAway
 	case b.Failure != "" && b.Behind > 0:
 		return BucketBehind
+	case waiting >= 0 && c.Interval > 0 && c.InProgress != 0 && (c.InProgress == last.ID || c.Pending > c.Interval):
+		// A service that is away comes before a bucket that is slow.
+		return s.limitOfPending(f)
 	case b.Waiting >= max(minExplainedWait, c.Interval):
 		return PendingUpload
 	case c.Interval <= 0:
@@ -22,8 +25,6 @@ func (s Job) limitOfCheckpoints(f *Finding) Kind {
 	case 4*b.Waited >= c.Interval && 2*b.Waited >= last.Duration:
 		f.Share = Share(int64(b.Waited), int64(last.Duration))
 		return SlowUpload
-	case c.InProgress != 0 && c.InProgress == last.ID && waiting >= 0: // its commit waits for a service
-		return s.limitOfPending(f)
 	case c.InProgress != 0 && c.Pending > 2*max(c.Interval, last.Duration+c.Commit.Took):
 		return s.limitOfPending(f)
 	case c.Commit.Took >= last.Disk.Took && 4*c.Commit.Took >= c.Interval:

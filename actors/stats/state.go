@@ -76,6 +76,22 @@ func (s *StepState) Pinned() int64 {
 	return sum
 }
 
+// size returns the bytes of the step in memory and on the disk.
+func (s *StepState) size() int64 {
+	sum := s.Pinned()
+	for _, st := range s.States {
+		sum += st.Memory + st.Disk
+	}
+	return sum
+}
+
+func (s *StepState) entries() (sum int64) {
+	for _, st := range s.States {
+		sum += st.Entries
+	}
+	return sum
+}
+
 // StateBySteps returns the steps that have keyed state, in the order of tasks.
 func (j *Job) StateBySteps() (all []StepState) {
 	for i := range j.Tasks {

@@ -66,6 +66,11 @@ type Job struct {
 	Waits []Wait
 	// Tuning describes the tuner. It is nil if that has never been on.
 	Tuning *tune.Status
+	// Filling is set while the attempt fills changed steps with stored rows.
+	Filling     bool
+	LatencyGoal time.Duration // 0 for none
+	Rooms       []Room        // of all hosts
+	Past        Past
 }
 
 // Restarts returns how often the job has restarted.
@@ -133,6 +138,12 @@ type Task struct {
 	Edges   []int // ID of the edge of each output
 	// Preloading is set for a source that is being preloaded, and AwaitsPreload for the sources that wait for it.
 	Preloading, AwaitsPreload bool
+	// These have an element for each of Steps, or none before the first control period.
+	Fixed    []bool               // the flow sets its parallelism
+	Received []int64              // records, in this attempt
+	Due      []operator.Timestamp // the watermark for which it waits; MaxTimestamp for none
+	Splits   *Splits              // nil unless it is a source with event times
+	Hang     *Hang                // nil unless code of the task does not return
 }
 
 // name returns the name of the task for users, for example "count[1] on b".
@@ -247,4 +258,5 @@ type Failure struct {
 	Cause  string
 	Values []string // the records and keys that Cause omits
 	Remedy string   // "" if there is none, or if Cause has it
+	At     string   // the line of the user's code that has panicked, with its function; "" for other failures
 }

@@ -2,6 +2,7 @@ package stats
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,9 +25,16 @@ type Hop struct {
 type WaitPath []Hop
 
 // String returns a line for each hop, and one for each remedy.
-func (p WaitPath) String() string {
+func (p WaitPath) String() string { return p.text(map[int]bool{}) }
+
+// text is String up to the first task that has been told, whose name the line before has.
+func (p WaitPath) text(told map[int]bool) string {
 	var b strings.Builder
 	for i, h := range p {
+		if told[h.Task] {
+			break
+		}
+		told[h.Task] = true
 		task := Task{Vertex: h.Vertex, Subtask: h.Subtask, Host: h.Host}
 		fmt.Fprintf(&b, "%s%s: %s\n", strings.Repeat("  ", i), task.name(), h.Why)
 		if h.Help != "" {
@@ -49,12 +57,26 @@ type Answer struct {
 	Checkpoint *Hop
 }
 
+// Chains returns the text of all paths. It has each task once.
+func (a Answer) Chains() (text string) {
+	told := map[int]bool{}
+	for _, p := range a.Paths {
+		text += p.text(told)
+	}
+	return text
+}
+
 // Why names the bottlenecks of the job by its latest measurements, which cover the time [Job.Measured]. Unlike
 // [Job.Judge] it also has the sources that keep up, and each task on the way to a bottleneck.
 func (s Job) Why() Answer {
 	a := Answer{Measured: max(0, s.Measured)}
 	paths, checkpoint := s.findLimits()
+	isWell := s.Trouble == "" && !slices.ContainsFunc(paths, func(f Finding) bool { return !f.KeepsUp }) &&
+		!slices.ContainsFunc(s.Judge(Record{}).Findings, func(f Finding) bool { return f.Severity > Note })
 	for _, f := range paths {
+		if isWell && f.Kind == NoInput {
+			f.Kind = AllWell
+		}
 		var p WaitPath
 		for i, task := range f.Path[:len(f.Path)-1] {
 			t := &s.Tasks[task]
@@ -72,6 +94,8 @@ func (s Job) Why() Answer {
 }
 
 func (s Job) hop(f Finding) *Hop {
+	sources, sinks := s.connectors()
+	f.IsSource, f.IsSink = slices.Contains(sources, f.Step), slices.Contains(sinks, f.Step)
 	why, help := wordings[f.Kind].text(s.view(f))
 	return &Hop{f.Task, f.Vertex, f.Subtask, f.Host, f.Step, f.Kind.Cause(), why, help, f.KeepsUp}
 }

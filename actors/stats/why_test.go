@@ -74,8 +74,13 @@ type whyTest struct {
 
 var whyTests = []whyTest{
 	{"a slow step", nil, "in work", CauseService, "score",
-		"works 95% of the time and does 1000 records a second while it works, 95% of that in score",
+		"score takes 950µs a record. work[0] works 95% of the time and manages 1,000 records/s.",
 		"more subtasks"},
+	{"a step with a parallelism of its own", func(s *Job) { s.Tasks[1].Fixed = []bool{false, true} }, "in work",
+		CauseService, "score", "", `or more subtasks than the flow sets for "score" (dataflow.Parallelism)`},
+	{"a step that hangs", func(s *Job) {
+		s.Tasks[1].Hang = &Hang{"score", InStep, 51 * time.Second, "sync.Mutex.Lock", "main.go:49"}
+	}, "in work", CauseStuck, "score", "not returned for 51s. It waits (sync.Mutex.Lock) at main.go:49.", "the lock"},
 	{"state on a disk", func(s *Job) {
 		before := []State{{Step: "count", Name: "n"}, {Step: "score", Name: "best"}}
 		before[0].Waited = time.Minute
@@ -87,11 +92,11 @@ var whyTests = []whyTest{
 	}, "in work", CauseSpill, "score", `waits 60% of the time for the disk, mostly for state "best" of score; ` +
 		"it has 0 B on disk and 0 B in memory, and misses 0.50 entries a record", "more memory (-memory)"},
 	{"a slow sink", slowSink, "in work out", CauseSink, "files",
-		"97% of that in files; it computes 3% of the time and waits for the rest", "faster destination"},
+		"files takes 500µs a record, nearly all of it waiting.", "faster destination"},
 	{"a slow sink on a machine that others keep busy", func(s *Job) {
 		slowSink(s)
 		s.Process.Machine = 1
-	}, "in work out", CauseSink, "files", "it computes 3%", "faster destination"},
+	}, "in work out", CauseSink, "files", "nearly all of it waiting", "faster destination"},
 	{"a sink that computes", func(s *Job) {
 		slowSink(s)
 		s.Tasks[3].Lately.CPUs = 0.9
@@ -100,7 +105,7 @@ var whyTests = []whyTest{
 		slowSink(s)
 		s.Tasks[3].Lately.CPUs = -1
 	}, "in work out", CauseSink, "files", "works 98% of the time", "a faster destination or a cheaper encoding"},
-	{"a hot key", hotKey, "in work", CauseHotKey, "score", "it gets 90% of the records of 2 subtasks", "finer key"},
+	{"a hot key", hotKey, "in work", CauseHotKey, "score", "One gets 90% of the records of 2 subtasks", "finer key"},
 	{"a subtask without stats shows no hot key", func(s *Job) {
 		s.Tasks[0].Lately.BlockedByOutput = [][]float64{{0, 0.9}}
 		s.Tasks[1].Lately = Lately{}
@@ -110,11 +115,11 @@ var whyTests = []whyTest{
 		s.Tasks[1].Lately.Working = 0.3
 	}, "in work", CauseService, "score", "works 95%", "more subtasks"},
 	{"CPUs that this process uses", func(s *Job) { s.Process.Used = 3.8 }, "in work", CauseCPU,
-		"score", "uses 3.8 of 4; of what this process uses, most is for work (1.80), " +
+		"score", "uses 3.8 of 4. Of its share, most is for work (1.80), " +
 			"the garbage collector (0.38), out (0.20)",
 		`more or faster CPUs, or less work in "score"`},
 	{"CPUs that others use", func(s *Job) { s.Process.Machine = 0.99 }, "in work", CauseCPU,
-		"score", "this process uses 2.0 of 4, and the machine's are in use 99% of the time", "more or faster"},
+		"score", "This process uses 2.0 of 4, and the machine's are in use 99% of the time", "more or faster"},
 	{"many tasks and few CPUs", func(s *Job) {
 		s.Process.Used, s.Process.Waited = 4, 20
 		s.Tasks[1].Lately.CPUs, s.Tasks[2].Lately.CPUs = 0.05, 0.05
@@ -122,7 +127,7 @@ var whyTests = []whyTest{
 	{"a task that gets no CPU", func(s *Job) {
 		s.Process.Machine = 1
 		s.Tasks[1].Lately.Working, s.Tasks[2].Lately.Working = 0.4, 0.4
-	}, "in work", CauseCPU, "score", "all CPUs are busy", "more or faster"},
+	}, "in work", CauseCPU, "score", "All CPUs are busy", "more or faster"},
 	{"a task that gets late to its work, which waits", func(s *Job) {
 		s.Process.Machine = 1
 		for i := 1; i <= 2; i++ {
@@ -130,14 +135,13 @@ var whyTests = []whyTest{
 			s.Tasks[i].Lately.Steps = []float64{0.04, 0.72}
 		}
 	}, "in work", CauseService, "score",
-		"works 76% of the time and does 1250 records a second while it works, 95% of that in score; " +
-			"it computes 10% of the time and waits for the rest", "more subtasks"},
+		"score takes 760µs a record, most of it waiting. work[0] works 76% of the time", "more subtasks"},
 	{"a task with time to spare on a machine that others keep busy", func(s *Job) {
 		s.Process.Machine = 1
 		for i := 1; i <= 2; i++ {
 			s.Tasks[i].Lately.Working, s.Tasks[i].Lately.CPUs = 0.1, 0.1
 		}
-	}, "in work", CauseWindow, "score", "although its senders wait for credit", "-credits"},
+	}, "in work", CauseWindow, "score", "Yet its senders wait for credit", "-credits"},
 	{"a task with time to spare that it waits for a CPU", func(s *Job) {
 		s.Process.Machine, s.Process.Waited, s.Process.Used = 1, 0.9, 0.3
 		for i := 1; i <= 2; i++ {
@@ -145,9 +149,9 @@ var whyTests = []whyTest{
 		}
 	}, "in work", CauseCPU, "score", "has work for 0.9 more", "more or faster"},
 	{"the collector", func(s *Job) { s.Process.Collector = 0.4 }, "in work", CauseCollector, "score",
-		"garbage collection takes 40% of the CPU time", "more memory"},
+		"Garbage collection takes 40% of the CPU time", "more memory"},
 	{"a collector whose CPUs others use", func(s *Job) { s.Process.Collector, s.Process.Machine = 0.4, 1 },
-		"in work", CauseCPU, "score", "all CPUs are busy", "more or faster"},
+		"in work", CauseCPU, "score", "All CPUs are busy", "more or faster"},
 	{"the collector while a sink waits", func(s *Job) {
 		slowSink(s)
 		s.Process.Collector = 0.4
@@ -169,7 +173,7 @@ var whyTests = []whyTest{
 	}, "in work", CauseGoal, "score", "exceeds the latency goal", "goal"},
 	{"little credit", func(s *Job) {
 		s.Tasks[1].Lately.Working, s.Tasks[2].Lately.Working = 0.5, 0.5
-	}, "in work", CauseWindow, "score", "although its senders wait for credit", "-credits"},
+	}, "in work", CauseWindow, "score", "Yet its senders wait for credit", "-credits"},
 	{"a slow source", func(s *Job) { readOnly(s, 0.02) }, "in", CauseInput, "in",
 		"waits for its readers 90% of the time, which use 0.02 CPUs: all is well", ""},
 	{"a slow source on a machine that others keep busy", func(s *Job) {
@@ -203,7 +207,7 @@ var whyTests = []whyTest{
 	{"slow parsing on a machine that others keep busy", func(s *Job) {
 		readOnly(s, 0.3)
 		s.Process.Machine, s.Process.Waited = 1, 0.6
-	}, "in", CauseCPU, "in", "all CPUs are busy", "more or faster"},
+	}, "in", CauseCPU, "in", "All CPUs are busy", "more or faster"},
 	{"slow parsing on a machine that others keep nearly busy", func(s *Job) {
 		readOnly(s, 0.4)
 		s.Process.Machine, s.Process.Waited = 0.89, 0.3
@@ -233,7 +237,7 @@ var whyTests = []whyTest{
 	{"parsing that makes much garbage", func(s *Job) {
 		readOnly(s, 0.88)
 		s.Process.Collector = 0.5
-	}, "in", CauseCollector, "in", "garbage collection takes 50%", "more memory"},
+	}, "in", CauseCollector, "in", "Garbage collection takes 50%", "more memory"},
 	{"readers that cannot be measured", func(s *Job) { readOnly(s, -1) }, "in", CauseInput, "in",
 		"waits for its readers 90% of the time", "if its input brings no more"},
 	{"far ahead of other sources", func(s *Job) {
@@ -242,7 +246,7 @@ var whyTests = []whyTest{
 		s.Tasks = append(s.Tasks, s.Tasks[0]) // another subtask of the same step, which must not be named
 		s.Tasks[4].Subtask, s.Tasks[4].Lately.PausedByDrift = 1, 0.9
 		s.Tasks = append(s.Tasks, Task{Vertex: "late", Source: true, Lately: Lately{CPUs: -1}})
-	}, "in", CauseDrift, "in", "waits 80% of the time for late[0]", "a larger dataflow.MaxDrift"},
+	}, "in", CauseDrift, "in", "waits 80% of the time for late[0]", "dataflow.Idle"},
 	{"subtasks that wait for each other", func(s *Job) {
 		readOnly(s, 0.55)
 		s.Tasks[0].Lately.PausedByDrift = 0.4
@@ -264,7 +268,7 @@ var whyTests = []whyTest{
 	{"a rate", func(s *Job) {
 		readOnly(s, 0)
 		s.Tasks[0].Lately.Limited = 0.8
-	}, "in", CauseRate, "in", "its policy lets it read no more 80% of the time", "-governor"},
+	}, "in", CauseRate, "in", "Its policy lets it read no more 80% of the time", "-governor"},
 }
 
 func TestWhy(t *testing.T) {
@@ -387,9 +391,9 @@ func TestWhyStuckCheckpoint(t *testing.T) {
 			"the state of work[1] to be written"},
 		{"the list", nil, nil, CauseDisk, "", "its list of parts"},
 		{"a step", func(s *Job) { s.Tasks[2].Lately.Working = 0 }, []int{0, 1, 2, 3}, CauseCheckpoint, "score",
-			"waits for work[0], which works 95% of the time"},
+			"waits for work[0]. score takes"},
 		{"a source that waits for credit", slowSink, []int{0}, CauseCheckpoint, "files",
-			"waits for out[0], which works 98% of the time"},
+			"waits for out[0]. files takes"},
 		{"no single task", idle, []int{0, 1, 2, 3}, CauseCheckpoint, "", "waits for in[0], work[0], work[1], 1 more"},
 	}
 	for _, test := range tests {
@@ -404,6 +408,28 @@ func TestWhyStuckCheckpoint(t *testing.T) {
 			h.Help == "" {
 			t.Errorf("%s: got %+v, want %s of %q and %q", test.name, h, test.cause, test.step, test.says)
 		}
+	}
+}
+
+// TestOutageComesBeforeSlowBucket has a sink whose store is away, and a bucket that was slow before.
+func TestOutageComesBeforeSlowBucket(t *testing.T) {
+	h := flowStats(func(s *Job) {
+		s.Checkpoints = withCommit(time.Second, 12)
+		s.Checkpoints.Missing, s.Checkpoints.Bucket.Waited = []int{3}, 5*time.Second
+		s.Waits = []Wait{{Step: "files", For: "the store s3, which answers: 503", Lasted: 12 * time.Second}}
+	}).Why().Checkpoint
+	if h == nil || !strings.Contains(h.Why, "the store s3, which answers: 503") || strings.Contains(h.Help, "faster") {
+		t.Errorf("got %+v", h)
+	}
+}
+
+func TestChainsHaveEachTaskOnce(t *testing.T) {
+	text := flowStats(func(s *Job) {
+		s.Tasks = append(s.Tasks, s.Tasks[0])
+		s.Tasks[4].Vertex = "other"
+	}).Why().Chains()
+	if strings.Count(text, "would help") != 1 || !strings.Contains(text, "other[0]: waits 90% of the time") {
+		t.Errorf("got\n%s", text)
 	}
 }
 

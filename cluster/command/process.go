@@ -148,6 +148,9 @@ func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snap
 	return nil, snapshot.ErrNotFound
 }
 
+// Graph returns the graph of the job.
+func (s service) Graph(context.Context, string) (*plan.Graph, error) { return s.plan.Graph, nil }
+
 // Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint.
 func (s service) Readiness() (warning string, err error) {
 	switch now := s.job.Stats(); {

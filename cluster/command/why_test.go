@@ -23,8 +23,8 @@ func TestWhyCommand(t *testing.T) {
 	got := try(t, job, Options{}, "why -http "+address)
 	want := "Job copy is behind: the sink \"files\" is slow.\n" +
 		`in[0]: waits 90% of the time for credit of out[0]
-  out[0]: works 95% of the time and does 1000 records a second while it works; ` +
-		`it computes 10% of the time and waits for the rest
+  out[0]: files takes 1ms a record, most of it waiting. ` +
+		`out[0] works 95% of the time and manages 1,000 records/s.
   → what would help: a faster destination, or more subtasks (-parallelism)
 checkpoints every 3s, as the recovery says; restoring the state exceeds the recovery goal
 `

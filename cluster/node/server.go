@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/access"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -77,6 +78,22 @@ func (b backend) Manifest(ctx context.Context, name string, checkpoint uint64) (
 	}
 	return e.flow.Store().Load(checkpoint)
 }
+
+// Graph returns the graph of a job that the node leads.
+func (b backend) Graph(ctx context.Context, name string) (*plan.Graph, error) {
+	j, err := b.findJob(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	e, err := j.awaitLedEpoch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return e.flow.Plan().Graph, nil
+}
+
+// LostVoters implements [api.Quorum].
+func (b backend) LostVoters() []string { return b.Node.control.LostVoters() }
 
 // LedJobs returns the status of each running job that the node leads.
 func (b backend) LedJobs() (all []*nodev1.Status) {

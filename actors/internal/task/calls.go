@@ -151,7 +151,7 @@ func (t *Task) limitIntake(records int) {
 		}
 		load := s.caller.Load()
 		round := load.Concurrency * load.Size
-		s.funnel.Observe(records, int(reset(&s.received)), round)
+		s.funnel.Observe(records, int(update(&s.funneled, s.received)), round)
 		if n := s.funnel.Flight(round, load.Latency); limit == 0 || n < limit {
 			limit = n
 		}

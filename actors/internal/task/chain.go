@@ -159,7 +159,8 @@ type stage struct {
 	calling  arrivals        // of the records in its calls; it emits one result or failure for each, in order
 	service  meter.Service
 	funnel   estimate.Funnel
-	received int64 // records since the funnel was told
+	received int64 // records
+	funneled int64 // the part of them of which the funnel was told
 
 	copiedBefore int64         // [state.Backend.Copying] of the backends that a move has replaced
 	replaced     []stats.State // their counts

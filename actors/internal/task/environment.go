@@ -61,6 +61,7 @@ type Environment struct {
 	// WarnOnce logs a warning, unless some attempt on the host has logged it.
 	WarnOnce func(message string, args ...any)
 
+	stacks     env.Stacks
 	goroutines sync.WaitGroup
 	shared     sync.Map // by step; see [operator.Background]
 }

@@ -3,6 +3,7 @@ package task
 import (
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -112,10 +113,7 @@ func (s *source) upToListing(watermark operator.Timestamp) operator.Timestamp {
 	return min(watermark, s.supply.listed.Add(-s.spec.Disorder))
 }
 
-// FarAhead is how far event time may be ahead of the clock without a warning.
-const FarAhead = time.Hour
-
-// AheadWarning is the message of that warning.
+// AheadWarning is the message of the warning about event time that is [stats.FarAhead].
 const AheadWarning = "event time is far ahead of the clock, so records from now on may be late; refuse such records " +
 	"with dataflow.MaxAhead, and start once with -lower-watermarks TIME"
 
@@ -124,7 +122,7 @@ func (s *source) warnIfAhead(split *openSplit) {
 	if split.time.latest <= s.time.plausible {
 		return
 	}
-	s.time.plausible = s.env.Clock.Now().Add(FarAhead)
+	s.time.plausible = s.env.Clock.Now().Add(stats.FarAhead)
 	if split.time.latest > s.time.plausible {
 		s.time.plausible = operator.MaxTimestamp
 		s.env.WarnOnce(AheadWarning, "step", s.step.Name, "split", split.ID, "time", split.time.latest.Time().UTC())

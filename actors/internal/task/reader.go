@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -26,6 +28,7 @@ type openSplit struct {
 	isAtEnd    bool  // at the latest batch; see [operator.Poller]
 	isStalled  bool  // silent for stallTime
 	isIdle     bool  // silent for the idle time of the source
+	suspicion  suspicion
 }
 
 // recordActivity ends the silence of the split.
@@ -37,6 +40,7 @@ func (s *openSplit) recordActivity(uptime int64) {
 type reader struct {
 	requests     chan *fetched // asks for a batch, with a message to be filled
 	cancel       context.CancelFunc
+	goroutine    atomic.Pointer[string] // its ID; nil before it runs
 	hasDelivered bool
 	isLoading    bool // the leader waits until the split has caught up
 
@@ -137,6 +141,7 @@ func (s *source) removeReader() error {
 // read is the goroutine of a reader. It fetches one batch for each request. It ends at the end of the split
 // and after an error, which it sends with the last batch, and when ctx ends.
 func (s *source) read(ctx context.Context, r *reader, from message.Split) {
+	r.goroutine.Store(new(env.GoroutineID()))
 	f := <-r.requests
 	var in operator.Reader
 	var err error

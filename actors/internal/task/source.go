@@ -51,6 +51,7 @@ type source struct {
 	time      sourceTime
 	following following
 	drift     drift
+	extremes  extremes
 
 	rate       meter.RateMeter
 	microBatch microBatch
@@ -150,8 +151,8 @@ func newSource(t *Task) *source {
 		lifetime: lifetime, endLifetime: endLifetime, cut: cut{deadline: operator.MaxTimestamp},
 		supply: supply{mayGrow: step.Source.Source.Grows(), unassigned: never},
 		time:   sourceTime{watermark: t.env.Restored.Watermark(step.Name), lastTime: never, endedAt: never},
-		drift:  drift{limit: never, reported: never},
-		rate:   meter.NewRateMeter(), following: newFollowing(t.ID),
+		drift:  drift{limit: never, reported: never}, extremes: extremes{peak: never},
+		rate: meter.NewRateMeter(), following: newFollowing(t.ID),
 		microBatch: microBatch{isEnabled: t.env.MicroBatches, deadline: operator.MaxTimestamp},
 	}
 }
@@ -459,6 +460,7 @@ func (s *source) emitRefused(
 // finishSplit removes a split that has been read to its end.
 func (s *source) finishSplit(split *openSplit) {
 	split.Done, split.Watermark = true, split.time.watermark()
+	s.extremes.raise(split)
 	s.time.lastTime = max(s.time.lastTime, split.time.latest)
 	if s.supply.mayGrow {
 		s.time.endedAt = max(s.time.endedAt, split.Watermark)

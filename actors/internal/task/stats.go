@@ -16,6 +16,7 @@ func (t *Task) Stats() stats.Task {
 		isSink := stage.step.Sink != nil
 		s.Steps = append(s.Steps, stage.step.Name)
 		s.Sinks = append(s.Sinks, isSink)
+		s.Fixed = append(s.Fixed, stage.step.Parallelism > 0)
 		s.Sink = s.Sink || isSink
 	}
 	t.Meter.CopyTo(&s)
@@ -42,6 +43,7 @@ func (t *Task) Stats() stats.Task {
 	}
 	s.Costs = t.Meter.Calls.Costs(len(s.Steps))
 	s.Backlog = t.Meter.Backlog(t.env.Clock.Mono(), max(0, s.Queued-1)) // one of them is being processed
+	s.Hang = t.findHang(&s)
 	return s
 }
 

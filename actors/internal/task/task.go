@@ -77,6 +77,7 @@ type Task struct {
 	withoutDisk int64       // what its tables would take if no entry were evicted
 	unsaved     int64       // its part of [meter.Conditions.Unsaved]
 	estimator   estimator
+	watchdog    watchdog
 	isOpen      bool // all steps are open
 	hasFailed   bool // the attempt is over
 
@@ -132,6 +133,7 @@ func (t *Task) control() (err error) {
 	}
 	t.regulator.control()
 	t.estimateWorkload()
+	t.recordProgress()
 	return nil
 }
 
@@ -257,6 +259,7 @@ func (t *Task) handle(msg any) error {
 // start opens the steps, the last one first, so that each step can send records to the next one as soon as it
 // is open. Then the steps announce the watermarks of the checkpoint.
 func (t *Task) start() error {
+	t.watchdog.watch()
 	select {
 	case <-t.env.Start:
 	case <-t.stop:

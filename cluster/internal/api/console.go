@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -151,6 +152,22 @@ type Manifests interface {
 	Manifest(ctx context.Context, job string, checkpoint uint64) (*snapshot.Manifest, error)
 }
 
+// Graphs is implemented by a [Process] that runs jobs.
+type Graphs interface {
+	// Graph returns the graph of a job that this process leads.
+	Graph(ctx context.Context, job string) (*plan.Graph, error)
+}
+
+// sourceOf returns the connector of a source, or nil.
+func (s services) sourceOf(ctx context.Context, job, step string) any {
+	if graphs, ok := s.Process.(Graphs); ok {
+		if g, err := graphs.Graph(ctx, job); err == nil && g.Step(step) != nil {
+			return g.Step(step).Source.Source
+		}
+	}
+	return nil
+}
+
 // ListSplits lists the splits of a source, as the latest checkpoint has them.
 func (s services) ListSplits(ctx context.Context, q *nodev1.ListSplitsRequest) (*nodev1.ListSplitsResponse, error) {
 	leader, err := s.Leader(ctx, q.Name)
@@ -177,7 +194,7 @@ func (s services) ListSplits(ctx context.Context, q *nodev1.ListSplitsRequest) (
 	if err != nil { // a later checkpoint may have replaced it
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
-	return overview.Splits(manifest.SplitsOf(q.Step), last, q), nil
+	return overview.Splits(s.sourceOf(ctx, q.Name, q.Step), manifest.SplitsOf(q.Step), last, q), nil
 }
 
 // maxAsked is the number of jobs whose leaders are asked at the same time.

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -67,6 +68,7 @@ func (c verdictCollector) Collect(ch chan<- prometheus.Metric) {
 	dropped := prometheus.NewDesc("flyball_records_dropped_total", "Records that have contributed to no result.", nil,
 		flow)
 	ch <- prometheus.MustNewConstMetric(dropped, prometheus.CounterValue, float64(o.Tiles.GetDropped()))
+	report.FindingCollector(status.Stats(c.status), overview.RecordOf(c.status)).Collect(ch)
 }
 
 // profiles serves the pages of package net/http/pprof. Tokens and passwords are masked in the command line.

@@ -40,7 +40,7 @@ func scrapeAll() string {
 var (
 	// selector matches a metric with its labels, and fixedLabel one of these that must have a certain value.
 	selector   = regexp.MustCompile(`\b((?:flyball|process)_\w+)(?:\{([^}]*)\})?`)
-	fixedLabel = regexp.MustCompile(`\b(?:verdict|state|le)="[^"]*"`)
+	fixedLabel = regexp.MustCompile(`\b(?:verdict|cause|state|le)="[^"]*"`)
 )
 
 // TestMonitoring finds each metric of the alerts, of their tests and of the board among those that a node serves.

@@ -98,6 +98,9 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 		}
 		m, err = s.Status(ctx, job, true) // this node has just taken over
 	}
+	if err != nil && connect.CodeOf(err) != connect.CodeNotFound && s.lostVoters() != nil {
+		m, err = s.recordOnly(ctx, q.Name, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -108,5 +111,6 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 // explain returns the answer of the command why. It begins with the sentence of the overview.
 func explain(m *nodev1.Status) (text, json string) {
 	o := overview.Of(m)
-	return report.Explain(status.Stats(m), report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence})
+	return report.Explain(status.Stats(m),
+		report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence, Record: overview.RecordOf(m)})
 }

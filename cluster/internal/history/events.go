@@ -70,7 +70,7 @@ func failure(what string, err error) *nodev1.JobEvent {
 	f := message.FailureOf(err)
 	e := &nodev1.JobEvent{
 		Kind: nodev1.JobEvent_KIND_FAILED, Summary: what + " has failed", Step: f.Step, Detail: f.Cause,
-		Failure: status.Failure(&stats.Failure{Step: f.Step, Kind: f.Kind, Remedy: f.Remedy}),
+		Failure: status.Failure(&stats.Failure{Step: f.Step, Kind: f.Kind, Remedy: f.Remedy, At: f.At}),
 	}
 	if f.Step != "" {
 		e.Summary += fmt.Sprintf(" in step %q", f.Step)

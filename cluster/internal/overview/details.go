@@ -14,6 +14,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor/workload"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -174,9 +175,9 @@ func compareTasks(order nodev1.ListSubtasksRequest_Order, a, b *nodev1.TaskStats
 	return byBusy(b, a)
 }
 
-// Splits returns a page of the splits that a checkpoint has of a source.
+// Splits returns a page of the splits that a checkpoint has of a source, whose connector may be nil.
 func Splits(
-	splits []snapshot.SplitOffset, c *nodev1.CheckpointStats_Completed, q *nodev1.ListSplitsRequest,
+	source any, splits []snapshot.SplitOffset, c *nodev1.CheckpointStats_Completed, q *nodev1.ListSplitsRequest,
 ) *nodev1.ListSplitsResponse {
 	splits = slices.Clone(splits)
 	slices.SortFunc(splits, func(a, b snapshot.SplitOffset) int {
@@ -199,8 +200,10 @@ func Splits(
 			Watermark: EventTime(s.Watermark), HoldsWatermark: !s.Done && s.Watermark == lowest && lowest < highest,
 			Host: s.Host,
 		}
+		name, position := operator.DescribeSplit(source, operator.Split{ID: s.ID, Payload: s.Payload}, s.Offset)
+		split.Name, split.Position = clip(describeID(name), maxText), clip(describeID(position), maxText)
 		if split.Watermark != nil && !s.Done {
-			split.LagSeconds = since(split.Watermark, c.At)
+			split.LagSeconds, split.AheadSeconds = since(split.Watermark, c.At), ahead(split.Watermark, c.At)
 		}
 		a.Splits = append(a.Splits, split)
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -20,6 +21,9 @@ func seconds(nanos int64) float64 { return time.Duration(nanos).Seconds() }
 func since(from, to *timestamppb.Timestamp) *float64 {
 	return proto.Float64(round(max(0, to.AsTime().Sub(from.AsTime()).Seconds())))
 }
+
+// ahead returns the whole seconds by which a watermark is ahead of the clock.
+func ahead(watermark, now *timestamppb.Timestamp) float64 { return math.Floor(*since(now, watermark)) }
 
 // round keeps three decimals, which keeps JSON short.
 func round(x float64) float64 { return math.Round(1000*x) / 1000 }
@@ -118,7 +122,7 @@ func addPresent(t *nodev1.Tiles, m *nodev1.Status) {
 	t.ReadPerSecond, t.WrittenPerSecond = rate(s, read), rate(s, written)
 
 	if t.Watermark != nil {
-		t.LagSeconds = since(t.Watermark, m.Time)
+		t.LagSeconds, t.AheadSeconds = since(t.Watermark, m.Time), ahead(t.Watermark, m.Time)
 	}
 	for _, g := range s.Gauges {
 		if isLag(m.Plan, g) {
@@ -127,8 +131,20 @@ func addPresent(t *nodev1.Tiles, m *nodev1.Status) {
 	}
 	t.Latency = latencyOf(m)
 	t.CheckpointIntervalSeconds = max(0, seconds(s.Checkpoints.GetIntervalNanos()))
+	t.Room = tightestRoom(s.Rooms)
 	bound := status.Bound(m)
 	t.MemoryBytes, t.MemoryBoundBytes = s.Process.GetMemory(), cmp.Or(m.NodeMemoryBound, bound.Allowed(t.StateBytes))
+}
+
+// tightestRoom returns the limit of which state uses the largest share, or nil if the job has no memory goal.
+func tightestRoom(rooms []*nodev1.JobStats_Room) (tightest *nodev1.JobStats_Room) {
+	share := func(r *nodev1.JobStats_Room) float64 { return stats.Share(r.Used, max(1, r.Used+r.Free)) }
+	for _, r := range rooms {
+		if r.Limit != string(stats.DiskLimit) && (tightest == nil || share(r) > share(tightest)) {
+			tightest = r
+		}
+	}
+	return tightest
 }
 
 // latencyOf returns the highest recent latency since arrival, or nil if the job has never had one.

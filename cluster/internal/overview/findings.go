@@ -27,16 +27,16 @@ var verdicts = map[stats.Verdict]nodev1.Verdict{
 // addJudgment adds the verdict, the sentence and the findings of [stats.Job.Judge].
 func addJudgment(o *nodev1.Overview, m *nodev1.Status) {
 	s := status.Stats(m)
-	j := s.Judge(recordOf(m))
+	j := s.Judge(RecordOf(m))
 	o.Verdict, o.Sentence = verdicts[j.Verdict], s.Sentence(m.Job.GetName(), j)
 	for _, f := range j.Findings[:min(len(j.Findings), maxFindings)] {
 		o.Findings = append(o.Findings, encodeFinding(&s, m.Plan, f))
 	}
 }
 
-// recordOf returns what a status has of a job besides its stats.
-func recordOf(m *nodev1.Status) stats.Record {
-	r := stats.Record{Reason: m.Job.GetReason()}
+// RecordOf returns what a status has of a job besides its stats.
+func RecordOf(m *nodev1.Status) stats.Record {
+	r := stats.Record{Reason: m.Job.GetReason(), LostVoters: m.LostVoters}
 	switch state := m.Job.GetState(); {
 	case isRunning(m):
 	case state == nodev1.Job_STATE_ENDED:
@@ -44,7 +44,9 @@ func recordOf(m *nodev1.Status) stats.Record {
 	case state == nodev1.Job_STATE_STOPPED || state == nodev1.Job_STATE_CANCELED:
 		r.State = stats.VerdictStopped
 	case state == nodev1.Job_STATE_FAILED:
-		r.State, r.FailedStep = stats.VerdictFailed, m.Job.Failure.GetStep()
+		f := m.Job.Failure
+		r.State, r.FailedStep, r.FailedAt = stats.VerdictFailed, f.GetStep(), f.GetAt()
+		r.Reason = cmp.Or(f.GetCause(), r.Reason) // without the values of records
 	case state == nodev1.Job_STATE_WAITING:
 		r.State = stats.VerdictWaiting
 	default:
@@ -74,7 +76,8 @@ func encodeFinding(s *stats.Job, p *nodev1.Plan, f stats.Finding) *nodev1.Findin
 	for _, task := range f.Path {
 		m.Path = append(m.Path, s.Tasks[task].Vertex)
 	}
-	if m.Vertex != "" && (cause == stats.CauseFailure || f.Kind == stats.Lag) { // the console marks the end of a path
+	isMarked := cause == stats.CauseFailure || f.Kind == stats.Lag || f.Severity == stats.Grave && !f.IsLimit()
+	if m.Vertex != "" && isMarked { // the console marks the end of a path
 		m.Path = []string{m.Vertex}
 	}
 	return m

@@ -82,6 +82,14 @@ func (s *sample) late() {
 	s.Counters = map[stats.CounterKey]int64{{Step: "s1", Name: "late"}: 1735, {Step: "s1", Name: "files"}: 9999}
 }
 
+func (s *sample) silentSplit() {
+	s.Past = stats.Past{Time: now, Waiters: []stats.Waiter{{Step: "s1", Sources: []string{"s0"}, Stood: time.Minute}}}
+	s.Tasks[0].Splits = &stats.Splits{
+		Lowest: stats.Split{Name: secret, Silence: time.Minute}, Highest: stats.Split{Name: secret, Watermark: 9},
+	}
+	s.Tasks[1].Due = []operator.Timestamp{5}
+}
+
 var situations = []struct {
 	change   func(s *sample)
 	sentence string
@@ -121,6 +129,7 @@ var situations = []struct {
 		s.Measured, s.Recovering, s.LastFailure = 0, true, &stats.Failure{Step: "s1", Cause: secret}
 	},
 		`Job j is restarting: the step "s1" had an error.`, "failure"},
+	{(*sample).silentSplit, `Job j is waiting: a silent split of "s0" holds the watermark back.`, "watermark"},
 	{func(s *sample) { s.Phase = stats.Stopping }, "Job j is stopping.", ""},
 	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret },
 		"Job j has failed.", "failure"},
@@ -221,7 +230,7 @@ func TestSubtasks(t *testing.T) {
 
 func TestSplits(t *testing.T) {
 	ago := func(d time.Duration) int64 { return now.Add(-d).UnixNano() }
-	a := Splits([]snapshot.SplitOffset{
+	a := Splits(nil, []snapshot.SplitOffset{
 		{ID: "done", Done: true, Offset: []byte{'a'}, Watermark: ago(time.Hour)},
 		{ID: "waits\xff", Watermark: ago(2 * time.Second)},
 		{ID: "ahead", Offset: []byte("17@0"), Watermark: ago(time.Second)},

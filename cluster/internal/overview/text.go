@@ -93,6 +93,10 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 		rows.row("memory", fmt.Sprintf("%s of %s, state %s", report.Bytes(t.MemoryBytes),
 			report.Bytes(t.MemoryBoundBytes), report.StateSize(t.StateBytes, t.SpilledBytes)))
 	}
+	if r := t.Room; r != nil {
+		rows.row("state limit",
+			fmt.Sprintf("%s of %s (%s)", report.Bytes(r.Used), report.Bytes(r.Used+r.Free), r.Limit))
+	}
 }
 
 func writeVertices(b *strings.Builder, vertices []*nodev1.VertexFigures, path []string) {
@@ -145,7 +149,9 @@ func lagOf(t *nodev1.Tiles) string {
 	if t.LagRecords != nil {
 		parts = append(parts, report.Number(math.Round(*t.LagRecords))+" records")
 	}
-	if t.LagSeconds != nil {
+	if t.AheadSeconds > 0 {
+		parts = append(parts, duration(t.AheadSeconds)+" ahead in event time")
+	} else if t.LagSeconds != nil {
 		parts = append(parts, duration(*t.LagSeconds)+" in event time")
 	}
 	return strings.Join(parts, ", ")

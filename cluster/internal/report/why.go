@@ -25,7 +25,7 @@ const maxHotspots = 3
 var whyFuncs = template.FuncMap{
 	"line":    func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
 	"hottest": hottest,
-	"firings": firings,
+	"has":     strings.Contains,
 	"seconds": func(s float64) string { return Duration(time.Duration(s * float64(time.Second))) },
 	"exact":   func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
@@ -33,7 +33,35 @@ var whyFuncs = template.FuncMap{
 var whyTemplate = template.Must(template.New("").Funcs(whyFuncs).Parse(whyText))
 
 // A Verdict says how a job is doing, in a word such as "behind" and in a sentence.
-type Verdict struct{ Word, Sentence string }
+type Verdict struct {
+	Word, Sentence string
+	Record         stats.Record // by which the job was judged
+}
+
+// An explanation has all that the template shows.
+type explanation struct {
+	*stats.Job
+	Sentence string
+	Findings []finding // those that [stats.Job.Why] lacks
+}
+
+// A finding is a [stats.Finding] in words.
+type finding struct {
+	Cause  stats.Cause
+	Step   string
+	IsNote bool
+	stats.Words
+}
+
+// otherFindings returns the findings that are about neither a bottleneck nor a slow checkpoint.
+func otherFindings(s stats.Job, r stats.Record) (all []finding) {
+	for _, f := range s.Judge(r).Findings {
+		if !f.IsLimit() {
+			all = append(all, finding{f.Kind.Cause(), f.Step, f.Severity == stats.Note, s.Words(f)})
+		}
+	}
+	return all
+}
 
 // Explain names the bottleneck of a job and recent failures, as text for people and as a JSON object for programs. A
 // verdict, if there is one, comes first.
@@ -51,12 +79,15 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 		fields["tuning"] = map[string]any{"mode": t.Mode, "doing": t.Doing, "advice": t.Advice, "steps": t.Steps}
 	}
 	var t strings.Builder
+	var last Verdict
 	for _, v := range verdict {
-		fields["verdict"], fields["sentence"] = v.Word, v.Sentence
+		fields["verdict"], fields["sentence"], last = v.Word, v.Sentence, v
 		t.WriteString(v.Sentence + "\n")
 	}
+	e := explanation{&s, last.Sentence, otherFindings(s, last.Record)}
+	fields["findings"] = e.Findings
 	b, _ := json.Marshal(fields)                  // numbers and strings cannot fail
-	_ = whyTemplate.ExecuteTemplate(&t, "why", s) // a Builder returns no errors
+	_ = whyTemplate.ExecuteTemplate(&t, "why", e) // a Builder returns no errors
 	return redact.Text(t.String()) + explainTuning(s.Tuning), redact.Text(string(b)) + "\n"
 }
 

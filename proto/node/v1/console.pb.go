@@ -840,7 +840,8 @@ type Finding struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Severity Finding_Severity       `protobuf:"varint,1,opt,name=severity,proto3,enum=node.v1.Finding_Severity" json:"severity,omitempty"`
 	// A cause as in the JSON of the command why, such as "sink" or "hot key", or one of "failure", "checkpoint failure",
-	// "dropped", "preload", "leader" and "replicas".
+	// "dropped", "preload", "leader", "replicas", "watermark", "future", "all dropped", "limit", "stuck", "restarts",
+	// "fill" and "quorum".
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Where it is; empty if it concerns the whole job. Subtask and host are set only with vertex.
 	Step    string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
@@ -993,7 +994,11 @@ type Tiles struct {
 	Busy float64 `protobuf:"fixed64,18,opt,name=busy,proto3" json:"busy,omitempty"`
 	// Recent time from the arrival of input until its result was written, for the vertex with the highest p99. It is
 	// unset if no source has told when its records arrived, and has no vertex if no such result was written recently.
-	Latency       *Tiles_Latency `protobuf:"bytes,19,opt,name=latency,proto3" json:"latency,omitempty"`
+	Latency *Tiles_Latency `protobuf:"bytes,19,opt,name=latency,proto3" json:"latency,omitempty"`
+	// How far the watermark is ahead of the clock; 0 if it is not.
+	AheadSeconds float64 `protobuf:"fixed64,20,opt,name=ahead_seconds,json=aheadSeconds,proto3" json:"ahead_seconds,omitempty"`
+	// The limit of state of which the largest share is in use; unset without a memory goal.
+	Room          *JobStats_Room `protobuf:"bytes,21,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1157,6 +1162,20 @@ func (x *Tiles) GetBusy() float64 {
 func (x *Tiles) GetLatency() *Tiles_Latency {
 	if x != nil {
 		return x.Latency
+	}
+	return nil
+}
+
+func (x *Tiles) GetAheadSeconds() float64 {
+	if x != nil {
+		return x.AheadSeconds
+	}
+	return 0
+}
+
+func (x *Tiles) GetRoom() *JobStats_Room {
+	if x != nil {
+		return x.Room
 	}
 	return nil
 }
@@ -2625,7 +2644,13 @@ type ListSplitsResponse_Split struct {
 	// Set for the unfinished splits with the lowest watermark, if others are ahead of them. An idle one holds nothing up.
 	HoldsWatermark bool `protobuf:"varint,6,opt,name=holds_watermark,json=holdsWatermark,proto3" json:"holds_watermark,omitempty"`
 	// The only host that can read it; empty if any can.
-	Host          string `protobuf:"bytes,7,opt,name=host,proto3" json:"host,omitempty"`
+	Host string `protobuf:"bytes,7,opt,name=host,proto3" json:"host,omitempty"`
+	// The split and the position as the source describes them, such as "in/b.jsonl" and "25 kB of 25 kB". They are
+	// empty if it does not, and without the right to inspect.
+	Name     string `protobuf:"bytes,8,opt,name=name,proto3" json:"name,omitempty"`
+	Position string `protobuf:"bytes,9,opt,name=position,proto3" json:"position,omitempty"`
+	// How far the watermark was ahead of the clock; 0 if it was not.
+	AheadSeconds  float64 `protobuf:"fixed64,10,opt,name=ahead_seconds,json=aheadSeconds,proto3" json:"ahead_seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2707,6 +2732,27 @@ func (x *ListSplitsResponse_Split) GetHost() string {
 		return x.Host
 	}
 	return ""
+}
+
+func (x *ListSplitsResponse_Split) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListSplitsResponse_Split) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+func (x *ListSplitsResponse_Split) GetAheadSeconds() float64 {
+	if x != nil {
+		return x.AheadSeconds
+	}
+	return 0
 }
 
 type GetClusterResponse_JobSummary struct {
@@ -2926,7 +2972,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSEVERITY_NOTE\x10\x01\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x02\x12\x12\n" +
-	"\x0eSEVERITY_ERROR\x10\x03\"\xd2\a\n" +
+	"\x0eSEVERITY_ERROR\x10\x03\"\xa3\b\n" +
 	"\x05Tiles\x12&\n" +
 	"\x0fread_per_second\x18\x01 \x01(\x01R\rreadPerSecond\x12,\n" +
 	"\x12written_per_second\x18\x02 \x01(\x01R\x10writtenPerSecond\x12!\n" +
@@ -2952,7 +2998,9 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\adropped\x18\x10 \x01(\x03R\adropped\x12/\n" +
 	"\x05drops\x18\x11 \x03(\v2\x19.node.v1.JobStats.CounterR\x05drops\x12\x12\n" +
 	"\x04busy\x18\x12 \x01(\x01R\x04busy\x120\n" +
-	"\alatency\x18\x13 \x01(\v2\x16.node.v1.Tiles.LatencyR\alatency\x1ac\n" +
+	"\alatency\x18\x13 \x01(\v2\x16.node.v1.Tiles.LatencyR\alatency\x12#\n" +
+	"\rahead_seconds\x18\x14 \x01(\x01R\faheadSeconds\x12*\n" +
+	"\x04room\x18\x15 \x01(\v2\x16.node.v1.JobStats.RoomR\x04room\x1ac\n" +
 	"\aLatency\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x1f\n" +
 	"\vp50_seconds\x18\x02 \x01(\x01R\n" +
@@ -3052,7 +3100,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"\xcc\x03\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"\xa1\x04\n" +
 	"\x12ListSplitsResponse\x129\n" +
 	"\x06splits\x18\x01 \x03(\v2!.node.v1.ListSplitsResponse.SplitR\x06splits\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x1a\n" +
@@ -3060,7 +3108,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18\x04 \x01(\x04R\n" +
 	"checkpoint\x12.\n" +
-	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x1a\xf8\x01\n" +
+	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x1a\xcd\x02\n" +
 	"\x05Split\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\tR\x06offset\x128\n" +
@@ -3069,7 +3117,11 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"lagSeconds\x88\x01\x01\x12\x1a\n" +
 	"\bfinished\x18\x05 \x01(\bR\bfinished\x12'\n" +
 	"\x0fholds_watermark\x18\x06 \x01(\bR\x0eholdsWatermark\x12\x12\n" +
-	"\x04host\x18\a \x01(\tR\x04hostB\x0e\n" +
+	"\x04host\x18\a \x01(\tR\x04host\x12\x12\n" +
+	"\x04name\x18\b \x01(\tR\x04name\x12\x1a\n" +
+	"\bposition\x18\t \x01(\tR\bposition\x12#\n" +
+	"\rahead_seconds\x18\n" +
+	" \x01(\x01R\faheadSecondsB\x0e\n" +
 	"\f_lag_seconds\"%\n" +
 	"\x0fGetTunerRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\">\n" +
@@ -3171,12 +3223,13 @@ var file_node_v1_console_proto_goTypes = []any{
 	(*Job)(nil),                            // 38: node.v1.Job
 	(*JobStats_Gauge)(nil),                 // 39: node.v1.JobStats.Gauge
 	(*JobStats_Counter)(nil),               // 40: node.v1.JobStats.Counter
-	(*BalanceStats_Grid)(nil),              // 41: node.v1.BalanceStats.Grid
-	(*TunerStatus)(nil),                    // 42: node.v1.TunerStatus
-	(*JobStats_Wait)(nil),                  // 43: node.v1.JobStats.Wait
-	(*StateStats)(nil),                     // 44: node.v1.StateStats
-	(*WorkloadStats_Partition)(nil),        // 45: node.v1.WorkloadStats.Partition
-	(*Node)(nil),                           // 46: node.v1.Node
+	(*JobStats_Room)(nil),                  // 41: node.v1.JobStats.Room
+	(*BalanceStats_Grid)(nil),              // 42: node.v1.BalanceStats.Grid
+	(*TunerStatus)(nil),                    // 43: node.v1.TunerStatus
+	(*JobStats_Wait)(nil),                  // 44: node.v1.JobStats.Wait
+	(*StateStats)(nil),                     // 45: node.v1.StateStats
+	(*WorkloadStats_Partition)(nil),        // 46: node.v1.WorkloadStats.Partition
+	(*Node)(nil),                           // 47: node.v1.Node
 }
 var file_node_v1_console_proto_depIdxs = []int32{
 	36, // 0: node.v1.GetPlanResponse.plan:type_name -> node.v1.Plan
@@ -3197,52 +3250,53 @@ var file_node_v1_console_proto_depIdxs = []int32{
 	37, // 15: node.v1.Tiles.watermark:type_name -> google.protobuf.Timestamp
 	40, // 16: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
 	28, // 17: node.v1.Tiles.latency:type_name -> node.v1.Tiles.Latency
-	37, // 18: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
-	13, // 19: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
-	29, // 20: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
-	30, // 21: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
-	41, // 22: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
-	31, // 23: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
-	2,  // 24: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
-	32, // 25: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
-	33, // 26: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
-	37, // 27: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
-	42, // 28: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
-	34, // 29: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
-	35, // 30: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
-	27, // 31: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
-	27, // 32: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
-	40, // 33: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
-	39, // 34: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
-	43, // 35: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
-	44, // 36: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
-	45, // 37: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
-	37, // 38: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
-	37, // 39: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
-	38, // 40: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
-	10, // 41: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
-	46, // 42: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
-	3,  // 43: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
-	5,  // 44: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
-	8,  // 45: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
-	15, // 46: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
-	17, // 47: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
-	19, // 48: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
-	21, // 49: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
-	23, // 50: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
-	4,  // 51: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
-	6,  // 52: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
-	9,  // 53: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
-	16, // 54: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
-	18, // 55: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
-	20, // 56: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
-	22, // 57: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
-	24, // 58: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
-	51, // [51:59] is the sub-list for method output_type
-	43, // [43:51] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	41, // 18: node.v1.Tiles.room:type_name -> node.v1.JobStats.Room
+	37, // 19: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
+	13, // 20: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
+	29, // 21: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
+	30, // 22: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
+	42, // 23: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
+	31, // 24: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
+	2,  // 25: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
+	32, // 26: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
+	33, // 27: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
+	37, // 28: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
+	43, // 29: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
+	34, // 30: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
+	35, // 31: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
+	27, // 32: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
+	27, // 33: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
+	40, // 34: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
+	39, // 35: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
+	44, // 36: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
+	45, // 37: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
+	46, // 38: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
+	37, // 39: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
+	37, // 40: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
+	38, // 41: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
+	10, // 42: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
+	47, // 43: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
+	3,  // 44: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
+	5,  // 45: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
+	8,  // 46: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
+	15, // 47: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
+	17, // 48: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
+	19, // 49: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
+	21, // 50: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
+	23, // 51: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
+	4,  // 52: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
+	6,  // 53: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
+	9,  // 54: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
+	16, // 55: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
+	18, // 56: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
+	20, // 57: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
+	22, // 58: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
+	24, // 59: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
+	52, // [52:60] is the sub-list for method output_type
+	44, // [44:52] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_console_proto_init() }

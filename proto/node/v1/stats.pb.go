@@ -271,7 +271,9 @@ type Failure struct {
 	// What to do; empty if there is nothing, or if cause has it.
 	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// A user had asked the job to end, so it is not tried again under another program.
-	Stopping      bool `protobuf:"varint,6,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	Stopping bool `protobuf:"varint,6,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	// Line of the user's code that has panicked, with its function; empty for other failures.
+	At            string `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,6 +350,13 @@ func (x *Failure) GetStopping() bool {
 	return false
 }
 
+func (x *Failure) GetAt() string {
+	if x != nil {
+		return x.At
+	}
+	return ""
+}
+
 // JobStats has the measurements of a job. Counts begin with the process of its leader and include earlier attempts.
 type JobStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -390,7 +399,15 @@ type JobStats struct {
 	// Why the latest failed attempt has failed; unset if none has, or if the leader runs an earlier release.
 	LastFailure *Failure `protobuf:"bytes,21,opt,name=last_failure,json=lastFailure,proto3" json:"last_failure,omitempty"`
 	// Set from that failure until the next checkpoint has completed or failed.
-	Recovering    bool `protobuf:"varint,22,opt,name=recovering,proto3" json:"recovering,omitempty"`
+	Recovering bool `protobuf:"varint,22,opt,name=recovering,proto3" json:"recovering,omitempty"`
+	// Set while the attempt fills changed steps with stored rows.
+	Filling bool `protobuf:"varint,24,opt,name=filling,proto3" json:"filling,omitempty"`
+	// 0 for none.
+	LatencyGoalNanos int64 `protobuf:"varint,25,opt,name=latency_goal_nanos,json=latencyGoalNanos,proto3" json:"latency_goal_nanos,omitempty"`
+	// Limits of state on all hosts.
+	Rooms []*JobStats_Room `protobuf:"bytes,26,rep,name=rooms,proto3" json:"rooms,omitempty"`
+	// Its time is unset if the leader runs an earlier release.
+	Past          *JobStats_Past `protobuf:"bytes,27,opt,name=past,proto3" json:"past,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -586,6 +603,34 @@ func (x *JobStats) GetRecovering() bool {
 	return false
 }
 
+func (x *JobStats) GetFilling() bool {
+	if x != nil {
+		return x.Filling
+	}
+	return false
+}
+
+func (x *JobStats) GetLatencyGoalNanos() int64 {
+	if x != nil {
+		return x.LatencyGoalNanos
+	}
+	return 0
+}
+
+func (x *JobStats) GetRooms() []*JobStats_Room {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
+func (x *JobStats) GetPast() *JobStats_Past {
+	if x != nil {
+		return x.Past
+	}
+	return nil
+}
+
 // ProcessStats tells how a process has recently used CPUs.
 type ProcessStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -749,7 +794,17 @@ type TaskStats struct {
 	// Set if its input has ended, and it has sent all its output.
 	Ended bool `protobuf:"varint,37,opt,name=ended,proto3" json:"ended,omitempty"`
 	// Of the records that its sinks have written.
-	Latency       *Latencies `protobuf:"bytes,38,opt,name=latency,proto3" json:"latency,omitempty"`
+	Latency *Latencies `protobuf:"bytes,38,opt,name=latency,proto3" json:"latency,omitempty"`
+	// Whether the flow sets the parallelism of each of the steps.
+	Fixed []bool `protobuf:"varint,39,rep,packed,name=fixed,proto3" json:"fixed,omitempty"`
+	// Records that each of the steps has received in this attempt.
+	Received []int64 `protobuf:"varint,40,rep,packed,name=received,proto3" json:"received,omitempty"`
+	// Watermark for which each of the steps waits; the highest int64 for none.
+	DueNanos []int64 `protobuf:"varint,41,rep,packed,name=due_nanos,json=dueNanos,proto3" json:"due_nanos,omitempty"`
+	// Unset unless it is a source with event times.
+	Splits *TaskStats_Splits `protobuf:"bytes,42,opt,name=splits,proto3" json:"splits,omitempty"`
+	// Unset unless code of the task does not return.
+	Hang          *TaskStats_Hang `protobuf:"bytes,43,opt,name=hang,proto3" json:"hang,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1046,6 +1101,41 @@ func (x *TaskStats) GetEnded() bool {
 func (x *TaskStats) GetLatency() *Latencies {
 	if x != nil {
 		return x.Latency
+	}
+	return nil
+}
+
+func (x *TaskStats) GetFixed() []bool {
+	if x != nil {
+		return x.Fixed
+	}
+	return nil
+}
+
+func (x *TaskStats) GetReceived() []int64 {
+	if x != nil {
+		return x.Received
+	}
+	return nil
+}
+
+func (x *TaskStats) GetDueNanos() []int64 {
+	if x != nil {
+		return x.DueNanos
+	}
+	return nil
+}
+
+func (x *TaskStats) GetSplits() *TaskStats_Splits {
+	if x != nil {
+		return x.Splits
+	}
+	return nil
+}
+
+func (x *TaskStats) GetHang() *TaskStats_Hang {
+	if x != nil {
+		return x.Hang
 	}
 	return nil
 }
@@ -2028,6 +2118,391 @@ func (x *TunerStatus) GetMaxParallelism() int64 {
 	return 0
 }
 
+// Room is the space that a limit leaves on one host, in bytes.
+type JobStats_Room struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// memory, pinned, spill or disk.
+	Limit string `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	Host  string `protobuf:"bytes,2,opt,name=host,proto3" json:"host,omitempty"`
+	// 0 for a disk, which other programs use, too.
+	Used int64 `protobuf:"varint,3,opt,name=used,proto3" json:"used,omitempty"`
+	Free int64 `protobuf:"varint,4,opt,name=free,proto3" json:"free,omitempty"`
+	// Bytes a second by which free has lately fallen.
+	Growth        float64 `protobuf:"fixed64,5,opt,name=growth,proto3" json:"growth,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Room) Reset() {
+	*x = JobStats_Room{}
+	mi := &file_node_v1_stats_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Room) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Room) ProtoMessage() {}
+
+func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Room.ProtoReflect.Descriptor instead.
+func (*JobStats_Room) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+}
+
+func (x *JobStats_Room) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *JobStats_Room) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *JobStats_Room) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *JobStats_Room) GetFree() int64 {
+	if x != nil {
+		return x.Free
+	}
+	return 0
+}
+
+func (x *JobStats_Room) GetGrowth() float64 {
+	if x != nil {
+		return x.Growth
+	}
+	return 0
+}
+
+// Past is what the leader remembers of the last 15 minutes.
+type JobStats_Past struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the stats.
+	Time     *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
+	Waiters  []*JobStats_Waiter     `protobuf:"bytes,2,rep,name=waiters,proto3" json:"waiters,omitempty"`
+	Drops    []*JobStats_Drop       `protobuf:"bytes,3,rep,name=drops,proto3" json:"drops,omitempty"`
+	Losses   []*JobStats_Loss       `protobuf:"bytes,4,rep,name=losses,proto3" json:"losses,omitempty"`
+	Restarts int64                  `protobuf:"varint,5,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	// Time since the last of them.
+	RestartedNanos int64 `protobuf:"varint,6,opt,name=restarted_nanos,json=restartedNanos,proto3" json:"restarted_nanos,omitempty"`
+	// Step whose state has grown most; empty if none has.
+	Growing       string `protobuf:"bytes,7,opt,name=growing,proto3" json:"growing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Past) Reset() {
+	*x = JobStats_Past{}
+	mi := &file_node_v1_stats_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Past) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Past) ProtoMessage() {}
+
+func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Past.ProtoReflect.Descriptor instead.
+func (*JobStats_Past) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
+}
+
+func (x *JobStats_Past) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *JobStats_Past) GetWaiters() []*JobStats_Waiter {
+	if x != nil {
+		return x.Waiters
+	}
+	return nil
+}
+
+func (x *JobStats_Past) GetDrops() []*JobStats_Drop {
+	if x != nil {
+		return x.Drops
+	}
+	return nil
+}
+
+func (x *JobStats_Past) GetLosses() []*JobStats_Loss {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+func (x *JobStats_Past) GetRestarts() int64 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
+func (x *JobStats_Past) GetRestartedNanos() int64 {
+	if x != nil {
+		return x.RestartedNanos
+	}
+	return 0
+}
+
+func (x *JobStats_Past) GetGrowing() string {
+	if x != nil {
+		return x.Growing
+	}
+	return ""
+}
+
+// Waiter is a step that waits for the watermarks of sources.
+type JobStats_Waiter struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Step    string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Sources []string               `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
+	// Times for which the lowest and the highest watermark of their splits have not changed.
+	StoodNanos    int64 `protobuf:"varint,3,opt,name=stood_nanos,json=stoodNanos,proto3" json:"stood_nanos,omitempty"`
+	PeakedNanos   int64 `protobuf:"varint,4,opt,name=peaked_nanos,json=peakedNanos,proto3" json:"peaked_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Waiter) Reset() {
+	*x = JobStats_Waiter{}
+	mi := &file_node_v1_stats_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Waiter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Waiter) ProtoMessage() {}
+
+func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Waiter.ProtoReflect.Descriptor instead.
+func (*JobStats_Waiter) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
+}
+
+func (x *JobStats_Waiter) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_Waiter) GetSources() []string {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+func (x *JobStats_Waiter) GetStoodNanos() int64 {
+	if x != nil {
+		return x.StoodNanos
+	}
+	return 0
+}
+
+func (x *JobStats_Waiter) GetPeakedNanos() int64 {
+	if x != nil {
+		return x.PeakedNanos
+	}
+	return 0
+}
+
+// Drop is the recent part of a counter of records that were left out.
+type JobStats_Drop struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Count int64                  `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// Time since the last one.
+	AgoNanos      int64 `protobuf:"varint,4,opt,name=ago_nanos,json=agoNanos,proto3" json:"ago_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Drop) Reset() {
+	*x = JobStats_Drop{}
+	mi := &file_node_v1_stats_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Drop) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Drop) ProtoMessage() {}
+
+func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Drop.ProtoReflect.Descriptor instead.
+func (*JobStats_Drop) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
+}
+
+func (x *JobStats_Drop) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_Drop) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobStats_Drop) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobStats_Drop) GetAgoNanos() int64 {
+	if x != nil {
+		return x.AgoNanos
+	}
+	return 0
+}
+
+// Loss is a counter that has lately had nearly all input of its step.
+type JobStats_Loss struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Count         int64                  `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Loss) Reset() {
+	*x = JobStats_Loss{}
+	mi := &file_node_v1_stats_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Loss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Loss) ProtoMessage() {}
+
+func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Loss.ProtoReflect.Descriptor instead.
+func (*JobStats_Loss) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
+}
+
+func (x *JobStats_Loss) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_Loss) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobStats_Loss) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobStats_Loss) GetReceived() int64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
 // Schedule tells when checkpoints begin, if a governor decides that.
 type JobStats_Schedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2040,7 +2515,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2527,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2540,7 @@ func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Schedule.ProtoReflect.Descriptor instead.
 func (*JobStats_Schedule) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 6}
 }
 
 func (x *JobStats_Schedule) GetIntervalNanos() int64 {
@@ -2102,7 +2577,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2589,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2602,7 @@ func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Spill.ProtoReflect.Descriptor instead.
 func (*JobStats_Spill) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 7}
 }
 
 func (x *JobStats_Spill) GetUsed() int64 {
@@ -2155,7 +2630,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2642,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2655,7 @@ func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Counter.ProtoReflect.Descriptor instead.
 func (*JobStats_Counter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 8}
 }
 
 func (x *JobStats_Counter) GetStep() string {
@@ -2215,7 +2690,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2702,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2715,7 @@ func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Gauge.ProtoReflect.Descriptor instead.
 func (*JobStats_Gauge) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 9}
 }
 
 func (x *JobStats_Gauge) GetStep() string {
@@ -2281,7 +2756,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2293,7 +2768,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2306,7 +2781,7 @@ func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Wait.ProtoReflect.Descriptor instead.
 func (*JobStats_Wait) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 10}
 }
 
 func (x *JobStats_Wait) GetStep() string {
@@ -2351,6 +2826,218 @@ func (x *JobStats_Wait) GetLastedNanos() int64 {
 	return 0
 }
 
+// Splits tells how far the splits of a source have come in event time.
+type TaskStats_Splits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of those that are not idle. Its watermark is the highest int64 if there is none.
+	Lowest  *TaskStats_Split `protobuf:"bytes,1,opt,name=lowest,proto3" json:"lowest,omitempty"`
+	Highest *TaskStats_Split `protobuf:"bytes,2,opt,name=highest,proto3" json:"highest,omitempty"`
+	// Number of silent splits that are not idle.
+	Silent int64 `protobuf:"varint,3,opt,name=silent,proto3" json:"silent,omitempty"`
+	// Option Idle of the source.
+	IdleNanos     int64 `protobuf:"varint,4,opt,name=idle_nanos,json=idleNanos,proto3" json:"idle_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskStats_Splits) Reset() {
+	*x = TaskStats_Splits{}
+	mi := &file_node_v1_stats_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskStats_Splits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskStats_Splits) ProtoMessage() {}
+
+func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskStats_Splits.ProtoReflect.Descriptor instead.
+func (*TaskStats_Splits) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+}
+
+func (x *TaskStats_Splits) GetLowest() *TaskStats_Split {
+	if x != nil {
+		return x.Lowest
+	}
+	return nil
+}
+
+func (x *TaskStats_Splits) GetHighest() *TaskStats_Split {
+	if x != nil {
+		return x.Highest
+	}
+	return nil
+}
+
+func (x *TaskStats_Splits) GetSilent() int64 {
+	if x != nil {
+		return x.Silent
+	}
+	return 0
+}
+
+func (x *TaskStats_Splits) GetIdleNanos() int64 {
+	if x != nil {
+		return x.IdleNanos
+	}
+	return 0
+}
+
+type TaskStats_Split struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It needs the right to inspect.
+	Name           string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	WatermarkNanos int64  `protobuf:"varint,2,opt,name=watermark_nanos,json=watermarkNanos,proto3" json:"watermark_nanos,omitempty"`
+	SilenceNanos   int64  `protobuf:"varint,3,opt,name=silence_nanos,json=silenceNanos,proto3" json:"silence_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TaskStats_Split) Reset() {
+	*x = TaskStats_Split{}
+	mi := &file_node_v1_stats_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskStats_Split) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskStats_Split) ProtoMessage() {}
+
+func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskStats_Split.ProtoReflect.Descriptor instead.
+func (*TaskStats_Split) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
+}
+
+func (x *TaskStats_Split) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TaskStats_Split) GetWatermarkNanos() int64 {
+	if x != nil {
+		return x.WatermarkNanos
+	}
+	return 0
+}
+
+func (x *TaskStats_Split) GetSilenceNanos() int64 {
+	if x != nil {
+		return x.SilenceNanos
+	}
+	return 0
+}
+
+type TaskStats_Hang struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// step, timers, reader or service.
+	In          string `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`
+	LastedNanos int64  `protobuf:"varint,3,opt,name=lasted_nanos,json=lastedNanos,proto3" json:"lasted_nanos,omitempty"`
+	// State of its goroutine, such as "sync.Mutex.Lock"; empty if it is unknown.
+	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	// Innermost line of the user's code, with its function; empty if it is unknown.
+	At            string `protobuf:"bytes,5,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskStats_Hang) Reset() {
+	*x = TaskStats_Hang{}
+	mi := &file_node_v1_stats_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskStats_Hang) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskStats_Hang) ProtoMessage() {}
+
+func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskStats_Hang.ProtoReflect.Descriptor instead.
+func (*TaskStats_Hang) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
+}
+
+func (x *TaskStats_Hang) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *TaskStats_Hang) GetIn() string {
+	if x != nil {
+		return x.In
+	}
+	return ""
+}
+
+func (x *TaskStats_Hang) GetLastedNanos() int64 {
+	if x != nil {
+		return x.LastedNanos
+	}
+	return 0
+}
+
+func (x *TaskStats_Hang) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *TaskStats_Hang) GetAt() string {
+	if x != nil {
+		return x.At
+	}
+	return ""
+}
+
 // Timing tells how long records have stayed in the task while the tuner was not off. The sums may overflow.
 type TaskStats_Timing struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -2370,7 +3057,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +3069,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +3082,7 @@ func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Timing.ProtoReflect.Descriptor instead.
 func (*TaskStats_Timing) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 3}
 }
 
 func (x *TaskStats_Timing) GetRecords() int64 {
@@ -2453,7 +3140,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +3152,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +3165,7 @@ func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_PendingCall.ProtoReflect.Descriptor instead.
 func (*TaskStats_PendingCall) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 4}
 }
 
 func (x *TaskStats_PendingCall) GetStep() string {
@@ -2505,7 +3192,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2517,7 +3204,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2530,7 +3217,7 @@ func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Output.ProtoReflect.Descriptor instead.
 func (*TaskStats_Output) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 5}
 }
 
 func (x *TaskStats_Output) GetTasks() []int64 {
@@ -2553,7 +3240,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +3252,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +3265,7 @@ func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Cost.ProtoReflect.Descriptor instead.
 func (*TaskStats_Cost) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 6}
 }
 
 func (x *TaskStats_Cost) GetCallNanos() int64 {
@@ -2620,7 +3307,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +3319,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +3332,7 @@ func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Backlog.ProtoReflect.Descriptor instead.
 func (*TaskStats_Backlog) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 7}
 }
 
 func (x *TaskStats_Backlog) GetStep() int64 {
@@ -2701,7 +3388,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +3400,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2779,7 +3466,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +3478,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2851,7 +3538,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2863,7 +3550,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +3596,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3608,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3011,7 +3698,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3023,7 +3710,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3072,7 +3759,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3771,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3166,7 +3853,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3178,7 +3865,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3249,7 +3936,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3261,7 +3948,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +4001,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +4013,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +4091,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +4103,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3467,7 +4154,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +4166,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +4238,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +4250,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3613,7 +4300,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3625,7 +4312,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3685,7 +4372,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +4384,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3811,7 +4498,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +4510,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3910,7 +4597,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +4609,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3983,7 +4670,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3995,7 +4682,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4078,7 +4765,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4090,7 +4777,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4172,7 +4859,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4184,7 +4871,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +4964,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4289,7 +4976,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +5063,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +5075,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4453,7 +5140,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +5152,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4520,14 +5207,15 @@ var File_node_v1_stats_proto protoreflect.FileDescriptor
 
 const file_node_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
+	"\x13node/v1/stats.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa3\x01\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05cause\x18\x03 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
-	"\bstopping\x18\x06 \x01(\bR\bstopping\"\xf4\v\n" +
+	"\bstopping\x18\x06 \x01(\bR\bstopping\x12\x0e\n" +
+	"\x02at\x18\a \x01(\tR\x02at\"\xf3\x12\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
@@ -4554,10 +5242,44 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\flast_failure\x18\x15 \x01(\v2\x10.node.v1.FailureR\vlastFailure\x12\x1e\n" +
 	"\n" +
 	"recovering\x18\x16 \x01(\bR\n" +
-	"recovering\x1aS\n" +
+	"recovering\x12\x18\n" +
+	"\afilling\x18\x18 \x01(\bR\afilling\x12,\n" +
+	"\x12latency_goal_nanos\x18\x19 \x01(\x03R\x10latencyGoalNanos\x12,\n" +
+	"\x05rooms\x18\x1a \x03(\v2\x16.node.v1.JobStats.RoomR\x05rooms\x12*\n" +
+	"\x04past\x18\x1b \x01(\v2\x16.node.v1.JobStats.PastR\x04past\x1aS\n" +
 	"\x0eProcessesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
-	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1a\x91\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1ap\n" +
+	"\x04Room\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x12\n" +
+	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
+	"\x04used\x18\x03 \x01(\x03R\x04used\x12\x12\n" +
+	"\x04free\x18\x04 \x01(\x03R\x04free\x12\x16\n" +
+	"\x06growth\x18\x05 \x01(\x01R\x06growth\x1a\xa7\x02\n" +
+	"\x04Past\x12.\n" +
+	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x122\n" +
+	"\awaiters\x18\x02 \x03(\v2\x18.node.v1.JobStats.WaiterR\awaiters\x12,\n" +
+	"\x05drops\x18\x03 \x03(\v2\x16.node.v1.JobStats.DropR\x05drops\x12.\n" +
+	"\x06losses\x18\x04 \x03(\v2\x16.node.v1.JobStats.LossR\x06losses\x12\x1a\n" +
+	"\brestarts\x18\x05 \x01(\x03R\brestarts\x12'\n" +
+	"\x0frestarted_nanos\x18\x06 \x01(\x03R\x0erestartedNanos\x12\x18\n" +
+	"\agrowing\x18\a \x01(\tR\agrowing\x1az\n" +
+	"\x06Waiter\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x18\n" +
+	"\asources\x18\x02 \x03(\tR\asources\x12\x1f\n" +
+	"\vstood_nanos\x18\x03 \x01(\x03R\n" +
+	"stoodNanos\x12!\n" +
+	"\fpeaked_nanos\x18\x04 \x01(\x03R\vpeakedNanos\x1aa\n" +
+	"\x04Drop\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x03R\x05count\x12\x1b\n" +
+	"\tago_nanos\x18\x04 \x01(\x03R\bagoNanos\x1a`\n" +
+	"\x04Loss\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x03R\x05count\x12\x1a\n" +
+	"\breceived\x18\x04 \x01(\x03R\breceived\x1a\x91\x01\n" +
 	"\bSchedule\x12%\n" +
 	"\x0einterval_nanos\x18\x01 \x01(\x03R\rintervalNanos\x12+\n" +
 	"\x05bound\x18\x02 \x01(\x0e2\x15.node.v1.IntervalRuleR\x05bound\x121\n" +
@@ -4587,7 +5309,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\amachine\x18\x04 \x01(\x01R\amachine\x12!\n" +
 	"\fmachine_cpus\x18\x05 \x01(\x03R\vmachineCpus\x12\x1c\n" +
 	"\tcollector\x18\x06 \x01(\x01R\tcollector\x12\x16\n" +
-	"\x06memory\x18\a \x01(\x03R\x06memory\"\xa2\x0e\n" +
+	"\x06memory\x18\a \x01(\x03R\x06memory\"\xd9\x12\n" +
 	"\tTaskStats\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x14\n" +
 	"\x05steps\x18\x02 \x03(\tR\x05steps\x12\x14\n" +
@@ -4634,7 +5356,28 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"preloading\x12%\n" +
 	"\x0eawaits_preload\x18$ \x01(\bR\rawaitsPreload\x12\x14\n" +
 	"\x05ended\x18% \x01(\bR\x05ended\x12,\n" +
-	"\alatency\x18& \x01(\v2\x12.node.v1.LatenciesR\alatency\x1a\xc0\x01\n" +
+	"\alatency\x18& \x01(\v2\x12.node.v1.LatenciesR\alatency\x12\x14\n" +
+	"\x05fixed\x18' \x03(\bR\x05fixed\x12\x1a\n" +
+	"\breceived\x18( \x03(\x03R\breceived\x12\x1b\n" +
+	"\tdue_nanos\x18) \x03(\x03R\bdueNanos\x121\n" +
+	"\x06splits\x18* \x01(\v2\x19.node.v1.TaskStats.SplitsR\x06splits\x12+\n" +
+	"\x04hang\x18+ \x01(\v2\x17.node.v1.TaskStats.HangR\x04hang\x1a\xa5\x01\n" +
+	"\x06Splits\x120\n" +
+	"\x06lowest\x18\x01 \x01(\v2\x18.node.v1.TaskStats.SplitR\x06lowest\x122\n" +
+	"\ahighest\x18\x02 \x01(\v2\x18.node.v1.TaskStats.SplitR\ahighest\x12\x16\n" +
+	"\x06silent\x18\x03 \x01(\x03R\x06silent\x12\x1d\n" +
+	"\n" +
+	"idle_nanos\x18\x04 \x01(\x03R\tidleNanos\x1ai\n" +
+	"\x05Split\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
+	"\x0fwatermark_nanos\x18\x02 \x01(\x03R\x0ewatermarkNanos\x12#\n" +
+	"\rsilence_nanos\x18\x03 \x01(\x03R\fsilenceNanos\x1as\n" +
+	"\x04Hang\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x0e\n" +
+	"\x02in\x18\x02 \x01(\tR\x02in\x12!\n" +
+	"\flasted_nanos\x18\x03 \x01(\x03R\vlastedNanos\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x0e\n" +
+	"\x02at\x18\x05 \x01(\tR\x02at\x1a\xc0\x01\n" +
 	"\x06Timing\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x03R\arecords\x12!\n" +
 	"\fstayed_nanos\x18\x02 \x01(\x03R\vstayedNanos\x12\x12\n" +
@@ -4978,7 +5721,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -4996,116 +5739,134 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*CheckpointStats)(nil),           // 13: node.v1.CheckpointStats
 	(*TunerStatus)(nil),               // 14: node.v1.TunerStatus
 	nil,                               // 15: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Schedule)(nil),         // 16: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 17: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 18: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 19: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 20: node.v1.JobStats.Wait
-	(*TaskStats_Timing)(nil),          // 21: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 22: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 23: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 24: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 25: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 26: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 27: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 28: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 29: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 30: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 31: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 32: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 33: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 34: node.v1.WorkloadStats.Partition
-	nil,                               // 35: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 36: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 37: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 38: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 39: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 40: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 41: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 42: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 43: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 44: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 45: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 46: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 47: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 48: node.v1.TunerStatus.Rejection
-	nil,                               // 49: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 50: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 51: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 52: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 53: google.protobuf.Timestamp
+	(*JobStats_Room)(nil),             // 16: node.v1.JobStats.Room
+	(*JobStats_Past)(nil),             // 17: node.v1.JobStats.Past
+	(*JobStats_Waiter)(nil),           // 18: node.v1.JobStats.Waiter
+	(*JobStats_Drop)(nil),             // 19: node.v1.JobStats.Drop
+	(*JobStats_Loss)(nil),             // 20: node.v1.JobStats.Loss
+	(*JobStats_Schedule)(nil),         // 21: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 22: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 23: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 24: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 25: node.v1.JobStats.Wait
+	(*TaskStats_Splits)(nil),          // 26: node.v1.TaskStats.Splits
+	(*TaskStats_Split)(nil),           // 27: node.v1.TaskStats.Split
+	(*TaskStats_Hang)(nil),            // 28: node.v1.TaskStats.Hang
+	(*TaskStats_Timing)(nil),          // 29: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 30: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 31: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 32: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 33: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 34: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 35: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 36: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 37: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 38: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 39: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 40: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 41: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 42: node.v1.WorkloadStats.Partition
+	nil,                               // 43: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 44: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 45: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 46: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 47: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 48: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 49: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 50: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 51: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 52: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 53: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 54: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 55: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 56: node.v1.TunerStatus.Rejection
+	nil,                               // 57: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 58: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 59: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 60: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 61: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
 	12, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
 	13, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	16, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	21, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
 	15, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	17, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	18, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	19, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	20, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	22, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	23, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	24, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	25, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
 	14, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	9,  // 12: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	10, // 13: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
-	7,  // 14: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	11, // 15: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	21, // 16: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	22, // 17: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	23, // 18: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	24, // 19: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	25, // 20: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	8,  // 21: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
-	27, // 22: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	28, // 23: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	26, // 24: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	8,  // 25: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
-	29, // 26: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	30, // 27: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	31, // 28: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	32, // 29: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	31, // 30: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	31, // 31: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	33, // 32: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	34, // 33: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	35, // 34: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	41, // 35: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	42, // 36: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	40, // 37: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	39, // 38: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	43, // 39: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	44, // 40: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	45, // 41: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	47, // 42: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	48, // 43: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 44: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	1,  // 45: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 46: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	53, // 47: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	0,  // 48: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 49: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 50: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	36, // 51: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	37, // 52: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	38, // 53: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	53, // 54: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	42, // 55: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	53, // 56: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	49, // 57: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	50, // 58: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	46, // 59: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	46, // 60: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	53, // 61: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	53, // 62: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	51, // 63: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	52, // 64: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	16, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
+	17, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
+	9,  // 14: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	10, // 15: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	7,  // 16: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
+	11, // 17: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	29, // 18: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	30, // 19: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	31, // 20: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	32, // 21: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	33, // 22: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	8,  // 23: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
+	26, // 24: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
+	28, // 25: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
+	35, // 26: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	36, // 27: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	34, // 28: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	8,  // 29: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
+	37, // 30: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	38, // 31: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	39, // 32: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	40, // 33: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	39, // 34: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	39, // 35: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	41, // 36: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	42, // 37: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	43, // 38: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	49, // 39: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	50, // 40: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	48, // 41: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	47, // 42: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	51, // 43: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	52, // 44: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	53, // 45: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	55, // 46: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	56, // 47: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 48: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	61, // 49: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
+	18, // 50: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
+	19, // 51: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
+	20, // 52: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
+	1,  // 53: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 54: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	61, // 55: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	27, // 56: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
+	27, // 57: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
+	0,  // 58: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 59: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 60: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	44, // 61: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	45, // 62: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	46, // 63: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	61, // 64: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	50, // 65: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	61, // 66: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	57, // 67: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	58, // 68: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	54, // 69: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	54, // 70: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	61, // 71: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	61, // 72: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	59, // 73: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	60, // 74: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	75, // [75:75] is the sub-list for method output_type
+	75, // [75:75] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -5119,7 +5880,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   50,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

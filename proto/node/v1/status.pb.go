@@ -237,8 +237,10 @@ type Status struct {
 	Trend []*TrendSample `protobuf:"bytes,9,rep,name=trend,proto3" json:"trend,omitempty"`
 	// Memory that all jobs in the process of the leader may use together, in bytes; 0 for a program that runs alone.
 	NodeMemoryBound int64 `protobuf:"varint,10,opt,name=node_memory_bound,json=nodeMemoryBound,proto3" json:"node_memory_bound,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Servers that do not answer, if the cluster has no quorum without them.
+	LostVoters    []string `protobuf:"bytes,11,rep,name=lost_voters,json=lostVoters,proto3" json:"lost_voters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Status) Reset() {
@@ -339,6 +341,13 @@ func (x *Status) GetNodeMemoryBound() int64 {
 		return x.NodeMemoryBound
 	}
 	return 0
+}
+
+func (x *Status) GetLostVoters() []string {
+	if x != nil {
+		return x.LostVoters
+	}
+	return nil
 }
 
 // Plan is the graph of a job at its current parallelism.
@@ -1397,7 +1406,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fperiod_nanos\x18\x02 \x01(\x03R\vperiodNanos\">\n" +
 	"\x13WatchStatusResponse\x12'\n" +
-	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xa7\x03\n" +
+	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xc8\x03\n" +
 	"\x06Status\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12 \n" +
@@ -1409,7 +1418,9 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\bhotspots\x18\b \x03(\v2\x10.node.v1.HotspotR\bhotspots\x12*\n" +
 	"\x05trend\x18\t \x03(\v2\x14.node.v1.TrendSampleR\x05trend\x12*\n" +
 	"\x11node_memory_bound\x18\n" +
-	" \x01(\x03R\x0fnodeMemoryBound\"\xcb\x06\n" +
+	" \x01(\x03R\x0fnodeMemoryBound\x12\x1f\n" +
+	"\vlost_voters\x18\v \x03(\tR\n" +
+	"lostVoters\"\xcb\x06\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +

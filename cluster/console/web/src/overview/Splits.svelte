@@ -6,6 +6,7 @@
 	import Pager from '../parts/Pager.svelte';
 	import Problem from '../parts/Problem.svelte';
 	import Scroll from '../parts/Scroll.svelte';
+	import type { ListSplitsResponse_SplitJson } from '../schema/node/v1/console_pb';
 
 	const { job, step }: { job: Job; step: string } = $props();
 
@@ -15,6 +16,12 @@
 		every: 2000,
 		keep: true,
 	});
+
+	function lagOf(split: ListSplitsResponse_SplitJson): string {
+		if (split.finished) return 'finished';
+		if (split.aheadSeconds) return `${duration(split.aheadSeconds)} ahead`;
+		return split.lagSeconds === undefined ? none : duration(split.lagSeconds);
+	}
 </script>
 
 <Problem of={page} />
@@ -30,13 +37,17 @@
 				{#each page.data.splits ?? [] as split, i (i)}
 					<tr>
 						<td class="wrap">
-							<code>{split.id ?? `split ${offset + i + 1}`}</code>
+							<code>{split.name ?? split.id ?? `split ${offset + i + 1}`}</code>
 							<span class="dim">{split.host}</span>
 							{#if split.holdsWatermark}<span class="pill quiet">holds the watermark</span>{/if}
 						</td>
-						<td class="number cut offset" title={split.offset}><code>{split.offset ?? none}</code></td>
+						{#if split.position}
+							<td class="number offset wrap">{split.position}</td>
+						{:else}
+							<td class="number cut offset" title={split.offset}><code>{split.offset ?? none}</code></td>
+						{/if}
 						<td class="number" title="Watermark: {moment(split.watermark)}">
-							{split.finished ? 'finished' : split.lagSeconds === undefined ? none : duration(split.lagSeconds)}
+							{lagOf(split)}
 						</td>
 					</tr>
 				{/each}

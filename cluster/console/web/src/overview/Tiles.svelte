@@ -4,6 +4,7 @@
 	import { age, amount, bytes, duration, exact, moment, none, num, rate } from '../lib/format';
 	import { readHistory } from '../lib/history';
 	import { poll } from '../lib/poll.svelte';
+	import { toneOf } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import Tile from '../parts/Tile.svelte';
 	import type { OverviewJson } from '../schema/node/v1/console_pb';
@@ -30,7 +31,16 @@
 			: { title: 'Records read', value: amount(t.recordsRead), note: `${amount(t.recordsWritten)} written` },
 	);
 
+	// Returns the tone of the finding with one of some causes, unless it is only a note.
+	function toneFor(...causes: string[]) {
+		const tone = overview.findings?.filter((f) => causes.includes(f.cause ?? '')).map(toneOf)[0];
+		return tone === 'quiet' ? undefined : tone;
+	}
+
 	const lag = $derived.by(() => {
+		if (t.aheadSeconds) {
+			return { value: duration(t.aheadSeconds), unit: 'ahead', note: `watermark at ${moment(t.watermark)}` };
+		}
 		if (t.lagRecords !== undefined) {
 			const note = t.lagSeconds === undefined ? 'yet to be read' : `watermark ${duration(t.lagSeconds)} behind`;
 			return { value: amount(t.lagRecords), unit: 'records', note };
@@ -58,10 +68,23 @@
 		return { value: age(t.checkpointAgeSeconds), unit: 'ago', note };
 	});
 
-	const memory = $derived({
-		value: t.memoryBytes ? bytes(t.memoryBytes) : none,
-		unit: t.memoryBoundBytes && `of ${bytes(t.memoryBoundBytes)}`,
-		note: `${bytes(t.stateBytes)} of state${t.spilledBytes ? `, ${bytes(t.spilledBytes)} on disk` : ''}`,
+	const limits: Record<string, string> = { memory: 'State', pinned: 'State kept in memory', spill: 'State on disk' };
+
+	// State has only a part of the memory, so its limit is the one that ends a job.
+	const memory = $derived.by(() => {
+		const value = t.memoryBytes ? bytes(t.memoryBytes) : none;
+		const unit = t.memoryBoundBytes && `of ${bytes(t.memoryBoundBytes)}`;
+		const { room } = t;
+		if (room && num(room.used) > 0) {
+			return {
+				title: `${limits[room.limit ?? ''] ?? 'State'}${room.host ? ` of ${room.host}` : ''}`,
+				value: bytes(room.used),
+				unit: `of ${bytes(num(room.used) + num(room.free))}`,
+				note: `memory: ${value} ${unit ?? ''}`,
+			};
+		}
+		const note = `${bytes(t.stateBytes)} of state${t.spilledBytes ? `, ${bytes(t.spilledBytes)} on disk` : ''}`;
+		return { title: 'Memory', value, unit, note };
 	});
 
 	// The count ends with the job's leader.
@@ -71,20 +94,20 @@
 
 <ul class="tiles">
 	<Tile {...throughput} href={timeline}><Sparkline values={trend('read')} /></Tile>
-	<Tile title="Lag" {...lag} href={timeline}>
+	<Tile title="Lag" {...lag} tone={toneFor('watermark', 'future')} href={timeline}>
 		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
 	</Tile>
 	{#if t.latency}<Tile title="Latency" {...latency} />{/if}
 	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
 		<Sparkline values={trend('checkpoint_duration')} />
 	</Tile>
-	<Tile title="Memory" {...memory} href={timeline}><Sparkline values={trend('memory')} /></Tile>
+	<Tile {...memory} tone={toneFor('limit')} href={timeline}><Sparkline values={trend('memory')} /></Tile>
 	<Tile
 		title="Dropped"
 		value={knowsDrops ? exact(t.dropped) : none}
 		unit={knowsDrops ? (num(t.dropped) === 1 ? 'record' : 'records') : undefined}
 		note={drops ?? 'late, unreadable or refused'}
-		tone={t.dropped ? 'bad' : undefined}
+		tone={t.dropped && toneFor('dropped', 'all dropped', 'future') ? 'bad' : undefined}
 		href={view.to('records', { show: 'dropped' })}
 	>
 		<Sparkline values={trend('dropped')} />

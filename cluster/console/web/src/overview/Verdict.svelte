@@ -107,7 +107,7 @@
 	}
 
 	dl {
-		grid-template-columns: 58px minmax(0, 1fr);
+		grid-template-columns: max-content minmax(0, 1fr);
 		align-items: start;
 		column-gap: 12px;
 		white-space: pre-wrap;

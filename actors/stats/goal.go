@@ -1,0 +1,62 @@
+package stats
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/flyball-stream/flyball/governor"
+)
+
+// minLatencies is the number of records from which on their 99th percentile has a meaning.
+const minLatencies = 100
+
+// findMissedGoals finds the tasks that miss the latency goal. They need not hold up a source.
+func (j *judge) findMissedGoals() {
+	for i := range j.Tasks {
+		switch t := &j.Tasks[i]; {
+		case len(t.Steps) == 0:
+		case t.Governed.Reason.Conflict == governor.LatencyBelowFiring:
+			j.addOnce(noVerdict, Warning, j.about(LongFiring, i, t.Steps[0]))
+		case j.Verdict != noVerdict: // a job that is behind misses any goal
+		case t.Governed.Reason.Conflict == governor.LatencyBelowStall,
+			t.Governed.Reason.Conflict == governor.LatencyBelowBatch:
+			step, _ := t.busiestStep()
+			j.addOnce(noVerdict, Warning, j.about(GoalConflict, i, step))
+		}
+	}
+
+	isExplained := slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Kind.Cause() == CauseGoal })
+	if j.LatencyGoal <= 0 || j.Verdict != noVerdict || isExplained {
+		return
+	}
+	all := j.RecentLatencies()
+	if all != nil && all[0].Records >= minLatencies && all[0].P99 > j.LatencyGoal.Seconds() {
+		i := slices.IndexFunc(j.Tasks, func(t Task) bool { return t.Vertex == all[0].Vertex })
+		step, _ := j.Tasks[i].busiestStep()
+		f := j.about(HighLatency, i, step)
+		f.Lasted = time.Duration(all[0].P99 * float64(time.Second))
+		j.add(noVerdict, Warning, f)
+	}
+}
+
+func longFiringText(v view) (evidence, remedy string) {
+	return fmt.Sprintf("%s works for %v when its windows or timers fire, which is longer than the goal",
+			v.task.name(), v.task.Governed.Reason.Firing.Round(time.Millisecond/10)),
+		v.moreSubtasks() + " with a CPU each, fewer results at a time, or a higher goal (-latency)"
+}
+
+func goalConflictText(v view) (evidence, remedy string) {
+	conflict := v.task.Governed.Reason.Conflict
+	evidence, remedy = fmt.Sprintf("In %s, %v.", v.task.name(), conflict), "a cheaper step"
+	if conflict == governor.LatencyBelowStall {
+		remedy = "less state, checkpoints more often (-interval) so that each has less to save"
+	}
+	return evidence, remedy + ", or a higher goal (-latency)"
+}
+
+func highLatencyText(v view) (evidence, remedy string) {
+	return fmt.Sprintf("Results reach %s up to %v after their input has arrived (p99). The goal is %v.", v.Vertex,
+			roughly(v.Lasted), v.LatencyGoal),
+		"cheaper steps on the way there, input that reaches the source sooner, or a higher goal (-latency)"
+}
