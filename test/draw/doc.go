@@ -16,11 +16,12 @@
 // Capitalized words are the names of functions. Durations are in seconds, and the times of events in milliseconds. A
 // failing run prints its script. To keep it as a test, put it into testdata.
 //
-// [Play] checks three things:
+// [Play] checks four things:
 //
 //   - The output equals that of plain loops. It may repeat records only where the manual allows that.
 //   - Results are visible while the input is open, as soon as the watermark that the manual promises has passed them.
 //   - State leaves when the manual says so, and a bucket gets no more requests than it says.
+//   - A run whose results are withheld is not called well for more than 30 seconds, and a healthy one has no warning.
 //
 // The input has no late record, so any record that a step counts as late is a fault. A flow is drawn only if its
 // results depend neither on speed nor on parallelism; the model of each verb says when that is so.

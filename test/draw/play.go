@@ -152,7 +152,7 @@ func (r *run) play() error {
 		if err := r.waitUntil(ends); err != nil {
 			return err
 		}
-		if err := r.checkOutputs(sinceStart() == ends && ends >= r.calmFrom); err != nil {
+		if err := cmp.Or(r.checkOutputs(sinceStart() == ends && ends >= r.calmFrom), r.checkVerdict()); err != nil {
 			return err
 		}
 	}
@@ -247,6 +247,7 @@ func (r *run) beginOutage(w Words) {
 		before := r.gate.refused.Load()
 		time.AfterFunc(d, func() {
 			r.gate.closed.Add(-1)
+			r.gate.firstRefused.Store(0)
 			if r.gate.refused.Load() > before {
 				r.hit("outage of-sink")
 			}
@@ -275,6 +276,7 @@ func (r *run) restart(e Line) error {
 	r.process.kill()
 	<-r.process.done
 	r.hit(e.Name)
+	r.gate.firstRefused.Store(0)
 
 	if e.Name == "lose" {
 		r.dir = filepath.Join(r.t.TempDir(), "state")

@@ -46,8 +46,9 @@ type Destination struct {
 
 // A Gate is the way to the servers of sinks. It is closed during an outage, and for a process that has been killed.
 type Gate struct {
-	closed  atomic.Int32
-	refused atomic.Int64
+	closed       atomic.Int32
+	refused      atomic.Int64
+	firstRefused atomic.Int64 // since the start of the run, in the present outage and process; 0 for never
 }
 
 // Serve serves HTTP in memory while the gate is open, and returns the URL.
@@ -56,6 +57,7 @@ func (g *Gate) Serve(t *testing.T, h http.Handler) (url string) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil || g.closed.Load() > 0 {
 			g.refused.Add(1)
+			g.firstRefused.CompareAndSwap(0, int64(sinceStart()))
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
