@@ -211,3 +211,81 @@ tests:
             exp_annotations:
               summary: The certificate of a:7400 ends within 14 days.
               description: Replace it.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="watermark"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballWatermarkStuck, eval_time: 35m}
+      - alertname: FlyballWatermarkStuck
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: critical}
+            exp_annotations:
+              summary: The watermark of job shop stands still, so results are withheld.
+              description: The command why names the silent split.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="future"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballWatermarkAhead, eval_time: 35m}
+      - alertname: FlyballWatermarkAhead
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: critical}
+            exp_annotations:
+              summary: The event time of job shop is ahead of the clock.
+              description: The command why names the split and the way back.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="all dropped"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballAllInputDropped, eval_time: 35m}
+      - alertname: FlyballAllInputDropped
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: critical}
+            exp_annotations:
+              summary: A step of job shop leaves all its input out.
+              description: The tab Records of the console has the reasons.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="limit"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballStateNearsLimit, eval_time: 35m}
+      - alertname: FlyballStateNearsLimit
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: critical}
+            exp_annotations:
+              summary: The state of job shop nears a limit at which the job stops.
+              description: The command why has the growing step and the time left.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="stuck"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballStepStuck, eval_time: 35m}
+      - alertname: FlyballStepStuck
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: critical}
+            exp_annotations:
+              summary: A step of job shop does not return.
+              description: The command why has the line of its code.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="goal"}'
+        values: 1x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballGoalMissed, eval_time: 35m}
+      - alertname: FlyballGoalMissed
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: warning}
+            exp_annotations:
+              summary: Job shop misses a goal, or is limited by one.
+              description: The command why names the step.
