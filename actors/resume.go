@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -178,7 +179,7 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 		j.cfg.Logger.Warn("-lower-watermarks does nothing, because an earlier start has used this value; leave the "+
 			"flag out or, to lower the watermarks again, give it another time", "to", to)
 	}
-	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(task.FarAhead) {
+	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(stats.FarAhead) {
 		j.cfg.Logger.Warn(task.AheadWarning, "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)
 	}
 	if m != nil && j.cfg.Events.Restored != nil {

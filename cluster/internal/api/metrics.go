@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -74,4 +75,5 @@ func (c verdictCollector) Collect(ch chan<- prometheus.Metric) {
 	dropped := prometheus.NewDesc("flyball_records_dropped_total", "Records that have contributed to no result.", nil,
 		flow)
 	ch <- prometheus.MustNewConstMetric(dropped, prometheus.CounterValue, float64(o.Tiles.GetDropped()))
+	report.FindingCollector(status.Stats(c.status), overview.RecordOf(c.status)).Collect(ch)
 }
