@@ -15,7 +15,7 @@ import (
 // LeftOutCounters names the counters of input that contributes to no result.
 var LeftOutCounters = []string{
 	"late", "dropped", "refused", "expired", "invalid", "outside", "tied", "timers dropped", "deleted_partitions",
-	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated",
+	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated", "overdue",
 }
 
 var (
@@ -23,7 +23,7 @@ var (
 	recordCounters = []string{"late", "dropped", "refused", "invalid", "outside", failedCalls}
 	// keptCounters count records of which steps keep the latest, and loggedCounters input that the log names.
 	keptCounters   = []string{"late", "dropped", "refused", failedCalls}
-	loggedCounters = []string{"expired", "deleted_partitions", "unlisted", "omitted", "unreadable", "lost"}
+	loggedCounters = []string{"expired", "deleted_partitions", "unlisted", "omitted", "unreadable", "lost", "overdue"}
 )
 
 // isLeapt reports whether a watermark from the future explains a counter.

@@ -1,14 +1,13 @@
 package http
 
 import (
-	"cmp"
-	"strings"
+	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // DescribeSplit implements [operator.SplitDescriber]. It leaves out the path, which some senders use as a secret.
 func (s *source) DescribeSplit(_ operator.Split, offset []byte) (name, position string) {
-	count, _, _ := strings.Cut(string(offset), " ")
-	return "requests to " + s.Address, cmp.Or(count, "0") + " accepted"
+	requests, _, _ := parseOffset(offset) // the first offset is empty
+	return "requests to " + s.Address, fmt.Sprint(requests, " accepted")
 }

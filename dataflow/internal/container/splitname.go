@@ -10,7 +10,7 @@ import (
 // DescribeSplit implements [operator.SplitDescriber]. Sections and rows count from 1.
 func (s *Source) DescribeSplit(split operator.Split, offset []byte) (name, position string) {
 	p, err := parsePayload(split)
-	if err != nil {
+	if err != nil || p.Note != nil {
 		return "", ""
 	}
 	name = p.Name
