@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261230101201-2028ad1cc5e3
+	github.com/flyball-stream/flyball v0.0.0-20261230120243-085684810900
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
