@@ -5,9 +5,9 @@ go 1.26.0
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/dustin/go-humanize v1.1.0
-	github.com/flyball-stream/flyball v0.0.0-20261230101258-0c42d40c4054
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20261230101258-0c42d40c4054
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20261230101258-0c42d40c4054
+	github.com/flyball-stream/flyball v0.0.0-20261230120255-b1e789822012
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20261230120255-b1e789822012
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20261230120255-b1e789822012
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
@@ -31,6 +31,7 @@ require (
 	github.com/gofrs/flock v0.13.2 // indirect
 	github.com/google/btree v1.1.3 // indirect
 	github.com/google/flatbuffers v26.12.11+incompatible // indirect
+	github.com/google/pprof v0.0.0-20261118010117-084b33a85f63 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-hclog v1.6.3 // indirect
