@@ -25,11 +25,16 @@ const firstServices version = "b36dc390"
 // services returns the command line of testdata/servers/services, built with the version.
 func (v version) services(t *testing.T, args ...string) program {
 	t.Helper()
-	source, dir := v.source(t), filepath.Join(v.cache(t), "services")
-	module, file := filepath.Join(dir, "module"), filepath.Join(dir, "services")
+	return v.withServers(t, "services", []string{"dataflow/objects", "dataflow/parquet", "dataflow/postgres"}, args...)
+}
+
+// withServers returns the command line of a program in testdata/servers, built with the version of some connectors.
+func (v version) withServers(t *testing.T, name string, connectors []string, args ...string) program {
+	t.Helper()
+	source, dir := v.source(t), filepath.Join(v.cache(t), name)
+	module, file := filepath.Join(dir, "module"), filepath.Join(dir, name)
 	once(t, dir, func() error {
-		err := newModule(module, "servers/services", source, "dataflow/objects", "dataflow/parquet",
-			"dataflow/postgres")
+		err := newModule(module, "servers/"+name, source, connectors...)
 		if err == nil {
 			_, err = output(module, "go", "build", "-mod=mod", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
 				"-o", file, ".")

@@ -8,6 +8,7 @@
 //	client delete BROKER TOPIC...
 //
 //	client make URL BUCKET
+//	client put URL BUCKET KEY TEXT
 //	client objects URL BUCKET                   keys and the SHA-256 hashes of their contents
 //	client uploads URL BUCKET KEY               the open uploads
 //	client remove URL BUCKET
@@ -174,6 +175,10 @@ func askStore(ctx context.Context, command, endpoint, bucket string, args []stri
 	switch command {
 	case "make":
 		return client.MakeBucket(ctx, bucket, minio.MakeBucketOptions{})
+	case "put":
+		_, err := client.PutObject(ctx, bucket, args[0], strings.NewReader(args[1]), int64(len(args[1])),
+			minio.PutObjectOptions{})
+		return err
 	case "objects":
 		return eachObject(ctx, client, bucket, func(key string) error { return printHash(ctx, client, bucket, key) })
 	case "uploads":
