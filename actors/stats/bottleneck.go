@@ -175,7 +175,8 @@ func (s Job) limitOf(f *Finding) Kind {
 		return kind
 	}
 	for _, w := range s.Waits {
-		if w.Lasted >= minExplainedWait && w.Host == t.Host && slices.Contains(t.Steps, w.Step) {
+		isSinkAtWork := w.Normal && s.sinkWait(w.Step) != nil // that says nothing of the input
+		if w.Lasted >= minExplainedWait && w.Host == t.Host && slices.Contains(t.Steps, w.Step) && !isSinkAtWork {
 			f.Step, f.Wait, f.KeepsUp = w.Step, w, w.Normal
 			return Outage
 		}

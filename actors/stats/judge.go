@@ -211,7 +211,7 @@ func (j *judge) findOutages() {
 		f := Finding{Kind: StepWaits, Task: -1, Step: w.Step, Host: w.Host, Wait: w}
 		if w.IsProblem() {
 			j.addOnce(VerdictWaiting, Grave, f)
-		} else if w.Normal && w.Lasted >= MinReportedWait && !j.Filling {
+		} else if w.Normal && w.Lasted >= MinReportedWait && !j.Filling && j.sinkWait(w.Step) == nil {
 			f.Kind = SourceWaits
 			j.addOnce(noVerdict, Note, f)
 		}
@@ -284,11 +284,39 @@ func (j *judge) findCheckpointTrouble() {
 	c := &j.Checkpoints
 	if f := j.checkpoint; f != nil && f.Kind.Cause() != CauseOutside {
 		usual := max(c.Interval, c.Last.Duration+c.Commit.Took)
-		j.addCheckpoint(c.InProgress != 0 && c.Pending > max(2*usual, MinReportedWait))
+		isStuck := c.InProgress != 0 && c.Pending > max(2*usual, MinReportedWait)
+		if j.commitsTooSlowly(f, isStuck) {
+			j.add(VerdictBehind, Warning, *f)
+		} else {
+			j.addCheckpoint(isStuck)
+		}
 	}
 	if c.Failure != "" {
 		j.add(noVerdict, Grave, Finding{Kind: CheckpointFailed, Task: -1, Private: c.Failure})
 	}
+}
+
+// commitsTooSlowly reports whether a sink works, but takes much longer to commit its output than the flow to make it.
+// Its outbox hides that from the sources for a long time.
+func (j *judge) commitsTooSlowly(f *Finding, isStuck bool) bool {
+	if f.Kind.Cause() != CauseSink {
+		return false
+	}
+	if isStuck {
+		return j.sinkWait(f.Step) != nil
+	}
+	return j.Checkpoints.Commit.Took >= max(2*j.Checkpoints.Interval, MinStand)
+}
+
+// sinkWait returns a normal wait of a sink, such as for its rate limit, or nil. An empty name stands for any sink.
+func (s *Job) sinkWait(step string) *Wait {
+	_, sinks := s.connectors()
+	for i, w := range s.Waits {
+		if w.Normal && cmp.Or(step, w.Step) == w.Step && slices.Contains(sinks, w.Step) {
+			return &s.Waits[i]
+		}
+	}
+	return nil
 }
 
 // findRisk finds why the state of a job is not safe.

@@ -55,9 +55,10 @@ func (n *News) Update(s Job) (came, gone []Notice) {
 		}
 	}
 
+	isWorse := slices.ContainsFunc(n.open, func(x story) bool { return x.Cause == CauseAllDropped })
 	n.open = slices.DeleteFunc(n.open, func(x story) bool {
 		isOver := x.last.Before(now) && (!x.isTold || now.Sub(x.last) >= goneTime)
-		if isOver && x.isTold {
+		if isOver && x.isTold && !(x.Cause == CauseDropped && isWorse) {
 			x.Lasted = x.last.Sub(x.first)
 			gone = append(gone, x.Notice)
 		}

@@ -29,6 +29,7 @@ type Waiter struct {
 	Step    string
 	Sources []string
 	// Stood and Peaked are the times for which the lowest and the highest watermark of their splits have not changed.
+	// One that crawls counts as standing; see [pace].
 	Stood, Peaked time.Duration
 }
 
@@ -60,7 +61,27 @@ type Tracker struct {
 
 type trackedWaiter struct {
 	Waiter
-	lowest, highest series
+	lowest  pace
+	highest series
+}
+
+// A pace tells for how long a watermark has stood, or has crawled without reaching what its step waits for. It crawls
+// below a twentieth of the clock's speed, as when seconds are taken for milliseconds.
+type pace struct {
+	moved, began time.Time          // began is the start of a period of pointTime
+	from, due    operator.Timestamp // the watermark then, and the one that was due at the latest look
+}
+
+func (p *pace) add(now time.Time, at, due operator.Timestamp) (stood time.Duration) {
+	hasMoved := p.moved.IsZero() || at < p.from || at > p.from && (at >= p.due || between(p.from, at) >= pointTime/20)
+	if hasMoved {
+		p.moved = now
+	}
+	if hasMoved || now.Sub(p.began) >= pointTime {
+		p.began, p.from = now, at
+	}
+	p.due = due
+	return now.Sub(p.moved)
 }
 
 type roomKey struct {
@@ -100,9 +121,9 @@ func (t *Tracker) Observe(now time.Time, s *Job) {
 	for i := range t.waiters {
 		w := &t.waiters[i]
 		f := s.frontOf(w.Waiter)
-		w.lowest.add(t.now, int64(min(f.lowest.Watermark, f.highest.Watermark)))
+		stood := w.lowest.add(t.now, min(f.lowest.Watermark, f.highest.Watermark), s.dueOf(w.Step))
 		w.highest.add(t.now, int64(f.highest.Watermark))
-		s.Past.Waiters = append(s.Past.Waiters, Waiter{w.Step, w.Sources, w.lowest.stood(), w.highest.stood()})
+		s.Past.Waiters = append(s.Past.Waiters, Waiter{w.Step, w.Sources, stood, w.highest.stood()})
 	}
 	t.observeDrops(s)
 	t.observeGrowth(s)

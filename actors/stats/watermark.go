@@ -125,9 +125,10 @@ func (j *judge) findStands() {
 		f.Other = i
 		switch {
 		case kind == 0 || j.Tasks[task].Ended || j.isExplained(f.Step):
+		case kind != SilentSplit && j.Verdict != noVerdict: // a flow that is behind reads its input slowly
 		case severity == Grave:
 			j.addOnce(VerdictWaiting, Grave, f)
-		case kind == SilentSplit || j.Verdict == noVerdict: // a flow that is behind reads its input slowly
+		default:
 			j.addOnce(noVerdict, severity, f)
 		}
 	}
@@ -140,7 +141,11 @@ func (f *front) judge(w Waiter, due operator.Timestamp, idle time.Duration) (Kin
 	switch {
 	case f.low >= 0 && f.lowest.Silence < MinStand:
 		// Other splits have reached the watermark that is due, or it would have come at the speed of the clock.
-		if f.isRead && f.lowest.Silence < MinStand/2 && (due <= highest || between(lowest, due) < w.Stood) {
+		switch gap := between(lowest, due); {
+		case !f.isRead || f.lowest.Silence >= MinStand/2:
+		case due <= highest || gap < w.Stood/2:
+			return FrozenTime, Grave
+		case gap < w.Stood: // event times may be as coarse as the windows
 			return FrozenTime, Warning
 		}
 		return 0, 0
@@ -209,9 +214,10 @@ func quietInputText(v view) (evidence, remedy string) {
 }
 
 func frozenTimeText(v view) (evidence, remedy string) {
-	return fmt.Sprintf("%s brings records, but no later event time. %s",
+	return fmt.Sprintf("%s brings records, but hardly any later event time. %s",
 			v.splitOf(v.frontOf(v.Past.Waiters[v.Other]).lowest), v.standing()),
-		fmt.Sprintf("a look at the field that dataflow.EventTime of %q reads; if it is right, dataflow.Advance", v.Step)
+		fmt.Sprintf("a look at the field and the unit that dataflow.EventTime or dataflow.Retime reads for %q, and at "+
+			"steps that drop its records before a Retime", v.Step)
 }
 
 func aheadTitle(v view) string {

@@ -191,7 +191,8 @@ var wordings = [endOfKinds]wording{
 			"nothing while " + other + " catches up; if it is silent, dataflow.Idle for its source"
 	}},
 	FullSink: {CauseSink, slowSinkTitle, func(v view) (string, string) {
-		return v.waits("because %s is full until the checkpoint before is committed", v.Step), "a faster destination"
+		return v.waits("because %s is full until the checkpoint before is committed", v.Step),
+			v.commitRemedy("a faster destination")
 	}},
 	FullSinkOutage: {CauseOutside, waitTitle, func(v view) (string, string) {
 		return v.waits("because %s is full, and %s waits for %s", v.Step, v.Wait.Step, v.Wait.For), v.waitRemedy()
@@ -245,7 +246,7 @@ var wordings = [endOfKinds]wording{
 		c := &v.Checkpoints
 		return fmt.Sprintf("%s in %s[%d] takes %v of an interval of %v between checkpoints to commit its output",
 				v.Step, v.Vertex, v.Subtask, c.Commit.Took.Round(time.Millisecond), c.Interval.Round(time.Millisecond)),
-			"a faster destination, or checkpoints less often (-interval)"
+			v.commitRemedy("a faster destination, or checkpoints less often (-interval)")
 	}},
 	PendingManifest: {CauseDisk, diskTitle, func(v view) (string, string) {
 		return v.pending("its list of parts to be written to disk"), diskRemedy
@@ -254,13 +255,14 @@ var wordings = [endOfKinds]wording{
 		return v.pending("%s, which waits for %s", v.Step, v.Wait.For), v.waitRemedy()
 	}},
 	PendingSink: {CauseSink, commitTitle, func(v view) (string, string) {
-		return v.pending("the %s of %s in %s", v.task.PendingCall.Call, v.Step, v.task.name()), sinkRemedy
+		return v.pending("the %s of %s in %s", v.task.PendingCall.Call, v.Step, v.task.name()),
+			v.commitRemedy(sinkRemedy)
 	}},
 	PendingDisk: {CauseDisk, diskTitle, func(v view) (string, string) {
 		return v.pending("the state of %s to be written to disk", v.task.name()), diskRemedy
 	}},
 	PendingCommit: {CauseSink, commitTitle, func(v view) (string, string) {
-		return v.pending("the commit of the output of %s", v.missingTasks()), sinkRemedy
+		return v.pending("the commit of the output of %s", v.missingTasks()), v.commitRemedy(sinkRemedy)
 	}},
 	PendingBacklog: {CauseCheckpoint, pendingTitle, func(v view) (string, string) {
 		return v.pending("%s: %s", v.task.name(), v.withUnsent(v.Task).describeBacklog()), returnRemedy
@@ -312,7 +314,7 @@ var wordings = [endOfKinds]wording{
 	NearLimit:         {CauseLimit, roomTitle, roomText},
 	SilentSplit:       {CauseWatermark, titled("a silent split of %q holds the watermark back"), silentSplitText},
 	QuietInput:        {CauseWatermark, titled("the watermark waits for more input of %q"), quietInputText},
-	FrozenTime:        {CauseWatermark, titled("the event time of %q stands still"), frozenTimeText},
+	FrozenTime:        {CauseWatermark, titled("the event time of %q stands still or crawls"), frozenTimeText},
 	WatermarkAhead:    {CauseFuture, aheadTitle, aheadText},
 }
 
@@ -333,6 +335,14 @@ func (v view) waitRemedy() string {
 	}
 	return fmt.Sprintf("bring back what %q waits for, or correct its address or credentials in the flow; the job goes "+
 		"on by itself, and loses nothing", v.Wait.Step)
+}
+
+// commitRemedy returns the remedy for a slow commit: the usual one, unless the sink says what it waits for.
+func (v view) commitRemedy(usual string) string {
+	if w := v.sinkWait(v.Step); w != nil {
+		return fmt.Sprintf("shorter waits of %q for %s", w.Step, w.For)
+	}
+	return usual
 }
 
 // failed returns the error of a finding, with the line of a panic.

@@ -94,7 +94,7 @@ func (c *client) post(ctx context.Context, m *message) error {
 // admit waits until a request may be sent, and returns its access token, if any. Requests are admitted one at a time.
 func (c *client) admit(ctx context.Context) (token string, err error) {
 	if c.interval > 0 {
-		defer c.pacing.Begin("its turn under the option RateLimit")()
+		defer c.pacing.Begin("its turn under the option RateLimit, by a higher limit or by Batch")()
 	}
 	select {
 	case c.turn <- struct{}{}:

@@ -191,7 +191,7 @@ func (e Endpoint) checkOAuth() error {
 	case paramsErr != nil:
 		return errors.New("TokenParams is not valid; want NAME=VALUE&NAME=VALUE, with escapes as in a URL")
 	case e.Token != "":
-		return errors.New("Token and TokenURL are both set; remove one")
+		return errors.New("both Token and TokenURL are set; remove one")
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/http"
@@ -175,6 +176,32 @@ func TestRateLimit(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The outbox hides from the source that the flow makes more records than the limit lets out.
+func TestBehindRateLimit(t *testing.T) {
+	for perSecond, want := range map[int]stats.Verdict{4: stats.VerdictBehind, 50: stats.VerdictKeepsUp} {
+		virtual.Test(t, func(t *testing.T) {
+			cfg := slow("")
+			cfg.CheckpointInterval = 10 * time.Second
+			j := start(t, cfg, new(receiver).post(-1, inMemory, http.RateLimit(perSecond, time.Second)))
+			time.Sleep(30 * time.Second)
+			for range 12 {
+				time.Sleep(7 * time.Second)
+				s := j.Stats()
+				s.Process, s.Rooms = stats.Process{Machine: -1}, nil // these are real
+				for i := range s.Tasks {
+					s.Tasks[i].Lately.Readers = 0
+				}
+				got := s.Judge(stats.Record{})
+				if got.Verdict != want || want == stats.VerdictBehind &&
+					!strings.Contains(s.Words(got.Findings[0]).Remedy, "RateLimit") {
+					t.Fatalf("with %d a second: %s %+v", perSecond, s.Sentence("j", got), s.Checkpoints)
+				}
+			}
+			j.Cancel()
+		})
+	}
 }
 
 func TestJudge(t *testing.T) {

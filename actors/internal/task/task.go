@@ -270,7 +270,8 @@ func (t *Task) start() error {
 	}
 
 	t.served = served{t.env.Restored.ID(), t.owned}
-	for _, s := range slices.Backward(t.chain.stages) {
+	for i, s := range slices.Backward(t.chain.stages) {
+		t.Meter.Step.Store(int32(i)) // for the watchdog
 		if err := t.open(s); err != nil {
 			return err
 		}

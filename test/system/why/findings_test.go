@@ -139,6 +139,17 @@ func (l looper) OnTimer(c *dataflow.Context[int, int], at time.Time) error {
 	return nil
 }
 
+// A hungSink does not open.
+type hungSink struct {
+	dataflow.Sink[int]
+	scene scene
+}
+
+func (s hungSink) Open(ctx context.Context, p operator.Place) (dataflow.Writer[int], error) {
+	s.scene.hang(click{N: 3})
+	return s.Sink.Open(ctx, p)
+}
+
 // A hoarder keeps a MiB for each click.
 type hoarder struct{ text dataflow.Value[string] }
 
@@ -170,6 +181,14 @@ var problems = []struct {
 		s.countEach(time.Second, s.read("clicks", feed{east, func(_ string, c *click) bool {
 			if !s.isFixed {
 				c.At = time.Unix(1, 0)
+			}
+			return true
+		}}))
+	}},
+	{name: "seconds as milliseconds", kind: stats.FrozenTime, says: []string{"the unit"}, build: func(s scene) {
+		s.countEach(time.Second, s.read("clicks", feed{east, func(_ string, c *click) bool {
+			if !s.isFixed {
+				c.At = time.UnixMilli(c.At.Unix())
 			}
 			return true
 		}}))
@@ -214,6 +233,11 @@ var problems = []struct {
 				return c.At
 			}, 0)))
 		}},
+	{name: "sink that does not open", kind: stats.Hung, says: []string{`the sink "out" is stuck`},
+		build: func(s scene) {
+			zeros := dataflow.Map(s.read("clicks", feed{east, nil}), "zero", func(click) int { return 0 })
+			dataflow.Write(zeros, "out", hungSink{s.out.Sink(), s})
+		}},
 	{name: "hung call", kind: stats.HungCall, says: []string{`"ask" calls does not answer`, "why.scene.hang"},
 		build: func(s scene) {
 			answers, _ := dataflow.Call(s.read("clicks", feed{east, nil}), "ask",
@@ -238,6 +262,10 @@ var problems = []struct {
 	{name: "no input", build: func(s scene) {
 		ends := map[string]int{"east": 4, "west": 7}
 		s.countEach(time.Second, s.read("clicks", feed{both, func(id string, c *click) bool { return c.N < ends[id] }}))
+	}},
+	{name: "slow motion with results", build: func(s scene) {
+		slowly := dataflow.EventTime(func(c click) time.Time { return time.UnixMilli(c.At.Unix()) }, 0)
+		s.countEach(time.Millisecond, dataflow.Read(s.Graph, "clicks", feed{east, nil}, slowly))
 	}},
 	{name: "filter", build: func(s scene) {
 		none := func(click) bool { return false }
