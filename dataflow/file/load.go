@@ -92,7 +92,8 @@ func (l *tableLoader) duplicateError(d *duplicate, r *reader) error {
 	if err != nil {
 		return fmt.Errorf("read %q: count lines: %w", r.input.path, err)
 	}
-	return operator.Errorf("read %q: line %d, byte %d: duplicate key %s: an earlier row is %s; "+
+	err = operator.Errorf("read %q: line %d, byte %d: duplicate key %s: an earlier row is %s; "+
 		"a table has one row per key", r.input.path, lines+1, offset, operator.Quote(d.key),
 		operator.Quote(d.earlier))
+	return operator.Conceal(err, d.earlier) // the key may be a secret of the row
 }

@@ -24,9 +24,10 @@ func (k *keyer) checkKeys(to *UntypedKeyed) error {
 	for i, hash := range to.Hashes {
 		if !k.owns(hash) {
 			value, key := k.out.Value, k.out.Key
-			return Permanent(Errorf("record %s: the key %s is not the one that the record had in the keyed step "+
-				"before; return that key, or use KeyBy to change it",
-				Quote(value.Value(value.At(to.Values, i))), Quote(key.Value(key.At(to.Keys, i)))))
+			record := value.Value(value.At(to.Values, i))
+			return Permanent(Conceal(Errorf("record %s: the key %s is not the one that the record had in the keyed "+
+				"step before; return that key, or use KeyBy to change it",
+				Quote(record), Quote(key.Value(key.At(to.Keys, i)))), record))
 		}
 	}
 	return nil

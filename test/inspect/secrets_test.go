@@ -176,6 +176,12 @@ func recordLeaks() (all []leakCase) {
 		k := dataflow.KeyBy(s, "key", func(p payment) string { return p.Card })
 		dataflow.Process(k, "ignore", func() *ignoring { return &ignoring{} })
 	})
+	for _, panics := range []bool{false, true} {
+		add(fmt.Sprint("timer, panic ", panics), `"Key":"***"`, func(s dataflow.Stream[payment]) {
+			k := dataflow.KeyBy(s, "key", func(p payment) string { return p.Card })
+			dataflow.Process(k, "ring", func() *ringing { return &ringing{panics} })
+		})
+	}
 	for i, opts := range [][]dataflow.Option{nil, nil, {dataflow.InOrder()}, {dataflow.InOrder()}} {
 		add(fmt.Sprint("processor ", i), `"Card":"***"`, func(s dataflow.Stream[payment]) {
 			dataflow.Process(byNumber(s), "process", func() *failing { return &failing{i%2 == 0} }, opts...)
@@ -188,6 +194,21 @@ func recordLeaks() (all []leakCase) {
 		})
 	}
 	return all
+}
+
+// A ringing has a timer that fails with its key.
+type ringing struct{ panics bool }
+
+func (*ringing) Process(c *dataflow.Context[string, int], _ payment) error {
+	c.SetTimer(c.Time())
+	return nil
+}
+
+func (r *ringing) OnTimer(c *dataflow.Context[string, int], _ time.Time) error {
+	if r.panics {
+		panic("no good: " + c.Key())
+	}
+	return errors.New("no good: " + c.Key())
 }
 
 type ignoring struct{ _ int }

@@ -18,6 +18,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/render"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -50,6 +51,21 @@ type processorInput struct {
 type firing struct {
 	Key   any
 	Timer time.Time
+}
+
+// A secretFiring is a firing in a step whose records have secrets. The key may be one, and no record is there to tell.
+type secretFiring struct {
+	Key   any `flyball:"secret"`
+	Timer time.Time
+}
+
+// firingOf describes the timer of the present key.
+func (m *Operator) firingOf(setFor time.Time) any {
+	f := firing{m.s.keys.Value(m.s.typedKey), setFor}
+	if slices.ContainsFunc(m.inputs, func(in processorInput) bool { return render.HasSecret(in.Value.Reflect()) }) {
+		return secretFiring(f)
+	}
+	return f
 }
 
 // New returns an operator without inputs, which emits batches of a pool. It describes each call in s, and
@@ -356,14 +372,14 @@ func (m *Operator) fire(t timer, at operator.Timestamp, f func(time.Time) error)
 	}
 
 	setFor := operator.Timestamp(t.At).Time()
-	describe := func() string { return operator.Describe(firing{s.keys.Value(s.typedKey), setFor}) }
-	defer operator.GuardFunc(&err, describe)
+	defer operator.GuardRecord(&err, func() any { return m.firingOf(setFor) })
 	err = m.callError(f(setFor))
 	if s.outErr != nil {
 		return s.outErr
 	}
 	if err != nil {
-		return fmt.Errorf("timer %s: %w", describe(), err)
+		firing := m.firingOf(setFor)
+		return fmt.Errorf("timer %s: %w", operator.Describe(firing), operator.Conceal(err, firing))
 	}
 	return nil
 }
