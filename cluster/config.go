@@ -3,6 +3,7 @@ package cluster
 import (
 	"log/slog"
 	"math"
+	"reflect"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -119,6 +120,16 @@ func (c *Config) takeZeros() (flags []string) {
 		c.BatchCheckpoint, flags = 0, append(flags, "batch-checkpoint")
 	}
 	return flags
+}
+
+// tinyDurations returns the names of the durations that are so short that they seem to lack a unit.
+func (c *Config) tinyDurations() (names []string) {
+	for f, v := range reflect.ValueOf(*c).Fields() {
+		if d, ok := v.Interface().(time.Duration); ok && 0 < d && d < 100*time.Microsecond {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // SetDefaults sets each zero field of a flow's parameters to the default that its flag would have. Params is a pointer

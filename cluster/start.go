@@ -112,6 +112,9 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 	for _, warning := range r.StaleTables() {
 		log.Warn(warning)
 	}
+	for _, name := range c.tinyDurations() {
+		log.Warn("a duration is tiny; a number without a unit counts nanoseconds", "field", "Config."+name)
+	}
 	if len(e.Unset) > 0 {
 		log.Info("parameters are zero and not their defaults; cluster.SetDefaults sets these", "fields", e.Unset)
 	}

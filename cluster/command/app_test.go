@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/golden"
 )
@@ -37,6 +38,19 @@ func TestHelp(t *testing.T) {
 	if strings.Contains(client, "  submit ") || strings.Contains(client, "-parallelism") ||
 		!strings.Contains(client, "prog jobs -to") {
 		t.Errorf("a program without flows offers to run some:\n%s", client)
+	}
+}
+
+func TestHelpOfLargeStructs(t *testing.T) {
+	type params struct {
+		In    string
+		Hooks http.Listener
+		Out   http.Endpoint
+	}
+	o := Options{Flows: []*dataflow.Flow{dataflow.Define("f", dataflow.ExactlyOnce, func(*dataflow.Graph, params) {})}}
+	first, all := try(t, nil, o, "-help").stdout, try(t, nil, o, "help flags").stdout
+	if strings.Count(first, "\n") > 24 || !strings.Contains(first, "-out-url") || !strings.Contains(all, "-hooks-path") {
+		t.Errorf("got\n%s\nand\n%s", first, all)
 	}
 }
 

@@ -95,11 +95,12 @@ func (h help) FirstScreen() string {
 	if len(h.a.Flows) < 2 {
 		first = slices.DeleteFunc(first, func(name string) bool { return name == "flow" })
 	}
-	if shown = append(shown, pick(h.root.VisibleFlags(), first, nameOfFlag)...); len(shown) > 0 {
-		b.WriteString("\nFlags:\n")
+	lines := briefFlags(shown)
+	for _, f := range pick(h.root.VisibleFlags(), first, nameOfFlag) {
+		lines = append(lines, f.String())
 	}
-	for _, f := range shown {
-		fmt.Fprintf(&b, "   %v\n", f)
+	if len(lines) > 0 {
+		fmt.Fprintf(&b, "\nFlags:\n   %s\n", strings.Join(lines, "\n   "))
 	}
 
 	b.WriteString("\nCommands:\n")
@@ -115,6 +116,31 @@ func (h help) FirstScreen() string {
 	}
 	fmt.Fprintf(&b, "\nMore: %s help flags | help commands | help COMMAND\n", name)
 	return b.String()
+}
+
+// mostOfStruct is the number of flags up to which the first screen has all those of a struct within the parameters.
+const mostOfStruct = 5
+
+// briefFlags returns a line for each flag of a flow. Of a large struct, such as a connector's, it has only the first.
+func briefFlags(all []cli.Flag) (lines []string) {
+	structOf := func(f cli.Flag) string {
+		path := f.(*cli.GenericFlag).Value.(*param).field
+		return path[:max(0, strings.IndexByte(path, '.'))]
+	}
+	for n := 0; len(all) > 0; all = all[n:] {
+		for n = 1; n < len(all) && structOf(all[0]) != "" && structOf(all[n]) == structOf(all[0]); {
+			n++
+		}
+		lines = append(lines, all[0].String())
+		if n > mostOfStruct {
+			lines = append(lines, fmt.Sprintf("  ...\tand %d more, up to -%s; see help flags", n-1, all[n-1].Names()[0]))
+			continue
+		}
+		for _, f := range all[1:n] {
+			lines = append(lines, f.String())
+		}
+	}
+	return lines
 }
 
 // Flags returns the flags of a command in groups, those of the flow first. Each line begins with its line feed.
