@@ -16,13 +16,13 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-const metricsRoute = "GET /metrics"
+const metricsRoute, whyRoute = "GET /metrics", "GET /why"
 
 // jobRoutes has the routes of a running job, below /jobs/NAME. Its page is not among them; see pages.go.
 var jobRoutes = map[string]func(runningJob, http.ResponseWriter, *http.Request){
 	metricsRoute:      runningJob.serveMetrics,
 	"GET /healthz":    runningJob.servePhase,
-	"GET /why":        runningJob.serveWhy,
+	whyRoute:          runningJob.serveWhy,
 	"GET /workload":   runningJob.serveWorkload,
 	"POST /savepoint": runningJob.takeSavepoint,
 	"POST /stop":      runningJob.stop,
@@ -61,6 +61,12 @@ func (s services) serveJob(w http.ResponseWriter, req *http.Request) {
 // depend on them are made here.
 func (s services) serveFromLeader(w http.ResponseWriter, req, local *http.Request) {
 	name := req.PathValue("name")
+	if local.Pattern == whyRoute && s.lostVoters() != nil { // this node knows the reason, also without a leader
+		if m, err := s.anyStatus(req.Context(), name); err == nil {
+			runningJob{s, m}.serveWhy(w, local)
+			return
+		}
+	}
 	switch leader, err := s.Leader(req.Context(), name); {
 	case err != nil:
 		writeError(w, http.StatusNotFound, err)
