@@ -3,7 +3,7 @@
 	import { commandLine, type Access } from '../lib/command';
 	import { age, amount, count, duration, exact, none, shorten } from '../lib/format';
 	import { jobAddress } from '../lib/page';
-	import { causeOf, verdictOf } from '../lib/verdict';
+	import { badgeOf, causeOf } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import Card from '../parts/Card.svelte';
 	import Command from '../parts/Command.svelte';
@@ -32,7 +32,7 @@
 				</thead>
 				<tbody>
 					{#each jobs as { job = { }, overview = { } } (job.name)}
-						{const { word, tone } = $derived(verdictOf(overview))}
+						{const { word, tone } = $derived(badgeOf(overview))}
 						{const { readPerSecond, lagSeconds, checkpointAgeSeconds: since, dropped } = $derived(overview.tiles ?? {})}
 						{const runs = $derived(job.state === 'STATE_RUNNING')}
 						<tr data-testid="job">

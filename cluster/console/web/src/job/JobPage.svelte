@@ -5,7 +5,7 @@
 	import type { Access } from '../lib/command';
 	import { capital } from '../lib/format';
 	import { address } from '../lib/page';
-	import { verdictOf } from '../lib/verdict';
+	import { badgeOf } from '../lib/verdict';
 	import { tabs, view } from '../lib/view';
 	import Overview from '../overview/Overview.svelte';
 	import Frame from '../parts/Frame.svelte';
@@ -20,7 +20,7 @@
 	const job = untrack(() => new Job(name, access));
 	const screens = { overview: Overview, timeline: Timeline, records: Records, state: State, checkpoints: Checkpoints };
 	const Screen = $derived(screens[view.tab]);
-	const verdict = $derived(verdictOf(job.present.error ? undefined : job.overview));
+	const verdict = $derived(badgeOf(job.present.error ? undefined : job.overview));
 </script>
 
 <svelte:head><title>{name} · {verdict.word} · Flyball</title></svelte:head>

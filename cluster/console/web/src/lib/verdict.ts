@@ -16,7 +16,7 @@ const verdicts: Record<VerdictJson, { word: string; tone: Tone }> = {
 	VERDICT_UNKNOWN: { word: 'No answer', tone: 'bad' },
 };
 
-export function verdictOf(overview: OverviewJson | undefined): { word: string; tone: Tone } {
+function verdictOf(overview: OverviewJson | undefined): { word: string; tone: Tone } {
 	// A node of a later release may have further verdicts.
 	return verdicts[overview?.verdict ?? 'VERDICT_UNSPECIFIED'] ?? verdicts.VERDICT_UNSPECIFIED;
 }
@@ -31,6 +31,12 @@ export function causeOf(overview: OverviewJson | undefined): FindingJson | undef
 export function troubleOf(overview: OverviewJson | undefined): Tone {
 	const [{ tone }, cause] = [verdictOf(overview), causeOf(overview)];
 	return cause && (tone === 'good' || tone === 'quiet') ? toneOf(cause) : tone;
+}
+
+/** Returns the badge of a job. It is not green while the job has a warning. */
+export function badgeOf(overview: OverviewJson | undefined): { word: string; tone: Tone } {
+	const { word, tone } = verdictOf(overview);
+	return { word, tone: tone === 'good' ? troubleOf(overview) : tone };
 }
 
 export function toneOf(finding: FindingJson): Tone {
