@@ -10,7 +10,7 @@ import (
 )
 
 // startJudging judges the job each second until stop is called, and logs the findings that come and go. It also keeps
-// the job's past up to date while nobody asks for its stats.
+// the job's past up to date between calls of Stats.
 func (j *Job) startJudging(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

@@ -46,7 +46,7 @@ type Config struct {
 	// Retain is the number of checkpoints to keep. Default 3.
 	Retain int
 
-	// Latency, Recovery, Memory and Disk are goals, as in [dataflow.Goals]. Default those of the flow. Memory is for
+	// Latency, Recovery, Memory and Disk are goals, as in [dataflow.Goals]. Default the flow's goals. Memory is for
 	// the job's buffers and keyed state, and the rest of the heap does not count.
 	Latency, Recovery time.Duration
 	Memory, Disk      int64

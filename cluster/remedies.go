@@ -62,7 +62,7 @@ func (e *explainedError) Error() string { return e.text }
 
 func (e *explainedError) Unwrap() error { return e.err }
 
-// serviceLogger returns the logger of a job for that of the service, which may be nil.
+// serviceLogger wraps the service's logger, which may be nil.
 func serviceLogger(l *slog.Logger) *slog.Logger {
 	if l == nil {
 		return slog.New(slog.DiscardHandler)

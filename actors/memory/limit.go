@@ -114,7 +114,7 @@ func (b *Bound) Explain(over *message.StateOverLimit, s stats.Job) (cause, remed
 		size(over.State), where, size(b.State), size(b.Goal)), remedyFor(over.State)
 }
 
-// describePinned says what has most of some bytes that cannot be evicted.
+// describePinned names the largest part of the bytes that cannot be evicted.
 func describePinned(s stats.Job, pinned int64) string {
 	steps := s.StateBySteps()
 	if len(steps) == 0 {

@@ -10,7 +10,7 @@ type Finding struct {
 	Kind     Kind
 	Severity Severity
 	Step     string // "" if it concerns no step
-	// IsSource and IsSink say what Step is.
+	// IsSource and IsSink describe Step.
 	IsSource, IsSink bool
 
 	// Task is an index in [Job.Tasks], or -1. The fields below it name the same task.

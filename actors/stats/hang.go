@@ -24,7 +24,7 @@ const (
 	InService = "service" // all open calls of a service
 )
 
-// hangOf returns the kind of a task's hang, or 0. A step that says what it waits for does not hang, and neither do
+// hangOf returns the kind of a task's hang, or 0. A step that reports a [Wait] does not hang, and neither do
 // timers that wait for the next task.
 func (s *Job) hangOf(t *Task) Kind {
 	switch h := t.Hang; {
@@ -68,7 +68,7 @@ func hungTitle(v view) string {
 	return fmt.Sprintf("the step %q is stuck", v.Step)
 }
 
-// where returns a sentence on what the goroutine does, or "".
+// where returns a sentence on the state of the goroutine, or "".
 func (h *Hang) where() string {
 	at := ""
 	if h.At != "" {

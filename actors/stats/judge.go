@@ -33,7 +33,7 @@ type Record struct {
 	Reason         string   // for State
 	FailedStep     string   // the step that Reason is about, or ""
 	FailedAt       string   // see [Failure.At]
-	Sources, Sinks []string // if they are nil, those of the job's tasks count
+	Sources, Sinks []string // if nil, they are taken from the job's tasks
 	LostVoters     []string // servers that do not answer, if the cluster has no quorum without them
 }
 

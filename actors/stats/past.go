@@ -13,7 +13,7 @@ import (
 // Span is the time for which drops and restarts count.
 const Span = 15 * time.Minute
 
-// Past is what a [Tracker] knows of the last [Span] of a job.
+// Past summarizes the last [Span] of a job; see [Tracker].
 type Past struct {
 	Time      time.Time // of the stats; zero if the leader runs a release without a tracker
 	Waiters   []Waiter
@@ -46,7 +46,7 @@ type Loss struct {
 	Count, Received int64
 }
 
-// A Tracker remembers what the judge needs of a job's past. Its memory depends on the steps and hosts of the job, and
+// A Tracker keeps a job's recent measurements for the judge. Its memory depends on the steps and hosts of the job, and
 // not on time. The zero value is ready to use.
 type Tracker struct {
 	now       time.Time
@@ -65,7 +65,7 @@ type trackedWaiter struct {
 	highest series
 }
 
-// A pace tells for how long a watermark has stood, or has crawled without reaching what its step waits for. It crawls
+// A pace tells for how long a watermark has stood, or has crawled without reaching its step's due time. It crawls
 // below a twentieth of the clock's speed, as when seconds are taken for milliseconds.
 type pace struct {
 	moved, began time.Time          // began is the start of a period of pointTime
@@ -157,7 +157,7 @@ func (t *Tracker) observeDrops(s *Job) {
 }
 
 func (t *Tracker) observeGrowth(s *Job) {
-	rooms := map[roomKey]*series{} // without those of hosts that have left
+	rooms := map[roomKey]*series{} // it drops hosts that have left
 	for i := range s.Rooms {
 		r := &s.Rooms[i]
 		k := roomKey{r.Limit, r.Host}
@@ -264,7 +264,7 @@ func (p *period) isLoss() bool {
 	return p.last.count >= minLoss && p.last.count >= p.last.received*9/10
 }
 
-// inputOf returns the records that a step has received. Those of a source include input that is not a record.
+// inputOf returns the records that a step has received. For a source it includes unreadable input.
 func (s *Job) inputOf(step string) (sum int64) {
 	isSource := false
 	for i := range s.Tasks {

@@ -10,8 +10,8 @@ import (
 
 // Splits tells how far the splits of a source task have come in event time.
 type Splits struct {
-	Lowest  Split         // of those that are not idle; its watermark is MaxTimestamp if there is none
-	Highest Split         // of all, also those that have ended
+	Lowest  Split         // of the active ones; its watermark is MaxTimestamp if there is none
+	Highest Split         // of all, including ended ones
 	Silent  int           // splits that are not idle, and have had no record for [MinStand]
 	Idle    time.Duration // the option of the source
 }
@@ -173,7 +173,7 @@ func (v view) splitOf(s Split) string {
 	return fmt.Sprintf("The split %q of %q", s.Name, v.Step)
 }
 
-// standing describes the watermark of the finding's waiter, and what waits for it.
+// standing describes the watermark of the finding's waiter, and the waiting state.
 func (v view) standing() string {
 	w := v.Past.Waiters[v.Other]
 	f := v.frontOf(w)

@@ -328,7 +328,7 @@ func waitTitle(v view) string {
 	return fmt.Sprintf("the service of %q is unavailable", v.Step)
 }
 
-// waitRemedy returns the remedy for a [Wait]. Connectors say in its text what is missing.
+// waitRemedy returns the remedy for a [Wait]. Its text names the missing service.
 func (v view) waitRemedy() string {
 	if v.Wait.Normal {
 		return ""
@@ -337,7 +337,7 @@ func (v view) waitRemedy() string {
 		"on by itself, and loses nothing", v.Wait.Step)
 }
 
-// commitRemedy returns the remedy for a slow commit: the usual one, unless the sink says what it waits for.
+// commitRemedy returns the remedy for a slow commit: the usual one, unless the sink reports a wait.
 func (v view) commitRemedy(usual string) string {
 	if w := v.sinkWait(v.Step); w != nil {
 		return fmt.Sprintf("shorter waits of %q for %s", w.Step, w.For)

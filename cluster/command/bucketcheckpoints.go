@@ -29,7 +29,7 @@ func (a *app) needCheckpointsOr(other string) error {
 	return nil
 }
 
-// survey reads what the bucket holds. It does not claim the bucket.
+// survey lists the bucket. It does not claim the bucket.
 func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error) {
 	store, url, err := a.openBlobs(a.settings.CopiesURL)
 	if err != nil {

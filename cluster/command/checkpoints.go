@@ -90,7 +90,7 @@ func (a *app) changeCheckpoint(id uint64, change func(*snapshot.Store) (done str
 	return errors.Join(err, s.Close())
 }
 
-// printOutcome prints what has become of a checkpoint, unless that is "".
+// printOutcome prints the result of a command on a checkpoint, unless it is "".
 func (a *app) printOutcome(id uint64, done string) (err error) {
 	if done != "" {
 		_, err = fmt.Fprintf(a.Stdout, "checkpoint %d %s\n", id, done)

@@ -118,7 +118,7 @@ func (h help) FirstScreen() string {
 	return b.String()
 }
 
-// mostOfStruct is the number of flags up to which the first screen has all those of a struct within the parameters.
+// mostOfStruct is the most flags that the first screen shows for one struct within the parameters.
 const mostOfStruct = 5
 
 // briefFlags returns a line for each flag of a flow. Of a large struct, such as a connector's, it has only the first.
@@ -143,7 +143,7 @@ func briefFlags(all []cli.Flag) (lines []string) {
 	return lines
 }
 
-// Flags returns the flags of a command in groups, those of the flow first. Each line begins with its line feed.
+// Flags returns the flags of a command in groups, the flow's first. Each line begins with its line feed.
 func (help) Flags(c *cli.Command) string {
 	var b strings.Builder
 	write := func(heading string, flags []cli.Flag) {

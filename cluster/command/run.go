@@ -56,7 +56,7 @@ func (a *app) compileFlow() (*plan.Plan, error) {
 	return plan.Compile(g, plan.Config{Parallelism: a.settings.Parallelism})
 }
 
-// runConfig returns what the command run and [Embed] have in common: the run that the settings ask for.
+// runConfig converts the settings to a run, for the command run and for [Embed].
 func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	m := a.machine()
 	c = runner.Config{

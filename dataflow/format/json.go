@@ -31,7 +31,7 @@ type jsonFormat struct {
 	warned   sync.Once
 }
 
-// Start warns of fields that JSON leaves out, and begins to look for those that the input never sets.
+// Start warns of fields that JSON leaves out, and begins to look for fields that the input never sets.
 func (f *jsonFormat) Start(_ context.Context, site operator.Site) error {
 	if site.Log == nil || site.AtEnd == nil { // no attempt runs
 		return nil

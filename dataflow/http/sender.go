@@ -66,7 +66,7 @@ type Sender struct {
 	needsSecret bool
 }
 
-// Stripe returns the sender Stripe. Secret is the endpoint's signing secret, and the ID is that of the event.
+// Stripe returns the sender Stripe. Secret is the endpoint's signing secret, and the event's ID marks repetitions.
 func Stripe() Sender {
 	return Sender{
 		Verify: verifyStripe, needsSecret: true,

@@ -76,7 +76,7 @@ func (t target) check() error {
 	return nil
 }
 
-// apply changes the URL of an endpoint to that of the target.
+// apply appends the target to the URL of an endpoint.
 func (t target) apply(u *url.URL) {
 	_, path, query := t.parts()
 	if path != "" {

@@ -151,7 +151,7 @@ type closing struct {
 	Newest time.Time `json:"newest,omitzero"`
 }
 
-// An audit is a walk through all objects, which looks for those that the source has not read.
+// An audit is a walk through all objects, in search of unread ones.
 type audit struct {
 	Began  time.Time `json:"began"`
 	Before time.Time `json:"before"`          // periods were closed up to here then

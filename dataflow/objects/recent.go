@@ -34,7 +34,7 @@ func (d *dating) query() url.Values { return url.Values{"max-keys": {strconv.Ito
 // auditPeriod is the time from the end of an audit to the next. Each attempt also begins with one.
 const auditPeriod = 24 * time.Hour
 
-// A progress has what an attempt knows of closed periods. Only the calls that list use it.
+// A progress has an attempt's closed periods. Only the calls that list use it.
 type progress struct {
 	calendar             // of the source's own layout
 	others   []*calendar // of earlier layouts and places

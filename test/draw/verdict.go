@@ -13,7 +13,7 @@ import (
 // patience is for how long a run that does not make its progress may be called well.
 const patience = 30 * time.Second
 
-// checkVerdict compares the findings with what the script has done to the run.
+// checkVerdict compares the findings with the script's events.
 func (r *run) checkVerdict() error {
 	s := r.process.Stats()
 	s.Process, s.Processes, s.Rooms = stats.Process{Machine: -1}, nil, nil // these are real
@@ -38,7 +38,7 @@ func (r *run) checkVerdict() error {
 	return nil
 }
 
-// whyUnwell returns what has kept the process from its progress since a time, or "".
+// whyUnwell returns why the process has made no progress since a time, or "".
 func (r *run) whyUnwell(since time.Duration) string {
 	if since < r.calmFrom {
 		if at := time.Duration(r.gate.firstRefused.Load()); at > 0 && at <= since && r.gate.closed.Load() > 0 {

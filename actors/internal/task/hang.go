@@ -108,7 +108,7 @@ func (w *watchdog) look(t *Task, h stats.Hang, isWanted func(env.Goroutine) bool
 // maxGoroutines is the number of goroutines up to which a silent reader is worth stopping the process.
 const maxGoroutines = 1000
 
-// A suspicion is what the looks at a silent reader have found.
+// A suspicion is the result of the stack samples of a silent reader.
 type suspicion struct {
 	looks     int
 	state, at string // "" if it waits for input

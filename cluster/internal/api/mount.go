@@ -56,7 +56,7 @@ func mountOf(pattern string) []string {
 	return all[:len(all)-1]
 }
 
-// begins reports whether the segments of a path begin with those of a pattern.
+// begins reports whether the segments of a path begin with a pattern.
 func begins(path, pattern []string) bool {
 	return len(path) >= len(pattern) && slices.EqualFunc(path[:len(pattern)], pattern, func(got, want string) bool {
 		unescaped, _ := url.PathUnescape(got)

@@ -70,7 +70,7 @@ func parseSeconds(w http.ResponseWriter, seconds string) (d time.Duration, ok bo
 	return d, ok
 }
 
-// record serves what the runtime records in the seconds that the request names.
+// record serves a CPU profile or a trace of the seconds that the request names.
 func record(w http.ResponseWriter, req *http.Request, seconds string, start func(io.Writer) error, stop func()) {
 	d, ok := parseSeconds(w, cmp.Or(req.FormValue("seconds"), seconds))
 	if !ok {

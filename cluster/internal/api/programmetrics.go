@@ -31,7 +31,7 @@ func newProgramMetrics(from prometheus.Gatherer, log *slog.Logger) *programMetri
 	return &programMetrics{from: from, log: log, turn: make(chan struct{}, 1)}
 }
 
-// addTo returns Flyball's metrics with those of the program that have other names.
+// addTo returns Flyball's metrics and the program's, without duplicate names.
 func (p *programMetrics) addTo(own []*dto.MetricFamily) []*dto.MetricFamily {
 	theirs, err := p.gather()
 	theirs = slices.DeleteFunc(theirs, func(f *dto.MetricFamily) bool {

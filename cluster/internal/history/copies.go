@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	// copiesDir is the directory in that of a store which has a directory ORIGIN-NODE for each copy.
+	// copiesDir is a subdirectory of the store, with a directory ORIGIN-NODE for each copy.
 	copiesDir = "copies"
-	// maxCopies is the number of copies that a store keeps: those that have got a new file last.
+	// maxCopies is the number of copies that a store keeps. It deletes the least recently changed.
 	maxCopies = 4
 )
 
 var isOrigin = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
 
-// isSegment reports whether a name is that of a segment, without a directory.
+// isSegment reports whether a name is a segment's base name.
 func isSegment(name string) bool {
 	for of := range streams {
 		if _, ok := parseSegment(name, of); ok {
@@ -120,7 +120,7 @@ func writePiece(dir string, p *historyv1alpha.Piece) error {
 	return errors.Join(err, f.Close())
 }
 
-// A Copy has what another node has recorded in one directory.
+// A Copy mirrors one history directory of another node.
 type Copy struct {
 	Node, Origin string
 
@@ -131,7 +131,7 @@ type Copy struct {
 // Open returns a store that reads the copy.
 func (c Copy) Open() *Store { return Open(Config{Dir: c.dir, Node: c.Node, ReadOnly: true}) }
 
-// Copies returns the copies that the store keeps, the latest first. It leaves out those that it cannot read.
+// Copies returns the copies that the store keeps, the latest first. It skips unreadable ones.
 func (s *Store) Copies() (all []Copy) {
 	if s.Dir == "" {
 		return nil

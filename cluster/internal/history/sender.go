@@ -35,7 +35,7 @@ type Keeper interface {
 	UpdateCopy(context.Context, *historyv1alpha.UpdateCopyRequest) (*historyv1alpha.UpdateCopyResponse, error)
 }
 
-// A Sender keeps copies of a store's files on other nodes. It sends what the files have gained, and nothing if they
+// A Sender keeps copies of a store's files on other nodes. It sends the new bytes of the files, and nothing if they
 // have not changed. One goroutine uses it.
 type Sender struct {
 	Store *Store
@@ -46,7 +46,7 @@ type Sender struct {
 	copies map[string]*sentCopy
 }
 
-// A sentCopy is what a sender knows of a copy.
+// A sentCopy is a sender's view of a copy.
 type sentCopy struct {
 	origin  string
 	sizes   map[string]int64 // of the parts of its files that are right; nil if unknown

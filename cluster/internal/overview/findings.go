@@ -34,7 +34,7 @@ func addJudgment(o *nodev1.Overview, m *nodev1.Status) {
 	}
 }
 
-// RecordOf returns what a status has of a job besides its stats.
+// RecordOf returns the parts of a status that the judge needs besides the stats.
 func RecordOf(m *nodev1.Status) stats.Record {
 	r := stats.Record{Reason: m.Job.GetReason(), LostVoters: m.LostVoters}
 	switch state := m.Job.GetState(); {

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// A Build has the versions of a program. Those that are unknown are empty.
+// A Build has the versions of a program. Unknown ones are empty.
 type Build struct {
 	Program, Version string // path and version of the main module
 	Flyball, Go      string

@@ -111,7 +111,7 @@ func (r *Runner) outcome(err error) string {
 	return "ended"
 }
 
-// summarize tells the summary of the run, and what the user should know about an early end.
+// summarize prints the summary of the run, and the warnings about an early end.
 func (r *Runner) summarize(took time.Duration, err error) {
 	s, outcome := r.job.Stats(), r.outcome(err)
 	total := s.Total()

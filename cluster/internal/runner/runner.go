@@ -49,7 +49,7 @@ type Job interface {
 
 // Config configures a [Runner].
 type Config struct {
-	Name string // of the job; "" for that of the flow
+	Name string // of the job; "" for the flow's name
 	Plan *plan.Plan
 	// Engine configures the job. The runner starts its controller of memory, if it has one.
 	Engine    actors.Config

@@ -76,7 +76,7 @@ func (s *Source) noteDurable(id string, n *note) {
 // mayList takes the first two steps of a [Window]. It reports whether the next listing may begin, and returns the split
 // of a new note, if there is one.
 func (s *Source) mayList(w Window) (added []operator.Split, ok bool) {
-	hasCheckpoints := s.site.Interval > 0 // otherwise the source never hears what is read, and forgets nothing
+	hasCheckpoints := s.site.Interval > 0 // otherwise the source never learns of finished splits, and forgets nothing
 	for f, splits := range s.listed {
 		for _, split := range splits {
 			if hasCheckpoints && s.done[split.ID] == nil && w.IsClosed(f.Name) {

@@ -36,7 +36,7 @@ type jsonDecoder struct {
 	origin operator.Origin    // of the latest record
 }
 
-// Open is that of a [container.Format].
+// Open implements the field Open of a [container.Format].
 func (j *JSON) Open(f *io.SectionReader, at container.Position) (container.Decoder, error) {
 	format, err := sniff(f)
 	if err != nil {

@@ -39,7 +39,7 @@ type Watch struct {
 	records, bytes int
 }
 
-// An object has the fields of a struct, and what the input has had of them.
+// An object has the fields of a struct, and the keys of the input that match none.
 type object struct {
 	fields  []*watched
 	unknown map[string]bool
