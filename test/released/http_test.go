@@ -30,11 +30,10 @@ func metricRows(t *testing.T) []string {
 // labelValue matches the value of a label.
 var labelValue = regexp.MustCompile(`="[^"]*"`)
 
-// add adds the metrics of an answer to /metrics. The label job_name repeats job, so it splits no series.
+// add adds the metrics of an answer to /metrics.
 func (m metrics) add(text string) {
 	for _, s := range series.FindAllStringSubmatch(text, -1) {
-		row := strings.TrimSpace(s[1] + " " + labelValue.ReplaceAllString(s[2], ""))
-		m[row], m[strings.Replace(row, "job,job_name", "job", 1)] = true, true
+		m[strings.TrimSpace(s[1]+" "+labelValue.ReplaceAllString(s[2], ""))] = true
 	}
 }
 

@@ -16,32 +16,52 @@ import (
 )
 
 // metrics serves the metrics of the process, of some jobs and of more collectors for Prometheus. If labeled is set,
-// those of jobs have the label "job", and its value again as "job_name", which Prometheus does not rename.
+// those of jobs have the label "job", which Prometheus renames. With ?job_label=job_name they have "job_name" instead.
+// The scraper must ask for that, because another label makes other series, and breaks queries that match labels.
 func (s *Server) metrics(jobs func() []*nodev1.Status, labeled bool, more ...prometheus.Collector) http.Handler {
 	process := prometheus.NewRegistry()
 	process.MustRegister(append(more, report.BuildInfo(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))...)
 
-	// Jobs come and go, so each scrape has a registry for them.
-	gather := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		current := prometheus.NewRegistry()
-		for _, m := range jobs() {
-			labels := prometheus.Labels{}
-			if labeled {
-				labels["job"] = m.Job.Name
+	handler := func(jobLabel string) http.Handler {
+		gather := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+			own, err := prometheus.Gatherers{process, jobRegistry(jobs(), jobLabel)}.Gather()
+			if s.program != nil && err == nil {
+				own = s.program.addTo(own)
 			}
-			if labeled || s.IsEmbedded {
-				labels["job_name"] = m.Job.Name
-			}
-			prometheus.WrapRegistererWith(labels, current).MustRegister(jobCollectors(m)...)
+			return own, err
+		})
+		return promhttp.HandlerFor(gather, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
+	}
+	usual := ""
+	switch {
+	case labeled:
+		usual = "job"
+	case s.IsEmbedded:
+		usual = "job_name"
+	}
+	handlers := map[string]http.Handler{"": handler(usual), "job_name": handler("job_name")}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if h := handlers[r.URL.Query().Get("job_label")]; h != nil {
+			h.ServeHTTP(w, r)
+		} else {
+			http.Error(w, "set the parameter job_label to job_name, or leave it out", http.StatusBadRequest)
 		}
-		own, err := prometheus.Gatherers{process, current}.Gather()
-		if s.program != nil && err == nil {
-			own = s.program.addTo(own)
-		}
-		return own, err
 	})
-	return promhttp.HandlerFor(gather, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
+}
+
+// jobRegistry returns the metrics of jobs, with their names in a label unless that is "". Jobs come and go, so each
+// scrape has its own registry.
+func jobRegistry(jobs []*nodev1.Status, label string) *prometheus.Registry {
+	r := prometheus.NewRegistry()
+	for _, m := range jobs {
+		labels := prometheus.Labels{}
+		if label != "" {
+			labels[label] = m.Job.Name
+		}
+		prometheus.WrapRegistererWith(labels, r).MustRegister(jobCollectors(m)...)
+	}
+	return r
 }
 
 // jobCollectors returns the collectors of the metrics in the status of a job.

@@ -18,7 +18,7 @@ import (
 )
 
 // scrapeAll returns the metrics of a node with a certificate, and of a job with state, event times and a bucket.
-func scrapeAll() string {
+func scrapeAll(query string) string {
 	s := &stats.Job{Flow: "x", Phase: stats.Running, Tasks: []stats.Task{{
 		Vertex: "count", Steps: []string{"count"}, Watermark: 1, States: []stats.State{{Step: "count", Name: "n"}},
 	}}}
@@ -33,7 +33,7 @@ func scrapeAll() string {
 	})
 	w := httptest.NewRecorder()
 	new(Server).metrics(func() []*nodev1.Status { return []*nodev1.Status{m} }, true, node).
-		ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+		ServeHTTP(w, httptest.NewRequest("GET", "/metrics"+query, nil))
 	return w.Body.String()
 }
 
@@ -45,7 +45,7 @@ var (
 
 // TestMonitoring finds each metric of the alerts, of their tests and of the board among those that a node serves.
 func TestMonitoring(t *testing.T) {
-	served := scrapeAll()
+	served := scrapeAll("")
 	for _, name := range []string{"alerts.yaml", "alerts_test.yaml", "grafana.json"} {
 		b, err := os.ReadFile("../../../docs/deploy/monitoring/" + name)
 		if err != nil || strings.HasSuffix(name, ".json") && !json.Valid(b) {
@@ -64,11 +64,23 @@ func TestMonitoring(t *testing.T) {
 	}
 }
 
+func TestJobLabel(t *testing.T) {
+	for query, want := range map[string]string{
+		"":                    `flyball_restarts_total{flow="x",job="x"} 0`,
+		"?job_label=job_name": `flyball_restarts_total{flow="x",job_name="x"} 0`,
+		"?job_label=name":     "set the parameter job_label to job_name",
+	} {
+		if served := scrapeAll(query); !strings.Contains(served, want) {
+			t.Errorf("/metrics%s lacks %s", query, want)
+		}
+	}
+}
+
 func TestDurationHistogram(t *testing.T) {
-	served := scrapeAll()
+	served := scrapeAll("")
 	for _, want := range []string{
 		`le="0.01"} 1`, `le="0.02"} 2`, `le="40.96"} 2`, `le="81.92"} 3`, `le="655.36"} 3`, `le="+Inf"} 4`,
-		`flyball_checkpoint_duration_seconds_sum{flow="x",job="x",job_name="x"} 3650.021`,
+		`flyball_checkpoint_duration_seconds_sum{flow="x",job="x"} 3650.021`,
 	} {
 		if !strings.Contains(served, want+"\n") {
 			t.Errorf("the metrics lack %s", want)

@@ -24,26 +24,26 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} waits for something outside the flow.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} waits for something outside the flow.'
           description: The command why names it.
       - alert: FlyballJobBehind
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_verdict{verdict="behind"}) == 1'
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} is slower than its input.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} is slower than its input.'
           description: The command why names the step and a remedy.
       - alert: FlyballJobRestarts
         expr: 'sum by (job, job_name, flow, exported_job) (increase(flyball_restarts_total[15m])) > 2.5'
         labels: {severity: warning}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} keeps restarting.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} keeps restarting.'
           description: The command history lists its failures.
       - alert: FlyballRecordsDropped
         expr: 'sum by (job, job_name, flow, exported_job) (increase(flyball_records_dropped_total[15m])) > 0'
         labels: {severity: warning}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} drops late, unreadable or refused records.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} drops late, unreadable or refused records.'
           description: The tab Records of the console has the latest ones.
   - name: flyball-checkpoints
     rules:
@@ -51,27 +51,27 @@ groups:
         expr: 'sum by (job, job_name, flow, exported_job) (increase(flyball_checkpoints_failed_total[30m])) > 1.5'
         labels: {severity: warning}
         annotations:
-          summary: 'Checkpoints of job {{ or $labels.exported_job $labels.flow }} fail.'
+          summary: 'Checkpoints of job {{ or $labels.exported_job $labels.job_name $labels.flow }} fail.'
           description: The command history -checkpoints has their errors.
       - alert: FlyballCheckpointStuck
         expr: 'max by (job, job_name, flow, exported_job) (flyball_checkpoint_pending_seconds) > 300'
         labels: {severity: critical}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} has committed no output for five minutes.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} has committed no output for five minutes.'
           description: The command why names the part for which its checkpoint waits.
       - alert: FlyballCheckpointsSlow
         expr: 'histogram_quantile(0.9, sum by (job, job_name, flow, exported_job, le) (rate(flyball_checkpoint_duration_seconds_bucket[30m]))) > 60'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Checkpoints of job {{ or $labels.exported_job $labels.flow }} take over a minute.'
+          summary: 'Checkpoints of job {{ or $labels.exported_job $labels.job_name $labels.flow }} take over a minute.'
           description: The command history -checkpoints has their phases and slowest parts.
       - alert: FlyballBucketBehind
         expr: 'max by (job, job_name, flow, exported_job) (flyball_bucket_behind_seconds) > 900'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The bucket of job {{ or $labels.exported_job $labels.flow }} is over 15 minutes behind its output.'
+          summary: 'The bucket of job {{ or $labels.exported_job $labels.job_name $labels.flow }} is over 15 minutes behind its output.'
           description: The command why has the error of the upload.
   - name: flyball-clusters
     rules:
@@ -116,39 +116,39 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The watermark of job {{ or $labels.exported_job $labels.flow }} stands still, so results are withheld.'
+          summary: 'The watermark of job {{ or $labels.exported_job $labels.job_name $labels.flow }} stands still, so results are withheld.'
           description: The command why names the silent split.
       - alert: FlyballWatermarkAhead
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="future"}) >= 2'
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The event time of job {{ or $labels.exported_job $labels.flow }} is ahead of the clock.'
+          summary: 'The event time of job {{ or $labels.exported_job $labels.job_name $labels.flow }} is ahead of the clock.'
           description: The command why names the split and the way back.
       - alert: FlyballAllInputDropped
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="all dropped"}) >= 2'
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'A step of job {{ or $labels.exported_job $labels.flow }} leaves all its input out.'
+          summary: 'A step of job {{ or $labels.exported_job $labels.job_name $labels.flow }} leaves all its input out.'
           description: The tab Records of the console has the reasons.
       - alert: FlyballStateNearsLimit
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="limit"}) >= 2'
         labels: {severity: critical}
         annotations:
-          summary: 'The state of job {{ or $labels.exported_job $labels.flow }} nears a limit at which the job stops.'
+          summary: 'The state of job {{ or $labels.exported_job $labels.job_name $labels.flow }} nears a limit at which the job stops.'
           description: The command why has the growing step and the time left.
       - alert: FlyballStepStuck
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="stuck"}) >= 2'
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A step of job {{ or $labels.exported_job $labels.flow }} does not return.'
+          summary: 'A step of job {{ or $labels.exported_job $labels.job_name $labels.flow }} does not return.'
           description: The command why has the line of its code.
       - alert: FlyballGoalMissed
         expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="goal"}) >= 2'
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Job {{ or $labels.exported_job $labels.flow }} misses a goal, or is limited by one.'
+          summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} misses a goal, or is limited by one.'
           description: The command why names the step.
