@@ -194,10 +194,11 @@ func (f *feedFlow) crash() {
 
 const feedPatience = 2 * time.Minute
 
-// await waits until missing returns "".
+// await waits until missing returns "". Each portion of a sweep renews its patience: a sweep takes a checkpoint for
+// each, so that it may last for minutes on a busy machine.
 func (f *feedFlow) await(missing func() string) {
 	f.t.Helper()
-	deadline := time.Now().Add(feedPatience)
+	deadline, portions := time.Now().Add(feedPatience), 0
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		what := missing()
 		if what == "" {
@@ -207,6 +208,9 @@ func (f *feedFlow) await(missing func() string) {
 		case <-f.done:
 			f.t.Fatalf("the flow has ended with %v\n%.2000s\n%s", f.err, what, &f.log)
 		case now := <-time.After(pause):
+			if n := strings.Count(f.log.String(), "deleting the rows that are gone"); n > portions {
+				deadline, portions = now.Add(feedPatience), n
+			}
 			if now.After(deadline) {
 				f.t.Fatalf("%.2000s\n%s", what, &f.log)
 			}
