@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // A node whose disk has errors ends. It could neither keep state nor vote, and the others handle a node that is lost.
@@ -26,6 +27,8 @@ const (
 	// suspectTime is how long an error of the device may be the cause of a job's failure.
 	suspectTime = time.Minute
 )
+
+var probePoint = failpoint.New("node.probe")
 
 // A disk tells whether the disk of a node's directory works. Any goroutine may call its methods.
 type disk struct {
@@ -82,7 +85,11 @@ func (d *disk) watch(ctx context.Context) {
 
 // probe takes the node out unless it can write a file. A lack of space or of other resources is no failure.
 func (d *disk) probe() {
-	f, err := os.CreateTemp(d.dir, ".probe-")
+	var f *os.File
+	err := probePoint.At(d.dir)
+	if err == nil {
+		f, err = os.CreateTemp(d.dir, ".probe-")
+	}
 	if err == nil {
 		_ = os.Remove(f.Name()) // so that a crash leaves nothing; Windows refuses that
 		_, err = f.WriteString("probe")

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // Buckets of the store. Identity, votes and log are in one file, so that a node has all of them or none.
@@ -28,6 +29,12 @@ var (
 var (
 	nodeKey    = []byte("identity")
 	clusterKey = []byte("cluster") // that the node belongs to
+)
+
+// Points before a transaction, and after it is durable.
+var (
+	writePoint  = failpoint.New("control.write")
+	syncedPoint = failpoint.New("control.synced")
 )
 
 // store keeps the log and the votes of raft on disk. Everything that a method has stored is synced when it returns.
@@ -71,7 +78,13 @@ func (s *store) update(write func(*bbolt.Tx) error) (err error) {
 		err = s.fault()
 	}
 	if err == nil {
+		err = writePoint.At(s.db.Path())
+	}
+	if err == nil {
 		err = s.db.Update(write)
+	}
+	if err == nil && !s.db.NoSync {
+		err = syncedPoint.At(s.db.Path())
 	}
 	if volume.FailedDevice(err) {
 		s.setBroken(err)
