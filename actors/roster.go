@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,6 +56,24 @@ func (ch *Changer) RemoveHost(ctx context.Context, name string) (restarted strin
 		return restarted, fmt.Errorf("remove host %q from flow %q: %w", name, j.graph.Flow, err)
 	}
 	return restarted, nil
+}
+
+// CheckLeave returns nil if the tasks of a host can move to the others while records flow. If the job would have to
+// stop and start again for that, the error wraps [ErrNotLive].
+func (ch *Changer) CheckLeave(ctx context.Context, name string) error {
+	j := ch.job
+	target := *j.layout.Load()
+	if _, err := j.changeLayout(&target, Change{spreads: true, vacates: name}); err != nil {
+		return err
+	}
+	a := j.current.Load()
+	if err := a.awaitLeader(ctx); err != nil {
+		return err
+	}
+	reply := make(chan error, 1)
+	a.sendLeader(lead.CheckMove{Target: target.assignment, Reply: reply})
+	notLive, err := await(ctx, a, reply)
+	return cmp.Or(err, notLive)
 }
 
 // Checkpoint takes a checkpoint now, and returns when it is committed.

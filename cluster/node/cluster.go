@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ type ClusterConfig struct {
 	// Address is where the others reach this node.
 	Address string `flag:"advertise" help:"address where others reach this node; default that of -listen"`
 	Zone    string `help:"what fails together with this node, such as a rack"`
+	PinJobs bool   `flag:"pin-jobs" help:"do not move the jobs that this node leads to even out nodes and zones"`
 	// Copies is the number of replicas that the state of this node has on others, and CopiesDir holds one more.
 	Copies    int    `default:"1" want:"0 or more" help:"how many other nodes keep the state of this one"`
 	CopiesDir string `help:"directory that all nodes share, for another replica of the state"`
@@ -164,10 +166,15 @@ func (n *Node) meetMembers() {
 
 // controlNodes returns the description of nodes for package control.
 func controlNodes(nodes []member.Node) (all []control.Node) {
+	// An earlier release would not be ready with fewer voters than it wants, and would hold up an update.
+	hasEarlier := slices.ContainsFunc(nodes, func(m member.Node) bool { return m.Format < control.MaxFormat })
 	for _, m := range nodes {
+		if hasEarlier {
+			m.Zone = ""
+		}
 		all = append(all, control.Node{
 			ID: m.ID, Name: m.Name, Address: m.Address, Server: m.Server, Cluster: m.Cluster, Expect: m.Expect,
-			Draining: m.Draining,
+			Zone: m.Zone, Draining: m.Draining,
 		})
 	}
 	return all

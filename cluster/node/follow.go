@@ -118,6 +118,7 @@ func (n *Node) followCluster() {
 		reached, state := n.reachableNodes(), n.control.State()
 		n.follow.uptimes.Update(reached, n.clock.Wall())
 		n.follow.meet(n.network.Peers(), place.Names(reached))
+		n.arranger.update(place.Cluster{Nodes: reached, Jobs: state.GetJobs()}, n.clock.Wall())
 		n.setPlacement(reached)
 		n.follow.epochEnding = false
 		for _, j := range state.GetJobs() {

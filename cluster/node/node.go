@@ -88,6 +88,7 @@ type Node struct {
 	disk     *disk
 	draining atomic.Bool
 	rollout  rollout
+	arranger arranger
 
 	ctx     context.Context // ends when the node closes
 	cancel  context.CancelFunc

@@ -24,12 +24,12 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// knownNodes returns this node and all nodes that it has heard of, sorted by name. Each job on a node counts as one
-// busy CPU at least, because the load of a new job is not measured yet.
+// knownNodes returns this node and all nodes that it has heard of, sorted by name.
 func (n *Node) knownNodes() (nodes []place.Node) {
-	jobs := map[string]float64{}
+	jobs, leads := map[string]int{}, map[string]int{}
 	for _, j := range n.control.State().GetJobs() {
 		if j.Job.State == nodev1.Job_STATE_RUNNING {
+			leads[j.Job.Lead]++
 			for _, name := range j.Job.Nodes {
 				jobs[name]++
 			}
@@ -42,9 +42,9 @@ func (n *Node) knownNodes() (nodes []place.Node) {
 
 	self := place.Node{Name: n.Link.Name, Unreachable: n.unreachablePeers()}
 	for _, m := range n.members.Nodes() {
-		free := math.Round(min(float64(m.Load.Free), float64(m.Load.CPUs)-jobs[m.Name]))
 		node := place.Node{
-			Name: m.Name, Zone: m.Zone, Started: m.Started, Free: int(free), Full: m.Full, Draining: m.Draining,
+			Name: m.Name, Zone: m.Zone, Started: m.Started, Full: m.Full, Draining: m.Draining,
+			CPUs: int(m.Load.CPUs), Free: float64(m.Load.Free), Jobs: jobs[m.Name], Leads: leads[m.Name],
 			Unreachable: strings.Split(m.Unreachable, "\n"), Build: m.Build, Tries: n.tries(m),
 		}
 		switch p, met := peers[m.Name]; {

@@ -71,15 +71,15 @@ func testReplicasInOtherZones(t *testing.T) {
 	tc.awaitReady()
 	job := tc.nodes["a"].control.State().Jobs["x"].Identity
 	dirs, _ := tc.nodes["a"].stores.StateDirs(t.Context(), "x")
-	for from, to := range map[string]string{"a": "c", "b": "c", "c": "a"} {
-		store := tc.nodes[from].job("x").currentStore().ID()
-		for name := range tc.nodes {
-			has := slices.ContainsFunc(dirs, func(d place.StateDir) bool {
-				return d.Node == name && d.Store == store && !d.Own && !d.Shared
-			})
-			if has != (name == to) {
-				t.Errorf("%s has a replica of %s's state: %v; want it on %s", name, from, has, to)
+	for owner, zone := range zones {
+		var keepers []string
+		for _, d := range dirs {
+			if d.Store == tc.nodes[owner].job("x").currentStore().ID() && !d.Own && !d.Shared {
+				keepers = append(keepers, d.Node)
 			}
+		}
+		if len(keepers) != 1 || zones[keepers[0]] == zone {
+			t.Errorf("%v have a replica of %s's state; want one node of the other zone", keepers, owner)
 		}
 	}
 	all := slices.DeleteFunc(dirs, func(d place.StateDir) bool { return d.Node != "b" || !d.Shared })

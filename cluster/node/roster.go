@@ -28,11 +28,14 @@ const changePause = 2 * time.Second
 // when something is due, so that the tuner and the balancer do not take its looks for changes.
 func (e *epoch) followNodes(ctx context.Context) {
 	n, pauses := e.job.node, remote.Backoff{First: askPause, Max: changePause}
+	optional := &mover{epoch: e}
 	for ctx.Err() == nil {
 		_, news := n.placement()
 		var err error
 		if e.needsChange() {
 			err = e.flow.ChangeHosts(ctx, func(ch *actors.Changer) error { return e.changeNodes(ctx, ch) })
+		} else if _, isDue := optional.next(); isDue {
+			err = e.flow.ChangeHosts(ctx, func(ch *actors.Changer) error { return optional.move(ctx, ch) })
 		}
 		if ctx.Err() != nil {
 			return
@@ -173,10 +176,9 @@ func setReason(c *controlv1.ChangeJob, reason, restarted string) {
 	c.Reason, c.RestartReason = withRestart(reason, restarted), restarted
 }
 
-// addNode lets a node take part. If it refuses, the cluster records that, and the job goes on without it.
-func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) error {
-	var refusal error
-	err := ch.AddHost(ctx, name, func(ctx context.Context) error {
+// tryNode lets a node take part. If the node refuses, it returns the reason, too.
+func (e *epoch) tryNode(ctx context.Context, ch *actors.Changer, name string) (refusal, err error) {
+	err = ch.AddHost(ctx, name, func(ctx context.Context) error {
 		err := e.askNode(ctx, name)
 		if connect.CodeOf(err) == connect.CodeFailedPrecondition {
 			refusal = api.Plain(err)
@@ -189,6 +191,12 @@ func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) er
 			setReason(c, name+" joined", "")
 		})
 	})
+	return refusal, err
+}
+
+// addNode lets a node take part. If it refuses, the cluster records that, and the job goes on without it.
+func (e *epoch) addNode(ctx context.Context, ch *actors.Changer, name string) error {
+	refusal, err := e.tryNode(ctx, ch, name)
 	if refusal != nil {
 		e.job.log().Warn("the job goes on without a node", "node", name, "why", refusal)
 		return e.proposeChange(ctx, func(c *controlv1.ChangeJob) {

@@ -30,8 +30,8 @@ import (
 
 // A job comes to run in these steps:
 //
-//  1. The node that is asked builds the flow and chooses the nodes for it. If it is not one of them, it passes the
-//     request on to the first one, which leads the job and begins again with this step.
+//  1. The node that is asked builds the flow and chooses the nodes for it. If another one is to lead the job, it passes
+//     the request on, and that node begins again with this step.
 //  2. It checks that the flow can resume from the job's state (check.go), and proposes that the job runs on these
 //     nodes. The committed entry of the Raft log is the job's first epoch.
 //  3. The leader opens its part of the state, and asks each other node once to take part. Each builds the flow,
@@ -188,7 +188,8 @@ func (n *Node) compareProgram(q *nodev1.SubmitJobRequest, f builtFlow, err error
 }
 
 // chooseNodes chooses the nodes of a job that is submitted, the leader first, and sets how many it is to have. This
-// node leads if it is one of them. It must be one of them if another node has chosen it, or if it has the state.
+// node must lead if another node has chosen it, or if it has the state. Otherwise a new job goes to the node that leads
+// the fewest.
 func (n *Node) chooseNodes(r *nodev1.Job, f builtFlow, must bool) (nodes []string, err error) {
 	p, err := plan.Compile(f.graph, plan.Config{Parallelism: f.config.Parallelism})
 	if err != nil {
@@ -221,7 +222,10 @@ func (n *Node) chooseNodes(r *nodev1.Job, f builtFlow, must bool) (nodes []strin
 	next := &controlv1.Job{Job: r, Checkpoints: before.GetCheckpoints()}
 	nodes = place.ChooseNodes(next, append(nodes, more...), usable)
 	if slices.Contains(nodes, self) {
-		nodes = append([]string{self}, place.Without(nodes, []string{self})...)
+		nodes = place.LedBy(self, nodes)
+	}
+	if !must && before == nil {
+		nodes = place.LedBy(place.ChooseLeader(nodes, usable), nodes)
 	}
 	return nodes, nil
 }

@@ -56,8 +56,9 @@ func (s tierService) places() []tiers.Place {
 func (s tierService) replicaOwner() (owner string) {
 	self, nodes := s.n.Link.Name, s.n.usableNodes()
 	slices.SortFunc(nodes, func(a, b place.Node) int { return cmp.Compare(a.Name, b.Name) })
-	for _, name := range place.Names(nodes) {
-		if name != self && (owner == "" || place.ChooseReplica(name, nodes, nil, "") == self) {
+	keepers := place.ChooseKeepers(nodes, nodes, 1)
+	for i, name := range place.Names(nodes) {
+		if name != self && (owner == "" || slices.Contains(keepers[i], self)) {
 			owner = name
 		}
 	}

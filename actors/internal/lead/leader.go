@@ -205,6 +205,8 @@ func (l *Leader) Receive(msg any) {
 	// of a move
 	case Move:
 		l.handleMove(m)
+	case CheckMove:
+		l.handleCheckMove(m)
 	case loaded:
 		l.handleLoaded(m)
 	case prepareFailed:

@@ -59,6 +59,20 @@ type (
 	prepareFailed struct{ err error }
 )
 
+// CheckMove asks a Leader whether it could reach an assignment while records flow.
+type CheckMove struct {
+	Target *plan.Assignment
+	Reply  chan<- error // has a buffer of one; gets nil or an error that wraps [ErrNotLive]
+}
+
+func (l *Leader) handleCheckMove(m CheckMove) {
+	err := l.checkLive(m.Target)
+	if err != nil {
+		err = NotLive(err)
+	}
+	m.Reply <- err
+}
+
 // handleMove sets the target of the mover.
 func (l *Leader) handleMove(m Move) {
 	l.replyToMove(errors.New("another request has replaced this one"))

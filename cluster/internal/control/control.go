@@ -69,14 +69,14 @@ type Control struct {
 	mayElectFast bool             // there has been a leader since the last fast election
 	fastEnds     <-chan time.Time // when servers wait longer for a silent leader again
 
-	mu       sync.Mutex
-	state    *controlv1.State
-	stuckErr error         // why the state cannot follow the log
-	changed  chan struct{} // closed when the state or the leader changes
-	nodes    []Node        // others that are there, nil before the first SetNodes
-	draining bool          // this node, as SetNodes has said
-	leader   string
-	isLeader bool
+	mu        sync.Mutex
+	state     *controlv1.State
+	stuckErr  error         // why the state cannot follow the log
+	changed   chan struct{} // closed when the state or the leader changes
+	nodes     []Node        // others that are there, nil before the first SetNodes
+	announced Node          // has the zone of this node, and whether it drains, as the others know it
+	leader    string
+	isLeader  bool
 }
 
 // New opens a node's part in Raft, as its directory has it. The caller closes the result, which closes the
@@ -174,7 +174,7 @@ func (c *Control) known() []Node {
 	if c.nodes == nil {
 		return nil
 	}
-	self.Draining = c.draining
+	self.Draining, self.Zone = c.announced.Draining, c.announced.Zone
 	return append([]Node{self}, c.nodes...)
 }
 

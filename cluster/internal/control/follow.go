@@ -55,11 +55,14 @@ func (c *Control) setSilence(silence time.Duration) {
 func (c *Control) SetNodes(nodes []Node) {
 	others := slices.DeleteFunc(append([]Node{}, nodes...), func(n Node) bool { return n.ID == c.id })
 	slices.SortFunc(others, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
-	draining := slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == c.id && n.Draining })
+	var self Node
+	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == c.id }); i >= 0 {
+		self = Node{Draining: nodes[i].Draining, Zone: nodes[i].Zone}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.nodes == nil || !slices.Equal(c.nodes, others) || draining != c.draining {
-		c.nodes, c.draining = others, draining
+	if c.nodes == nil || !slices.Equal(c.nodes, others) || self != c.announced {
+		c.nodes, c.announced = others, self
 		env.Notify(c.nodesChanged)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/flyball-stream/flyball/cluster/internal/place"
 )
 
 // Node describes a node that is there, as [Control.Self] returns it on that node.
@@ -17,6 +19,7 @@ type Node struct {
 	Server   bool
 	Cluster  string // that it belongs to, "" if none
 	Expect   int
+	Zone     string
 	Draining bool // it gives up its vote if another server can take it
 }
 
@@ -31,12 +34,21 @@ func parseNode(a raft.ServerAddress) (n Node) {
 	return n
 }
 
-// maxVoters is enough to survive two losses. More voters would make each commit slower.
-const maxVoters = 5
+// inZones returns servers as package place knows them, named by their IDs.
+func inZones(servers []Node) (nodes []place.Node) {
+	for _, n := range servers {
+		nodes = append(nodes, place.Node{Name: n.ID, Zone: n.Zone})
+	}
+	return nodes
+}
 
-// voterCount returns how many of n servers vote. One more than an odd number would have to agree to each commit, and
-// would not help to survive another loss.
-func voterCount(n int) int { return min(n, maxVoters) - 1 + min(n, maxVoters)%2 }
+// votersAmong returns the IDs of the servers that vote; see [place.ChooseVoters].
+func votersAmong(servers []Node) (ids []raft.ServerID) {
+	for _, n := range place.ChooseVoters(inZones(servers)) {
+		ids = append(ids, raft.ServerID(n.Name))
+	}
+	return ids
+}
 
 // founders returns the servers that would begin a cluster together. The first one does it. There are none if this node
 // may only join a cluster, or if a node belongs to one already. The first of the nodes is this one.
@@ -56,9 +68,10 @@ func founders(known []Node) (all []Node) {
 
 // firstConfiguration returns the configuration with which a cluster begins.
 func firstConfiguration(founders []Node) (c raft.Configuration) {
-	for i, n := range founders {
+	voters := votersAmong(founders)
+	for _, n := range founders {
 		suffrage := raft.Nonvoter
-		if i < voterCount(len(founders)) {
+		if slices.Contains(voters, raft.ServerID(n.ID)) {
 			suffrage = raft.Voter
 		}
 		c.Servers = append(c.Servers, raft.Server{
@@ -145,11 +158,12 @@ func nextRemoval(now []raft.Server, known []Node, removed []string) (change, boo
 }
 
 // chooseVoters chooses the servers that vote. The first of the known nodes is the leader, which always votes. Current
-// voters come next. While fewer than three servers are there, draining and lost ones keep their votes, so that each
+// voters come next, as far as their zones allow. While fewer than three servers are there, draining and lost ones keep their votes, so that each
 // log entry is on two disks. It chooses none if the quorum is lost: a change could not be committed, and this node
 // would still follow it.
 func chooseVoters(now []raft.Server, known []Node) map[raft.ServerID]bool {
-	var lost, leaving, reachable, others []raft.ServerID
+	var lost, leaving []raft.ServerID
+	var reachable, others []Node
 	there, voted := idsOf(known), map[raft.ServerID]bool{}
 	for _, s := range now {
 		voted[s.ID] = s.Suffrage == raft.Voter
@@ -162,24 +176,28 @@ func chooseVoters(now []raft.Server, known []Node) map[raft.ServerID]bool {
 		case i > 0 && n.Draining && n.Server && voted[id]:
 			leaving = append(leaving, id)
 		case i == 0 || n.Server && voted[id]: // the leader, or a current voter
-			reachable = append(reachable, id)
+			reachable = append(reachable, n)
 		case n.Server && !n.Draining && n.Cluster == known[0].Cluster: // it has heard from the leader
-			others = append(others, id)
+			others = append(others, n)
 		}
 	}
 	if len(lost) >= len(reachable)+len(leaving) {
 		return nil
 	}
 
-	slices.Sort(others)
-	all := append(reachable, others...)
-	n := voterCount(len(all))
-	if n < 3 {
-		all = slices.Concat(all, leaving, lost)
-		n = voterCount(len(all))
+	slices.SortFunc(others, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	staying := append(reachable, others...)
+	chosen := votersAmong(staying)
+	if len(staying) < 3 {
+		chosen = nil
+		for _, n := range staying {
+			chosen = append(chosen, raft.ServerID(n.ID))
+		}
+		chosen = slices.Concat(chosen, leaving, lost)
+		chosen = chosen[:place.VoterCount(len(chosen))]
 	}
 	votes := map[raft.ServerID]bool{}
-	for _, id := range all[:n] {
+	for _, id := range chosen {
 		votes[id] = true
 	}
 	return votes
@@ -209,8 +227,8 @@ func lostVote(name string, known []Node) string {
 	return text + ": the node of that name has a new directory and is no server; start it with -server"
 }
 
-// voterWarning warns users of a cluster that one loss stops, and of servers that would begin too many clusters. It
-// returns "" if there is nothing to warn of.
+// voterWarning warns users of a cluster that the loss of one node or zone stops, and of servers that would begin too
+// many clusters. It returns "" if there is nothing to warn of.
 func voterWarning(now []raft.Server, known []Node) string {
 	if voters := votersOf(now); len(now) > 1 && len(voters) == 1 {
 		return fmt.Sprintf("nothing can be committed while node %s is lost: three servers survive the loss of any one",
@@ -219,6 +237,12 @@ func voterWarning(now []raft.Server, known []Node) string {
 	if len(known) > 0 && len(founders(known)) > known[0].Expect {
 		return fmt.Sprintf("%d servers would begin a cluster of %d: let some of them only join", len(founders(known)),
 			known[0].Expect)
+	}
+	servers := inZones(stayingServers(known))
+	zone, decides := place.DecisiveZone(place.ChooseVoters(servers))
+	if decides && slices.ContainsFunc(known, func(n Node) bool { return n.Zone != zone }) && len(servers) >= 3 {
+		return fmt.Sprintf("nothing can be committed while zone %q is lost: servers in three zones survive the loss "+
+			"of any one", zone)
 	}
 	return ""
 }

@@ -163,7 +163,7 @@ func TestVotersConverge(t *testing.T) {
 				voters++
 			}
 		}
-		if steps > 0 && (voters%2 == 0 || voters > maxVoters || !strings.HasPrefix(spell(got), "A")) {
+		if steps > 0 && (voters%2 == 0 || voters > 5 || !strings.HasPrefix(spell(got), "A")) {
 			t.Fatalf("%s, when %s are there: got %s after %d steps", before, there, spell(got), steps)
 		}
 	}

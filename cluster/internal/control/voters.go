@@ -30,8 +30,10 @@ func (c *Control) AwaitsVote() bool {
 }
 
 // wantedVoters returns how many servers should vote, judging by those that are there and stay.
-func wantedVoters(known []Node) int {
-	return voterCount(len(slices.DeleteFunc(slices.Clone(known), func(n Node) bool { return !n.Server || n.Draining })))
+func wantedVoters(known []Node) int { return len(votersAmong(stayingServers(known))) }
+
+func stayingServers(known []Node) []Node {
+	return slices.DeleteFunc(slices.Clone(known), func(n Node) bool { return !n.Server || n.Draining })
 }
 
 // lostVoters returns the servers of a configuration that have a vote and are not there.

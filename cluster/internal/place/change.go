@@ -52,7 +52,7 @@ func NextChange(j *controlv1.Job, all []Node, upgrades bool) (Change, bool) {
 	if others := Without(leaving, []string{r.Lead}); len(others) > 0 {
 		return Change{Remove: others[0]}, true
 	}
-	return Change{Successor: remaining[0]}, true
+	return Change{Successor: ChooseLeader(remaining, all)}, true
 }
 
 // staying returns the nodes that are not draining.
@@ -110,32 +110,4 @@ func CheckDrain(j *controlv1.Job, all []Node) error {
 		return fmt.Errorf("job %s: %s", j.Job.Name, DescribeTrial(j, all))
 	}
 	return fmt.Errorf("no other node can run job %s; start one, or stop the job", j.Job.Name)
-}
-
-// ReplicaNodes returns the nodes that should have the replicas of a job's state, in groups from the best to the worst.
-// Nodes of the job are best, because after a loss the remaining nodes then have all of the state. The nodes
-// that may have to run the job next come before them.
-func ReplicaNodes(j *controlv1.Job, all []Node, idle bool) (groups [][]Node) {
-	var own, others, draining []Node
-	for _, n := range all {
-		switch {
-		case n.Draining:
-			draining = append(draining, n)
-		case slices.Contains(j.Job.Nodes, n.Name):
-			own = append(own, n)
-		default:
-			others = append(others, n)
-		}
-	}
-	if idle { // its nodes may be gone for good
-		return [][]Node{own, others, draining}
-	}
-	next := Successors(j, all)
-	if IsOnTrial(j) {
-		next = withBuild(all, j.Trial.OldBuild)
-	}
-	if len(next) == 0 && len(own) > 1 && len(draining) == 0 {
-		return [][]Node{own}
-	}
-	return [][]Node{next, own, others, draining}
 }

@@ -59,8 +59,8 @@ func TestNextChange(t *testing.T) {
 	}
 }
 
-// TestHasBetterReplica asks where the replica of node a should be.
-func TestHasBetterReplica(t *testing.T) {
+// TestMustMove asks where the replica of node a should be.
+func TestMustMove(t *testing.T) {
 	for _, c := range []struct {
 		job, nodes, target string
 		moves              bool
@@ -74,8 +74,8 @@ func TestHasBetterReplica(t *testing.T) {
 		{"a b", "a b- c+ d+", "b", true},
 		{"a b e", "a b- c+ d+ e f+", "e", true}, // to a node with the next program
 	} {
-		groups := ReplicaNodes(runningOn(c.job, 5), described(c.nodes), false)
-		if got := HasBetterReplica("a", groups, []string{c.target}, 0); got != c.moves {
+		targets := TargetsOf("a", runningOn(c.job, 5), described(c.nodes), 1, false)
+		if got := targets.MustMove([]string{c.target}, 0); got != c.moves {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -6,9 +6,13 @@
 //		err := control.Apply(ctx, …)
 //	}
 //
+// [Arrange] returns the layout that a whole cluster should have: the nodes and the leader of each job, with the moves
+// that lead there, the keepers of replicas, and the servers that vote. A [Pacer] says when a move is due. Those who
+// need one part of the layout ask for that: [ChooseVoters], [ChooseKeepers], and for a new job [ChooseNodes] and
+// [ChooseLeader].
+//
 // A job has as many nodes as its widest step has subtasks, and at least two, so that it can lose one. [ChooseNodes]
-// prefers nodes that have the job's state, then a second zone, then free CPUs. Nothing moves because the load has
-// changed.
+// prefers nodes that have the job's state, then zones with less than half of the job, then free CPUs.
 //
 // A job that has lost a node goes on at once on the remaining ones. Its leader stays if it is one of them. Otherwise a
 // node leads that has the latest checkpoint. A job that can use more nodes than it has moves to a new one when that has
@@ -18,7 +22,7 @@
 //
 // [Disk] tells when a disk is full. The job then goes on without the node, unless only that node may have some state.
 //
-// [ChooseReplica] returns the node that gets a replica: of another zone, if there is one. While a job does not run,
+// [Targets] says which node gets the next replica of an owner, and when one moves. While a job does not run,
 // [StoresToSend] says which node sends a state directory whose owner may have lost it.
 //
 // A job moves to another program for a trial, and goes back if that fails; see trial.go. An [Examiner] judges the

@@ -2,6 +2,7 @@ package place
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +17,9 @@ import (
 type Node struct {
 	Name, Zone  string
 	Started     int64    // when its process started
-	Free        int      // CPUs that are not in use
+	CPUs        int      // 0 until it has said how many
+	Free        float64  // CPUs that have not been in use lately
+	Jobs, Leads int      // running jobs in which it takes part, and which it leads
 	Stable      bool     // it has been there for some time, see [Uptimes]
 	Full        bool     // its disk is full
 	Draining    bool     // it hands its work to others
@@ -115,7 +118,7 @@ func ChooseNodes(j *controlv1.Job, has []string, usable []Node) (nodes []string)
 	}
 	for len(nodes) < want && len(others) > 0 {
 		next := slices.MaxFunc(others, func(a, b Node) int {
-			return slices.Compare(rank(j, a, zones), rank(j, b, zones))
+			return slices.Compare(rank(j, a, zones, want), rank(j, b, zones, want))
 		})
 		nodes = append(nodes, next.Name)
 		others = slices.DeleteFunc(others, func(n Node) bool { return n.Name == next.Name })
@@ -124,13 +127,31 @@ func ChooseNodes(j *controlv1.Job, has []string, usable []Node) (nodes []string)
 	return nodes
 }
 
-// rank returns how good a node is for a job that has nodes in some zones. The first difference between two ranks
-// counts.
-func rank(j *controlv1.Job, n Node, zones map[string]int) []int {
+// zoneLimit returns how many of a job's nodes should be in one zone at most. With more, some replicas would have to
+// stay in the zone, or pile up on the few nodes outside it.
+func zoneLimit(width int) int { return (width + 1) / 2 }
+
+// rank returns how good a node is for a job of some width that has nodes in some zones. The first difference between
+// two ranks counts. Each job counts as one busy CPU at least, because the load of a new one is not measured yet.
+func rank(j *controlv1.Job, n Node, zones map[string]int, width int) []int {
 	last := len(j.Checkpoints) - 1
 	hasState := last >= 0 && slices.Contains(j.Checkpoints[last].Holders, n.Name)
-	secondZone := len(zones) == 1 && zones[n.Zone] == 0 // otherwise one zone would have the state with all its replicas
-	return []int{oneIf(hasState), oneIf(secondZone), n.Free, -zones[n.Zone]}
+	free := int(math.Round(min(n.Free, float64(n.CPUs-n.Jobs))))
+	return []int{oneIf(hasState), oneIf(zones[n.Zone] < zoneLimit(width)), free, -n.Jobs, -zones[n.Zone]}
+}
+
+// ChooseLeader returns the one of some nodes that leads the fewest jobs, or the first of several such.
+func ChooseLeader(names []string, all []Node) string {
+	nodes := named(all, names)
+	if len(nodes) == 0 {
+		return names[0]
+	}
+	return slices.MinFunc(nodes, func(a, b Node) int { return a.Leads - b.Leads }).Name
+}
+
+// LedBy returns the nodes of a job with a leader first.
+func LedBy(leader string, nodes []string) []string {
+	return append([]string{leader}, Without(nodes, []string{leader})...)
 }
 
 // oneIf converts a condition to a part of a rank.

@@ -22,12 +22,12 @@ func nodes(text string) (all []Node) {
 		s, full := strings.CutSuffix(s, "!")
 		s, young := strings.CutSuffix(s, "?")
 		s, free, _ := strings.Cut(s, "=")
-		n := Node{Stable: !young, Full: full, Unreachable: []string{away}, Build: build}
+		n := Node{CPUs: 64, Stable: !young, Full: full, Unreachable: []string{away}, Build: build}
 		if lost {
 			n.Lost = "connection refused"
 		}
 		n.Name, n.Zone, _ = strings.Cut(s, "/")
-		n.Free, _ = strconv.Atoi(free)
+		n.Free, _ = strconv.ParseFloat(free, 64)
 		all = append(all, n)
 	}
 	return all
@@ -112,7 +112,7 @@ func TestChooseNodes(t *testing.T) {
 	}{
 		{0, "a b c", "a b c"}, {3, "a b c", "a b c"}, {2, "a", "a"}, {2, "a? b? c?", "a b"},
 		{2, "a=1 b=4 c=2 d=4", "b d"}, {2, "a=1 b=4 c=2", "b c"},
-		{2, "a/x=4 b/x=3 c/y", "a c"}, {3, "a/x=4 b/x=3 c/y d/y", "a c b"}, {3, "a/x b/x c/y d/z", "a c d"},
+		{2, "a/x=4 b/x=3 c/y", "a c"}, {3, "a/x=4 b/x=3 c/y d/y", "a b c"}, {3, "a/x b/x c/y d/z", "a c d"},
 	} {
 		j := &controlv1.Job{Job: &nodev1.Job{Name: "flights", Width: c.width}}
 		if got := strings.Join(ChooseNodes(j, nil, nodes(c.alive)), " "); got != c.want {
@@ -213,20 +213,23 @@ func TestChangeLeader(t *testing.T) {
 	}
 }
 
-// TestChooseReplica checks that replicas go to other zones first, and never to a node that has the state.
-func TestChooseReplica(t *testing.T) {
+// TestNextTarget checks that replicas go to other zones first, and never to a node that has the state.
+func TestNextTarget(t *testing.T) {
 	for _, c := range []struct{ of, nodes, taken, failed, want string }{
 		{"a", "a", "", "", ""},
 		{"a", "a b c", "", "", "b"}, {"c", "a b c", "", "", "a"}, // the next
 		{"a", "a b c", "b", "", "c"}, {"a", "a b c", "b c", "", ""}, // as many as there are
 		{"a", "a b c", "", "b", "c"}, {"a", "a b", "", "b", "b"}, // there is no other
-		{"a", "a/x b/x c/y d/y", "", "", "c"}, {"c", "a/x b/x c/y d/y", "", "", "a"},
-		{"a", "a/x b/x c/y d/y", "c", "", "b"}, // both zones have it
+		{"a", "a/x b/x c/y d/y", "", "", "c d"}, {"c", "a/x b/x c/y d/y", "", "", "a b"}, // either
+		{"a", "a/x b/x c/y d/y", "c", "", "b d"}, // both zones have it
 		{"a", "a/x b/x c/y d/z", "c", "", "d"}, {"a", "a/x b/x c/x", "", "", "b"},
 		{"a", "a/x b/x c/y", "", "c", "b"}, {"a", "a/x b/x c/y d/y", "", "c", "d"},
 		{"a", "b c", "", "", "b"}, // a itself has not been heard of yet
 	} {
-		if got := ChooseReplica(c.of, nodes(c.nodes), strings.Fields(c.taken), c.failed); got != c.want {
+		all, taken := nodes(c.nodes), strings.Fields(c.taken)
+		j := saved("x", len(all), Names(all)...)
+		next, ok := TargetsOf(c.of, j, all, len(taken)+1, false).Next(taken, c.failed)
+		if got := next.Name; ok != (c.want != "") || !strings.Contains(c.want, got) {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -8,44 +8,6 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// ChooseReplica returns the node that gets another replica of the owner's state, or "" if there is none. The nodes in
-// taken have a replica already, and the last attempt to make this one failed on the node failed. ChooseReplica prefers
-// other nodes than the failed one, then a zone without the state, and then the next node by name, so that replicas of
-// different owners are on different nodes.
-func ChooseReplica(owner string, nodes []Node, taken []string, failed string) (name string) {
-	zones := map[string]bool{} // that have the state
-	for _, n := range nodes {
-		if n.Name == owner || slices.Contains(taken, n.Name) {
-			zones[n.Zone] = true
-		}
-	}
-	self, best := slices.IndexFunc(nodes, func(n Node) bool { return n.Name == owner }), -1
-	for i := range nodes {
-		n := nodes[(self+1+i)%len(nodes)]
-		if n.Name == owner || slices.Contains(taken, n.Name) {
-			continue
-		}
-		if rank := 2*oneIf(n.Name != failed) + oneIf(!zones[n.Zone]); rank > best {
-			name, best = n.Name, rank
-		}
-	}
-	return name
-}
-
-// HasBetterReplica reports whether the replica on the node targets[i] should move, because a better one of the groups
-// of [ReplicaNodes] has a node without a replica.
-func HasBetterReplica(owner string, groups [][]Node, targets []string, i int) bool {
-	for _, nodes := range groups {
-		if slices.Contains(Names(nodes), targets[i]) {
-			return false
-		}
-		if ChooseReplica(owner, nodes, targets, "") != "" {
-			return true
-		}
-	}
-	return false
-}
-
 // ReplicaHolders returns some of the candidates that together have a replica of the state directory of each owner, with
 // a checkpoint or a later one. It also returns the owners of which they have none.
 func ReplicaHolders(owners, candidates []string, checkpoint uint64, all []StateDir) (holders, missing []string) {

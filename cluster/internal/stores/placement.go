@@ -41,30 +41,6 @@ func idleKey(state *controlv1.State, nodes []place.Node) string {
 	return b.String()
 }
 
-// replicaGroups returns the nodes that should have the replicas of a job's state, as [place.ReplicaNodes] does. Each
-// group also has the sender, for its zone and its position among the others. A nil job has no groups.
-func replicaGroups(sender string, j *controlv1.Job, nodes []place.Node, idle bool) (groups [][]place.Node) {
-	if j == nil {
-		return nil
-	}
-	for _, group := range place.ReplicaNodes(j, nodes, idle) {
-		groups = append(groups, slices.DeleteFunc(slices.Clone(nodes), func(n place.Node) bool {
-			return n.Name != sender && !slices.Contains(place.Names(group), n.Name)
-		}))
-	}
-	return groups
-}
-
-// nextTarget returns the node for another replica, from the first group that has one, as [place.ChooseReplica] does.
-func nextTarget(sender string, groups [][]place.Node, taken []string, failed string) target {
-	for _, nodes := range groups {
-		if i := slices.Index(place.Names(nodes), place.ChooseReplica(sender, nodes, taken, failed)); i >= 0 {
-			return target{nodes[i].Name, nodes[i].Started}
-		}
-	}
-	return target{}
-}
-
 // A comparison has the answers of all nodes about the state of the idle jobs.
 type comparison struct {
 	self, build string

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,6 +42,7 @@ type slot struct {
 	target
 	err      error              // why the replica is not complete, nil if it is
 	retarget context.CancelFunc // replaces a complete replica by one on a better node; nil while there is none
+	pace     place.ReplicaPace
 }
 
 // A target is the process that has a replica or is getting it. It is zero for none, and for the shared directory.
@@ -252,30 +254,39 @@ func (m *Manager) chooseTarget(
 	if i == s.replicas {
 		return m.config.SharedDir, m.shared.Dial
 	}
-	groups := replicaGroups(m.config.Name, m.job(s.name), m.liveNodes(), s.idle)
+	targets := m.targetsOf(s)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s.slots[i].target = target{}
-	to := nextTarget(m.config.Name, groups, s.nodes(), failed)
-	if to.node == "" {
+	to, ok := targets.Next(s.nodes(), failed)
+	if !ok {
 		return "", nil
 	}
-	s.slots[i].target = to
-	return to.node, func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, to.node) }
+	s.slots[i].target = target{to.Name, to.Started}
+	s.slots[i].pace.Chosen(failed != "", m.clock.Wall())
+	return to.Name, func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, to.Name) }
 }
 
-// retargetReplicas moves complete replicas for which a better group of nodes has one that is free.
+func (m *Manager) targetsOf(s *sentState) place.Targets {
+	nodes := m.liveNodes()
+	slices.SortFunc(nodes, func(a, b place.Node) int { return strings.Compare(a.Name, b.Name) })
+	return place.TargetsOf(m.config.Name, m.job(s.name), nodes, s.replicas, s.idle)
+}
+
+// retargetReplicas moves complete replicas for which there is a better node.
 func (m *Manager) retargetReplicas() {
 	m.mu.Lock()
 	all := slices.Collect(maps.Keys(m.sent))
 	m.mu.Unlock()
 
 	for _, s := range all {
-		groups := replicaGroups(m.config.Name, m.job(s.name), m.liveNodes(), s.idle)
+		targets, now := m.targetsOf(s), m.clock.Wall()
 		m.mu.Lock()
-		for i, slot := range s.slots[:s.replicas] {
-			if slot.retarget != nil && place.HasBetterReplica(m.config.Name, groups, s.nodes(), i) {
+		for i := range s.replicas {
+			slot, taken := &s.slots[i], s.nodes()
+			isMisplaced := func() bool { return !s.idle && targets.ShouldMove(taken, i) }
+			if slot.retarget != nil && (targets.MustMove(taken, i) || slot.pace.IsDue(isMisplaced, now)) {
 				slot.retarget()
 			}
 		}
