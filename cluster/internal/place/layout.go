@@ -54,7 +54,7 @@ func (m Move) Fits(r *nodev1.Job) bool {
 // as these rules demand, in this order:
 //
 //  1. A job has as many nodes as its width, among those that stay and take it.
-//  2. No zone has more than half of a job's nodes, rounded up, if other zones can take them.
+//  2. No zone has more than half of a job's nodes, rounded up, if nodes of other zones have room.
 //  3. No job runs on a node that has more jobs for each CPU than another node would have with it.
 //  4. The leader of a job leads at most two jobs more than each other node of the job.
 //
@@ -265,13 +265,23 @@ func (a *arrangement) spreadZones() bool {
 			continue
 		}
 		for _, to := range a.byLoad() {
-			if zones[to.Zone] < limit && takes(j, to) {
+			if zones[to.Zone] < limit && takes(j, to) && a.hasRoom(to) {
 				a.move(j, a.leastNeeded(j), to, "most of its nodes are in one zone")
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// hasRoom reports whether a node would have at most twice its share of jobs with another one, or just two. Otherwise
+// the first node of a new zone, or the last one of a failing zone, would get all jobs of the cluster.
+func (a *arrangement) hasRoom(n *Node) bool {
+	jobs, cpus := 0, 0
+	for _, other := range a.nodes {
+		jobs, cpus = jobs+other.Jobs, cpus+other.CPUs
+	}
+	return n.Jobs < 2 || (n.Jobs+1)*cpus <= 2*jobs*n.CPUs
 }
 
 func (a *arrangement) spreadJobs() bool {

@@ -350,3 +350,32 @@ func TestReplicaPace(t *testing.T) {
 		}
 	}
 }
+
+// TestSmallZone adds one node to an even cluster.
+func TestSmallZone(t *testing.T) {
+	for _, c := range []struct {
+		nodes, zones, width int
+		zone                string
+		want                int
+	}{
+		{11, 1, 2, "new", 22}, // twice its share of 132 parts, not all 66 jobs
+		{3, 3, 3, "z0", 49},   // its share of 198 parts, though it shares a zone
+	} {
+		all := append(evenNodes(c.nodes, c.zones), Node{Name: "zz", Zone: c.zone, CPUs: 4, Free: 4, Stable: true})
+		cluster := Cluster{Nodes: all, Jobs: map[string]*controlv1.Job{}}
+		for i := range 66 {
+			var on []string
+			for k := range c.width {
+				on = append(on, all[(i+k)%c.nodes].Name)
+			}
+			cluster.Jobs[fmt.Sprint(i)] = saved(fmt.Sprint(i), c.width, on...)
+		}
+		got := 0
+		for _, nodes := range Arrange(cluster).Jobs {
+			got += oneIf(slices.Contains(nodes, "zz"))
+		}
+		if got != c.want {
+			t.Errorf("%+v: the node gets %d jobs", c, got)
+		}
+	}
+}
