@@ -97,6 +97,7 @@ const (
 	// deciders are tested with scripts, in any order of events. They have no goroutine, lock, clock or I/O.
 	deciders = `governor/... actors/restore actors/stats actors/internal/balancer actors/internal/lead
 		cluster/internal/capacity cluster/internal/layout cluster/internal/overview cluster/internal/place
+		cluster/timeouts
 		dataflow dataflow/agg dataflow/pattern dataflow/plan dataflow/spatial dataflow/state dataflow/table
 		dataflow/window dataflow/internal/steps/interval dataflow/internal/steps/table dataflow/internal/steps/window`
 	// operators may share memory and read the clock, but leave I/O to connectors.
