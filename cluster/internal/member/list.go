@@ -244,11 +244,14 @@ func (l *List) Leave(ctx context.Context) error {
 
 // announceLeave sends a message to all nodes, because memberlist does not let them tell a node that leaves from a dead
 // one. A lost message does no harm: the other nodes then notice the end of the node's connections.
+//
+// The targets come from the view. Memberlist's own nodes cannot be used, because it rewrites them while they are read.
 func (l *List) announceLeave() {
 	b, _ := Node{Name: l.config.Self.Name, Started: l.config.Self.Started}.encode() // short enough
-	for _, n := range l.members.Members() {
+	for _, n := range l.view.nodes() {
 		if n.Name != l.config.Self.Name {
-			_ = l.members.SendBestEffort(n, b)
+			to := &memberlist.Node{Name: n.Name, Addr: syntheticIP(n.Address), Port: syntheticPort}
+			_ = l.members.SendBestEffort(to, b)
 		}
 	}
 }

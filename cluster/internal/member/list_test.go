@@ -225,6 +225,25 @@ func TestDisputedDeath(t *testing.T) {
 	})
 }
 
+// TestLeaveDuringUpdates announces the leave of a node while memberlist applies the updates of another one. It is for
+// the race detector.
+func TestLeaveDuringUpdates(t *testing.T) {
+	virtual.TestOrLive(t, func(t *testing.T) {
+		w := newWorld(t)
+		a, b := w.start("a", nil), w.start("b", nil)
+		awaitNames(t, "ab", a, b)
+		for _, zone := range []string{"x", "y", "z"} {
+			// Nothing orders the announcement before the update, which arrives later: its goroutine only ends.
+			go a.announceLeave()
+			if err := b.Update(Node{Zone: zone}); err != nil {
+				t.Fatal(err)
+			}
+			await(t, a, "the zone "+zone, func() bool { return find(a, "b").Zone == zone })
+		}
+		awaitNames(t, "b", b)
+	})
+}
+
 // TestProblemIsLoggedOnce cannot reach an address, first for one reason and then for another.
 func TestProblemIsLoggedOnce(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
