@@ -296,11 +296,11 @@ func (a *attempt) askAll(ctx context.Context, request any) error {
 // halt ends the tasks on all hosts and the leader, and waits for them. It waits only briefly if no other attempt
 // follows.
 func (a *attempt) halt(last bool) error {
-	timeout := a.job.cfg.HaltTimeout
+	timeout, toAnswer := a.job.cfg.HaltTimeout, a.job.cfg.Epoch.patience()
 	if last {
-		timeout = min(timeout, host.LastHalt)
+		timeout, toAnswer = min(timeout, host.LastHalt), time.Second
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout+time.Second)
+	ctx, cancel := env.WithTimeout(context.Background(), timeout+toAnswer)
 	defer cancel()
 	err := a.haltHosts(ctx, timeout)
 	_, ended := env.Within(timeout, func() error {

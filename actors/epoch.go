@@ -31,6 +31,8 @@ type Epoch struct {
 	// DiskFailed is called with each error of the files in this host's state directory, if it is not nil. It must not
 	// wait.
 	DiskFailed func(error)
+	// Patience is how long another host that is not lost may take to answer a small request; default 10 s.
+	Patience time.Duration
 }
 
 // diskFailed returns DiskFailed, or nil for a job without a cluster.
@@ -39,6 +41,20 @@ func (e *Epoch) diskFailed() func(error) {
 		return nil
 	}
 	return e.DiskFailed
+}
+
+// patience returns Patience or its default, also for a job without a cluster.
+func (e *Epoch) patience() time.Duration {
+	if e == nil || e.Patience == 0 {
+		return 10 * time.Second
+	}
+	return e.Patience
+}
+
+// awaitingHosts returns the context of a request to other hosts. Its timeout grows each time that it expires, so that
+// slow hosts do not fail one attempt after the other.
+func (j *Job) awaitingHosts(ctx context.Context) (context.Context, context.CancelFunc) {
+	return j.patience.WithTimeout(ctx, j.cfg.Epoch.patience())
 }
 
 // IsFilling reports whether the latest attempt of the job fills steps.
@@ -80,7 +96,7 @@ func (j *Job) confirmRestored(ctx context.Context, m *snapshot.Manifest) error {
 	if m == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, j.cfg.StopTimeout)
+	ctx, cancel := j.awaitingHosts(ctx)
 	defer cancel()
 	if err := j.confirmDurable(ctx, m.ID, []string{j.host.Name}); err != nil {
 		return fmt.Errorf("resume from checkpoint %d: %w: %w", m.ID, errUnconfirmed, err)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/changes"
@@ -46,6 +47,7 @@ type Job struct {
 	stores    map[string]string // the host of each state directory that the checkpoint to restore needs
 	durable   atomic.Uint64     // the latest checkpoint that this run has confirmed in the cluster
 	current   atomic.Pointer[attempt]
+	patience  env.Patience // see awaitingHosts
 
 	layout   atomic.Pointer[layout]
 	updating sync.Mutex // held while the layout is replaced

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
@@ -110,13 +109,9 @@ func (a *attempt) storeOf(name string) string {
 	return ""
 }
 
-// rosterTimeout is the time in which all hosts must answer a change of the roster. A host waits until it reaches the
-// others.
-const rosterTimeout = 10 * time.Second
-
 // ask sends a request to hosts. If one of them fails, the attempt does, because the hosts may differ now.
 func (h *hold) ask(hosts []string, request any) ([]any, error) {
-	ctx, cancel := context.WithTimeout(h.ctx, rosterTimeout)
+	ctx, cancel := h.job.awaitingHosts(h.ctx)
 	defer cancel()
 	answers, err := h.askHosts(ctx, hosts, request)
 	if err != nil {
@@ -193,7 +188,7 @@ func (h *hold) removeHost(name string) error {
 	}
 
 	// The attempt no longer depends on the host, so an error costs only the stats of its last moments.
-	ctx, cancel := context.WithTimeout(h.ctx, rosterTimeout)
+	ctx, cancel := h.job.awaitingHosts(h.ctx)
 	defer cancel()
 	last, err := host.As[message.Report](h.job.host.Ask(ctx, name, message.Halt{Timeout: host.LastHalt}))
 	if err == nil {

@@ -36,23 +36,19 @@ func Wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Within calls f and returns its error, or returns with ended == false after d and leaves f running.
-//
-// A suspended process or machine gives f no time to run. Within therefore counts d in twenty parts, and
-// a pause uses up only one of them.
+// Within calls f and returns its error, or returns with ended == false after d and leaves f running. It counts only
+// time in which the process runs; see [AfterFunc].
 func Within(d time.Duration, f func() error) (err error, ended bool) {
-	const parts = 20
-	done := make(chan error, 1)
+	done, expired := make(chan error, 1), make(chan struct{})
 	go func() { done <- f() }()
+	defer AfterFunc(d, func() { close(expired) })()
 
-	for range parts {
-		select {
-		case err := <-done:
-			return err, true
-		case <-time.After(d / parts):
-		}
+	select {
+	case err := <-done:
+		return err, true
+	case <-expired:
+		return nil, false
 	}
-	return nil, false
 }
 
 // Notify signals a channel with a buffer of one, unless a signal is pending. It never waits.

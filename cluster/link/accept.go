@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"syscall"
-	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 )
@@ -36,18 +35,18 @@ func (n *Network) accept() {
 	}
 }
 
-// meetTimeout is how long two nodes that have just started may take until each knows the other.
-const meetTimeout = 10 * time.Second
-
 // isHarmless reports whether a connection failed without a mistake of a user:
 //
 //   - The other side closed it. A busy node does so after a timeout, and monitoring systems do so with every
 //     connection.
 //   - It comes from a node that this one does not know yet, but may know soon.
 //   - It comes from another cluster, which has been reported before.
+//   - It comes too late to resume a session.
 //   - This network is being closed.
 func (n *Network) isHarmless(err error) bool {
-	for _, ended := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.EPIPE, syscall.ECONNRESET, net.ErrClosed} {
+	for _, ended := range []error{
+		io.EOF, io.ErrUnexpectedEOF, syscall.EPIPE, syscall.ECONNRESET, net.ErrClosed, ErrSession,
+	} {
 		if errors.Is(err, ended) {
 			return true
 		}
@@ -70,15 +69,15 @@ func (n *Network) isHarmless(err error) bool {
 		n.unknown[unknown.from] = now
 		first = now
 	}
-	return now.Sub(first) < meetTimeout
+	return now.Sub(first) < n.config.Timeouts.Loss
 }
 
 // handle identifies the other side of a new connection and passes the connection on. If it completes a link, handle
-// runs the session. It returns the reason if it refuses the connection.
+// runs or resumes the session. It returns the reason if it refuses the connection.
 func (n *Network) handle(raw net.Conn) error {
 	var c, first *conn // if the new connection c completes a link, first is the link's other connection
 	n.pending.add(raw)
-	err := withHandshakeTimeout(n.ctx, raw, func(ctx context.Context) (err error) {
+	err := n.withHandshakeTimeout(n.ctx, raw, func(ctx context.Context) (err error) {
 		if c, err = n.identify(ctx, raw); c != nil {
 			first, err = n.answerHello(c)
 		}
@@ -100,7 +99,15 @@ func (n *Network) handle(raw net.Conn) error {
 		return nil
 	}
 	p := n.peer(c.hello.From)
-	p.run(newSession(p, first, c))
+	switch s := p.resumedBy(c.hello); {
+	case s != nil:
+		s.offer(s.ctx, connPair{first, c})
+		return nil
+	case p == nil || resumes(c.hello): // it has just been forgotten, or lost
+		connPair{first, c}.close()
+		return nil
+	}
+	p.run(connPair{first, c})
 	p.probe(p.ctx) // the link is lost; State soon says whether the peer still runs
 	return nil
 }
@@ -139,16 +146,24 @@ func (n *Network) answerHello(c *conn) (first *conn, err error) {
 	var p *peer
 	if c.hello, err = readHello(c.in); err == nil {
 		p = n.peer(c.hello.From)
-		err = cmp.Or(n.check(c, p), n.checkName(c.hello))
+		err = n.check(c, p)
+	}
+	if err == nil {
+		err = n.checkName(c.hello)
+	}
+	if err == nil && resumes(c.hello) && p.resumedBy(c.hello) == nil {
+		err = refuse(ErrSession, "%s has taken %s for lost", n.config.Name, c.hello.From)
 	}
 	if err == nil && c.hello.To != "" {
 		first, err = p.match(c)
 	}
 
 	answer := n.hello(c.hello.GetFrom(), c.hello.GetPair(), c.hello.GetData())
-	answer.Refusal = refusal(err)
-	err = cmp.Or(err, writeHello(c.text, answer))              // the answer is written after an error, too
-	if p != nil && err != nil && !errors.Is(err, ErrForeign) { // that node only has the name of the peer
+	answer.Session, answer.Refusal = c.hello.GetSession(), refusal(err)
+	err = cmp.Or(err, writeHello(c.text, answer)) // the answer is written after an error, too
+
+	// A node of another cluster only has the name of the peer, and an ended session has its own reason.
+	if p != nil && err != nil && !errors.Is(err, ErrForeign) && !errors.Is(err, ErrSession) {
 		p.setError(err)
 	}
 	return first, err
@@ -185,15 +200,13 @@ func (p *peer) closeFirst() {
 	}
 }
 
-// handshakeTimeout limits the time until both sides of a connection have said hello.
-const handshakeTimeout = 5 * time.Second
-
-// withHandshakeTimeout calls f, which exchanges hellos. It closes the connection if f fails or takes too long, or if
-// ctx ends.
-func withHandshakeTimeout(ctx context.Context, raw net.Conn, f func(context.Context) error) error {
-	cause := fmt.Errorf("%w within %v", ErrHello, handshakeTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, handshakeTimeout, cause)
-	defer cancel()
+// withHandshakeTimeout calls f, which exchanges hellos. It closes the connection if f fails, if ctx ends, or if the
+// other side is silent for as long as a lost node.
+func (n *Network) withHandshakeTimeout(ctx context.Context, raw net.Conn, f func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timeout := n.config.Timeouts.Loss
+	defer env.AfterFunc(timeout, func() { cancel(fmt.Errorf("%w within %v", ErrHello, timeout)) })()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	err := f(ctx)
 	if !stop() { // ctx has ended, and the connection is closed

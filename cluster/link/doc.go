@@ -21,24 +21,31 @@
 // A link to a peer consists of two connections: one for messages, credits and pings, the other one for frames, so that
 // neither delays the other. On each connection, channels take turns by bytes, and long items are sent in parts.
 //
-// A session is the time in which a link works. It begins with a call of Joined and ends with a call of Lost.
+// A session is the time in which a link works. It begins with a call of Joined and ends with a call of Lost. It
+// outlasts its connections: if one breaks or falls silent, the nodes open two new ones and send again what has not
+// arrived. Senders notice only that they get no credits meanwhile. With a node of an earlier release, a session ends
+// with its connections.
 //
 // # Guarantees
 //
+// The times are those of [Config.Timeouts], and count only while this process runs.
+//
 //   - Nodes verify each other's certificates, or use plain text where that is allowed.
-//   - A connection that is not between two nodes of the cluster is refused within 5 s, and both sides get the reason.
+//   - A connection that is not between two nodes of the cluster is refused within Loss, and both sides get the reason.
 //     Any number of such connections does not keep nodes out.
 //   - Nodes of two clusters refuse each other, whatever their addresses and names; see [Network.SetIdentity].
-//   - A node's name belongs to its process until that is lost. Another process with the same name is refused.
-//   - A peer is reported as silent if no bytes arrive from it for 1 s, because other nodes may still reach it. It is
-//     lost after 2 s, or if a write of a few hundred KiB does not end within 3 s. Then it is dialed again, with waits
-//     of up to 1 s.
+//   - A node's name belongs to its process while that answers. Another process with the same name is refused.
+//   - A pause of either process or of the network that is shorter than Tolerance ends no session. Nor does a slow
+//     network, as long as it carries a part of 128 KiB within Patience.
+//   - A peer is lost at once if its address refuses connections, or another process has taken its place. It is lost if
+//     no bytes arrive from it for Loss, if it takes nothing for Patience, or if new connections fail at the hello for
+//     Answer, as behind a proxy. Then it is dialed again, with waits of up to 1 s.
 //   - A peer never waits for another peer.
 //
 // # Elsewhere
 //
-// The network does not limit how much is queued: credits do. The caller decides which nodes belong to the cluster and
-// how to handle the loss of a peer.
+// The network does not limit how much is queued: credits do. It keeps about 4 MiB at most of what it has sent on a
+// connection. The caller decides which nodes belong to the cluster and how to handle the loss of a peer.
 //
 // The package belongs to the engine: programs do not import it.
 package link

@@ -32,10 +32,11 @@ var (
 	ErrBusy    = errors.New("too many connections without a hello")
 	ErrTaken   = errors.New("the name is taken")
 	ErrForeign = errors.New("the node belongs to another cluster")
+	ErrSession = errors.New("the session has ended")
 )
 
 // reasons has the reasons by their number in a refusal. Append new ones at the end.
-var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign}
+var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign, ErrSession}
 
 // A reasonError is one of the reasons, with details. A refusal has the two in fields of their own.
 type reasonError struct{ reason, details error }
@@ -123,14 +124,20 @@ func (e *unknownNodeError) Error() string {
 		e.from, e.from)
 }
 
-// checkName returns an error if another process with the same name is connected. The first process keeps the name
-// until it is lost. So the clocks of the two need not agree, and a process that replaces a dead one can connect.
+// checkName returns an error if another process with the same name is connected. The first process keeps the name for
+// as long as it answers. So the clocks of the two need not agree, and a process that replaces a dead one can connect:
+// checkName then ends the session of the dead one.
 func (n *Network) checkName(h *linkv1.Hello) error {
 	at := "" // address of the other process
 	if h.From == n.config.Name && h.StartedUnixNanos != n.started {
 		at = n.Addr().String()
 	} else if p := n.peer(h.From); p != nil {
-		if s := p.session.Load(); s != nil && h.StartedUnixNanos != s.control.hello.StartedUnixNanos {
+		switch s := p.session.Load(); {
+		case s == nil || h.StartedUnixNanos == s.started:
+		case s.isInterrupted.Load() || s.silence() >= n.config.Timeouts.Answer:
+			succeeded.Hit()
+			s.end(ErrRestarted)
+		default:
 			at = p.currentAddress()
 		}
 	}

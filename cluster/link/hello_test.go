@@ -92,14 +92,14 @@ func TestUnmet(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a", "b")
 		began := time.Now()
-		for range 12 {
+		for range 14 {
 			answer := w.exchangeHello(w.dialB(), func(h *linkv1.Hello) { h.From = "x" })
 			if err := w.networks["a"].check(&conn{hello: answer}, nil); !errors.Is(err, ErrName) {
 				t.Errorf("the caller has the reason %v, want ErrName", err)
 			}
 			_ = w.dialB().Close()
 			time.Sleep(time.Second)
-			if took := time.Since(began); (len(w.refused) > 0) != (took > meetTimeout+time.Second/2) {
+			if took := time.Since(began); (len(w.refused) > 0) != (took > times.Loss+time.Second/2) {
 				t.Errorf("after %v b has refused %d connections", took, len(w.refused))
 			}
 		}
@@ -119,8 +119,8 @@ func TestLongName(t *testing.T) {
 	}
 }
 
-// TestStrangers sends bytes that are not a hello, at once or slowly. The node must refuse the connection within five
-// seconds.
+// TestStrangers sends bytes that are not a hello, at once or slowly. The node must refuse the connection in the time in
+// which it loses a node.
 func TestStrangers(t *testing.T) {
 	for _, c := range []struct {
 		name, send string
@@ -149,7 +149,7 @@ func TestStrangers(t *testing.T) {
 				if err := <-w.refused; !errors.Is(err, c.want) {
 					t.Errorf("got %v, want %v", err, c.want)
 				}
-				if took := time.Since(began); took > handshakeTimeout {
+				if took := time.Since(began); took > times.Loss {
 					t.Errorf("refused after %v", took)
 				}
 			})
@@ -165,6 +165,7 @@ func TestInvalidParts(t *testing.T) {
 	for name, send := range map[string]string{
 		"4 GiB":                              part(byte(messageKind), 1, 1<<32-1),
 		"an unknown kind":                    part(99, 1, 0),
+		"an acknowledgment of too much":      part(byte(ackKind), 1, 8) + "12345678",
 		"a long ping":                        part(byte(pingKind), 1, 9) + "123456789",
 		"an empty part that is not the last": part(byte(messageKind), 0, 0),
 		"an invalid frame":                   part(byte(frameKind), 1, 0) + strings.Repeat("\xff", wire.HeadBytes),
@@ -174,8 +175,8 @@ func TestInvalidParts(t *testing.T) {
 				w := newWorld(t, "a", "b")
 				w.networks["a"].Close()
 				control, data := w.dialB(), w.dialB()
-				w.exchangeHello(control, func(h *linkv1.Hello) { h.Pair = 9 })
-				w.exchangeHello(data, func(h *linkv1.Hello) { h.Pair, h.Data = 9, true })
+				w.exchangeHello(control, func(h *linkv1.Hello) { h.Pair, h.Session = 9, 9 })
+				w.exchangeHello(data, func(h *linkv1.Hello) { h.Pair, h.Session, h.Data = 9, 9, true })
 				w.hosts["b"].Await("a", func(p wiretest.Peer) bool { return p.Joined == 2 })
 				if _, err := control.Write([]byte(send)); err != nil {
 					t.Fatal(err)
@@ -216,7 +217,7 @@ func TestCrowd(t *testing.T) {
 		for range maxPending {
 			<-w.refused
 		}
-		if took := time.Since(began); took > handshakeTimeout {
+		if took := time.Since(began); took > times.Loss {
 			t.Errorf("the last connection was closed after %v", took)
 		}
 	})

@@ -2,6 +2,8 @@ package link
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -70,14 +72,26 @@ func (c *prefixedConn) CloseWrite() error {
 	return nil
 }
 
-// Bind returns a connection that is closed when ctx ends. That ends reads and writes in any goroutine.
+// Bind returns a connection that is closed when ctx ends. That ends reads and writes in any goroutine, whose errors
+// then also wrap the cause of ctx.
 func Bind(ctx context.Context, c net.Conn) net.Conn {
-	return &boundConn{c, context.AfterFunc(ctx, func() { _ = c.Close() })}
+	return &boundConn{c, ctx, context.AfterFunc(ctx, func() { _ = c.Close() })}
 }
 
 type boundConn struct {
 	net.Conn
+	ctx    context.Context
 	unbind func() bool
+}
+
+func (c *boundConn) Read(b []byte) (int, error)  { return c.explain(c.Conn.Read(b)) }
+func (c *boundConn) Write(b []byte) (int, error) { return c.explain(c.Conn.Write(b)) }
+
+func (c *boundConn) explain(n int, err error) (int, error) {
+	if errors.Is(err, net.ErrClosed) && c.ctx.Err() != nil {
+		err = fmt.Errorf("%w: %w", context.Cause(c.ctx), err)
+	}
+	return n, err
 }
 
 func (c *boundConn) Close() error {

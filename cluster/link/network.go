@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 )
 
 // Config configures a Network.
@@ -32,9 +34,11 @@ type Config struct {
 	// only at an Address of the loopback interface, or if Insecure is set.
 	TLS      *Files
 	Insecure bool
+	// Timeouts must be the same on all nodes. The zero value stands for [timeouts.Default].
+	Timeouts timeouts.Table
 	// Refused is called with each refused connection and the reason. Any goroutine may call it. It may be nil.
 	Refused func(from net.Addr, why error)
-	// Log gets warnings about certificates that expire. It may be nil.
+	// Log gets warnings about certificates that expire and links that are interrupted. It may be nil.
 	Log *slog.Logger
 	// Dial, Listen and ListenPacket replace the functions of package net.
 	Dial         func(ctx context.Context, network, address string) (net.Conn, error)
@@ -52,7 +56,7 @@ type Network struct {
 	receiver wire.Receiver
 	pending  pendingConns
 	identity identity
-	silent   chan struct{} // see Silent
+	pairs    atomic.Uint64 // the latest number of a pair of connections that this node has dialed
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	running  sync.WaitGroup
@@ -77,6 +81,7 @@ func New(c Config) (*Network, error) {
 		c.Refused = func(net.Addr, error) {}
 	}
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Timeouts = cmp.Or(c.Timeouts, timeouts.Default())
 	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("connect nodes: %w", err)
 	}
@@ -92,8 +97,7 @@ func New(c Config) (*Network, error) {
 
 	n := &Network{
 		config: c, started: time.Now().UnixNano(), listener: l, others: newConnListener(l.Addr()),
-		services: map[string]*connListener{}, silent: make(chan struct{}, 1),
-		peers: map[string]*peer{}, unknown: map[string]time.Time{},
+		services: map[string]*connListener{}, peers: map[string]*peer{}, unknown: map[string]time.Time{},
 	}
 	n.ctx, n.end = context.WithCancelCause(context.Background())
 	for name, address := range c.Peers {
@@ -201,7 +205,7 @@ func (n *Network) Meet(ctx context.Context, address string) (name string, err er
 // start starts to dial a peer, unless the peer dials this node.
 func (n *Network) start(p *peer) {
 	p.ctx, p.end = context.WithCancel(n.ctx)
-	if n.config.Name < p.name {
+	if p.isDialed() {
 		n.running.Go(func() { p.dial(p.ctx) })
 	}
 }
@@ -279,20 +283,16 @@ func (n *Network) Peers() []State {
 	return all
 }
 
-// Hears reports whether a node is connected and has sent bytes since the ping before the last one, which was half a
-// second to a second ago.
-func (n *Network) Hears(name string) bool {
-	p := n.peer(name)
-	if p == nil {
-		return false
+// Session returns a context that ends when a node is lost, with the reason as its cause. It returns nil if the node is
+// not connected.
+func (n *Network) Session(name string) context.Context {
+	if p := n.peer(name); p != nil {
+		if s := p.session.Load(); s != nil {
+			return s.ctx
+		}
 	}
-	s := p.session.Load()
-	return s != nil && s.silence() < beat
+	return nil
 }
-
-// Silent returns a channel that has an element when the result of Hears, or Silent in the [State] of a connected
-// peer, may have changed.
-func (n *Network) Silent() <-chan struct{} { return n.silent }
 
 // Lose ends the link to a node of which the caller knows that it is lost. It does nothing if the node is not
 // connected. The link begins again when the node answers.

@@ -20,9 +20,13 @@ const (
 	creditsKind
 	messageKind
 	frameKind
+	ackKind // has the number of parts that have arrived in the session; earlier releases do not know it
 )
 
-// An item is a frame, a message, credits, a ping or a pong. All but frames use only the body of the frame.
+// isSignal reports whether items of the kind concern only their connection. They are neither counted nor sent again.
+func (k kind) isSignal() bool { return k == pingKind || k == pongKind || k == ackKind }
+
+// An item is a frame, a message, credits or a signal. All but frames use only the body of the frame.
 type item struct {
 	kind  kind
 	frame wire.Frame
@@ -49,11 +53,34 @@ type packet struct {
 	parts  net.Buffers // heads and bodies in turn
 	unsent net.Buffers // the part of parts that a write has not sent yet
 	size   int         // length of all parts
-	bodies [][]byte    // bodies of completed frames, to be released after the write
+	added  []part      // what add has appended
 }
+
+// A part is the piece of an item that begins at item.sent.
+type part struct {
+	stream uint32
+	item   item
+}
+
+// isLast reports whether the item ends with this part.
+func (p *part) isLast() bool { return len(p.item.frame.Body)-p.item.sent <= maxPart }
+
+// length returns the number of bytes of the body in this part.
+func (p *part) length() int { return min(len(p.item.frame.Body)-p.item.sent, maxPart) }
 
 // add appends the next part of an item, and reports whether it is the last.
 func (p *packet) add(stream uint32, i *item) (last bool) {
+	p.added = append(p.added, part{stream, *i})
+	return p.encode(stream, i)
+}
+
+// addSignal appends a signal with its number. Streams begin at 1, so it cannot interrupt an item.
+func (p *packet) addSignal(k kind, n uint64) {
+	p.encode(0, &item{kind: k, frame: wire.Frame{Body: binary.LittleEndian.AppendUint64(nil, n)}})
+}
+
+// encode is add for a part that need not be remembered.
+func (p *packet) encode(stream uint32, i *item) (last bool) {
 	rest, from := i.frame.Body[i.sent:], len(p.heads)
 	body := rest[:min(len(rest), maxPart)]
 	last = len(body) == len(rest)
@@ -71,20 +98,14 @@ func (p *packet) add(stream uint32, i *item) (last bool) {
 	p.parts = append(p.parts, p.heads[from:], body)
 	p.size += len(p.heads) - from + len(body)
 	i.sent += len(body)
-	if last && i.kind == frameKind {
-		p.bodies = append(p.bodies, i.frame.Body)
-	}
 	return last
 }
 
-// reset empties the packet after it has been sent, and releases the bodies of its frames.
+// reset empties the packet after it has been sent.
 func (p *packet) reset() {
-	for _, b := range p.bodies {
-		wire.Release(b)
-	}
 	clear(p.parts)
-	clear(p.bodies)
-	*p = packet{heads: p.heads[:0], parts: p.parts[:0], bodies: p.bodies[:0]}
+	clear(p.added)
+	*p = packet{heads: p.heads[:0], parts: p.parts[:0], added: p.added[:0]}
 }
 
 // An assembly has the items of which parts are still missing, by stream. Its memory grows only with the bytes that have
@@ -92,7 +113,7 @@ func (p *packet) reset() {
 type assembly map[uint32]*item
 
 // next reads a part. If it is the last one of an item, next returns the item and true. The body of an item with a
-// single part is not copied.
+// single part is not copied. A part that breaks off leaves the assembly as it was.
 func (a assembly) next(r *bufio.Reader) (i item, last bool, err error) {
 	head, err := r.Peek(partHead)
 	if err != nil {
@@ -100,7 +121,7 @@ func (a assembly) next(r *bufio.Reader) (i item, last bool, err error) {
 	}
 	i.kind, last = kind(head[0]), head[1] == 1
 	stream, length := binary.LittleEndian.Uint32(head[4:]), int(binary.LittleEndian.Uint32(head[8:]))
-	if i.kind < pingKind || i.kind > frameKind || head[1] > 1 || head[2] != 0 || head[3] != 0 ||
+	if i.kind < pingKind || i.kind > ackKind || head[1] > 1 || head[2] != 0 || head[3] != 0 ||
 		length > maxPart || length == 0 && !last {
 		return i, false, fmt.Errorf("%w: a part begins with % x", ErrPart, head)
 	}

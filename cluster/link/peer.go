@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/wire"
-	"github.com/flyball-stream/flyball/dataflow/remote"
-	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
 )
 
 // State describes the link to another node.
@@ -23,7 +19,9 @@ type State struct {
 	Build         string        // build of the node's program when it was last connected
 	RoundTrip     time.Duration // 0 if unknown
 	Why           error         // the reason why the node is not connected
-	Silent        bool          // no bytes have arrived from the node for a second
+	Silence       time.Duration // for which no bytes have arrived from a connected node, in half seconds
+	// Unreachable says that the node is not connected, and that this is more than the moment between two sessions.
+	Unreachable bool
 }
 
 // HasEnded reports whether the node's process is known to have ended: nothing listens at its address, or a node of
@@ -106,65 +104,18 @@ func (p *peer) state() State {
 	defer p.mu.Unlock()
 	state := State{Name: p.name, Address: p.address, Build: p.build, RoundTrip: p.RoundTrip()}
 	if s := p.session.Load(); s != nil {
-		state.Connected = true
-		state.Silent = s.silence() >= silentAfter
-	} else {
-		state.Why = p.lastErr
-		state.Silent = time.Since(p.lastHeard) >= silentAfter
+		state.Connected, state.Silence = true, s.silence()
+		return state
 	}
+	t, unheard := p.network.config.Timeouts, time.Since(p.lastHeard)
+	state.Why = p.lastErr
+	state.Unreachable = unheard >= t.Tolerance || unheard >= t.Answer && hasEnded(p.lastErr)
 	return state
 }
 
-// connect opens both connections of a link. The number pair tells the peer that they belong together.
-func (p *peer) connect(ctx context.Context, pair uint64) (*session, error) {
-	control, err := p.open(ctx, p.network.hello(p.name, pair, false))
-	if err != nil {
-		return nil, err
-	}
-	data, err := p.open(ctx, p.network.hello(p.name, pair, true))
-	if err != nil {
-		control.close()
-		return nil, err
-	}
-	return newSession(p, control, data), nil
-}
-
-// open dials the peer and exchanges hellos.
-func (p *peer) open(ctx context.Context, hello *linkv1.Hello) (c *conn, err error) {
-	n := p.network
-	dialing, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	raw, err := n.config.Dial(dialing, "tcp", p.currentAddress())
-	if err != nil {
-		return nil, err
-	}
-
-	err = withHandshakeTimeout(ctx, raw, func(ctx context.Context) error {
-		text := raw
-		if n.config.TLS != nil {
-			text, err = n.config.TLS.client(ctx, raw, p.name)
-		} else {
-			_, err = raw.Write([]byte{magic})
-		}
-		if err != nil {
-			return err
-		}
-
-		c = newConn(raw, text)
-		if err := writeHello(text, hello); err != nil {
-			return err
-		}
-		if c.hello, err = readHello(c.in); err != nil {
-			return err
-		}
-		return n.check(c, p)
-	})
-	return c, err
-}
-
-// run runs a session until it ends. It first ends the previous session, if there is one: the peer connects again only
-// after it has given up the old connections, even if this node has not noticed their end.
-func (p *peer) run(s *session) {
+// run runs a new session until it ends. It first ends the previous session, if there is one: the peer begins another
+// only after it has given up the old one, even if this node has not noticed.
+func (p *peer) run(conns connPair) {
 	if old := p.session.Load(); old != nil {
 		old.end(ErrReplaced)
 	}
@@ -172,11 +123,11 @@ func (p *peer) run(s *session) {
 	defer func() { <-p.running }()
 
 	p.mu.Lock()
-	p.build = s.control.hello.Build
+	p.build = conns.control.hello.Build
 	p.mu.Unlock()
+	s, r := newSession(p, conns.control.hello), p.network.receiver
 	p.session.Store(s)
-	r := p.network.receiver
-	err := p.setError(s.run(r))
+	err := p.setError(s.run(r, conns))
 
 	p.mu.Lock()
 	p.lastHeard = time.Now().Add(-s.silence())
@@ -191,48 +142,4 @@ func (p *peer) setError(err error) error {
 	defer p.mu.Unlock()
 	p.lastErr = fmt.Errorf("link to %s at %s: %w", p.name, p.address, err)
 	return p.lastErr
-}
-
-// A lost peer is dialed again after a wait, which doubles from minRetryWait to maxRetryWait. Each wait is shortened
-// by up to a half at random, so that nodes do not all dial at the same time.
-const (
-	minRetryWait = 20 * time.Millisecond
-	maxRetryWait = time.Second
-)
-
-// dial connects with the peer, and again whenever the link is lost, until ctx ends.
-func (p *peer) dial(ctx context.Context) {
-	random := rand.New(rand.NewPCG(uint64(p.network.started), 0))
-	backoff := remote.Backoff{First: minRetryWait, Max: maxRetryWait}
-	for pair := uint64(1); ctx.Err() == nil; pair++ {
-		began := time.Now()
-		if s, err := p.connect(ctx, pair); err != nil {
-			p.setError(err)
-		} else {
-			p.run(s)
-			if time.Since(began) > maxRetryWait {
-				backoff.Reset()
-			}
-		}
-		wait := backoff.Next()
-		env.Wait(ctx, wait-time.Duration(random.Int64N(int64(wait/2))))
-	}
-}
-
-// probe finds out at once whether a lost peer still listens. It is for peers that dial this node, about which this
-// node would otherwise learn nothing before they dial again. The result appears in [State]. A process that is ending
-// may accept one more connection, so probe repeats failed attempts until the connection is refused.
-func (p *peer) probe(ctx context.Context) {
-	backoff := remote.Backoff{First: minRetryWait, Max: maxRetryWait}
-	for ended := ctx.Err(); ended == nil && p.session.Load() == nil; ended = backoff.Pause(ctx) {
-		c, err := p.open(ctx, p.network.hello("", 0, false))
-		if err == nil {
-			c.close()
-			return
-		}
-		p.setError(err)
-		if hasEnded(err) {
-			return
-		}
-	}
 }

@@ -23,11 +23,10 @@ type channel struct {
 	number          uint32
 }
 
-// These streams have everything that is not a frame.
+// These streams have everything that is neither a frame nor a signal.
 var (
 	messages = channel{}
 	credits  = channel{number: 1}
-	pings    = channel{number: 2}
 )
 
 // A stream has the queued items of one channel, in order.

@@ -137,7 +137,7 @@ func FuzzParts(f *testing.F) {
 	for _, size := range []int{0, 100, 3 * maxPart} {
 		var q sendQueue
 		var p packet
-		q.push(pings, item{kind: pingKind, frame: wire.Frame{Body: make([]byte, 8)}})
+		p.addSignal(pingKind, 1)
 		q.push(credits, item{kind: creditsKind, frame: wire.Frame{Body: make([]byte, size)}})
 		q.push(messages, item{kind: messageKind, frame: wire.Frame{Body: make([]byte, size)}})
 		q.push(channel{1, 2, 3}, item{kind: frameKind, frame: wire.Frame{Kind: wire.Batch, Body: make([]byte, size)}})

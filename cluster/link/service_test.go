@@ -20,7 +20,7 @@ func (silentReceiver) AppendCredits(_ string, dst []byte) []byte { return dst }
 // TestMeet makes two nodes peers by their addresses. A node must refuse to meet itself.
 func TestMeet(t *testing.T) {
 	alone := func(c *Config) { c.Peers = nil }
-	all := connect(t, &cable{}, alone, "a", "b")
+	all := connect(t, alone, "a", "b")
 	a, b := all[0].(*Network), all[1].(*Network)
 	joined := make(chan string, 1)
 	a.Serve(joinRecorder{joined: joined})
@@ -42,10 +42,10 @@ func TestMeet(t *testing.T) {
 // TestMoved starts a node again at another address. After Meet, the other node must reach it there.
 func TestMoved(t *testing.T) {
 	alone := func(c *Config) { c.Peers = nil }
-	a, joined := connect(t, &cable{}, alone, "a")[0].(*Network), make(chan string, 1)
+	a, joined := connect(t, alone, "a")[0].(*Network), make(chan string, 1)
 	a.Serve(joinRecorder{joined: joined})
 	for range 2 {
-		b := connect(t, &cable{}, alone, "b")[0].(*Network)
+		b := connect(t, alone, "b")[0].(*Network)
 		b.Serve(silentReceiver{})
 		err := ErrTaken
 		for errors.Is(err, ErrTaken) { // until a has noticed that the first one is gone
@@ -73,7 +73,7 @@ func (h joinRecorder) Joined(peer string) { h.joined <- peer }
 // TestService opens a connection for a service of another node and reads back the bytes that it has written. Opening
 // an unknown service must fail.
 func TestService(t *testing.T) {
-	all := connect(t, &cable{}, nil, "a", "b")
+	all := connect(t, nil, "a", "b")
 	a, b := all[0].(*Network), all[1].(*Network)
 	l := b.Listen("echo")
 	go func() {

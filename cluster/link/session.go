@@ -5,68 +5,126 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
 )
 
-// The reasons for which a peer is lost, besides errors of the system. Receivers get them wrapped in an error that names
-// the peer and its address.
+// The reasons for which a peer is lost, besides errors of the system and refusals. Receivers get them wrapped in an
+// error that names the peer and its address.
 var (
-	ErrGone     = errors.New("the connection has ended")
-	ErrSilent   = errors.New("nothing heard for 2 s")
-	ErrStuck    = errors.New("it has taken nothing for 3 s")
-	ErrReplaced = errors.New("it has connected again")
-	ErrClosed   = errors.New("this node has closed its network")
+	ErrGone      = errors.New("the connection has ended")
+	ErrSilent    = errors.New("nothing heard")
+	ErrStuck     = errors.New("it has taken nothing")
+	ErrReplaced  = errors.New("it has connected again")
+	ErrRestarted = errors.New("another process has taken its place")
+	ErrClosed    = errors.New("this node has closed its network")
 )
 
-// Each connection is pinged and checked once in a beat.
-const (
-	beat           = 500 * time.Millisecond
-	maxSilentBeats = 4        // a peer is lost if no bytes have arrived for this many beats
-	maxStuckBeats  = 6        // a peer is lost if a write has not ended for this many beats
-	silentAfter    = 2 * beat // a peer is reported as silent after this time, before it is lost
+var (
+	resumed   = failpoint.New("link.resumed")   // a session has got new connections
+	repeated  = failpoint.New("link.repeated")  // parts are sent again
+	stalled   = failpoint.New("link.stalled")   // a silent connection is given up
+	silenced  = failpoint.New("link.silent")    // a peer is lost for its silence
+	succeeded = failpoint.New("link.restarted") // a peer is lost because another process has its place
 )
 
 // A session is the time in which a peer is connected.
 type session struct {
-	peer    *peer
-	control *conn // for messages, credits and pings
-	data    *conn // for frames and pings
-	ctx     context.Context
-	end     context.CancelCauseFunc
+	peer     *peer
+	timeouts timeouts.Table
+	number   uint64 // 0 if the peer cannot resume a session
+	started  int64  // identifies the process of the peer
+	control  *lane  // for messages and credits
+	data     *lane  // for frames
+	ctx      context.Context
+	end      context.CancelCauseFunc
+
+	offers        chan connPair // new connections
+	stalls        chan struct{} // has an element if a connection has been silent for too long
+	isInterrupted atomic.Bool   // the session has no connections
+	silent        atomic.Int64  // see silence
 }
 
-func newSession(p *peer, control, data *conn) *session {
-	s := &session{peer: p, control: control, data: data}
+// newSession returns the session that begins with a hello of the peer.
+func newSession(p *peer, h *linkv1.Hello) *session {
+	t, resumable := p.network.config.Timeouts, h.Session != 0
+	s := &session{
+		peer: p, timeouts: t, number: h.Session, started: h.StartedUnixNanos,
+		control: newLane(resumable, t.Answer), data: newLane(resumable, t.Answer),
+		offers: make(chan connPair), stalls: make(chan struct{}, 1),
+	}
 	s.ctx, s.end = context.WithCancelCause(p.ctx)
 	return s
 }
 
 // run exchanges items with the peer until the session ends, and returns the reason.
-func (s *session) run(r wire.Receiver) error {
-	name := s.peer.name
-	r.Joined(name)
-	var all sync.WaitGroup
-	for _, c := range []*conn{s.control, s.data} {
-		context.AfterFunc(s.ctx, c.close)
-		all.Go(func() { s.end(c.readItems(func(i item) error { return s.deliver(r, i) })) })
-		all.Go(func() { s.end(c.writeItems(func(b []byte) []byte { return r.AppendCredits(name, b) })) })
-		all.Go(func() { s.end(s.watch(c)) })
+func (s *session) run(r wire.Receiver, conns connPair) error {
+	r.Joined(s.peer.name)
+	var watching sync.WaitGroup
+	watching.Go(func() { s.end(s.watch()) })
+	defer watching.Wait()
+
+	for {
+		next, err := s.exchange(r, conns)
+		if s.number == 0 || errors.Is(err, ErrPart) {
+			s.end(err)
+		}
+		if next == nil && s.ctx.Err() == nil {
+			next = s.awaitConns()
+		}
+		if next == nil {
+			return context.Cause(s.ctx)
+		}
+		resumed.Hit()
+		s.peer.network.config.Log.Info("a link goes on with new connections", "node", s.peer.name, "why", err)
+		conns = *next
 	}
+}
+
+// exchange uses a pair of connections until one of them ends or stalls, the peer replaces them by the next, or the
+// session ends. It closes them, and returns the reason when nothing reads or writes them.
+func (s *session) exchange(r wire.Receiver, conns connPair) (next *connPair, err error) {
+	ctx, end := context.WithCancelCause(s.ctx)
+	defer end(nil)
+	appendCredits := func(b []byte) []byte { return r.AppendCredits(s.peer.name, b) }
+	var all sync.WaitGroup
+	use := func(l *lane, c *conn) {
+		l.attach(c)
+		all.Go(func() { end(l.readItems(c, func(i item) { s.deliver(r, i) })) })
+		all.Go(func() { end(l.writeItems(c, appendCredits)) })
+	}
+	use(s.control, conns.control)
+	use(s.data, conns.data)
+	select {
+	case <-s.stalls: // of the connections before
+	default:
+	}
+
+	select {
+	case offered := <-s.offers:
+		next = &offered
+		end(ErrReplaced)
+	case <-s.stalls:
+		stalled.Hit()
+		end(fmt.Errorf("%w for %v", ErrSilent, s.stallTime()))
+	case <-ctx.Done():
+	}
+	conns.close()
+	s.control.detach()
+	s.data.detach()
 	all.Wait()
-	return context.Cause(s.ctx)
+	return next, context.Cause(ctx)
 }
 
-// silence returns the time since bytes have last arrived on either connection, in whole beats.
-func (s *session) silence() time.Duration {
-	return time.Duration(min(s.control.silentBeats.Load(), s.data.silentBeats.Load())) * beat
-}
-
-// deliver passes an item to the receiver. The two connections are read by two goroutines, but the receiver gets one
-// item at a time.
-func (s *session) deliver(r wire.Receiver, i item) error {
+// deliver passes an item to the receiver. The two lanes are read by two goroutines, but the receiver gets one item at a
+// time.
+func (s *session) deliver(r wire.Receiver, i item) {
 	s.peer.deliverMu.Lock()
 	defer s.peer.deliverMu.Unlock()
 	switch i.kind {
@@ -76,62 +134,44 @@ func (s *session) deliver(r wire.Receiver, i item) error {
 		r.ReceiveCredits(s.peer.name, i.frame.Body)
 	case frameKind:
 		r.ReceiveFrame(s.peer.name, i.frame)
-	default:
-		return fmt.Errorf("%w: a part of kind %d has %d bytes", ErrPart, i.kind, len(i.frame.Body))
 	}
-	return nil
 }
 
-// watch pings a connection in each beat. It returns an error when the peer is silent or stuck.
-func (s *session) watch(c *conn) error {
+// silence returns the time since bytes have last arrived on either lane, in whole beats.
+func (s *session) silence() time.Duration { return time.Duration(s.silent.Load()) }
+
+// stallTime returns the silence after which a connection is replaced. A firewall may have forgotten it. And after a
+// pause of the network, TCP may wait as long again before it repeats anything, while a new connection works at once.
+func (s *session) stallTime() time.Duration { return (s.timeouts.Tolerance / 2).Round(beat) }
+
+// watch pings the lanes in each beat. It returns an error when the peer is silent or stuck.
+func (s *session) watch() error {
 	t := time.NewTicker(beat)
 	defer t.Stop()
-	var activity activity
+	var control, data activity
 	for {
-		c.ping()
 		select {
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		case <-t.C:
 		}
+		control.observe(s.control.beat())
+		data.observe(s.data.beat())
+		silence := min(control.silent, data.silent)
+		s.silent.Store(int64(silence))
 
-		// The results of Network.Hears and State.Silent no longer change when the silence exceeds silentAfter.
-		err := activity.check(c.reads.Load(), c.writes.Load())
-		before := min(s.silence(), silentAfter)
-		c.silentBeats.Store(int64(activity.silent))
-		if before != min(s.silence(), silentAfter) {
-			env.Notify(s.peer.network.silent)
+		switch {
+		case silence >= s.timeouts.Loss:
+			silenced.Hit()
+			return fmt.Errorf("%w for %v", ErrSilent, s.timeouts.Loss)
+		case max(control.stuck, data.stuck) >= s.timeouts.Patience:
+			return fmt.Errorf("%w for %v", ErrStuck, s.timeouts.Patience)
+		case silence == s.timeouts.Answer.Round(beat):
+			s.peer.network.config.Log.Warn("a node does not answer; jobs wait for it", "node", s.peer.name,
+				"tolerance", s.timeouts.Tolerance)
 		}
-		if err != nil {
-			return err
+		if s.number != 0 && (control.silent == s.stallTime() || data.silent == s.stallTime()) {
+			env.Notify(s.stalls)
 		}
 	}
-}
-
-// activity finds out whether a connection is alive. It counts beats instead of measuring time. So a process that was
-// stopped for a while does not take all its peers for lost when it continues.
-type activity struct {
-	reads, writes uint64 // counters of the conn in the last beat
-	silent, stuck int    // number of beats in which the same read or write has been under way
-}
-
-// check is called in each beat with the counters of the conn. An odd counter means that a call is under way.
-func (a *activity) check(reads, writes uint64) error {
-	a.silent++
-	a.stuck++
-	if reads != a.reads || reads%2 == 0 {
-		a.silent = 0
-	}
-	if writes != a.writes || writes%2 == 0 {
-		a.stuck = 0
-	}
-	a.reads, a.writes = reads, writes
-
-	switch {
-	case a.stuck >= maxStuckBeats:
-		return ErrStuck
-	case a.silent >= maxSilentBeats:
-		return ErrSilent
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"syscall"
@@ -13,7 +14,7 @@ import (
 )
 
 // TestSilentPeer disconnects a node without closing its connections, as if its cable was pulled. The others must lose
-// it after two seconds, keep each other, and find it again.
+// it soon after the tolerance, keep each other, and find it again.
 func TestSilentPeer(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a", "b", "c")
@@ -21,15 +22,9 @@ func TestSilentPeer(t *testing.T) {
 
 		w.change("b", func(p *site) { p.dead = true })
 		began := time.Now()
-		for w.networks["a"].Hears("b") {
-			<-w.networks["a"].Silent()
-		}
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("a hears from b until %v after b was disconnected", took)
-		}
-
-		<-w.networks["a"].Silent()
-		if s := w.networks["a"].Peers()[0]; !s.Connected || !s.Silent || time.Since(began) > 1500*time.Millisecond {
+		session := w.networks["a"].Session("b")
+		time.Sleep(times.Tolerance)
+		if s := w.networks["a"].Peers()[0]; !s.Connected || s.Unreachable || s.Silence < times.Tolerance-time.Second {
 			t.Errorf("after %v: got %+v, want b to be silent and connected", time.Since(began), s)
 		}
 
@@ -39,13 +34,16 @@ func TestSilentPeer(t *testing.T) {
 			}
 			return p.Lost == 1
 		})
-		if took := time.Since(began); took < 1500*time.Millisecond || took > 2500*time.Millisecond {
-			t.Errorf("lost after %v, want 2 s", took)
+		if took := time.Since(began); (took - times.Loss).Abs() > beat {
+			t.Errorf("lost after %v, want %v", took, times.Loss)
+		}
+		if s := w.networks["a"].Peers()[0]; !s.Unreachable || !errors.Is(context.Cause(session), ErrSilent) {
+			t.Errorf("got %+v and the cause %v, want b to be unreachable at once", s, context.Cause(session))
 		}
 
 		c.Await("b", func(p wiretest.Peer) bool { return p.Lost == 1 })
 		time.Sleep(time.Minute)
-		if s := w.networks["a"].Peers()[0]; s.Connected || s.Why == nil || !s.Silent {
+		if s := w.networks["a"].Peers()[0]; s.Connected || s.Why == nil || !s.Unreachable {
 			t.Errorf("got %+v, want the reason for which b is not connected", s)
 		}
 
@@ -97,8 +95,8 @@ func TestForget(t *testing.T) {
 	})
 }
 
-// TestStuckPeer sends frames to a node that answers pings and reads no frames. It must be lost after three seconds,
-// and frames to another node must not wait for it.
+// TestStuckPeer sends frames to a node that answers pings and reads no frames. It must be lost when the patience
+// ends, and frames to another node must not wait for it.
 func TestStuckPeer(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		w := newWorld(t, "a", "b", "c")
@@ -119,8 +117,8 @@ func TestStuckPeer(t *testing.T) {
 			}
 			return p.Lost == 1
 		})
-		if took := time.Since(began); took < 2500*time.Millisecond || took > 3500*time.Millisecond {
-			t.Errorf("lost after %v, want 3 s", took)
+		if took := time.Since(began); (took - times.Patience).Abs() > 2*beat {
+			t.Errorf("lost after %v, want %v", took, times.Patience)
 		}
 
 		release()
@@ -175,30 +173,27 @@ func TestReplacedSession(t *testing.T) {
 	})
 }
 
-// TestActivity checks sequences of counters, one for each beat.
+// TestActivity checks sequences of beats. In each, a lane has parts that wait, and hears (h), gets an acknowledgment
+// (a), gets a part (p), gets a new connection (n), or none of these (-). In an idle beat (i) no part waits.
 func TestActivity(t *testing.T) {
-	for _, c := range []struct {
-		name          string
-		reads, writes []uint64
-		want          error
-	}{
-		{"it is idle", []uint64{1, 3, 5, 7, 9, 11, 13}, []uint64{2, 2, 2, 2, 2, 2, 2}, nil},
-		{"nothing comes", []uint64{1, 1, 1, 1, 1}, []uint64{2, 4, 6, 8, 10}, ErrSilent},
-		{"something comes late", []uint64{1, 1, 1, 1, 3, 3, 3, 3}, make([]uint64, 8), nil},
-		{"no call reads", []uint64{2, 2, 2, 2, 2, 2, 2}, make([]uint64, 7), nil},
-		{"a write does not end", []uint64{1, 3, 5, 7, 9, 11, 13}, []uint64{3, 3, 3, 3, 3, 3, 3}, ErrStuck},
-		{"writes are slow", []uint64{1, 3, 5, 7, 9, 11, 13, 15}, []uint64{3, 3, 3, 3, 3, 3, 5, 5}, nil},
+	for beats, want := range map[string][2]int{ // silent and stuck beats
+		"iii": {0, 0}, "a---": {3, 3}, "a--h": {0, 3}, "a--a-": {1, 1}, "ahhp": {0, 0}, "ahnpp": {0, 4},
+		"ahnapp": {0, 0}, "hhi": {0, 0},
 	} {
-		var p activity
-		var err error
-		for i := range c.reads {
-			if err != nil {
-				t.Errorf("%s: %v after %d beats", c.name, err, i)
+		var a activity
+		var o observation
+		for _, b := range beats {
+			o.heard, o.waits, o.interrupted = b != '-', b != 'i', b == 'n'
+			switch b {
+			case 'a':
+				o.acked++
+			case 'p':
+				o.received++
 			}
-			err = p.check(c.reads[i], c.writes[i])
+			a.observe(o)
 		}
-		if err != c.want {
-			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
+		if got := [2]int{int(a.silent / beat), int(a.stuck / beat)}; got != want {
+			t.Errorf("%s: got %v, want %v", beats, got, want)
 		}
 	}
 }

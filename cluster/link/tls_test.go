@@ -220,7 +220,7 @@ func TestOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	networks := connect(t, &cable{}, func(c *Config) { c.TLS = issue(t, ca, c.Name) }, "a", "b")
+	networks := connect(t, func(c *Config) { c.TLS = issue(t, ca, c.Name) }, "a", "b")
 	b := networks[1].(*Network)
 	hosts := []*wiretest.Host{wiretest.Serve(networks[0]), wiretest.Serve(b)}
 	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -10,7 +10,11 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/wire/wiretest"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 )
+
+// times are the timeouts of all tests.
+var times = timeouts.Default()
 
 // A world connects nodes by pipes in memory, so that tests can run in virtual time.
 type world struct {
@@ -27,6 +31,7 @@ type site struct {
 	world *world
 	name  string
 	conns chan net.Conn // nil while no node listens
+	ended chan struct{} // closed when the node no longer listens
 	dead  bool          // disconnected: all bytes are lost
 	dials int
 }
@@ -68,7 +73,7 @@ func (w *world) start(name string, change func(*Config)) {
 	cfg.Refused = func(_ net.Addr, why error) { w.refused <- why }
 	cfg.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return w.dial(ctx, name, address) }
 	cfg.Listen = func(string, string) (net.Listener, error) {
-		w.change(name, func(p *site) { p.conns = make(chan net.Conn) })
+		w.change(name, func(p *site) { p.conns, p.ended = make(chan net.Conn), make(chan struct{}) })
 		return w.sites[name], nil
 	}
 	if change != nil {
@@ -99,8 +104,11 @@ func (w *world) change(name string, f func(*site)) {
 func (w *world) dial(ctx context.Context, from, address string) (net.Conn, error) {
 	address = strings.TrimPrefix(address, "host-")
 	var conns chan net.Conn
+	var ended chan struct{}
 	dead := false
-	w.change(address, func(p *site) { p.dials, conns, dead = p.dials+1, p.conns, p.dead || w.sites[from].dead })
+	w.change(address, func(p *site) {
+		p.dials, conns, ended, dead = p.dials+1, p.conns, p.ended, p.dead || w.sites[from].dead
+	})
 	if dead {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -113,6 +121,8 @@ func (w *world) dial(ctx context.Context, from, address string) (net.Conn, error
 	select {
 	case conns <- &end{in: there, out: back, sites: sites}:
 		return &end{in: back, out: there, sites: sites}, nil
+	case <-ended:
+		return nil, syscall.ECONNREFUSED
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -204,20 +214,23 @@ func (p *pipe) close() {
 
 func (p *site) Accept() (net.Conn, error) {
 	var conns chan net.Conn
-	p.world.change(p.name, func(p *site) { conns = p.conns })
+	var ended chan struct{}
+	p.world.change(p.name, func(p *site) { conns, ended = p.conns, p.ended })
 	if conns == nil {
 		return nil, net.ErrClosed
 	}
-	if c, ok := <-conns; ok {
+	select {
+	case c := <-conns:
 		return c, nil
+	case <-ended:
+		return nil, net.ErrClosed
 	}
-	return nil, net.ErrClosed
 }
 
 func (p *site) Close() error {
 	p.world.change(p.name, func(p *site) {
 		if p.conns != nil {
-			close(p.conns)
+			close(p.ended)
 		}
 		p.conns = nil
 	})

@@ -37,7 +37,7 @@ func (n *Node) ApplyJob(ctx context.Context, q *nodev1.ApplyJobRequest) (*nodev1
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
 	a := application{job: n.job(name), name: name, request: q.Submission}
-	for left := proposalTime; ; left -= askPause {
+	for left := n.timeouts.Patience; ; left -= askPause {
 		answer, err := a.try(ctx)
 		if connect.CodeOf(err) != connect.CodeAborted || left <= 0 || ctx.Err() != nil {
 			return answer, err

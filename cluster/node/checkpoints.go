@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -48,7 +47,7 @@ func (n *Node) ListCheckpoints(
 // checkpoints returns the checkpoints from which a job can resume, the oldest first. The warnings say why the latest
 // checkpoint or a savepoint is not among them. It is an error if the job has checkpoints, and none can be restored.
 func (n *Node) checkpoints(ctx context.Context, job string) (all []place.Checkpoint, warnings []string, err error) {
-	syncing, cancel := context.WithTimeout(ctx, time.Second)
+	syncing, cancel := context.WithTimeout(ctx, n.timeouts.Election)
 	_ = n.control.ReadBarrier(syncing) // without a leader there is no later checkpoint
 	cancel()
 	j := n.control.State().GetJobs()[job]

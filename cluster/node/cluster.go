@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/member"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
@@ -36,7 +37,7 @@ type ClusterConfig struct {
 	// Copies is the number of replicas that the state of this node has on others, and CopiesDir holds one more.
 	Copies    int    `default:"1" want:"0 or more" help:"how many other nodes keep the state of this one"`
 	CopiesDir string `help:"directory that all nodes share, for another replica of the state"`
-	Network   string `help:"lan or wan if nodes are often slow to answer; they are taken for dead later then"`
+	Network   string `help:"lan or wan to wait 20 or 40 s for a silent node instead of 10 s"`
 	UDP       bool   `flag:"udp" help:"tell other nodes who is there by UDP, at the same port"`
 	Keys      string `flag:"gossip-keys" help:"file of keys that encrypt this, one a line"`
 }
@@ -61,7 +62,7 @@ func (n *Node) joinCluster() (err error) {
 	n.Cluster.Address = cmp.Or(n.Cluster.Address, n.Addr().String())
 	n.control, err = control.New(control.Config{
 		Name: n.Link.Name, Address: n.Cluster.Address, Dir: filepath.Join(n.Dir, "control"),
-		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Profile: n.Cluster.Network,
+		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Timeouts: n.timeouts,
 		Joined: n.network.SetIdentity, Failed: n.disk.fail,
 		Listener: n.network.Listen("control"), Open: n.dialer("control"), Log: n.Log,
 	})
@@ -81,8 +82,8 @@ func (n *Node) joinCluster() (err error) {
 func (n *Node) startMembership() (err error) {
 	cfg := member.Config{
 		Self: n.describeMember(), Join: n.Cluster.Join, Dir: n.Dir, Label: n.Link.Cluster,
-		Listener: n.network.Listen("member"), Open: n.dialer("member"), HearsFrom: n.network.Hears, Log: n.Log,
-		Profile: n.Cluster.Network, Keys: n.Cluster.Keys, Cluster: n.network.Identity,
+		Listener: n.network.Listen("member"), Open: n.dialer("member"), Link: n.network.Session, Log: n.Log,
+		Timeouts: n.timeouts, Keys: n.Cluster.Keys, Cluster: n.network.Identity,
 	}
 	if n.Cluster.UDP {
 		if cfg.Packets, err = n.network.ListenPacket(cfg.Keys != ""); err != nil {
@@ -176,7 +177,7 @@ func controlNodes(nodes []member.Node) (all []control.Node) {
 // isAlone reports whether there can be no other nodes, or none has answered for some time. Only then may a node with an
 // empty disk begin a cluster alone.
 func (n *Node) isAlone() bool {
-	return len(n.otherAddresses()) == 0 || n.clock.Wall().Sub(n.started) > place.StableTime
+	return len(n.otherAddresses()) == 0 || n.clock.Wall().Sub(n.started) > n.timeouts.Tolerance/2
 }
 
 // otherAddresses returns the addresses in Peers or Join, without that of this node.
@@ -184,12 +185,15 @@ func (n *Node) otherAddresses() []string {
 	return place.Without(n.Cluster.Join, []string{n.Cluster.Address, n.Link.Address})
 }
 
-// proposalTime is how long a proposal may take to be committed. It includes the election of a leader.
-const proposalTime = 20 * time.Second
+// patiently returns the context for a proposal or another wait for the cluster. It outlasts a pause of any node, and
+// the election of a leader.
+func (n *Node) patiently(ctx context.Context) (context.Context, context.CancelFunc) {
+	return env.WithTimeout(ctx, n.timeouts.Patience)
+}
 
 // propose sends a command to the Raft leader, and waits until this node has applied it. A node that closes still waits.
 func (n *Node) propose(c *controlv1.Command) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(n.ctx), proposalTime)
+	ctx, cancel := n.patiently(context.WithoutCancel(n.ctx))
 	defer cancel()
 	return n.control.Apply(ctx, c)
 }
@@ -197,7 +201,7 @@ func (n *Node) propose(c *controlv1.Command) error {
 // leaveCluster tells the others that this node leaves, and closes its part in the cluster.
 func (n *Node) leaveCluster() error {
 	n.stores.StopIdle("") // before the others see that this node leaves
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), n.timeouts.Answer)
 	defer cancel()
 	if err := n.control.TransferLeadership(); err != nil { // the others elect a leader when this one has gone
 		n.Log.Debug("this node leads to its end", "err", err)

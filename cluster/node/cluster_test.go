@@ -66,6 +66,7 @@ func simulateCase(t *testing.T, name string, test func(*testing.T)) {
 // testCluster has the nodes of a cluster in this process. They reach each other by their names over a network in
 // memory, and each start of a node has a new port.
 type testCluster struct {
+	cables  simnet.Network
 	network *simnet.Host
 	http    *http.Client // on the network
 
@@ -89,7 +90,7 @@ func newCluster(t *testing.T, names ...string) *testCluster {
 		t: t, dir: t.TempDir(), names: names, addresses: map[string]string{}, nodes: map[string]*Node{},
 		logs: map[string]*strings.Builder{}, interval: time.Second,
 	}
-	tc.network = new(simnet.Network).Host("127.0.0.1")
+	tc.network = tc.cables.Host("127.0.0.1")
 	tc.http = &http.Client{Transport: &http.Transport{DialContext: tc.network.Dial, DisableCompression: true}}
 	tc.http.Timeout = 5 * time.Minute // virtual time would pass for ever
 	t.Cleanup(func() {

@@ -15,8 +15,6 @@ const (
 	contactPeriod = 500 * time.Millisecond
 	// pauseTime is how long a process must have stood still to have missed log entries.
 	pauseTime = 2 * time.Second
-	// syncTime is how long an answer may wait for missed log entries.
-	syncTime = 2 * time.Second
 )
 
 // leaderContact tells whether a node may have missed log entries. [Node.mu] guards it.
@@ -75,7 +73,7 @@ func (n *Node) syncIfOutdated(ctx context.Context) error {
 	if !missed {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.Answer)
 	defer cancel()
 	if err := n.control.ReadBarrier(ctx); err != nil {
 		n.Log.Debug("log entries may have been missed", "err", err)

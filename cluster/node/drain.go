@@ -96,12 +96,8 @@ func (n *Node) setDraining(draining bool) {
 	n.wakeFollower()
 }
 
-const (
-	// drainPause is the time between two looks at the work that a draining node still has.
-	drainPause = 20 * time.Millisecond
-	// maxWithoutLeader is how long a drain waits for a leader of the cluster. Nothing moves without one.
-	maxWithoutLeader = 3 * time.Second
-)
+// drainPause is the time between two looks at the work that a draining node still has.
+const drainPause = 20 * time.Millisecond
 
 // awaitDrained waits until the node has no more work that others can take.
 func (n *Node) awaitDrained(ctx context.Context) error {
@@ -119,7 +115,7 @@ func (n *Node) awaitDrained(ctx context.Context) error {
 		case len(work) == 0:
 			n.awaitDemotion(ctx)
 			return nil
-		case withoutLeader > maxWithoutLeader:
+		case withoutLeader > 3*n.timeouts.Election: // nothing moves without one
 			why = cmp.Or(n.checkLeader(), control.ErrNoLeader)
 		case ctx.Err() != nil:
 			why = ctx.Err()
@@ -137,7 +133,7 @@ func (n *Node) awaitDemotion(ctx context.Context) {
 	if n.control.Vote() != control.NoVote {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.Answer)
 	defer cancel()
 	_ = n.control.ReadBarrier(ctx) // if the others have no quorum, this node cannot help them
 }

@@ -214,12 +214,10 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 		},
 		ChangeLeader: func() error { return n.changeLeader(r, from) },
 		DiskFailed:   n.disk.observe,
+		Patience:     n.timeouts.Patience,
 	}
 	return cfg
 }
-
-// lastProposalTime is how long a node that closes waits for Raft to commit a checkpoint. An election takes less.
-const lastProposalTime = 5 * time.Second
 
 // completeCheckpoint proposes to the cluster that a checkpoint is complete. If the node closes and too few servers
 // are left for a quorum, the job ends here without a final checkpoint.
@@ -227,7 +225,7 @@ func (n *Node) completeCheckpoint(ctx context.Context, c *controlv1.CompleteChec
 	proposing, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stopWatching := context.AfterFunc(n.ctx, func() {
-		env.Wait(proposing, lastProposalTime)
+		env.Wait(proposing, 5*n.timeouts.Election) // an election takes less
 		cancel()
 	})
 	defer stopWatching()
@@ -508,7 +506,7 @@ func (e *epoch) isReplaced(ctx context.Context) bool {
 // commit first and acted on it, so committedRecord waits a moment for the latest log entries.
 func (e *epoch) committedRecord(ctx context.Context) *nodev1.Job {
 	n := e.job.node
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.Answer)
 	defer cancel()
 	_ = n.control.ReadBarrier(ctx) // without a leader there is no later log entry
 	return n.control.State().GetJobs()[e.record().Name].GetJob()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -24,6 +25,8 @@ import (
 type followState struct {
 	uptimes     place.Uptimes
 	met         place.Met
+	isSettled   atomic.Bool // the process has run for so long that nodes which it has not met are lost
+	catchingUp  env.Patience
 	load        load
 	disk        place.Disk
 	epochEnding bool // an epoch that this node leads is ending, and the next one cannot begin before
@@ -94,8 +97,9 @@ func (n *Node) setPlacement(reached []place.Node) {
 // it replaces, so at most one next epoch is committed.
 //
 // A round waits for Raft in catchUp, in the steps that follow it once, and in moveJobs. Without a quorum the last may
-// take [proposalTime] for each job, and the node follows nothing meanwhile. No round waits for a running flow.
+// take Timeouts.Patience for each job, and the node follows nothing meanwhile. No round waits for a running flow.
 func (n *Node) followCluster() {
+	defer env.AfterFunc(n.timeouts.Loss, func() { n.follow.isSettled.Store(true) })()
 	for announced := (member.Node{}); n.ctx.Err() == nil; {
 		committed, members := n.control.Changed(), n.members.Changed()
 
@@ -139,14 +143,14 @@ func (n *Node) followCluster() {
 	}
 }
 
-// catchUp waits up to a second until this node knows every log entry from before its start. Until then it might believe
+// catchUp waits for a while until this node knows every log entry from before its start. Until then it might believe
 // that it leads an epoch that others have replaced, and would delete their output. It reports whether the node has
 // caught up in this call.
 func (n *Node) catchUp() bool {
 	if leader, _ := n.control.Leader(); n.follow.epochsAtStart != nil || leader == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
+	ctx, cancel := n.follow.catchingUp.WithTimeout(n.ctx, n.timeouts.Election)
 	defer cancel()
 	if err := n.control.ReadBarrier(ctx); err != nil {
 		return false // the next call tries again
@@ -173,7 +177,7 @@ func (n *Node) checkCaughtUp() error {
 // With epoch 0 it only waits until the node has caught up. Requests call it first: otherwise the node might take part
 // in an epoch that has been replaced, or not know which state belongs to the job.
 func (n *Node) awaitEpoch(ctx context.Context, job string, epoch uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := n.patiently(ctx)
 	defer cancel()
 	changed := (<-chan struct{})(n.follow.caughtUp) // and later the changes of the cluster state
 	for {
@@ -211,7 +215,6 @@ func (n *Node) awaitChange(committed, members <-chan struct{}) {
 	case <-members:
 	case <-connections:
 	case <-n.follow.wake:
-	case <-n.network.Silent():
 	case <-ctx.Done():
 	}
 }
@@ -224,7 +227,7 @@ func (n *Node) moveJobs(state *controlv1.State, reached []place.Node) {
 		if place.IsOnTrial(j) {
 			needed = slices.Concat(needed, j.Trial.OldNodes)
 		}
-		if !n.follow.met.Knows(place.Without(needed, place.Names(reached)), n.clock.Wall().Sub(n.started)) {
+		if !n.follow.isSettled.Load() && !n.follow.met.Knows(place.Without(needed, place.Names(reached))) {
 			continue
 		}
 		if verdict := place.NextVerdict(j, reached); verdict != nil {

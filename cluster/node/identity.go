@@ -19,7 +19,7 @@ func (n *Node) awaitIdentity() error {
 	if n.control.Self().Cluster == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, claimTime)
+	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Claim)
 	defer cancel()
 	select {
 	case <-n.members.Joined():

@@ -125,22 +125,22 @@ func askLeaderUntilAnswered[Q interface{ GetName() string }, A any](
 	ctx context.Context, n *Node, q Q,
 	ask func(api.Client, context.Context, Q) (A, error), here func(*epoch) (A, error),
 ) (a A, err error) {
-	for left := proposalTime; ; left -= askPause {
+	for left := n.timeouts.Patience; ; left -= askPause {
 		a, err = askLeader(ctx, n, q, ask, here)
 		switch {
 		case !isRetryable(err) || api.Caller(ctx) != "" || ctx.Err() != nil:
 			return a, err
 		case left <= 0:
-			return a, errNoLeader(q.GetName(), err)
+			return a, n.errNoLeader(q.GetName(), err)
 		}
 		env.Wait(ctx, askPause)
 	}
 }
 
 // errNoLeader is the error of a request that no leader of a job has answered for a long time.
-func errNoLeader(job string, why error) error {
+func (n *Node) errNoLeader(job string, why error) error {
 	return connect.NewError(connect.CodeDeadlineExceeded, fmt.Errorf("no leader of job %s has answered for %v: %w; to "+
-		"end it all the same, cancel it", job, proposalTime, api.Plain(why)))
+		"end it all the same, cancel it", job, n.timeouts.Patience, api.Plain(why)))
 }
 
 // GetJob describes a job. If the leader does not answer, this node returns the record that it has.
@@ -161,7 +161,13 @@ func (n *Node) GetJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.Get
 }
 
 func (n *Node) getJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
-	a, err := routeToLeader(ctx, n, q, api.Client.GetJob, func(j *job) (*nodev1.GetJobResponse, error) {
+	ask := func(c api.Client, ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
+		if err := n.checkSilence(n.job(q.Name).currentRecord().Lead); err != nil { // a user wants to know that now
+			return nil, connect.NewError(connect.CodeUnavailable, err)
+		}
+		return c.GetJob(ctx, q)
+	}
+	a, err := routeToLeader(ctx, n, q, ask, func(j *job) (*nodev1.GetJobResponse, error) {
 		return &nodev1.GetJobResponse{Job: j.report()}, nil
 	})
 	if !isRetryable(err) || api.Caller(ctx) != "" {

@@ -30,13 +30,14 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/stores"
 	"github.com/flyball-stream/flyball/cluster/link"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // Config configures a Node.
 type Config struct {
-	// Link has the node's name, address and certificates. New sets AwaitsCall, Build, Log and Refused.
+	// Link has the node's name, address and certificates. New sets AwaitsCall, Build, Log, Refused and Timeouts.
 	Link link.Config
 	// Cluster configures how the node finds the others, and its services for them.
 	Cluster ClusterConfig
@@ -75,6 +76,9 @@ type Node struct {
 	started time.Time
 	clock   env.Clock
 	unlock  func() error // releases the directory
+
+	timeouts timeouts.Table // for Cluster.Network
+	opening  env.Patience   // with other nodes that open a job
 
 	network  *link.Network
 	exchange *host.Exchange
@@ -130,6 +134,9 @@ func New(c Config) (*Node, error) {
 // nothing stays open.
 func (n *Node) start() (err error) {
 	n.rollout.node = n
+	if n.timeouts, err = timeouts.For(n.Cluster.Network); err != nil {
+		return err
+	}
 	if n.build, err = n.program(); err != nil {
 		return err
 	}
@@ -155,7 +162,7 @@ func (n *Node) start() (err error) {
 		return errors.Join(err, n.Close())
 	}
 	if n.Cluster.Expect == 1 && len(n.Cluster.Join) == 0 { // a quorum by itself should not refuse the first requests
-		ctx, cancel := context.WithTimeout(n.ctx, claimTime)
+		ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Claim)
 		defer cancel()
 		if err := n.awaitEpoch(ctx, "", 0); err != nil {
 			n.Log.Warn("the node has started and has no quorum yet", "err", err)
@@ -184,7 +191,7 @@ func (n *Node) open() (err error) {
 	if n.olderJobs, err = n.readOlderJobs(); err != nil {
 		return err
 	}
-	n.Link.Build, n.Link.Log = n.build, n.Log
+	n.Link.Build, n.Link.Log, n.Link.Timeouts = n.build, n.Log, n.timeouts
 	n.Link.AwaitsCall = len(n.otherAddresses()) == 0 && n.Cluster.Expect != 1
 	n.Link.Refused = func(from net.Addr, why error) { n.Log.Info("refused a connection", "from", from, "why", why) }
 	if n.network, err = link.New(n.Link); err != nil {
@@ -227,18 +234,14 @@ func hashExecutable(bytes int64) (string, error) {
 // Build identifies the program that runs. All nodes of a job run the same program.
 func Build() (string, error) { return programHash() }
 
-const (
-	// claimTime is how long a dead process may still seem to be connected.
-	claimTime = 4 * time.Second
-	// claimPause is the time between two attempts to ask the other nodes.
-	claimPause = 100 * time.Millisecond
-)
+// claimPause is the time between two attempts to ask the other nodes.
+const claimPause = 100 * time.Millisecond
 
 // checkName returns an error if another node has this node's name. The node that had the name before it was restarted
 // may still seem to be there, so an error must last. If no other node answers, the name is accepted: the others refuse
 // a second node of a name when they hear of it.
 func (n *Node) checkName() (err error) {
-	ctx, cancel := context.WithTimeout(n.ctx, claimTime)
+	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Claim)
 	defer cancel()
 	for {
 		if err = n.askForName(ctx, err); err == nil || ctx.Err() != nil {
@@ -281,7 +284,7 @@ func (n *Node) Ready() error {
 	if n.draining.Load() {
 		return fmt.Errorf("node %s is drained; undo that (drain -undo), or start it again", n.Link.Name)
 	}
-	if err := n.checkLeader(); err != nil {
+	if err := cmp.Or(n.checkSilence(n.peerNames()...), n.checkLeader()); err != nil {
 		return err
 	}
 	if err := n.checkCluster(); err != nil {

@@ -88,17 +88,34 @@ func (n *Node) absences(job string) []*nodev1.Absence {
 	return place.Absences(n.control.State().GetJobs()[job], n.knownNodes())
 }
 
-// unreachablePeers returns the nodes that this one does not hear, although gossip says that they are alive. A node
-// that is only busy may be among them. But the busy node still hears this one, so [place.Disconnected], which asks
-// both, does not separate the two.
+// unreachablePeers returns the nodes to which this one has lost its link, although gossip says that they are alive.
 func (n *Node) unreachablePeers() (names []string) {
 	for _, p := range n.network.Peers() {
 		isPeer := func(m member.Node) bool { return m.Name == p.Name }
-		if p.Silent && slices.ContainsFunc(n.members.Nodes(), isPeer) {
+		if p.Unreachable && slices.ContainsFunc(n.members.Nodes(), isPeer) {
 			names = append(names, p.Name)
 		}
 	}
 	return names
+}
+
+// checkSilence returns an error if one of some nodes is silent and not lost yet.
+func (n *Node) checkSilence(names ...string) error {
+	for _, p := range n.network.Peers() {
+		if err := n.silenceOf(p); err != nil && slices.Contains(names, p.Name) {
+			return err
+		}
+	}
+	return nil
+}
+
+// silenceOf returns an error if a link is silent.
+func (n *Node) silenceOf(p link.State) error {
+	if p.Silence < n.timeouts.Answer {
+		return nil
+	}
+	return fmt.Errorf("node %s has been silent for %v; its jobs wait, and go on without it after %v (-network)", p.Name,
+		p.Silence.Truncate(time.Second), n.timeouts.Loss)
 }
 
 // findMember returns a node as it has described itself to the others. It reports false if gossip has no such node.
@@ -226,12 +243,9 @@ func (n *Node) describe() *nodev1.Node {
 	return me
 }
 
-// describeTime is how long another node may take to describe itself.
-const describeTime = 2 * time.Second
-
 // describeOthers returns the entries of the other nodes. Connected nodes describe themselves.
 func (n *Node) describeOthers(ctx context.Context) (all []*nodev1.Node) {
-	ctx, cancel := context.WithTimeout(ctx, describeTime)
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.Answer)
 	defer cancel()
 	var asked sync.WaitGroup
 	met := map[string]bool{}
@@ -241,8 +255,8 @@ func (n *Node) describeOthers(ctx context.Context) (all []*nodev1.Node) {
 			Name: p.Name, Address: p.Address, Connected: p.Connected, Build: p.Build,
 			RoundTripNanos: int64(p.RoundTrip),
 		}
-		if p.Why != nil {
-			node.Reason = p.Why.Error()
+		if why := cmp.Or(p.Why, n.silenceOf(p)); why != nil {
+			node.Reason = why.Error()
 		}
 		all = append(all, node)
 		if p.Connected {
@@ -284,7 +298,7 @@ func (n *Node) RemoveNode(ctx context.Context, q *nodev1.RemoveNodeRequest) (*no
 			fmt.Errorf("no node %q; there are %v", q.Name, slices.Compact(names)))
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := n.patiently(ctx)
 	defer cancel()
 	err := n.control.Remove(ctx, q.Name)
 	if errors.Is(err, control.ErrNoLeader) {

@@ -16,6 +16,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
@@ -26,7 +27,7 @@ import (
 // can be a stream, and a caller that gives up cancels its request.
 //
 // Invariant: a request fails when the link to its node is lost, and none is sent without a link. A connection of its
-// own would not notice for minutes that the other machine is gone, and the link does within seconds.
+// own would not notice for minutes that the other machine is gone, and the link does soon after the tolerance.
 //
 // The protocol is HTTP/1.1. With HTTP/2, streams that nobody reads could use up the window of the one connection.
 
@@ -197,19 +198,16 @@ func newPeerPool(t peerTransport, s link.State) *peerPool {
 	}
 	go func() {
 		defer close(p.probed)
-		p.isBuffered = s.Build != t.node.build && !p.hasService()
+		p.isBuffered = s.Build != t.node.build && !p.hasService(t.node.timeouts.Patience)
 	}()
 	go p.followLink(t)
 	return p
 }
 
-// probeTime is how long a node with another build may take to show that it has the service.
-const probeTime = 5 * time.Second
-
 // hasService reports whether the node answers a request without effects. If it only fails to by accident, nothing is
 // lost but streams, because all releases answer buffered requests.
-func (p *peerPool) hasService() bool {
-	ctx, cancel := context.WithTimeout(p.linked, probeTime)
+func (p *peerPool) hasService(timeout time.Duration) bool {
+	ctx, cancel := env.WithTimeout(p.linked, timeout)
 	defer cancel()
 	r, _ := http.NewRequestWithContext(ctx, http.MethodHead, "http://node/healthz", nil) // the URL is valid
 	a, err := p.transport.RoundTrip(r)

@@ -221,7 +221,7 @@ func hasLeft(node string) string { return node + " left" }
 // closeNodes closes the job on nodes that no longer take part in it. A node that does not answer closes it when the
 // epoch ends.
 func (e *epoch) closeNodes(ctx context.Context, names ...string) {
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := e.job.node.patiently(ctx)
 	defer cancel()
 	q := &nodev1.CloseJobRequest{Name: e.record().Name, Run: e.record().Run}
 	for _, name := range names {

@@ -198,7 +198,7 @@ func (e *epoch) proposeChange(ctx context.Context, edit func(c *controlv1.Change
 		RestartReason: r.RestartReason, Parallelism: r.Parallelism, Width: r.Width,
 	}
 	edit(c)
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := n.patiently(ctx)
 	defer cancel()
 	command := &controlv1.Command{Decision: &controlv1.Command_ChangeJob{ChangeJob: c}}
 	if err := n.control.Apply(ctx, command); err != nil {

@@ -57,7 +57,7 @@ func (n *Node) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1.S
 
 // committedJob returns the record of a job after a read barrier.
 func (n *Node) committedJob(ctx context.Context, name string) (*nodev1.Job, error) {
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := n.patiently(ctx)
 	defer cancel()
 	if err := n.control.ReadBarrier(ctx); err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
@@ -84,10 +84,10 @@ func (n *Node) endJob(ctx context.Context, name string, how nodev1.StopJobReques
 	asking, cancels := ctx, how == nodev1.StopJobRequest_HOW_CANCEL
 	if cancels {
 		var cancel context.CancelFunc
-		asking, cancel = context.WithTimeout(ctx, proposalTime)
+		asking, cancel = n.patiently(ctx)
 		defer cancel()
 	}
-	for left := proposalTime; ; left -= askPause {
+	for left := n.timeouts.Patience; ; left -= askPause {
 		r, err := n.endEpoch(asking, name, how)
 		if err == nil || ctx.Err() != nil {
 			return r, err
@@ -103,7 +103,7 @@ func (n *Node) endJob(ctx context.Context, name string, how nodev1.StopJobReques
 		case !isRetryable(err):
 			return nil, err
 		case left <= 0:
-			return nil, errNoLeader(name, err)
+			return nil, n.errNoLeader(name, err)
 		}
 		env.Wait(ctx, askPause)
 	}
@@ -153,7 +153,7 @@ func (j *job) awaitClosedEpoch(ctx context.Context) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, proposalTime)
+	ctx, cancel := j.node.patiently(ctx)
 	defer cancel()
 	select {
 	case <-e.done:
@@ -259,7 +259,7 @@ func (n *Node) deleteForgottenState() {
 		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return len(j.lock) > 0 && path.Dir(dir) == own })
 	}
 	replicated := n.stores.Identities()
-	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
+	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Election)
 	defer cancel()
 	if n.control.ReadBarrier(ctx) != nil || n.control.State().GetForgotten() == 0 {
 		return

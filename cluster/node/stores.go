@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/stores"
+	"github.com/flyball-stream/flyball/cluster/link"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -17,7 +18,7 @@ import (
 func newStores(n *Node) (*stores.Manager, error) {
 	return stores.New(n.ctx, stores.Config{
 		Name: n.Link.Name, Build: n.build, Dir: filepath.Join(n.Dir, "copies"), Listener: n.network.Listen("replica"),
-		Replicas: n.Cluster.Copies, SharedDir: n.Cluster.CopiesDir,
+		Replicas: n.Cluster.Copies, SharedDir: n.Cluster.CopiesDir, Timeouts: n.timeouts,
 		Jobs: storesView{n}, Peers: storesView{n}, Local: storesView{n}, Go: n.running.Go, Log: n.Log,
 	})
 }
@@ -59,10 +60,22 @@ func (v storesView) Reachable() []place.Node { return v.n.reachableNodes() }
 func (v storesView) Met() []string { return v.n.peerNames() }
 
 func (v storesView) Dial(ctx context.Context, node string) (net.Conn, error) {
-	if m, ok := v.n.findMember(node); ok {
-		return v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
+	m, ok := v.n.findMember(node)
+	if !ok {
+		return nil, fmt.Errorf("node %s has left the cluster", node)
 	}
-	return nil, fmt.Errorf("node %s has left the cluster", node)
+	session := v.n.network.Session(node)
+	if session == nil {
+		return nil, fmt.Errorf("node %s is not connected", node)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(session, cancel)()
+	c, err := v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
+	if err != nil {
+		return nil, err
+	}
+	return link.Bind(session, c), nil
 }
 
 func (v storesView) Transport(node string) http.RoundTripper { return peerTransport{v.n, node} }

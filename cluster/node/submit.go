@@ -120,13 +120,10 @@ func checkArguments(arguments []string) error {
 	return nil
 }
 
-// connectionTime is how long a job waits for nodes that may just be connecting.
-const connectionTime = 2 * time.Second
-
 // awaitConnections returns the names of the other nodes that this one can use. It waits a moment until all of them are
 // connected. A job does without the nodes that stay unreachable.
 func (n *Node) awaitConnections(ctx context.Context) (others []string) {
-	ctx, cancel := context.WithTimeout(ctx, connectionTime)
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.Answer)
 	defer cancel()
 	for {
 		others = place.Without(place.Names(n.usableNodes()), []string{n.Link.Name})
@@ -276,7 +273,7 @@ func (j *job) beginSubmission(ctx context.Context, s submission) error {
 	if err := n.checkSubmission(ctx, r.Name, s.flow); err != nil {
 		return err
 	}
-	syncing, cancel := context.WithTimeout(ctx, proposalTime)
+	syncing, cancel := n.patiently(ctx)
 	defer cancel()
 	if err := n.control.ReadBarrier(syncing); err != nil { // a job that is unknown here may have state
 		return &noAnswerError{err.Error()}
@@ -420,7 +417,7 @@ func (e *epoch) askNode(ctx context.Context, name string) error {
 
 // askNodeFor is askNode with the record that the job is about to get.
 func (e *epoch) askNodeFor(ctx context.Context, name string, record *nodev1.Job) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := e.job.node.opening.WithTimeout(ctx, 3*e.job.node.timeouts.Patience)
 	defer cancel()
 	q := &nodev1.OpenJobRequest{Job: proto.CloneOf(record), Build: e.job.node.build, Fingerprint: e.fingerprint}
 	if !slices.Contains(q.Job.Nodes, name) { // it joins, or has refused before

@@ -22,7 +22,7 @@
 //
 //   - Changes for which Sync has returned survive the loss of the owner's disk, and a power cut on the receiving node.
 //   - A replica is always in a state in which its owner was, wherever a crash has interrupted the two.
-//   - A Sender fails if the receiver makes no progress for two seconds. It never blocks longer.
+//   - A Sender fails if the receiver makes no progress for [Config.Timeout]. It never blocks longer.
 //   - Only one sender writes a replica. Each owner of a state directory has an epoch, and the receiver refuses lower
 //     ones. [Receiver.Open] disconnects the sender before it opens the replica.
 //   - The receiver verifies its connected replicas once an hour. It removes a damaged one, and the sender fails.

@@ -18,14 +18,12 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 )
 
 // ErrEpoch reports that a newer owner has taken over the replica, or that the replica has been opened. The sender
 // must stop.
 var ErrEpoch = errors.New("a newer epoch owns the replica")
-
-// helloTimeout limits the time that a new connection may take to name its job and store.
-const helloTimeout = 5 * time.Second
 
 // Info describes a stored replica.
 type Info struct {
@@ -139,7 +137,7 @@ func (r *Receiver) handle(c net.Conn) {
 
 // serve applies the frames of one sender to its replica. It reports an error to the sender, too.
 func (r *Receiver) serve(c net.Conn) error {
-	_ = c.SetDeadline(time.Now().Add(helloTimeout))
+	_ = c.SetDeadline(time.Now().Add(timeouts.Abandoned))
 	h, job, store, err := readHello(c)
 	if err != nil {
 		return err
@@ -197,7 +195,7 @@ func (r *Receiver) runSession(dir string, c net.Conn, hello header) error {
 // answer might be lost. And if the sender did not read before its write ends, both sides would wait for each other.
 // So reportFailure reads and drops all bytes while it writes the answer.
 func reportFailure(c net.Conn, failure error) {
-	_ = c.SetDeadline(time.Now().Add(helloTimeout))
+	_ = c.SetDeadline(time.Now().Add(timeouts.Abandoned))
 	var answering sync.WaitGroup
 	answering.Go(func() { _ = answer{Failure: failure.Error()}.write(c) })
 	_, _ = io.Copy(io.Discard, c)

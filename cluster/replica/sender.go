@@ -11,11 +11,14 @@ import (
 	"maps"
 	"net"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // ErrClosed reports that a sender has been closed.
@@ -28,7 +31,8 @@ type Config struct {
 	Epoch uint64 // epoch of the directory's owner; the receiver refuses lower ones
 	// Open opens a connection to the receiver. The sender closes it.
 	Open func(context.Context) (net.Conn, error)
-	// Timeout limits the time that the sender waits for a receiver without progress; default 2 s.
+	// Timeout limits the time that the sender waits for a receiver without progress. It counts only while this
+	// process runs. The default is the patience of [timeouts.Default].
 	Timeout time.Duration
 }
 
@@ -62,7 +66,7 @@ type item struct {
 
 // NewSender returns a sender and starts to connect to its receiver. The caller closes the sender.
 func NewSender(c Config) *Sender {
-	c.Timeout = cmp.Or(c.Timeout, 2*time.Second)
+	c.Timeout = cmp.Or(c.Timeout, timeouts.Default().Patience)
 	s := &Sender{config: c, queued: make(chan struct{}, 1)}
 	s.ctx, s.fail = context.WithCancelCause(context.Background())
 	s.running.Go(func() {
@@ -179,7 +183,7 @@ func (s *Sender) waitForItems() bool {
 
 // connect opens the connection and names the job and the store.
 func (s *Sender) connect() (err error) {
-	ctx, cancel := context.WithTimeout(s.ctx, s.config.Timeout)
+	ctx, cancel := env.WithTimeout(s.ctx, s.config.Timeout)
 	defer cancel()
 	if s.conn, err = s.config.Open(ctx); err != nil {
 		return err
@@ -201,15 +205,46 @@ func (s *Sender) sendFrame(h header, n int) error {
 	h.appendTo(s.buf[:0], s.chain)
 	s.chain = h.chain
 
-	_ = s.conn.SetDeadline(time.Now().Add(s.config.Timeout))
-	_, err := s.conn.Write(s.buf[:headerBytes+n])
-	if err != nil {
+	for piece := range slices.Chunk(s.buf[:headerBytes+n], maxWrite) {
+		stop := s.limit(s.config.Timeout)
+		_, err := s.conn.Write(piece)
+		stop()
+		if err == nil {
+			continue
+		}
 		// The receiver may have ended the connection and sent the reason.
-		if _, reason := s.readAnswer(s.config.Timeout / 10); errors.Is(reason, errReceiver) {
+		if _, reason := s.readAnswer(reasonTime); errors.Is(reason, errReceiver) {
 			err = reason
 		}
+		return err
 	}
-	return err
+	return nil
+}
+
+const (
+	// maxWrite is the number of bytes that count as progress.
+	maxWrite = headerBytes + 256<<10
+	// reasonTime is how long a sender looks for an answer that the receiver has sent before a write failed.
+	reasonTime = 200 * time.Millisecond
+)
+
+var timedOut = failpoint.New("replica.timeout")
+
+// limit makes the calls of the connection fail after a timeout, unless stop is called. A deadline would also count the
+// pauses of this process.
+func (s *Sender) limit(timeout time.Duration) (stop func()) {
+	expired := make(chan struct{})
+	cancel := env.AfterFunc(timeout, func() {
+		defer close(expired)
+		timedOut.Hit()
+		_ = s.conn.SetDeadline(time.Now())
+	})
+	return func() {
+		if !cancel() {
+			<-expired
+			_ = s.conn.SetDeadline(time.Time{})
+		}
+	}
 }
 
 // request sends a frame and returns the receiver's answer.
@@ -221,7 +256,7 @@ func (s *Sender) request(h header, n int) (bool, error) {
 }
 
 func (s *Sender) readAnswer(timeout time.Duration) (bool, error) {
-	_ = s.conn.SetDeadline(time.Now().Add(timeout))
+	defer s.limit(timeout)()
 	var a answer
 	err := s.answers.Decode(&a)
 	if a.Failure != "" {

@@ -11,7 +11,7 @@
 // that node end with the link.
 //
 // The longer timeouts count only time in which the waiting process runs; see env.WithTimeout. One that keeps expiring
-// grows; see [Grow].
+// grows; see env.Patience.
 //
 // The package belongs to the engine: programs do not import it.
 package timeouts
@@ -72,9 +72,3 @@ func derive(tolerance, probe time.Duration) Table {
 		Answer: answer, Claim: 2 * answer, Election: answer / 2, Probe: probe,
 	}
 }
-
-// maxDoublings limits the growth of a timeout, so that a hang still has an end.
-const maxDoublings = 4
-
-// Grow returns a timeout for work that has run out of time so many times. Work that is only slow thus gets done.
-func Grow(d time.Duration, expiries int) time.Duration { return d << min(expiries, maxDoublings) }

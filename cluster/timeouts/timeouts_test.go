@@ -37,11 +37,3 @@ func TestUnknownProfile(t *testing.T) {
 		t.Errorf("got %v, want the profiles that there are", err)
 	}
 }
-
-func TestGrow(t *testing.T) {
-	for expiries, want := range map[int]time.Duration{0: 1, 1: 2, 4: 16, 1000: 16} {
-		if got := Grow(time.Second, expiries); got != want*time.Second {
-			t.Errorf("after %d expiries: got %v, want %d s", expiries, got, want)
-		}
-	}
-}

@@ -85,7 +85,7 @@ func (c *Control) askLeader(ctx context.Context, command *controlv1.Command) (*c
 		if id == "" {
 			return nil, errors.New("none is known")
 		}
-		ctx, cancel := context.WithTimeout(ctx, rpcTimeout*c.slowness)
+		ctx, cancel := c.whileLeads(ctx, id)
 		defer cancel()
 		conn, err := c.streams.call(ctx, parseNode(address), command)
 		if err != nil {

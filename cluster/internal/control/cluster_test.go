@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
@@ -31,7 +32,7 @@ type testCluster struct {
 	nodes   map[string]*Control
 
 	configure func(*Config) // may be nil
-	profile   string        // of the network
+	timeouts  timeouts.Table
 	delay     time.Duration // of each message
 }
 
@@ -78,7 +79,7 @@ func (w *testCluster) start(name string, expect int, server bool) *Control {
 	w.at[name] = p
 	w.mu.Unlock()
 	config := Config{
-		Name: name, Address: name, Dir: w.dir(name), Expect: expect, Server: server, Profile: w.profile,
+		Name: name, Address: name, Dir: w.dir(name), Expect: expect, Server: server, Timeouts: w.timeouts,
 		Listener: p, Open: w.open(h), Log: w.log.With("at", name),
 	}
 	if w.configure != nil {

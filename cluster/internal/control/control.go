@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -27,9 +28,8 @@ type Config struct {
 	Expect int
 	// Server says that the node may have a vote. Without one it only follows.
 	Server bool
-	// Profile is the kind of network: "" for a fast one, "lan" or "wan", as in package member. A leader may be silent
-	// for longer in a slower network.
-	Profile string
+	// Timeouts must be the same on all nodes. The zero value stands for [timeouts.Default].
+	Timeouts timeouts.Table
 	// Joined is called with the identity of the node's cluster, before the node calls another one in its name. It may
 	// be nil.
 	Joined func(cluster string)
@@ -49,8 +49,7 @@ type Config struct {
 // Control is a node's part in the Raft group of a cluster. Any goroutine may call its methods.
 type Control struct {
 	Config
-	id        string        // of the node's disk
-	slowness  time.Duration // factor of all timeouts; 1 in a fast network
+	id        string // of the node's disk
 	store     *store
 	raft      *raft.Raft
 	transport *raft.NetworkTransport
@@ -91,10 +90,7 @@ func New(config Config) (*Control, error) {
 		c.Joined = func(string) {}
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	if c.slowness = profiles[c.Profile]; c.slowness == 0 {
-		return nil, errors.Join(fmt.Errorf("there is no profile %q for a network: use lan or wan, or leave it out",
-			c.Profile), c.Listener.Close())
-	}
+	c.Timeouts = cmp.Or(c.Timeouts, timeouts.Default())
 	if err := c.openLog(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the Raft log in %s: %w", c.Dir, err), c.Listener.Close())
 	}
@@ -143,7 +139,7 @@ func (c *Control) startRaft() error {
 	c.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  c.streams,
 		MaxPool: 2,
-		Timeout: rpcTimeout * c.slowness,
+		Timeout: c.Timeouts.Answer,
 		Logger:  log,
 		// With two, a leader that steps down between them may wait for itself, and never shut down.
 		MaxRPCsInFlight: 1,
@@ -233,6 +229,3 @@ func (c *Control) stop() error {
 	c.running.Wait()
 	return errors.Join(err, c.store.db.Close())
 }
-
-// rpcTimeout is how long a node may take to answer in a fast network.
-const rpcTimeout = 2 * time.Second

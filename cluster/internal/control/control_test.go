@@ -23,10 +23,14 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/wire"
 	"github.com/flyball-stream/flyball/cluster/link"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
+
+// The times of elections in a fast network.
+const normalSilence, fastSilence, fastTime = time.Second, 250 * time.Millisecond, 3 * time.Second
 
 // TestAlone has a single server commit commands, and restarts it. It still has them.
 func TestAlone(t *testing.T) {
@@ -155,7 +159,8 @@ func TestSlowNetwork(t *testing.T) {
 		t.Run(fmt.Sprintf("%q %v", c.profile, c.roundTrip), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				w := newTestCluster(t)
-				w.profile, w.delay = c.profile, c.roundTrip/2
+				w.timeouts, _ = timeouts.For(c.profile)
+				w.delay = c.roundTrip / 2
 				for _, name := range []string{"a", "b", "c"} {
 					w.start(name, 3, true)
 				}

@@ -35,7 +35,7 @@
 //
 // When the leader is lost, another one is elected within two seconds, within half a second after [Control.ReportLost],
 // and at once after [Control.TransferLeadership]. Callers wait for that long and notice nothing else. On slower
-// networks ([Config.Profile]) it takes a multiple of that: "lan" is for round trips of up to 300 ms, "wan" for up to
+// networks ([Config.Timeouts]) it takes a multiple of that: "lan" is for round trips of up to 300 ms, "wan" for up to
 // 500 ms.
 //
 // A cluster begins once. A node whose disk was lost is a new one, and never votes in place of the old one.

@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,22 +14,19 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 )
 
-// How long servers wait for a silent leader before they elect another one, in a fast network.
-const (
-	normalSilence = time.Second            // a busy machine may be silent for a while
-	fastSilence   = 250 * time.Millisecond // after evidence that the leader is lost
-	// fastTime is how long such evidence counts.
-	fastTime = 3 * time.Second
-)
+// Servers wait for a silent leader for Timeouts.Election, because a busy machine may be silent for a while.
 
-// profiles has the factor of all timeouts for each Config.Profile. A leader gives up when it has heard from too few
-// others for fastSilence, and it asks them several times within that, so slow networks need a higher factor.
-var profiles = map[string]time.Duration{"": 1, "lan": 2, "wan": 4}
+// fastSilence returns how long they wait after evidence that the leader is lost. A leader gives up when it has heard
+// from too few others for as long, and it asks them several times within that.
+func (c *Control) fastSilence() time.Duration { return c.Timeouts.Election / 4 }
+
+// fastTime returns how long such evidence counts.
+func (c *Control) fastTime() time.Duration { return 3 * c.Timeouts.Election }
 
 // raftConfig returns the settings of raft. The cluster may have no leader when a node starts, so the node begins with
 // short timeouts.
 func (c *Control) raftConfig(log hclog.Logger) *raft.Config {
-	s, silence := raft.DefaultConfig(), fastSilence*c.slowness
+	s, silence := raft.DefaultConfig(), c.fastSilence()
 	s.LocalID = raft.ServerID(c.id)
 	s.HeartbeatTimeout, s.ElectionTimeout, s.LeaderLeaseTimeout = silence, silence, silence
 	// Others hear of a commit after this time at the latest. An idle cluster pays for a shorter one.
@@ -40,10 +38,10 @@ func (c *Control) raftConfig(log hclog.Logger) *raft.Config {
 	return s
 }
 
-// setSilence sets how long a leader may be silent, for a fast network.
+// setSilence sets how long a leader may be silent.
 func (c *Control) setSilence(silence time.Duration) {
 	s := c.raft.ReloadableConfig()
-	s.HeartbeatTimeout, s.ElectionTimeout = silence*c.slowness, silence*c.slowness
+	s.HeartbeatTimeout, s.ElectionTimeout = silence, silence
 	if err := c.raft.ReloadConfig(s); err != nil {
 		c.Log.Error("could not change how long a leader may be silent", "err", err)
 	}
@@ -74,13 +72,13 @@ func (c *Control) ReportLost(name string) {
 // follow reacts to changes of the leader and of the nodes that are there, until the node closes.
 func (c *Control) follow() {
 	var retry <-chan time.Time
-	c.fastEnds = time.After(fastTime * c.slowness)
+	c.fastEnds = time.After(c.fastTime())
 	for logged := ""; ; {
 		warning, err := c.update()
 		retry = nil
 		if err != nil {
 			c.Log.Debug("could not update the part of this node in Raft; trying again", "err", err)
-			retry = time.After(fastSilence)
+			retry = time.After(c.fastSilence())
 		}
 		if warning != logged && warning != "" {
 			c.Log.Warn(warning)
@@ -101,13 +99,13 @@ func (c *Control) follow() {
 		case <-c.leaderLost:
 			c.expectElection()
 		case <-c.silenceEnds():
-			if time.Since(c.raft.LastContact()) >= normalSilence*c.slowness {
+			if time.Since(c.raft.LastContact()) >= c.Timeouts.Election {
 				c.expectElection()
 			}
 		case <-c.fastEnds:
 			leader, _ := c.Leader()
 			c.mayElectFast = leader != ""
-			c.setSilence(normalSilence)
+			c.setSilence(c.Timeouts.Election)
 		}
 	}
 }
@@ -116,8 +114,8 @@ func (c *Control) follow() {
 // for a fast election need a normal one.
 func (c *Control) expectElection() {
 	if c.mayElectFast {
-		c.setSilence(fastSilence)
-		c.mayElectFast, c.fastEnds = false, time.After(fastTime*c.slowness)
+		c.setSilence(c.fastSilence())
+		c.mayElectFast, c.fastEnds = false, time.After(c.fastTime())
 	}
 }
 
@@ -127,7 +125,28 @@ func (c *Control) silenceEnds() <-chan time.Time {
 	if !c.mayElectFast || c.raft.State() != raft.Follower {
 		return nil
 	}
-	return time.After(normalSilence*c.slowness - time.Since(c.raft.LastContact()))
+	return time.After(c.Timeouts.Election - time.Since(c.raft.LastContact()))
+}
+
+// whileLeads returns a context for a request to the leader. It ends when this node no longer follows that one, so a
+// lost leader is given up as soon as possible, and one that is only slow is not asked again and again.
+func (c *Control) whileLeads(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {
+	ctx, cancel := env.WithTimeout(ctx, c.Timeouts.Patience)
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && c.ctx.Err() == nil {
+			changed := c.Changed()
+			if _, id := c.raft.LeaderWithID(); id != leader {
+				return
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			case <-c.ctx.Done():
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // TransferLeadership has another server lead the cluster if this one does, so that the others need not miss it first.
@@ -199,7 +218,7 @@ func (c *Control) setLeader(name string, self bool) {
 	if before != name && name != "" {
 		c.Log.Info("the cluster has a leader", "node", name)
 		c.mayElectFast = true
-		c.setSilence(normalSilence)
+		c.setSilence(c.Timeouts.Election)
 	}
 }
 

@@ -42,14 +42,14 @@ func (s *streams) serve() {
 // answer reads the purpose of a connection. It proposes a command itself, and gives all other connections to raft.
 func (s *streams) answer(conn net.Conn) {
 	var call controlv1.Call
-	_ = conn.SetDeadline(time.Now().Add(rpcTimeout * s.slowness))
+	_ = conn.SetDeadline(time.Now().Add(s.Timeouts.Answer))
 	err := protodelim.UnmarshalFrom(unbuffered{conn}, &call)
 	if err == nil && call.To != s.id {
 		err = fmt.Errorf("this is %s, not %s", s.id, call.To)
 	}
 	if err == nil && call.Command != nil {
 		answer := s.propose(call.Command)
-		_ = conn.SetDeadline(time.Now().Add(rpcTimeout * s.slowness))
+		_ = conn.SetDeadline(time.Now().Add(s.Timeouts.Answer))
 		_, _ = protodelim.MarshalTo(conn, answer) // after an error the caller asks again
 		_ = conn.Close()
 		return

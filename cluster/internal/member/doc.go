@@ -25,11 +25,12 @@
 //
 // Nodes find each other whatever the order in which they start, and again after a network partition.
 //
-// All other nodes notice within about a second that a node is dead or cut off, and at once that a node leaves. A
-// process that restarts under the same name replaces the old one without a wait, because its Node.Started differs.
+// In a fast network, gossip reports within about a second that a node is dead, paused or cut off, and at once that a
+// node leaves. A process that restarts under the same name replaces the old one without a wait, because its
+// Node.Started differs.
 //
-// A node that was cut off believes that all others are dead, and spreads this when it is back. Nodes that hear from
-// each other by other means ([Config.HearsFrom]) do not believe it.
+// A node that is reported dead stays in the list while its link lasts ([Config.Link]). So a pause changes no list, and
+// a node that was cut off is not believed when it reports all others dead.
 //
 // Host names are resolved only by Config.Open, and again for each connection, so a node may return with another IP
 // address.

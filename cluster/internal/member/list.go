@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 )
 
 // Config configures a List.
@@ -27,8 +29,8 @@ type Config struct {
 	// Cluster returns the identity of the cluster that this node belongs to or is joining, "" if there is none yet.
 	// Nodes with another one are never in the list. It must not wait, and may be nil.
 	Cluster func() string
-	// Profile is "lan", "wan" or, for a network in which deaths are noticed within about a second, "".
-	Profile string
+	// Timeouts must be the same on all nodes. The zero value stands for [timeouts.Default].
+	Timeouts timeouts.Table
 	// Keys is a file with the keys that encrypt gossip, or "" for plain text. Each line has a key of 16, 24 or 32 bytes
 	// in base64. The first key encrypts messages, and all keys decrypt them. The list reads the file again every few
 	// seconds.
@@ -42,10 +44,10 @@ type Config struct {
 	// datagrams go over connections. The list closes it.
 	Packets net.PacketConn
 
-	// HearsFrom reports whether this node has just heard from another one by other means than this package, such as a
-	// data connection. If gossip says that such a node is dead, it stays in the list for some time, in which it can
-	// deny that. HearsFrom must not wait. It may be nil.
-	HearsFrom func(name string) bool
+	// Link returns a context that ends when this node loses its link to another one, or nil if there is no link. Gossip
+	// takes a paused node for dead. If it has a link then, it stays in the list for as long as that lasts. Link must
+	// not wait. It may be nil.
+	Link func(name string) context.Context
 	// Log may be nil.
 	Log *slog.Logger
 }
@@ -76,6 +78,7 @@ type List struct {
 // New creates a list and starts to look for other nodes. The caller must close the list or leave the cluster.
 func New(c Config) (*List, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Timeouts = cmp.Or(c.Timeouts, timeouts.Default())
 	c.Self.Datagrams = c.Packets != nil
 	if c.Cluster == nil {
 		c.Cluster = func() string { return "" }
@@ -98,10 +101,7 @@ func New(c Config) (*List, error) {
 
 // memberlistConfig checks the configuration and converts it for memberlist.
 func (l *List) memberlistConfig() (*memberlist.Config, error) {
-	cfg, err := profile(l.config.Profile)
-	if err != nil {
-		return nil, err
-	}
+	cfg := timing(l.config.Timeouts)
 	if l.config.Self.Name == "" || l.config.Self.Address == "" {
 		return nil, errors.New("this node needs a name and an address")
 	}
@@ -114,10 +114,9 @@ func (l *List) memberlistConfig() (*memberlist.Config, error) {
 			return nil, err
 		}
 	}
-	if l.config.HearsFrom != nil {
-		l.view.hears = l.config.HearsFrom
+	if l.config.Link != nil {
+		l.view.link = l.config.Link
 	}
-	l.view.denialTime = max(time.Duration(cfg.SuspicionMult)*cfg.ProbeInterval, minDenialTime)
 
 	cfg.Name, cfg.Label = l.config.Self.Name, l.config.Label
 	cfg.Transport, cfg.Alive, cfg.Merge = l.transport, l.transport, l.transport
@@ -128,30 +127,19 @@ func (l *List) memberlistConfig() (*memberlist.Config, error) {
 	return cfg, nil
 }
 
-// minDenialTime is the least time that a busy node gets to deny that it is dead.
-const minDenialTime = 2 * time.Second
-
-// profile returns memberlist's settings for a kind of network.
-func profile(name string) (*memberlist.Config, error) {
-	switch name {
-	case "lan":
-		return memberlist.DefaultLANConfig(), nil
-	case "wan":
-		return memberlist.DefaultWANConfig(), nil
-	case "":
-		// With shorter times, busy nodes are taken for dead.
-		cfg := memberlist.DefaultLANConfig()
-		cfg.ProbeInterval, cfg.ProbeTimeout = 200*time.Millisecond, 100*time.Millisecond
-		cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult, cfg.AwarenessMaxMultiplier = 3, 3, 4
-		cfg.GossipInterval, cfg.GossipToTheDeadTime = 50*time.Millisecond, 10*time.Second
-		cfg.PushPullInterval, cfg.TCPTimeout = 5*time.Second, 2*time.Second
-		return cfg, nil
-	}
-	return nil, fmt.Errorf("there is no profile %q for a network: use lan or wan, or leave it out", name)
+// timing returns memberlist's settings for a kind of network. Gossip finds a node dead well before its link does, so
+// that the link alone sets the tolerance.
+func timing(t timeouts.Table) *memberlist.Config {
+	cfg := memberlist.DefaultLANConfig()
+	cfg.ProbeInterval, cfg.ProbeTimeout = t.Probe, t.Probe/2
+	cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult, cfg.AwarenessMaxMultiplier = 3, 3, 4
+	cfg.GossipInterval, cfg.GossipToTheDeadTime = t.Probe/4, t.Tolerance
+	cfg.PushPullInterval, cfg.TCPTimeout = 25*t.Probe, 10*t.Probe
+	return cfg
 }
 
 // Nodes returns the nodes that are alive, including this one, sorted by name. For nodes that gossip reports dead, see
-// [Config.HearsFrom].
+// [Config.Link].
 func (l *List) Nodes() []Node { return l.view.nodes() }
 
 // Changed returns a channel that is closed at the next change of Nodes.

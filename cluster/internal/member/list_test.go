@@ -175,54 +175,47 @@ func TestReturningNodeIsNotBelieved(t *testing.T) {
 	})
 }
 
-// TestDisputedDeath has gossip report a node dead while this node hears from it.
+// TestDisputedDeath has gossip report a node dead to which this node has a link.
 func TestDisputedDeath(t *testing.T) {
-	virtual.TestOrLive(t, func(t *testing.T) {
-		meta, err := Node{Name: "b", Started: 1}.encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		b := &memberlist.Node{Name: "b", Meta: meta}
-		for _, c := range []struct {
-			name   string
-			denial time.Duration
-			events func(v *view, hears *atomic.Bool)
-			there  bool
-		}{
-			{"this node hears from it", time.Hour, func(*view, *atomic.Bool) {}, true},
-			{"this node hears from it no longer", time.Hour, func(_ *view, hears *atomic.Bool) {
-				hears.Store(false)
-			}, false},
-			{"it denies the report", time.Hour, func(v *view, hears *atomic.Bool) {
-				v.NotifyJoin(b)
-				hears.Store(false)
-			}, true},
-			{"it has left", time.Hour, func(v *view, _ *atomic.Bool) { v.NotifyMsg(meta) }, false},
-			{"it does not deny the report in time", time.Millisecond, func(v *view, _ *atomic.Bool) {
-				for len(v.nodes()) > 1 {
-					<-(&List{view: v}).Changed()
-				}
-			}, false},
-		} {
-			v, hears := newView(Node{Name: "a"}), &atomic.Bool{}
-			v.hears, v.denialTime = func(string) bool { return hears.Load() }, c.denial
-			hears.Store(true)
+	meta, err := Node{Name: "b", Started: 1}.encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &memberlist.Node{Name: "b", Meta: meta}
+	for _, c := range []struct {
+		name   string
+		events func(v *view, lose func())
+		there  bool
+	}{
+		{"the link lasts", func(*view, func()) {}, true},
+		{"the link ends, and another one begins", func(v *view, lose func()) {
+			changed := (&List{view: v}).Changed()
+			v.link = func(string) context.Context { return t.Context() }
+			lose()
+			<-changed
+		}, false},
+		{"it denies the report", func(v *view, lose func()) {
 			v.NotifyJoin(b)
+			lose()
+		}, true},
+		{"it leaves", func(v *view, _ func()) { v.NotifyMsg(meta) }, false},
+		{"it leaves before the report", func(v *view, _ func()) {
+			v.NotifyJoin(b)
+			v.NotifyMsg(meta)
 			v.NotifyLeave(b)
-			c.events(v, hears)
-			if there := len(v.nodes()) == 2; there != c.there {
-				t.Errorf("%s: it is in the list: %v, want %v", c.name, there, c.there)
-			}
-		}
+		}, false},
+	} {
 		v := newView(Node{Name: "a"})
-		v.hears, v.denialTime = func(string) bool { return true }, time.Hour
+		link, lose := context.WithCancel(t.Context())
+		v.link = func(string) context.Context { return link }
 		v.NotifyJoin(b)
-		v.NotifyMsg(meta)
 		v.NotifyLeave(b)
-		if len(v.nodes()) > 1 {
-			t.Error("a node that has left stays in the list until its connections end")
+		c.events(v, lose)
+		if there := len(v.nodes()) == 2; there != c.there {
+			t.Errorf("%s: it is in the list: %v, want %v", c.name, there, c.there)
 		}
-	})
+		lose()
+	}
 }
 
 // TestLeaveDuringUpdates announces the leave of a node while memberlist applies the updates of another one. It is for
@@ -375,7 +368,6 @@ func TestWrongConfigIsRefused(t *testing.T) {
 		"is not 16": {Self: self, Keys: keyFile(t, filepath.Join(t.TempDir(), "short"), "AAAA")},
 		"is none":   {Self: self, Keys: keyFile(t, filepath.Join(t.TempDir(), "empty"), "")},
 		"no such":   {Self: self, Keys: "absent"},
-		"profile":   {Self: self, Profile: "fast"},
 		"too long":  {Self: self, Label: strings.Repeat("l", 300)},
 	} {
 		c.Listener = unreached("a")

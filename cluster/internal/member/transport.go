@@ -19,6 +19,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/link"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 )
 
 // The first byte of a connection says what the connection carries.
@@ -28,8 +29,6 @@ const (
 )
 
 const (
-	// firstByteTimeout limits how long an accepted connection may wait with its first byte.
-	firstByteTimeout = 5 * time.Second
 	// routeLifetime is how long a route is used. After that, the next datagram opens a new one. This limits the harm of
 	// a broken route, and resolves the host name again.
 	routeLifetime = 30 * time.Second
@@ -197,7 +196,7 @@ func (t *transport) acceptConns() {
 // handleConn passes a connection to memberlist, or reads datagrams from it until it ends.
 func (t *transport) handleConn(c net.Conn) {
 	var first [1]byte
-	_ = c.SetReadDeadline(time.Now().Add(firstByteTimeout))
+	_ = c.SetReadDeadline(time.Now().Add(timeouts.Abandoned))
 	_, err := io.ReadFull(c, first[:])
 	if err == nil && first[0] == streamConn {
 		select {

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // searchTime is how long the list remembers a node that is gone, and tries to reach it.
@@ -16,8 +19,7 @@ const searchTime = 24 * time.Hour
 // A view is the state of the cluster as this node knows it. Memberlist updates it through the interfaces at the end of
 // this file. It holds its own locks during these calls, so they must not wait.
 type view struct {
-	hears      func(name string) bool // see Config.HearsFrom
-	denialTime time.Duration          // time for a live node to deny a report that it is dead
+	link func(name string) context.Context // see Config.Link
 
 	mu      sync.Mutex
 	self    Node
@@ -29,23 +31,34 @@ type view struct {
 // A knownNode is another node, which may be gone.
 type knownNode struct {
 	Node
-	summary  []byte    // the latest of its workload
-	alive    bool      // according to memberlist
-	left     bool      // it has announced that it leaves
-	seen     time.Time // when it was last alive; set only for a node that is not
-	disputed time.Time // when it was reported dead while this node heard from it
+	summary []byte    // the latest of its workload
+	alive   bool      // according to memberlist
+	left    bool      // it has announced that it leaves
+	seen    time.Time // when it was last alive; set only for a node that is not
+	// link is the link that this node had to it when it was reported dead, or nil. A later link does not count: it may
+	// be to another process, whose description has not come yet.
+	link    context.Context
+	unwatch func() bool // stops waiting for the end of link
 }
 
-// isPresent reports whether n belongs in the list. A node that was cut off reports all others dead when it is back, and
-// memberlist believes this until they have denied it. Until then, a node is present if this node hears from it.
-func (v *view) isPresent(n *knownNode) bool {
-	return n.alive || time.Since(n.disputed) < v.denialTime && v.hears(n.Name)
+// isPresent reports whether n belongs in the list. Gossip reports a node dead that has paused for a second, and a node
+// that has paused itself, or was cut off, reports all others. The link knows better.
+func (n *knownNode) isPresent() bool { return n.alive || n.link != nil && n.link.Err() == nil }
+
+// dropLink ends the dispute about the death of n, which may be nil.
+func (n *knownNode) dropLink() {
+	if n != nil && n.link != nil {
+		n.unwatch()
+		n.link, n.unwatch = nil, nil
+	}
 }
+
+var disputed = failpoint.New("member.disputed-death")
 
 func newView(self Node) *view {
 	return &view{
 		self: self, others: map[string]*knownNode{}, changed: make(chan struct{}),
-		hears: func(string) bool { return false },
+		link: func(string) context.Context { return nil },
 	}
 }
 
@@ -64,7 +77,7 @@ func (v *view) nodes() []Node {
 	defer v.mu.Unlock()
 	list := []Node{v.self}
 	for _, n := range v.others {
-		if v.isPresent(n) {
+		if n.isPresent() {
 			list = append(list, n.Node)
 		}
 	}
@@ -89,7 +102,7 @@ func (v *view) missing(join []string) []string {
 		switch {
 		case n.alive:
 			live[n.Address] = true
-		case time.Since(n.seen) > searchTime:
+		case time.Since(n.seen) > searchTime && !n.isPresent():
 			delete(v.others, name)
 		default:
 			addresses = append(addresses, n.Address)
@@ -104,7 +117,7 @@ func (v *view) forget(name string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	n := v.others[name]
-	if n == nil || v.isPresent(n) {
+	if n == nil || n.isPresent() {
 		return false
 	}
 	delete(v.others, name)
@@ -146,6 +159,7 @@ func (v *view) NotifyJoin(n *memberlist.Node) {
 		if old := v.others[n.Name]; old != nil && old.Started == node.Started { // the same process
 			node.Load = old.Load
 		}
+		v.others[n.Name].dropLink()
 		v.others[n.Name] = &knownNode{Node: node, alive: true}
 	})
 }
@@ -161,9 +175,10 @@ func (v *view) NotifyLeave(n *memberlist.Node) {
 			return
 		}
 		node.alive, node.seen = false, time.Now()
-		if !node.left && v.hears(n.Name) {
-			node.disputed = node.seen
-			time.AfterFunc(v.denialTime, func() { v.change(func() {}) }) // the node may not be present then
+		node.dropLink()
+		if link := v.link(n.Name); link != nil && !node.left {
+			disputed.Hit()
+			node.link, node.unwatch = link, context.AfterFunc(link, func() { v.change(func() {}) })
 		}
 	})
 }
@@ -185,8 +200,8 @@ func (v *view) NotifyMsg(b []byte) {
 	}
 	v.change(func() {
 		if n := v.others[leaving.Name]; n != nil && n.Started == leaving.Started {
-			n.alive, n.left = false, true
-			n.seen, n.disputed = time.Now(), time.Time{}
+			n.alive, n.left, n.seen = false, true, time.Now()
+			n.dropLink()
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
@@ -32,7 +33,7 @@ func (w *world) start(name string, change func(*Config)) *List {
 	w.t.Helper()
 	c := Config{Self: Node{Name: name, Address: name, Started: started.Add(1)}, Join: []string{"a", "b", "c", "d", "e"},
 		Label: "test", Log: slog.New(slog.NewTextHandler(w.t.Output(), nil)).With("node", name)}
-	c.HearsFrom = func(other string) bool { return w.hears(name, other) }
+	c.Link = func(other string) context.Context { return w.link(name, other) }
 	if change != nil {
 		change(&c)
 	}
@@ -50,7 +51,22 @@ func (w *world) start(name string, change func(*Config)) *List {
 	return l
 }
 
-// hears implements Config.Hears: it reports whether another node runs on the same side of the partition.
+// link implements Config.Link. A link lasts while the nodes hear each other.
+func (w *world) link(name, other string) context.Context {
+	if !w.hears(name, other) {
+		return nil
+	}
+	link, lose := context.WithCancel(w.t.Context())
+	go func() {
+		defer lose()
+		for link.Err() == nil && w.hears(name, other) {
+			env.Wait(link, 50*time.Millisecond)
+		}
+	}()
+	return link
+}
+
+// hears reports whether another node runs on the same side of the partition.
 func (w *world) hears(name, other string) bool {
 	return w.network.Listens(other) && !w.parted(name, other)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -180,16 +179,13 @@ func Connected(j *controlv1.Job, all []Node) (connected []Node) {
 	return connected
 }
 
-// meetTime is how long a process that has just started may take to hear of the other nodes.
-const meetTime = 5 * time.Second
-
 // Met has the names of the nodes of which a process has learned that they are there, or that they have ended. It may
 // win an election before it has met all, as in a rolling update, and must not take the others for lost.
 type Met map[string]bool
 
-// Knows reports whether a process of some age can tell which of some nodes are lost.
-func (m Met) Knows(names []string, age time.Duration) bool {
-	return age >= meetTime || !slices.ContainsFunc(names, func(name string) bool { return !m[name] })
+// Knows reports whether the process can tell which of some nodes are lost.
+func (m Met) Knows(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !m[name] })
 }
 
 // Width returns how many nodes a flow is to have, 0 for all nodes. It is the number of subtasks of the widest step,

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -18,19 +17,15 @@ import (
 // api has the methods of a node, which may be this one.
 type api = storesv1connect.StoreServiceClient
 
-const (
-	// callTime is how long a node may take to answer.
-	callTime = 5 * time.Second
-	// baseURL is the same for all nodes: the transport knows the node, whose name may be invalid in a URL.
-	baseURL = "http://node" + root
-)
+// baseURL is the same for all nodes: the transport knows the node, whose name may be invalid in a URL.
+const baseURL = "http://node" + root
 
 // call calls a method of a node, which may be this one. Its error has no code, because the callers' own clients would
 // take that for the code of their request.
 func call[Q, A any](
 	ctx context.Context, m *Manager, node string, method func(api, context.Context, *Q) (*A, error), q *Q,
 ) (*A, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := m.calls.WithTimeout(ctx, m.config.Timeouts.Patience)
 	defer cancel()
 	if node == m.config.Name {
 		a, err := method(service{m}, ctx, q)

@@ -166,7 +166,7 @@ func (m *Manager) idleReplicas() int {
 // started.
 func (m *Manager) sendIdleState(j *controlv1.Job, store string) error {
 	name := j.Job.Name
-	ctx, cancel := context.WithTimeout(m.ctx, callTime)
+	ctx, cancel := context.WithTimeout(m.ctx, m.config.Timeouts.Claim)
 	defer cancel()
 	unlock, err := m.config.Jobs.Lock(ctx, name)
 	if err != nil {

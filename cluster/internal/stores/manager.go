@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/replica"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -41,7 +43,7 @@ type Peers interface {
 	Reachable() []place.Node
 	// Met returns the names of the other nodes that this one has met, whether they are still there or not.
 	Met() []string
-	// Dial connects with the [Config.Listener] of another node.
+	// Dial connects with the [Config.Listener] of another node. The connection ends when that node is lost.
 	Dial(ctx context.Context, node string) (net.Conn, error)
 	// Transport carries requests to the [Manager.Handler] of another node.
 	Transport(node string) http.RoundTripper
@@ -66,6 +68,8 @@ type Config struct {
 	Listener    net.Listener // accepts their connections
 	Replicas    int          // number of other nodes that get a replica of each state directory
 	SharedDir   string       // holds one more replica, and is the same on all nodes; "" for none
+	// Timeouts must be the same on all nodes. The zero value stands for [timeouts.Default].
+	Timeouts timeouts.Table
 
 	Jobs  Jobs
 	Peers Peers
@@ -82,6 +86,7 @@ type Manager struct {
 	clock  env.Clock
 	local  *replica.Receiver // replicas of other nodes' state
 	shared *replica.Receiver // replicas in the shared directory, nil without one
+	calls  env.Patience      // with requests to nodes
 
 	lastCleaning   time.Time       // when Review last looked for replicas that no checkpoint needs
 	cleaningFailed map[string]bool // jobs for which that failed
@@ -94,6 +99,7 @@ type Manager struct {
 // New returns a manager that accepts replicas at once. Comparisons in the background end with ctx. Senders do not,
 // because the final checkpoint of a job needs them. The caller closes the manager.
 func New(ctx context.Context, c Config) (*Manager, error) {
+	c.Timeouts = cmp.Or(c.Timeouts, timeouts.Default())
 	m := &Manager{
 		config: c, ctx: ctx, clock: env.NewClock(), cleaningFailed: map[string]bool{}, sent: map[*sentState]bool{},
 		idle: idleCheck{lost: map[string]bool{}},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -132,5 +133,25 @@ func TestSilentNode(t *testing.T) {
 		}
 		w.with(func() { b.handler = b.Handler() })
 		w.settle("b has the replica", func() bool { return w.holders(store) == "b" })
+	})
+}
+
+// TestSlowNode has a member that takes longer than the patience for everything. It must get its replica and answer
+// requests after some tries.
+func TestSlowNode(t *testing.T) {
+	virtual.SkipUnderRace(t)
+	inWorld(t, "a b", func(w *world) {
+		a, b := w.peer("a"), w.peer("b")
+		w.with(func() { b.slowness = a.config.Timeouts.Patience + time.Second })
+		s, _ := a.open()
+		w.commit(running, 1, w.save(s, ""), "a", "b")
+		defer a.Replicate(s, jobName, 1)()
+		w.settle("b has the replica", func() bool { return w.holders(s.ID()) == "b" })
+
+		for i, want := range []bool{false, true} {
+			if err := a.CheckDisks(w.t.Context(), []string{"b"}); (err == nil) != want {
+				w.t.Errorf("request %d: got %v", i+1, err)
+			}
+		}
 	})
 }

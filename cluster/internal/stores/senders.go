@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/replica"
@@ -130,7 +132,7 @@ func (m *Manager) stopSending(s *sentState) {
 // StopReplaced stops sending the state of a job's earlier epochs, and returns at once.
 //
 // Otherwise an old epoch could take seconds to end: a task that writes a checkpoint waits until all replicas have it,
-// and the sender to a lost node only fails after its timeout. When the senders are closed, the task stops waiting.
+// and the sender to a silent node may not have failed yet. When the senders are closed, the task stops waiting.
 // The next epoch needs none of this data, because it restores a checkpoint that the replicas have.
 func (m *Manager) StopReplaced(j *controlv1.Job) {
 	m.mu.Lock()
@@ -152,6 +154,7 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 	}
 	reported, failed := replica.ErrorFilter{}, ""
 	backoff := remote.Backoff{First: 50 * time.Millisecond, Max: 5 * time.Second}
+	var patience env.Patience // a large replica on a slow disk may take long to open or to compare
 	closeOld := func() {}
 	defer func() { closeOld() }()
 	for ended := ctx.Err(); ended == nil; ended = backoff.Pause(ctx) {
@@ -162,7 +165,7 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 			continue
 		}
 
-		sender, closeSender := s.newSender(ctx, open, setError)
+		sender, closeSender := s.newSender(ctx, open, patience.Timeout(m.config.Timeouts.Patience), setError)
 		err := s.addReplica(sender)
 		closeOld()
 		if err == nil {
@@ -176,6 +179,9 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 			continue
 		}
 
+		if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+			patience.Expire()
+		}
 		if ctx.Err() == nil {
 			setError(err)
 			if reported.ShouldLog(err, m.clock.Wall()) {
@@ -211,10 +217,12 @@ func (r *replicaSender) Sync() error {
 
 // newSender returns a sender of the state directory, and a function that ends it and may be called again.
 func (s *sentState) newSender(
-	ctx context.Context, open func(context.Context) (net.Conn, error), lost func(error),
+	ctx context.Context, open func(context.Context) (net.Conn, error), timeout time.Duration, lost func(error),
 ) (sender *replicaSender, end func()) {
 	sender = &replicaSender{
-		Sender:   replica.NewSender(replica.Config{Job: s.identity, Store: s.store, Epoch: s.epoch, Open: open}),
+		Sender: replica.NewSender(replica.Config{
+			Job: s.identity, Store: s.store, Epoch: s.epoch, Open: open, Timeout: timeout,
+		}),
 		replaced: make(chan struct{}), lost: lost,
 	}
 	// addReplica does not know ctx, and may take long. It fails when the sender is closed.

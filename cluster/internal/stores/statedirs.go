@@ -124,10 +124,10 @@ func (m *Manager) NodesWithState(j *controlv1.Job, from uint64, own, usable []st
 	if !IsIdle(j) {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, callTime)
+	ctx, cancel := env.WithTimeout(m.ctx, m.config.Timeouts.Claim)
 	defer cancel()
 	for {
-		all, silent := m.StateDirs(ctx, j.Job.Name)
+		all, silent := m.StateDirs(m.ctx, j.Job.Name)
 		err := m.CheckRestorable(j, from, all)
 		if err == nil {
 			return place.NodesWithState(cmp.Or(from, control.LatestCheckpoint(j).GetId()), all, own, usable), nil

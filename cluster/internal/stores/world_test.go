@@ -61,7 +61,8 @@ type peer struct {
 	handler  http.Handler // nil if it does not answer
 	store    *snapshot.Store
 	draining bool
-	broken   error // of its disk and its program
+	slowness time.Duration // of each request and new connection
+	broken   error         // of its disk and its program
 }
 
 // inWorld runs a test with nodes that make one replica each.
@@ -256,10 +257,24 @@ func (p *peer) Met() (names []string) {
 var errSilent = errors.New("no answer")
 
 func (p *peer) Dial(ctx context.Context, node string) (net.Conn, error) {
-	if p.w.peer(node) == nil {
+	to := p.w.peer(node)
+	if to == nil {
 		return nil, errSilent
 	}
+	if err := to.linger(ctx); err != nil {
+		return nil, err
+	}
 	return p.host.Dial(ctx, "tcp", node)
+}
+
+// linger waits for as long as the peer is slow, or until ctx ends.
+func (p *peer) linger(ctx context.Context) error {
+	var slowness time.Duration
+	if p.w.with(func() { slowness = p.slowness }); slowness == 0 {
+		return nil
+	}
+	env.Wait(ctx, slowness)
+	return ctx.Err()
 }
 
 func (p *peer) Transport(node string) http.RoundTripper { return transport{p.w, node} }
@@ -272,6 +287,9 @@ type transport struct {
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	var h http.Handler
 	if to := t.w.peer(t.node); to != nil {
+		if err := to.linger(r.Context()); err != nil {
+			return nil, err
+		}
 		t.w.with(func() { h = to.handler })
 	}
 	if h == nil {

@@ -387,7 +387,10 @@ type Hello struct {
 	// Name of the service for which the connection is, if it is not part of a link.
 	Service string `protobuf:"bytes,11,opt,name=service,proto3" json:"service,omitempty"`
 	// Identity of the sender's cluster. It is empty if the sender has none yet, or runs an earlier release.
-	Identity      string `protobuf:"bytes,12,opt,name=identity,proto3" json:"identity,omitempty"`
+	Identity string `protobuf:"bytes,12,opt,name=identity,proto3" json:"identity,omitempty"`
+	// Session of the link: the pair of its first connections. If it differs from pair, the connection resumes the session.
+	// The answer repeats it. Earlier releases send 0, and cannot resume.
+	Session       uint64 `protobuf:"varint,13,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,6 +509,13 @@ func (x *Hello) GetIdentity() string {
 	return ""
 }
 
+func (x *Hello) GetSession() uint64 {
+	if x != nil {
+		return x.Session
+	}
+	return 0
+}
+
 // Refusal contains the reason why a connection is refused.
 type Refusal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -591,7 +601,7 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\x05cause\x18\b \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\t \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\n" +
-	" \x01(\tR\x06remedy\"\xe3\x02\n" +
+	" \x01(\tR\x06remedy\"\xfd\x02\n" +
 	"\x05Hello\x12%\n" +
 	"\x0elowest_version\x18\x01 \x01(\rR\rlowestVersion\x12'\n" +
 	"\x0fhighest_version\x18\x02 \x01(\rR\x0ehighestVersion\x12\x18\n" +
@@ -605,7 +615,8 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\arefusal\x18\n" +
 	" \x01(\v2\x10.link.v1.RefusalR\arefusal\x12\x18\n" +
 	"\aservice\x18\v \x01(\tR\aservice\x12\x1a\n" +
-	"\bidentity\x18\f \x01(\tR\bidentity\"5\n" +
+	"\bidentity\x18\f \x01(\tR\bidentity\x12\x18\n" +
+	"\asession\x18\r \x01(\x04R\asession\"5\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04textB8Z6github.com/flyball-stream/flyball/proto/link/v1;linkv1b\x06proto3"
