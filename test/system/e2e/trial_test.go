@@ -19,6 +19,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/cluster/command"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/examples/nexmark/event"
@@ -227,11 +228,16 @@ func (r *trial) disturb(name string) bool {
 	return true
 }
 
-// randomFault wipes a node in about a third of all cases.
+// randomFault wipes a node in about a third of all cases. In a search (-trials), a third of the faults
+// that leave the process alive outlast the tolerance, so that the node is lost and comes back.
 func (r *trial) randomFault() fault {
 	kinds := slices.DeleteFunc(r.kinds(), func(kind string) bool { return !r.only.MatchString(kind) })
 	if r.IntN(4) == 0 && slices.Contains(kinds, wiped) {
 		kinds = []string{wiped}
 	}
-	return fault{kinds[r.IntN(len(kinds))], r.IntN(len(r.names)), time.Duration(r.IntN(3500)) * time.Millisecond}
+	f := fault{kinds[r.IntN(len(kinds))], r.IntN(len(r.names)), time.Duration(r.IntN(3500)) * time.Millisecond}
+	if *trials > 0 && f.kind != "killed" && f.kind != wiped && r.IntN(3) == 0 {
+		f.lasts += timeouts.Default().Loss
+	}
+	return f
 }
