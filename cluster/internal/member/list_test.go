@@ -8,7 +8,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -221,20 +223,29 @@ func TestDisputedDeath(t *testing.T) {
 // TestLeaveDuringUpdates announces the leave of a node while memberlist applies the updates of another one. It is for
 // the race detector.
 func TestLeaveDuringUpdates(t *testing.T) {
-	virtual.TestOrLive(t, func(t *testing.T) {
-		w := newWorld(t)
-		a, b := w.start("a", nil), w.start("b", nil)
-		awaitNames(t, "ab", a, b)
-		for _, zone := range []string{"x", "y", "z"} {
-			// Nothing orders the announcement before the update, which arrives later: its goroutine only ends.
-			go a.announceLeave()
-			if err := b.Update(Node{Zone: zone}); err != nil {
-				t.Fatal(err)
-			}
-			await(t, a, "the zone "+zone, func() bool { return find(a, "b").Zone == zone })
+	w := newWorld(t)
+	a, b := w.start("a", nil), w.start("b", nil)
+	awaitNames(t, "ab", a, b)
+
+	for i := range 100 {
+		zone := strings.Repeat("z", i+1)
+		if err := b.Update(Node{Zone: zone}); err != nil {
+			t.Fatal(err)
 		}
-		awaitNames(t, "b", b)
-	})
+		var all sync.WaitGroup
+		all.Go(func() { b.joinNode("a") }) // faster than gossip
+		// They wait for each other in the transport, while they have the targets.
+		for range 4 {
+			all.Go(func() {
+				for range 25 {
+					a.announceLeave()
+					runtime.Gosched()
+				}
+			})
+		}
+		all.Wait()
+	}
+	await(t, a, "an update of b", func() bool { return find(a, "b").Zone != "" })
 }
 
 // TestProblemIsLoggedOnce cannot reach an address, first for one reason and then for another.
