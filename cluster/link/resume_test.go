@@ -120,7 +120,9 @@ func TestPauses(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				expectHits(t, "link.resumed", "link.repeated")
 				c := newCouple(t, nil)
-				pauses := []time.Duration{time.Second, 4 * time.Second, 6 * time.Second, times.Tolerance, times.Tolerance}
+				pauses := []time.Duration{
+					time.Second, 4 * time.Second, 6 * time.Second, times.Tolerance, times.Tolerance,
+				}
 				for i, pause := range pauses {
 					time.Sleep(time.Second + 123*time.Millisecond)
 					fault(&c.net)
