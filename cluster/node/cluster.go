@@ -62,6 +62,7 @@ func (n *Node) joinCluster() (err error) {
 	n.control, err = control.New(control.Config{
 		Name: n.Link.Name, Address: n.Cluster.Address, Dir: filepath.Join(n.Dir, "control"),
 		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Profile: n.Cluster.Network,
+		Alone:  n.Cluster.Expect == 1 && len(n.otherAddresses()) == 0,
 		Joined: n.network.SetIdentity, Failed: n.disk.fail,
 		Listener: n.network.Listen("control"), Open: n.dialer("control"), Log: n.Log,
 	})

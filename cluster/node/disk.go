@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
@@ -18,7 +20,7 @@ import (
 // An error of a state directory alone only fails a checkpoint or an attempt, because it may pass. The disk has failed
 //
 //   - if a new file cannot be written,
-//   - if the Raft log cannot be written, or
+//   - if the Raft log cannot be written or is damaged, or
 //   - if a job has no restart left, and its state directory has just had an error of the device.
 
 const (
@@ -113,4 +115,13 @@ func (d *disk) works() bool {
 		d.probe()
 	}
 	return d.failed.Err() == nil
+}
+
+// explainFailure returns the error with which a node ends after its disk has failed for a reason.
+func explainFailure(node, dir string, why error) error {
+	remedy := fmt.Sprintf("repair the disk of %s, or start the node with an empty directory on another one (-data)", dir)
+	if errors.Is(why, control.ErrDamaged) {
+		remedy = fmt.Sprintf("check the disk of %s, and start the node again: it gets the log from the others", dir)
+	}
+	return fmt.Errorf("the disk of node %s has failed: %w; its jobs go on without it if they can; %s", node, why, remedy)
 }

@@ -333,9 +333,7 @@ func (n *Node) Err() error {
 	if n.disk.failed.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("the disk of node %s has failed: %w; its jobs go on without it if they can; repair the disk of "+
-		"%s, or start the node with an empty directory on another one (-data)", n.Link.Name,
-		context.Cause(n.disk.failed), n.Dir)
+	return explainFailure(n.Link.Name, n.Dir, context.Cause(n.disk.failed))
 }
 
 // Uses returns the memory use of all jobs that run here.

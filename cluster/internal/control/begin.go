@@ -47,7 +47,7 @@ func (c *Control) joinCluster(cluster string) error {
 
 // setCluster stores the identity of the cluster before the node stores anything else of it.
 func (c *Control) setCluster(cluster string) error {
-	if err := c.store.Set(clusterKey, []byte(cluster)); err != nil {
+	if err := c.store.Set([]byte(clusterKey), []byte(cluster)); err != nil {
 		return err
 	}
 	c.Joined(cluster)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"time"
 
@@ -21,21 +20,27 @@ import (
 type Config struct {
 	Name    string // of the node
 	Address string // where other nodes reach it
-	Dir     string // no other package may use it
+	Dir     string // no other package may use it, nor its name with a suffix
 	// Expect is the number of servers that begin a new cluster together. All of them have the same. 1 begins a cluster
 	// alone, and 0 only joins one.
 	Expect int
 	// Server says that the node may have a vote. Without one it only follows.
 	Server bool
+	// Alone says that the node has no address of another one. It then does not start with a damaged log, unless that
+	// names other voters.
+	Alone bool
 	// Profile is the kind of network: "" for a fast one, "lan" or "wan", as in package member. A leader may be silent
 	// for longer in a slower network.
 	Profile string
 	// Joined is called with the identity of the node's cluster, before the node calls another one in its name. It may
 	// be nil.
 	Joined func(cluster string)
-	// Failed is called when the log can no longer be written. The node then takes no part in Raft, and must be
-	// closed. Failed must not wait, and may be nil.
+	// Failed is called when the log can no longer be written, or with [ErrDamaged]. The node then takes no part in
+	// Raft, and must be closed. Failed must not wait, and may be nil.
 	Failed func(error)
+	// Watch is called before each write to the log, and its result after it. Raft goes on sending heartbeats while a
+	// write hangs, so the caller must close the node then. Watch may be nil.
+	Watch func(what string) (done func())
 	// Listener has the connections of other nodes, which have been authenticated.
 	Listener net.Listener
 	// Open opens a connection to the Listener of the node at an address.
@@ -98,47 +103,23 @@ func New(config Config) (*Control, error) {
 	if err := c.openLog(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the Raft log in %s: %w", c.Dir, err), c.Listener.Close())
 	}
+	c.id, c.state = c.store.value(nodeKey), &controlv1.State{Cluster: c.store.value(clusterKey)}
+	if c.state.Cluster != "" {
+		c.Joined(c.state.Cluster)
+	}
 	if err := c.startRaft(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the Raft log in %s: %w", c.Dir, err), c.stop())
 	}
 	c.running.Go(c.streams.serve)
 	c.running.Go(c.follow)
+	c.running.Go(c.rejoin)
 	return c, nil
 }
 
-// openLog opens the Raft log, which also has the identities of the node and its cluster. A new node gets an
-// identity.
-func (c *Control) openLog() error {
-	if err := os.MkdirAll(c.Dir, 0o777); err != nil {
-		return err
-	}
-	var err error
-	if c.store, err = openStore(c.Dir); err != nil {
-		return err
-	}
-	c.store.failed, c.store.fault = c.Failed, c.diskFault
-	last, err := c.store.LastIndex()
-	id, idErr := c.store.readID(nodeKey, true)
-	// With a log but no cluster, the process was interrupted while it began one.
-	cluster, clusterErr := c.store.readID(clusterKey, last > 0)
-	if err := errors.Join(err, idErr, clusterErr); err != nil {
-		return errors.Join(err, c.store.db.Close())
-	}
-	c.id, c.state = id, &controlv1.State{Cluster: cluster}
-	if cluster != "" {
-		c.Joined(cluster)
-	}
-	return nil
-}
-
-func (c *Control) startRaft() error {
+func (c *Control) startRaft() (err error) {
 	log := hclog.New(&hclog.LoggerOptions{ // this package logs everything that concerns users
 		DisableTime: true, Output: slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug).Writer(),
 	})
-	snapshots, err := openSnapshots(c.Dir, c.store, log)
-	if err != nil {
-		return err
-	}
 	c.streams = newStreams(c)
 	c.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  c.streams,
@@ -148,10 +129,11 @@ func (c *Control) startRaft() error {
 		// With two, a leader that steps down between them may wait for itself, and never shut down.
 		MaxRPCsInFlight: 1,
 	})
-	c.raft, err = raft.NewRaft(c.raftConfig(log), &stateMachine{c}, c.store, c.store, snapshots, c.transport)
+	c.raft, err = raft.NewRaft(c.raftConfig(log), &stateMachine{c}, c.store, c.store, c.store.snapshots, c.transport)
 	if err != nil {
 		return errors.Join(err, c.transport.Close())
 	}
+	c.store.isRunning.Store(true)
 	c.raft.RegisterObserver(raft.NewObserver(c.observed, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
@@ -159,10 +141,12 @@ func (c *Control) startRaft() error {
 	return nil
 }
 
-// Self returns the description of this node for other nodes. It changes when the node comes to belong to a cluster.
+// Self returns the description of this node for other nodes. It changes when the node comes to belong to a cluster,
+// and when it has rejoined one.
 func (c *Control) Self() Node {
 	return Node{
-		ID: c.id, Name: c.Name, Address: c.Address, Server: c.Server, Cluster: c.State().Cluster, Expect: c.Expect,
+		ID: c.id, Name: c.Name, Address: c.Address, Server: c.Server && !c.rejoins(), Cluster: c.State().Cluster,
+		Expect: c.Expect,
 	}
 }
 

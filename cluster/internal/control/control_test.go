@@ -344,8 +344,8 @@ func TestSnapshot(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(w.dir("a"), "snapshots")); err != nil {
 			t.Fatal(err)
 		}
-		_, err := New(Config{Name: "a", Dir: w.dir("a"), Listener: w.at["a"], Log: w.log})
-		if err == nil || !strings.Contains(err.Error(), "in no snapshot") {
+		_, err := New(Config{Name: "a", Dir: w.dir("a"), Alone: true, Listener: w.at["a"], Log: w.log})
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "in no snapshot") {
 			t.Errorf("without its snapshot: got %v", err)
 		}
 	})

@@ -40,6 +40,10 @@
 //
 // A cluster begins once. A node whose disk was lost is a new one, and never votes in place of the old one.
 //
+// Entries, votes and snapshots have checksums, and a node neither applies nor sends what does not match them. If it
+// finds damage at its start, it sets its log aside and is a new node, too (rejoin.go). A cluster whose quorum is lost
+// for good goes on as another cluster, from the log of one node ([Survivor]).
+//
 // # Elsewhere
 //
 // Package member finds out which nodes there are. Package node acts on the state, and package place prepares the

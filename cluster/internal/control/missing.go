@@ -20,6 +20,9 @@ func (c *Control) CheckLeader(silent map[string]string) error {
 	if name, _ := c.Leader(); name != "" {
 		return nil
 	}
+	if err := c.CheckRejoined(); err != nil {
+		return err
+	}
 	f := c.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
 		return err
@@ -59,9 +62,26 @@ func whyNoQuorum(now []raft.Server, known []Node) string {
 	}
 	if need := votes/2 + 1; votes-len(lost) < need {
 		return fmt.Sprintf("%d of %d voting servers are there, and a quorum is %d: start %s", votes-len(lost),
-			votes, need, strings.Join(lost, ", "))
+			votes, need, strings.Join(lost, ", ")) + whyStartsFail(now, known)
 	}
 	return "the servers elect one"
+}
+
+// whyStartsFail returns the remedy if so many lost voters have come back without their logs that starting the rest
+// gives no quorum, and otherwise "".
+func whyStartsFail(now []raft.Server, known []Node) string {
+	var replaced []string
+	for _, s := range lostVoters(now, known) {
+		name := parseNode(s.Address).Name
+		if slices.ContainsFunc(known, func(n Node) bool { return n.Name == name }) {
+			replaced = append(replaced, name)
+		}
+	}
+	if 2*len(replaced) < len(votersOf(now)) {
+		return ""
+	}
+	return fmt.Sprintf("; the Raft log that voted is no longer on %s: if it is lost for good, stop all nodes and "+
+		"recover the cluster (nodes recover)", strings.Join(replaced, ", "))
 }
 
 // whyNoCluster says why no cluster begins. A node with a fixed list (-peers) expects all nodes of the list.

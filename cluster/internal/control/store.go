@@ -3,16 +3,15 @@ package control
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
 	"sync/atomic"
-	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	"github.com/oklog/ulid/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
@@ -25,10 +24,17 @@ var (
 	valuesBucket = []byte("values")  // such as the term, the vote and the identity
 )
 
-// Keys of values that this package stores. Raft has others.
-var (
-	nodeKey    = []byte("identity")
-	clusterKey = []byte("cluster") // that the node belongs to
+// Keys of values.
+const (
+	nodeKey    = "identity"
+	clusterKey = "cluster" // that the node belongs to
+	rejoinKey  = "rejoins" // why the node has set its log aside, until it has caught up
+	sealKey    = "seal"
+
+	// Raft chooses these.
+	termKey     = "CurrentTerm"
+	voteTermKey = "LastVoteTerm"
+	voteKey     = "LastVoteCand"
 )
 
 // Points before a transaction, and after it is durable.
@@ -37,43 +43,32 @@ var (
 	syncedPoint = failpoint.New("control.synced")
 )
 
-// store keeps the log and the votes of raft on disk. Everything that a method has stored is synced when it returns.
-type store struct {
-	db     *bbolt.DB
-	failed func(error)  // see Config.Failed
-	fault  func() error // see Config.diskFault
+var damagePoint = failpoint.New("control.damaged-while-running")
 
+// store keeps the log and the votes of raft on disk. Everything that a method has stored is synced when it returns, and
+// everything that it returns has matched its checksum; see seal.go.
+type store struct {
+	db        *bbolt.DB
+	snapshots *snapshots
+	failed    func(error)                     // see Config.Failed
+	watch     func(what string) (done func()) // see Config.Watch
+	fault     func() error                    // see Config.diskFault
+
+	writing sync.Mutex           // held from the beginning of a transaction until sealed has its seal
+	sealed  atomic.Pointer[seal] // of the latest transaction; never changed
+
+	isRunning  atomic.Bool     // only goroutines of raft read entries
 	isBroken   atomic.Bool     // all further writes fail
 	closing    context.Context // ends when the node closes
 	beginClose context.CancelFunc
 }
 
-func openStore(dir string) (*store, error) {
-	options := *bbolt.DefaultOptions
-	options.Timeout = time.Second
-	db, err := bbolt.Open(filepath.Join(dir, "control.db"), 0o600, &options)
-	if err != nil {
-		return nil, err
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
-		_, logErr := tx.CreateBucketIfNotExists(logBucket)
-		_, valuesErr := tx.CreateBucketIfNotExists(valuesBucket)
-		return errors.Join(logErr, valuesErr)
-	})
-	if err != nil {
-		return nil, errors.Join(err, db.Close())
-	}
-	s := &store{db: db}
-	s.closing, s.beginClose = context.WithCancel(context.Background())
-	return s, nil
-}
-
-// update writes a transaction. After an error of the device nobody knows what the file has, so the store is broken. A
-// disk that is full may have room again.
-func (s *store) update(write func(*bbolt.Tx) error) (err error) {
+// update writes a transaction, which may also change the seal.
+func (s *store) update(write func(tx *bbolt.Tx, next *seal) error) (err error) {
 	if s.isBroken.Load() {
-		return errors.New("an earlier write to the log has failed")
+		return errors.New("an earlier use of the log has failed")
 	}
+	defer s.watch("a write to the Raft log")()
 	if s.fault != nil {
 		err = s.fault()
 	}
@@ -81,72 +76,89 @@ func (s *store) update(write func(*bbolt.Tx) error) (err error) {
 		err = writePoint.At(s.db.Path())
 	}
 	if err == nil {
-		err = s.db.Update(write)
+		err = s.commit(write)
 	}
 	if err == nil && !s.db.NoSync {
 		err = syncedPoint.At(s.db.Path())
 	}
-	if volume.FailedDevice(err) {
-		s.setBroken(err)
+	s.observe(err)
+	return err
+}
+
+// commit writes a transaction with its seal.
+func (s *store) commit(write func(tx *bbolt.Tx, next *seal) error) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	next := s.sealed.Load().clone()
+	sealed := func(tx *bbolt.Tx) error {
+		if err := write(tx, &next); err != nil {
+			return err
+		}
+		next.Transaction = tx.ID()
+		b, err := encodeRecord(&next)
+		if err != nil {
+			return err
+		}
+		return tx.Bucket(valuesBucket).Put([]byte(sealKey), b)
+	}
+	err := guard(func() error { return s.db.Update(sealed) })
+	if err == nil {
+		s.sealed.Store(&next)
 	}
 	return err
 }
 
-func (s *store) setBroken(why error) {
-	if !s.isBroken.Swap(true) && s.failed != nil {
-		s.failed(fmt.Errorf("write the Raft log: %w", why))
+// guard calls f, which uses bbolt, and returns a panic as damage. bbolt panics on a damaged page, and its mapping
+// faults if the file has been cut.
+func guard(f func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = damaged("%s: %v", fileName, p)
+		}
+	}()
+	return f()
+}
+
+// observe breaks the store after damage, and after an error of the device, when nobody knows what the file has. A disk
+// that is full may have room again.
+func (s *store) observe(err error) {
+	if errors.Is(err, ErrDamaged) {
+		damagePoint.Hit()
+		s.setBroken(err)
+	} else if volume.FailedDevice(err) {
+		s.setBroken(fmt.Errorf("write the Raft log: %w", err))
 	}
 }
 
-// openSnapshots opens the snapshots of the state. It returns an error if entries are neither in the log nor in a
-// snapshot.
-func openSnapshots(dir string, s *store, log hclog.Logger) (raft.SnapshotStore, error) {
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, log)
-	if err != nil {
-		return nil, err
+func (s *store) setBroken(why error) {
+	if !s.isBroken.Swap(true) && s.failed != nil {
+		s.failed(why)
 	}
-	all, err := snapshots.List()
-	if err != nil {
-		return nil, err
-	}
-	covered := uint64(0)
-	if len(all) > 0 {
-		covered = all[0].Index
-	}
-	first, err := s.FirstIndex()
-	if err == nil && first > covered+1 {
-		err = fmt.Errorf("entries %d to %d are in no snapshot: bring the snapshots back; if a quorum of the "+
-			"cluster runs without this node, move its directory away, and it joins as a new node", covered+1, first-1)
-	}
-	return snapshots, err
 }
 
 // keyOf returns a key that sorts by n.
 func keyOf(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// Set implements [raft.StableStore].
+// Set implements [raft.StableStore]. An empty value deletes the key.
 func (s *store) Set(k, v []byte) error {
-	return s.update(func(tx *bbolt.Tx) error { return tx.Bucket(valuesBucket).Put(k, v) })
+	return s.update(func(tx *bbolt.Tx, next *seal) error {
+		if len(v) == 0 {
+			delete(next.Values, string(k))
+			return tx.Bucket(valuesBucket).Delete(k)
+		}
+		next.Values[string(k)] = slices.Clone(v)
+		return tx.Bucket(valuesBucket).Put(k, v)
+	})
 }
 
 // Get implements [raft.StableStore].
-func (s *store) Get(k []byte) (v []byte, err error) {
-	err = s.db.View(func(tx *bbolt.Tx) error {
-		v = append(v, tx.Bucket(valuesBucket).Get(k)...)
-		return nil
-	})
-	return v, err
+func (s *store) Get(k []byte) ([]byte, error) {
+	return slices.Clone(s.sealed.Load().Values[string(k)]), nil
 }
 
-// readID returns an identity. If there is none, it may make a new one.
-func (s *store) readID(k []byte, create bool) (string, error) {
-	v, err := s.Get(k)
-	if err == nil && len(v) == 0 && create {
-		v = []byte(ulid.Make().String())
-		err = s.Set(k, v)
-	}
-	return string(v), err
-}
+// value returns the value of a key, "" if there is none.
+func (s *store) value(key string) string { return string(s.sealed.Load().Values[key]) }
 
 // SetUint64 implements [raft.StableStore].
 func (s *store) SetUint64(k []byte, v uint64) error {
@@ -157,9 +169,6 @@ func (s *store) SetUint64(k []byte, v uint64) error {
 	return s.Set(k, keyOf(v))
 }
 
-// termKey is the key of raft's current term.
-const termKey = "CurrentTerm"
-
 // setTerm stores raft's term. Raft panics if that fails, so setTerm returns no error: it breaks the store, and waits
 // until the node closes. A broken store keeps the node from voting and from accepting entries in a term that it would
 // forget.
@@ -168,7 +177,7 @@ func (s *store) setTerm(term uint64) {
 		return
 	}
 	if err := s.Set([]byte(termKey), keyOf(term)); err != nil {
-		s.setBroken(err)
+		s.setBroken(fmt.Errorf("write the Raft log: %w", err))
 		<-s.closing.Done()
 	}
 }
@@ -182,35 +191,58 @@ func (s *store) GetUint64(k []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
+// view reads in a transaction.
+func (s *store) view(read func(*bbolt.Tx) error) error {
+	err := guard(func() error { return s.db.View(read) })
+	s.observe(err)
+	return err
+}
+
 // FirstIndex implements [raft.LogStore].
-func (s *store) FirstIndex() (uint64, error) { return s.indexAt((*bbolt.Cursor).First) }
-
-// LastIndex implements [raft.LogStore].
-func (s *store) LastIndex() (uint64, error) { return s.indexAt((*bbolt.Cursor).Last) }
-
-// indexAt returns the index of the entry that seek finds, 0 if the log is empty.
-func (s *store) indexAt(seek func(*bbolt.Cursor) (k, v []byte)) (index uint64, err error) {
-	err = s.db.View(func(tx *bbolt.Tx) error {
-		if k, _ := seek(tx.Bucket(logBucket).Cursor()); k != nil {
-			index = binary.BigEndian.Uint64(k)
-		}
+func (s *store) FirstIndex() (index uint64, err error) {
+	err = s.view(func(tx *bbolt.Tx) error {
+		index = indexOf(tx.Bucket(logBucket).Cursor().First())
 		return nil
 	})
 	return index, err
 }
 
+// LastIndex implements [raft.LogStore].
+func (s *store) LastIndex() (uint64, error) { return s.sealed.Load().Last, nil }
+
+// indexOf returns the index of the entry that a cursor has found, 0 for none.
+func indexOf(key, _ []byte) uint64 {
+	if key == nil {
+		return 0
+	}
+	return binary.BigEndian.Uint64(key)
+}
+
 // GetLog implements [raft.LogStore].
+//
+// Raft panics if it cannot read an entry that it is to apply, and asks again for ever for one that it is to send. So
+// after damage GetLog does not return to it: it breaks the store, waits until the node closes, and ends the goroutine.
 func (s *store) GetLog(index uint64, l *raft.Log) error {
-	return s.db.View(func(tx *bbolt.Tx) error {
-		v := tx.Bucket(logBucket).Get(keyOf(index))
-		if v == nil {
-			return raft.ErrLogNotFound
-		}
-		if err := json.Unmarshal(v, l); err != nil {
-			return fmt.Errorf("read entry %d of the log: %w", index, err)
+	err := s.view(func(tx *bbolt.Tx) error { return getEntry(tx, index, l) })
+	if errors.Is(err, ErrDamaged) && s.isRunning.Load() {
+		<-s.closing.Done()
+		runtime.Goexit()
+	}
+	return err
+}
+
+func getEntry(tx *bbolt.Tx, index uint64, l *raft.Log) error {
+	if v := tx.Bucket(logBucket).Get(keyOf(index)); v != nil {
+		if !decodeRecord(v, l) || l.Index != index {
+			return damaged("entry %d does not match its checksum", index)
 		}
 		return nil
-	})
+	}
+	var then seal // of this transaction: a writer may have removed the entry since, or added it
+	if !decodeRecord(tx.Bucket(valuesBucket).Get([]byte(sealKey)), &then) || then.Covered < index && index <= then.Last {
+		return damaged("entry %d is missing", index)
+	}
+	return raft.ErrLogNotFound
 }
 
 // StoreLog implements [raft.LogStore].
@@ -218,25 +250,38 @@ func (s *store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l})
 
 // StoreLogs implements [raft.LogStore].
 func (s *store) StoreLogs(logs []*raft.Log) error {
-	return s.update(func(tx *bbolt.Tx) error {
+	return s.update(func(tx *bbolt.Tx, next *seal) error {
 		for _, l := range logs {
-			v, err := json.Marshal(l)
-			if err != nil {
-				return err
-			}
-			if err := tx.Bucket(logBucket).Put(keyOf(l.Index), v); err != nil {
-				return err
-			}
+			next.Last = max(next.Last, l.Index)
 		}
-		return nil
+		return putEntries(tx, logs)
 	})
+}
+
+func putEntries(tx *bbolt.Tx, logs []*raft.Log) error {
+	for _, l := range logs {
+		v, err := encodeRecord(l)
+		if err != nil {
+			return err
+		}
+		if err := tx.Bucket(logBucket).Put(keyOf(l.Index), v); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeleteRange implements [raft.LogStore].
 func (s *store) DeleteRange(first, last uint64) error {
-	return s.update(func(tx *bbolt.Tx) error {
+	return s.update(func(tx *bbolt.Tx, next *seal) error {
+		entries := tx.Bucket(logBucket)
+		if first <= next.Last && next.Last <= last { // before the deletions, whose empty pages confuse a cursor
+			c := entries.Cursor()
+			c.Seek(keyOf(first))
+			next.Last = indexOf(c.Prev())
+		}
 		for i := first; i <= last; i++ {
-			if err := tx.Bucket(logBucket).Delete(keyOf(i)); err != nil {
+			if err := entries.Delete(keyOf(i)); err != nil {
 				return err
 			}
 		}
