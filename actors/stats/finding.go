@@ -112,6 +112,7 @@ const (
 	AllDropped        // the counter Name has Count of the latest Total records of its step
 	RecurringRestarts // it has often restarted, last because of the error Private
 	NoQuorum          // the cluster needs the nodes Name
+	StalledDisk       // the disks of the nodes Name do not answer
 	Fill              // it fills changed steps with stored rows
 	NearLimit         // the room Other, whose limit is Name, is nearly used up
 	SilentSplit       // a silent split of a task holds the watermark of the waiter Other

@@ -35,6 +35,7 @@ type Record struct {
 	FailedAt       string   // see [Failure.At]
 	Sources, Sinks []string // if nil, they are taken from the job's tasks
 	LostVoters     []string // servers that do not answer, if the cluster has no quorum without them
+	StalledNodes   []string // nodes that the job needs, and whose disks do not answer
 }
 
 // A Judgment says whether a job is well, and why not.
@@ -52,6 +53,7 @@ func (s Job) Judge(r Record) Judgment {
 		j.record.Sources, j.record.Sinks = s.connectors()
 	}
 	j.findQuorum()
+	j.findStalls()
 	switch {
 	case r.State != noVerdict:
 		j.findInRecord()
@@ -172,6 +174,14 @@ func (j *judge) findQuorum() {
 	r := &j.record
 	if r.LostVoters != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, r.State) {
 		j.add(VerdictWaiting, Grave, Finding{Kind: NoQuorum, Task: -1, Name: strings.Join(r.LostVoters, ", ")})
+	}
+}
+
+// findStalls finds the nodes for whose disks a job that is not over waits.
+func (j *judge) findStalls() {
+	r := &j.record
+	if r.StalledNodes != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, r.State) {
+		j.add(VerdictWaiting, Grave, Finding{Kind: StalledDisk, Task: -1, Name: strings.Join(r.StalledNodes, ", ")})
 	}
 }
 

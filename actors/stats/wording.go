@@ -288,6 +288,10 @@ var wordings = [endOfKinds]wording{
 		return fmt.Sprintf("These servers do not answer: %s. Without a majority nothing is committed.", v.Name),
 			fmt.Sprintf("start %s; the job goes on by itself when a majority of the servers is there", v.Name)
 	}},
+	StalledDisk: {CauseDisk, plain("the disk of a node does not answer"), func(v view) (string, string) {
+		return fmt.Sprintf("A write to the disk hangs on: %s. Checkpoints wait for it.", v.Name),
+			fmt.Sprintf("check the disk of %s; if it stays silent, the node ends and the job goes on without it", v.Name)
+	}},
 	Fill: {CauseFill, plain("it fills changed steps with stored rows"), func(v view) (string, string) {
 		return fmt.Sprintf("Steps have sent %s so far. Sources do not read meanwhile.",
 			counted(v.Count, "row", "rows")), "nothing; the job reads on when all rows are sent"

@@ -16,7 +16,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/flyball-stream/flyball/actors"
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/spill"
@@ -201,7 +200,7 @@ func (a *app) runNode(
 	case <-ctx.Done():
 	case <-interrupts:
 	case <-n.Failed():
-		_, _ = env.Within(closeTimeout, n.Close) // its errors are those of the disk
+		_ = n.Close() // its errors are those of the disk
 		return n.Err()
 	}
 	a.printf("handing jobs over, or stopping with a final checkpoint of each; interrupt again to abort at once")
@@ -210,9 +209,6 @@ func (a *app) runNode(
 	return a.awaitNode(closed, interrupts)
 }
 
-// closeTimeout is how long a node whose disk has failed may take to close. The disk may not respond.
-const closeTimeout = 10 * time.Second
-
 // leave closes a node after it has handed its work to others, or after the timeout.
 func leave(n *node.Node, timeout time.Duration) error {
 	if timeout == 0 {
@@ -220,6 +216,13 @@ func leave(n *node.Node, timeout time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	go func() { // a node whose disk has failed hands nothing over
+		select {
+		case <-n.Failed():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	if err := n.Leave(ctx); err != nil {
 		n.Log.Warn("the node stops with work that it could not hand over", "why", apiserver.Plain(err))
 	}

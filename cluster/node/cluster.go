@@ -63,7 +63,7 @@ func (n *Node) joinCluster() (err error) {
 		Name: n.Link.Name, Address: n.Cluster.Address, Dir: filepath.Join(n.Dir, "control"),
 		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Profile: n.Cluster.Network,
 		Alone:  n.Cluster.Expect == 1 && len(n.otherAddresses()) == 0,
-		Joined: n.network.SetIdentity, Failed: n.disk.fail,
+		Joined: n.network.SetIdentity, Failed: n.disk.fail, Watch: n.disk.writes.watch,
 		Listener: n.network.Listen("control"), Open: n.dialer("control"), Log: n.Log,
 	})
 	if err != nil {
@@ -119,6 +119,7 @@ func (n *Node) describeMember() member.Node {
 		ID: me.ID, Name: me.Name, Address: me.Address, Zone: n.Cluster.Zone, Build: n.build, Cluster: me.Cluster,
 		Server: me.Server, Expect: me.Expect, Started: n.started.UnixNano(), Full: n.follow.disk.Full,
 		Unreachable: strings.Join(n.unreachablePeers(), "\n"), Draining: n.draining.Load(), Format: control.MaxFormat,
+		Stalled: n.disk.writes.stall() != nil,
 	}
 }
 
@@ -198,6 +199,9 @@ func (n *Node) propose(c *controlv1.Command) error {
 // leaveCluster tells the others that this node leaves, and closes its part in the cluster.
 func (n *Node) leaveCluster() error {
 	n.stores.StopIdle("") // before the others see that this node leaves
+	if n.Err() != nil {   // it has no connections any more
+		return errors.Join(n.members.Close(), n.stores.Close(), n.control.Close())
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	if err := n.control.TransferLeadership(); err != nil { // the others elect a leader when this one has gone

@@ -94,7 +94,7 @@ func TestFailedDisk(t *testing.T) {
 func TestDeviceError(t *testing.T) {
 	for fault, works := range map[error]bool{syscall.EIO: false, syscall.EROFS: false, syscall.ENOSPC: true} {
 		var ended atomic.Bool
-		d := newDisk(t.TempDir(), env.NewClock(), func() { ended.Store(true) })
+		d := newDisk(t.TempDir(), diskDeadline(""), env.NewClock(), func() { ended.Store(true) })
 		d.observe(&os.PathError{Op: "read", Path: "volume", Err: fault})
 		d.probe()
 		if ended.Load() {

@@ -34,7 +34,7 @@ func (h health) Readiness() (warning string, err error) {
 // drop all remaining nodes at once.
 func (h health) NodeReady() error {
 	n := h.node
-	if err := cmp.Or(n.Err(), n.control.Err(), n.control.CheckRejoined()); err != nil {
+	if err := cmp.Or(h.CheckDisk(), n.control.Err(), n.control.CheckRejoined()); err != nil {
 		return err
 	}
 	if err := n.network.CheckCertificate(); errors.Is(err, link.ErrTLS) {

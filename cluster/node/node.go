@@ -76,6 +76,8 @@ type Node struct {
 	clock   env.Clock
 	unlock  func() error // releases the directory
 
+	stopWatching func() // the disk
+
 	network  *link.Network
 	exchange *host.Exchange
 	control  *control.Control
@@ -119,7 +121,7 @@ func New(c Config) (*Node, error) {
 	}
 	n.started = n.clock.Wall()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.disk = newDisk(n.jobsDir(), n.clock, n.cancel)
+	n.disk = newDisk(n.jobsDir(), diskDeadline(c.Cluster.Network), n.clock, n.cancel)
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("start node %s: %w", c.Link.Name, err)
 	}
@@ -146,7 +148,8 @@ func (n *Node) start() (err error) {
 	n.running.Go(retrier{n}.run)
 	n.running.Go(n.keepReportingWorkload)
 	n.running.Go(n.watchLeader)
-	n.running.Go(func() { n.disk.watch(n.ctx) })
+	n.running.Go(func() { reportStalls(n) })
+	n.stopWatching = n.disk.watch(n.SpillDir)
 
 	if err = n.checkName(); err == nil {
 		err = n.awaitIdentity()
@@ -272,7 +275,7 @@ func (n *Node) Addr() net.Addr { return n.network.Addr() }
 // Ready returns nil if the cluster can lose another node, and all jobs that this node leads run and complete
 // checkpoints.
 func (n *Node) Ready() error {
-	if err := n.Err(); err != nil {
+	if err := (health{n}).CheckDisk(); err != nil {
 		return err
 	}
 	if err := n.network.CheckCertificate(); errors.Is(err, link.ErrTLS) {
@@ -391,11 +394,37 @@ func (n *Node) allJobs() []*job {
 
 // Close stops the jobs that this node leads, with a final checkpoint. They go on when other nodes take over or when the
 // node is started again.
+//
+// If the disk has failed, or does so meanwhile, Close closes the network at once, so that the others go on. It
+// then waits only for [closeTimeout], and may leave goroutines behind that wait for the disk.
 func (n *Node) Close() error {
 	n.cancel()
-	if n.Err() != nil { // the others must not wait while this node waits for its disk
-		_ = n.network.Close()
+	defer context.AfterFunc(n.disk.failed, func() {
+		n.control.Disconnect()
+		_ = n.network.Close() // closeParts has the error
+	})()
+	closed := make(chan error, 1)
+	go func() { closed <- n.closeParts() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-n.Failed():
 	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	select {
+	case err := <-closed:
+		return err
+	case <-ctx.Done():
+		return n.Err()
+	}
+}
+
+// closeTimeout is how long a node whose disk has failed may take to close.
+const closeTimeout = 10 * time.Second
+
+func (n *Node) closeParts() error {
 	var closing sync.WaitGroup
 	for _, j := range n.allJobs() {
 		closing.Go(j.close)
@@ -403,5 +432,6 @@ func (n *Node) Close() error {
 	closing.Wait()
 	err := errors.Join(n.leaveCluster(), n.server.Close(), n.network.Close())
 	n.running.Wait()
+	n.stopWatching()
 	return errors.Join(err, n.unlock())
 }

@@ -26,7 +26,7 @@ func (s *Server) routes() *router {
 	mux.HandleFunc("/jobs/{name}/{page...}", all.serveJob)
 
 	if s.Cluster != nil {
-		mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+		mux.HandleFunc("GET /healthz", s.serveHealth)
 		mux.Handle("GET /metrics", s.metrics(s.Process.LedJobs, true, report.NodeCollector(s.Cluster.NodeMetrics)))
 		return mux
 	}

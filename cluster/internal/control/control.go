@@ -65,7 +65,7 @@ type Control struct {
 	observed     chan raft.Observation // raft reports another leader
 	nodesChanged chan struct{}         // SetNodes has reported other nodes
 	leaderLost   chan struct{}         // ReportLost has reported the leader
-	ctx          context.Context       // ends when raft has been shut down
+	ctx          context.Context       // ends when raft has been shut down or disconnected
 	cancel       context.CancelFunc
 	running      sync.WaitGroup
 	joining      sync.Mutex // held while the node comes to belong to a cluster
@@ -196,6 +196,10 @@ func (c *Control) Close() error {
 	err := c.raft.Shutdown().Error()
 	return errors.Join(err, c.stop())
 }
+
+// Disconnect ends all connections, and with them the heartbeats of a leader. Unlike Close, which must follow, it does
+// not wait for the disk.
+func (c *Control) Disconnect() { c.cancel() }
 
 // await returns the error of a request to raft. Raft may queue a request while it shuts down and never answer it, so
 // await also returns after the shutdown. Only a goroutine is left behind then.

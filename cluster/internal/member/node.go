@@ -20,6 +20,7 @@ type Node struct {
 	Server   bool   // the node may vote in Raft; see package control
 	Expect   int    // number of servers that must be there before they found a cluster
 	Full     bool   `json:",omitempty"` // the disk is full
+	Stalled  bool   `json:",omitempty"` // the disk does not answer
 	Draining bool   `json:",omitempty"` // the node hands its work to others
 	Format   uint32 `json:",omitempty"` // latest version of the rules for log entries that it knows; 0 if below 4
 	Started  int64  // start of the process, in nanoseconds since 1970

@@ -238,7 +238,9 @@ type Status struct {
 	// Memory that all jobs in the process of the leader may use together, in bytes; 0 for a program that runs alone.
 	NodeMemoryBound int64 `protobuf:"varint,10,opt,name=node_memory_bound,json=nodeMemoryBound,proto3" json:"node_memory_bound,omitempty"`
 	// Servers that do not answer, if the cluster has no quorum without them.
-	LostVoters    []string `protobuf:"bytes,11,rep,name=lost_voters,json=lostVoters,proto3" json:"lost_voters,omitempty"`
+	LostVoters []string `protobuf:"bytes,11,rep,name=lost_voters,json=lostVoters,proto3" json:"lost_voters,omitempty"`
+	// Nodes whose disks do not answer, of those of the job and the leader of the cluster.
+	StalledNodes  []string `protobuf:"bytes,12,rep,name=stalled_nodes,json=stalledNodes,proto3" json:"stalled_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +348,13 @@ func (x *Status) GetNodeMemoryBound() int64 {
 func (x *Status) GetLostVoters() []string {
 	if x != nil {
 		return x.LostVoters
+	}
+	return nil
+}
+
+func (x *Status) GetStalledNodes() []string {
+	if x != nil {
+		return x.StalledNodes
 	}
 	return nil
 }
@@ -1406,7 +1415,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fperiod_nanos\x18\x02 \x01(\x03R\vperiodNanos\">\n" +
 	"\x13WatchStatusResponse\x12'\n" +
-	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xc8\x03\n" +
+	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xed\x03\n" +
 	"\x06Status\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12 \n" +
@@ -1420,7 +1429,8 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x11node_memory_bound\x18\n" +
 	" \x01(\x03R\x0fnodeMemoryBound\x12\x1f\n" +
 	"\vlost_voters\x18\v \x03(\tR\n" +
-	"lostVoters\"\xcb\x06\n" +
+	"lostVoters\x12#\n" +
+	"\rstalled_nodes\x18\f \x03(\tR\fstalledNodes\"\xcb\x06\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +
