@@ -35,7 +35,17 @@ func (s *Store) Export(ctx context.Context, id uint64, to io.Writer) (err error)
 		}
 	}
 
-	b, err := EncodeRecord(&exported{s.id, plain(*m)})
+	var b []byte
+	return WriteArchive(ctx, to, s.ID(), m, func(r Ref) (_ []byte, err error) {
+		b, err = s.Read(r, b[:0])
+		return b, err
+	})
+}
+
+// WriteArchive writes the archive of a checkpoint whose segments may be in several stores. It calls read for each, in
+// the order of the manifest. The directory that [Import] makes of the archive has the identity state.
+func WriteArchive(ctx context.Context, to io.Writer, state string, m *Manifest, read func(Ref) ([]byte, error)) error {
+	b, err := EncodeRecord(&exported{Identity{m.Flow, state}, plain(*m)})
 	if err == nil {
 		_, err = to.Write(append(binary.BigEndian.AppendUint64(nil, uint64(len(b))), b...))
 	}
@@ -43,7 +53,7 @@ func (s *Store) Export(ctx context.Context, id uint64, to io.Writer) (err error)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if b, err = s.Read(*r, b[:0]); err == nil {
+		if b, err = read(*r); err == nil {
 			_, err = to.Write(b)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"math"
@@ -45,8 +46,9 @@ func (a *app) checkpointsCommand() *cli.Command {
 				withID(a.needCheckpoints, a.verifyCheckpoint)),
 			a.acceptJob(withFlags(command("delete ID", "delete a checkpoint and free its space",
 				withID(a.needStateOrJob, a.deleteCheckpoint)), &a.deleteFlags, &a.confirmFlags), a.deleteJobCheckpoint),
-			command("export ID FILE", "write a checkpoint with all its state to an archive; - is standard output",
-				withID(a.needCheckpoints, a.exportCheckpoint)),
+			a.acceptJobToExport(command("export ID FILE",
+				"write a checkpoint with all its state to an archive; - is standard output",
+				withID(a.needStateOrJob, a.exportCheckpoint))),
 			command("import FILE", "make -state DIR of an archive that export has written; - is standard input",
 				a.importCheckpoint),
 		},
@@ -160,10 +162,15 @@ func (a *app) exportCheckpoint(ctx context.Context, id uint64, path string) erro
 
 // writeArchive writes a checkpoint to a new file or, for "-", to standard output. It removes an incomplete file.
 func (a *app) writeArchive(ctx context.Context, s *snapshot.Store, id uint64, path string) (done string, err error) {
+	return a.saveArchive(id, path, func(to io.Writer) error { return s.Export(ctx, id, to) })
+}
+
+// saveArchive is writeArchive for an archive that export writes.
+func (a *app) saveArchive(id uint64, path string, export func(io.Writer) error) (done string, err error) {
 	archive := &counter{Writer: a.Stdout}
 	defer a.showProgress("writing the archive", archive)()
 	if path == "-" {
-		return "", s.Export(ctx, id, archive)
+		return "", export(archive)
 	}
 
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -171,7 +178,7 @@ func (a *app) writeArchive(ctx context.Context, s *snapshot.Store, id uint64, pa
 		return "", fmt.Errorf("export checkpoint %d: %w; name a new file", id, err)
 	}
 	archive.Writer = f
-	if err := errors.Join(s.Export(ctx, id, archive), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(export(archive), f.Sync(), f.Close()); err != nil {
 		return "", errors.Join(err, os.Remove(path))
 	}
 	return "is in " + path, nil

@@ -312,7 +312,7 @@ func (a *app) clusterCommands() []*cli.Command {
 	}
 }
 
-// nodesCommand returns the command that lists nodes, with a subcommand that removes one.
+// nodesCommand returns the command that lists nodes, with subcommands that remove one and recover a cluster.
 func (a *app) nodesCommand() *cli.Command {
 	c := a.askCommand("nodes", "list the nodes of a cluster", func(ctx context.Context, _ string) error {
 		r, err := ask(ctx, &a.cluster, api.ListNodes, &nodev1.ListNodesRequest{})
@@ -321,7 +321,7 @@ func (a *app) nodesCommand() *cli.Command {
 	remove := a.askCommand("remove NODE", "forget a node that is gone for good", a.removeNode)
 	remove.Category = ""
 	remove.Description = "Stop a node before it is removed. All nodes must run this release or a later one."
-	c.Commands = []*cli.Command{remove}
+	c.Commands = []*cli.Command{remove, a.recoverCommand()}
 	return c
 }
 

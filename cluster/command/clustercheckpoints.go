@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 
+	"connectrpc.com/connect"
 	"github.com/urfave/cli/v3"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
 )
 
 // acceptJob lets a command on a state directory also take a job of a cluster, as an argument before the checkpoint.
@@ -90,5 +93,52 @@ func (a *app) deleteJobCheckpoint(ctx context.Context, job string, id uint64) er
 		return err
 	}
 	_, err := fmt.Fprintf(a.Stdout, "checkpoint %d is deleted\n", id)
+	return err
+}
+
+// acceptJobToExport is acceptJob for the command export, which has a file as a further argument.
+func (a *app) acceptJobToExport(c *cli.Command) *cli.Command {
+	forDirectory, path := c.Action, ""
+	forJob := a.acceptJob(c, func(ctx context.Context, job string, id uint64) error {
+		done, err := a.saveArchive(id, path, func(to io.Writer) error { return a.download(ctx, job, id, to) })
+		if err != nil {
+			return err
+		}
+		return a.printOutcome(id, done)
+	}).Action
+	c.Action = func(ctx context.Context, cmd *cli.Command) error {
+		if path = cmd.Args().Get(2); path == "" {
+			return forDirectory(ctx, cmd)
+		}
+		return forJob(ctx, cmd)
+	}
+	return c
+}
+
+// download writes the archive of a job's checkpoint. Once a node has sent a part, no other one is asked.
+func (a *app) download(ctx context.Context, job string, id uint64, to io.Writer) error {
+	receive := func(c api, ctx context.Context, q *nodev1alpha.ExportCheckpointRequest) (any, error) {
+		ctx, call := connect.NewClientContext(ctx)
+		if a.cluster.token != "" {
+			call.RequestHeader().Set("Authorization", "Bearer "+a.cluster.token)
+		}
+		stream, err := c.ExportCheckpoint(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		defer stream.Close()
+		hasBegun := false
+		for stream.Receive() {
+			if _, err := to.Write(stream.Msg().Data); err != nil {
+				return nil, err
+			}
+			hasBegun = true
+		}
+		if err = stream.Err(); err != nil && hasBegun {
+			err = fmt.Errorf("the archive is incomplete, so export it again: %v", err)
+		}
+		return nil, err
+	}
+	_, err := ask(ctx, &a.cluster, receive, &nodev1alpha.ExportCheckpointRequest{Name: job, Checkpoint: id})
 	return err
 }

@@ -84,6 +84,7 @@ func (n *Network) hello(to string, pair uint64, data bool) *linkv1.Hello {
 // known.
 func (n *Network) check(c *conn, p *peer) error {
 	secure, _ := c.text.(*tls.Conn)
+	n.reportForeign(c.hello, secure)
 	switch h, self := c.hello, n.config; {
 	case h.Refusal != nil:
 		return fmt.Errorf("refused: %w: %s", reasonOf(h.Refusal), h.Refusal.Text)

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"crypto/tls"
 	"fmt"
 	"sync"
 
@@ -52,6 +53,14 @@ func (n *Network) checkIdentity(h *linkv1.Hello, isMet bool) error {
 	}
 	n.identity.id = h.Identity
 	return nil
+}
+
+// reportForeign calls Config.Foreign if an authenticated hello, which may be a refusal, is of another cluster.
+func (n *Network) reportForeign(h *linkv1.Hello, secure *tls.Conn) {
+	isTrusted := n.config.TLS == nil || secure != nil && checkCertificate(secure, h.From) == nil
+	if n.config.Foreign != nil && isTrusted && h.Identity != "" && h.Identity != n.Identity() {
+		n.config.Foreign(h.Identity)
+	}
 }
 
 // foreignError reports that a node belongs to another cluster.

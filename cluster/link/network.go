@@ -34,6 +34,9 @@ type Config struct {
 	Insecure bool
 	// Refused is called with each refused connection and the reason. Any goroutine may call it. It may be nil.
 	Refused func(from net.Addr, why error)
+	// Foreign is called with the identity of another cluster when one of its nodes is met. It must not wait, and may be
+	// nil.
+	Foreign func(identity string)
 	// Log gets warnings about certificates that expire. It may be nil.
 	Log *slog.Logger
 	// Dial, Listen and ListenPacket replace the functions of package net.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +81,30 @@ func (n *Node) checkpoints(ctx context.Context, job string) (all []place.Checkpo
 		return nil, nil, connect.NewError(code, errors.New(strings.Join(warnings, "\n")))
 	}
 	return all, warnings, nil
+}
+
+// Export implements [api.Exporter].
+func (b backend) Export(ctx context.Context, job string, id uint64, to io.Writer) error {
+	if _, err := b.findJob(ctx, job); err != nil {
+		return err
+	}
+	all, _, err := b.checkpoints(ctx, job)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(all, func(c place.Checkpoint) bool { return c.ID == id })
+	j := b.control.State().GetJobs()[job]
+	if at < 0 || j == nil {
+		return connect.NewError(connect.CodeNotFound, fmt.Errorf("job %s has no whole checkpoint %d; checkpoints list "+
+			"shows those that it has", job, id))
+	}
+	if err = b.stores.Export(ctx, j, id, to); err == nil {
+		return nil
+	}
+	if !all[at].Savepoint {
+		err = fmt.Errorf("%w; a running job soon removes a checkpoint, so export a savepoint", err)
+	}
+	return connect.NewError(connect.CodeAborted, fmt.Errorf("export checkpoint %d of job %s: %w", id, job, err))
 }
 
 // DeleteCheckpoint deletes a savepoint of a job on all nodes. If the job does not run, it needs all nodes that may have

@@ -110,6 +110,7 @@ func (j *job) deleteFiles() error {
 type ownedState struct {
 	snapshot.Identity
 	latest uint64 // number of the latest whole checkpoint, 0 if there is none
+	epoch  uint64 // the latest one that has written the state, if that comes from a cluster
 }
 
 // checkpoint returns the latest checkpoint for the proposal of a job's first epoch, nil if there is none.
@@ -129,6 +130,7 @@ func readOwnedState(dir string) (s ownedState, err error) {
 	if err != nil {
 		return s, err
 	}
+	s.epoch = uint64(store.Generation() >> 32)
 	m, _, err := store.Latest(nil)
 	if m != nil {
 		s.latest = m.ID
@@ -138,7 +140,13 @@ func readOwnedState(dir string) (s ownedState, err error) {
 
 // moveState moves a state directory to where a new job has its state. The function that it returns moves it back.
 func (n *Node) moveState(name, dir string) (s ownedState, back func() error, err error) {
-	if s, err = readOwnedState(dir); err == nil {
+	s, err = readOwnedState(dir)
+	for other, j := range n.control.State().GetJobs() {
+		if err == nil && j.Identity == s.ID { // the two would share their replicas
+			err = fmt.Errorf("it is the state of job %s; delete that first (cancel -forget)", other)
+		}
+	}
+	if err == nil {
 		err = os.MkdirAll(n.jobDir(name), 0o777)
 	}
 	to := n.stateDir(name, s.ID)

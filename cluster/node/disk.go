@@ -171,6 +171,8 @@ func (d *disk) works() bool {
 func explainFailure(node, dir string, why error) error {
 	remedy := "repair the disk of " + dir + ", or start the node with an empty directory on another one (-data)"
 	switch {
+	case errors.Is(why, errReplaced):
+		return fmt.Errorf("node %s is refused: %w", node, why)
 	case errors.Is(why, control.ErrDamaged):
 		remedy = "check the disk of " + dir + ", and start the node again: it gets the log from the others"
 	case errors.Is(why, errHangs):

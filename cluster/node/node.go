@@ -187,7 +187,7 @@ func (n *Node) open() (err error) {
 	if n.olderJobs, err = n.readOlderJobs(); err != nil {
 		return err
 	}
-	n.Link.Build, n.Link.Log = n.build, n.Log
+	n.Link.Build, n.Link.Log, n.Link.Foreign = n.build, n.Log, n.endIfReplaced
 	n.Link.AwaitsCall = len(n.otherAddresses()) == 0 && n.Cluster.Expect != 1
 	n.Link.Refused = func(from net.Addr, why error) { n.Log.Info("refused a connection", "from", from, "why", why) }
 	if n.network, err = link.New(n.Link); err != nil {

@@ -304,7 +304,7 @@ func (j *job) beginSubmission(ctx context.Context, s submission) error {
 			return err
 		}
 		put.Identity, put.Checkpoint, moveBack = taken.ID, taken.checkpoint(r), back
-		r.Since = taken.latest
+		r.Since, inherited.epoch = taken.latest, max(inherited.epoch, taken.epoch+1)
 	case before == nil:
 		put.Identity = cmp.Or(inherited.identity, ulid.Make().String())
 	}

@@ -26,6 +26,7 @@ type Client struct {
 	nodev1connect.ConsoleServiceClient
 	nodev1connect.InspectServiceClient
 	nodev1alphaconnect.SourceServiceClient
+	nodev1alphaconnect.ExportServiceClient
 }
 
 // NewClient returns a client of the server at a URL.
@@ -43,6 +44,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewConsoleServiceClient(c, url, options...),
 		nodev1connect.NewInspectServiceClient(c, url, options...),
 		nodev1alphaconnect.NewSourceServiceClient(c, url, options...),
+		nodev1alphaconnect.NewExportServiceClient(c, url, options...),
 	}
 }
 

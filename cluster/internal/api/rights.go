@@ -49,6 +49,8 @@ var rights = map[string]access.Right{
 
 	"DeployService/ApplyJob": access.Operate,
 
+	"ExportService/ExportCheckpoint": access.Records, // it also needs Operate
+
 	"HistoryService/ListCheckpointRuns": access.View,
 	"HistoryService/ListEvents":         access.View,
 	"HistoryService/ReadHistory":        access.View,

@@ -73,6 +73,7 @@ func (s services) register(mux *router) {
 	mux.Handle(nodev1connect.NewStatusServiceHandler(s, options))
 	mux.Handle(nodev1connect.NewConsoleServiceHandler(s, options))
 	mux.Handle(nodev1alphaconnect.NewSourceServiceHandler(s, options))
+	mux.Handle(nodev1alphaconnect.NewExportServiceHandler(s, options))
 }
 
 // TakeSavepoint checks the label, and takes the savepoint.

@@ -86,7 +86,6 @@ func readAll(dir string) (all []any, err error) {
 // TestAnyDamage flips bits in all files of a store, cuts and removes them, and blanks their pages. The store is then
 // refused, or has all that it had. It never panics.
 func TestAnyDamage(t *testing.T) {
-	virtual.UseTmpfs()
 	dir := filledStore(t)
 	want, err := readAll(dir)
 	must(t, err)

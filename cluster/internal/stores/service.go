@@ -27,6 +27,8 @@ func (m *Manager) Handler() http.Handler {
 	mux := http.NewServeMux()
 	path, h := storesv1connect.NewStoreServiceHandler(service{m}, connect.WithCompressMinBytes(minCompressed))
 	mux.Handle(root+path, http.StripPrefix(root, h))
+	path, h = storesv1connect.NewSegmentServiceHandler(service{m})
+	mux.Handle(root+path, http.StripPrefix(root, h))
 	handleLegacy(mux, service{m})
 	return mux
 }

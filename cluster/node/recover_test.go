@@ -1,0 +1,134 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
+	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
+)
+
+// recoverFrom recovers the cluster from a stopped node.
+func (tc *testCluster) recoverFrom(name string) *Recovery {
+	tc.t.Helper()
+	r, err := PlanRecovery(tc.config(name))
+	if err == nil {
+		err = errors.Join(r.Apply(tc.t.Context()), r.Close())
+	}
+	if err != nil {
+		tc.t.Fatal(err)
+	}
+	return r
+}
+
+// TestRecover goes on from one of three nodes. A former member is refused until it rejoins, and each count is written
+// once.
+func TestRecover(t *testing.T) { simulate(t, testRecover) }
+
+func testRecover(t *testing.T) {
+	everywhere := func(c *Config) { c.Cluster.Copies = 2 }
+	tc := startClusterWith(t, everywhere, "a", "b", "c")
+	tc.run("a", "x")
+	tc.awaitReady()
+	tc.awaitOutput("x")
+	if _, err := PlanRecovery(tc.config("c")); !errors.Is(err, snapshot.ErrLocked) {
+		t.Errorf("from a node that runs: got %v", err)
+	}
+	for _, name := range []string{"b", "a", "c"} {
+		tc.stop(name)
+	}
+	tc.deleteDisk("a")
+	if j := tc.recoverFrom("c").Jobs[0]; j.Taken.IsZero() || !strings.Contains(j.Outputs[0], `"counts"`) {
+		t.Errorf("the plan is %+v", j)
+	}
+	tc.start("c", everywhere)
+	tc.awaitOutput("x")
+
+	if n, err := New(tc.config("b")); !errors.Is(err, errReplaced) {
+		t.Fatalf("a former member: got %v, %v", n, err)
+	}
+	if err := Rejoin(tc.config("b").Dir); err != nil {
+		t.Fatal(err)
+	}
+	tc.start("a", everywhere)
+	tc.start("b", everywhere)
+	tc.awaitNodes("a", "a", "b", "c")
+	tc.finish("b", "x")
+}
+
+// TestRecoverDamagedAlone follows the remedy of the only node of a cluster, whose log has lost all entries.
+func TestRecoverDamagedAlone(t *testing.T) { simulate(t, testRecoverDamagedAlone) }
+
+func testRecoverDamagedAlone(t *testing.T) {
+	tc := startCluster(t, "a")
+	tc.run("a", "x")
+	tc.stop("a")
+	if err := os.Truncate(filepath.Join(tc.dir, "a", "control", "control.db"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := New(tc.config("a")); !errors.Is(err, control.ErrDamaged) || !strings.Contains(err.Error(), "recover") {
+		t.Fatalf("got %v", err)
+	}
+	r := tc.recoverFrom("a")
+	tc.start("a", nil)
+	tc.resumeFrom("a", r.Orphans[0].To)
+}
+
+// resumeFrom submits job x with a state directory, and checks that it continues its output.
+func (tc *testCluster) resumeFrom(through, state string) {
+	tc.t.Helper()
+	q := tc.request("x", "count", -1)
+	q.FromState = state
+	if _, err := tc.client(through).SubmitJob(tc.t.Context(), q); err != nil {
+		tc.t.Fatal(err)
+	}
+	tc.awaitOutput("x")
+	tc.finish(through, "x")
+}
+
+// TestExport exports a savepoint of a running job, and the last checkpoint after the loss of a node. A new cluster goes
+// on from that.
+func TestExport(t *testing.T) { simulate(t, testExport) }
+
+func testExport(t *testing.T) {
+	tc := startCluster(t, "a", "b", "c")
+	export := func(id uint64, dir string) string {
+		q, archive := &nodev1alpha.ExportCheckpointRequest{Name: "x", Checkpoint: id}, &bytes.Buffer{}
+		stream, err := tc.client("b").ExportCheckpoint(t.Context(), q)
+		for err == nil && stream.Receive() {
+			archive.Write(stream.Msg().Data)
+		}
+		if err == nil {
+			to := snapshot.Config{Dir: filepath.Join(tc.dir, dir), Logger: slog.New(slog.DiscardHandler)}
+			_, err = snapshot.Import(t.Context(), to, archive)
+			err = errors.Join(stream.Err(), err)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return filepath.Join(tc.dir, dir)
+	}
+	tc.run("a", "x")
+	tc.awaitReady()
+	twin := tc.request("y", "count", -1)
+	twin.FromState = export(tc.savepoint("a", "x"), "running")
+	if _, err := tc.client("b").SubmitJob(t.Context(), twin); err == nil || !strings.Contains(err.Error(), "of job x") {
+		t.Errorf("a second job with the state of x: got %v", err)
+	}
+
+	tc.mustEnd("b", "x", stop)
+	tc.awaitReady()
+	tc.stop("c")
+	state := export(control.LatestCheckpoint(tc.nodes["b"].control.State().Jobs["x"]).Id, "stopped")
+	tc.stop("a")
+	tc.stop("b")
+	tc.names = []string{"d"}
+	tc.start("d", nil)
+	tc.resumeFrom("d", state)
+}
