@@ -290,7 +290,7 @@ var wordings = [endOfKinds]wording{
 	}},
 	StalledDisk: {CauseDisk, plain("the disk of a node does not answer"), func(v view) (string, string) {
 		return fmt.Sprintf("A write to the disk hangs on: %s. Checkpoints wait for it.", v.Name),
-			fmt.Sprintf("check the disk of %s; if it stays silent, the node ends and the job goes on without it", v.Name)
+			fmt.Sprintf("check the disk of %s; if that lasts, the node ends and the job goes on without it", v.Name)
 	}},
 	Fill: {CauseFill, plain("it fills changed steps with stored rows"), func(v view) (string, string) {
 		return fmt.Sprintf("Steps have sent %s so far. Sources do not read meanwhile.",

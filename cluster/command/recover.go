@@ -111,8 +111,8 @@ func describeRecovery(r *node.Recovery) string {
 			line("\n%s belongs to no job of the log; submit its job with -from-state %s", o.Dir, o.To)
 		}
 	}
-	line("\nOutput repeats only if the lost nodes have committed later checkpoints. Input that they have acknowledged " +
-		"and that cannot be read again, such as webhooks, is then lost.")
+	line("\nOutput repeats only if the lost nodes have committed later checkpoints. Input that they have " +
+		"acknowledged and that cannot be read again, such as webhooks, is then lost.")
 	if len(r.Others) > 0 {
 		line("These nodes must stay off with their present directories, or they may write to the same outputs: %s",
 			strings.Join(r.Others, ", "))

@@ -79,8 +79,8 @@ func (d *disk) observe(err error) {
 }
 
 // watch takes the node out when a write misses its deadline. It probes the disk from time to time and after each error,
-// and also the disk of spillDir, if that is not "". Errors there only fail the jobs that use it. Stop ends all that, and
-// waits for a probe that is under way.
+// and also the disk of spillDir, if that is not "". Errors there only fail the jobs that use it. Stop ends all that,
+// and waits for a probe that is under way.
 func (d *disk) watch(spillDir string) (stop func()) {
 	var probes sync.WaitGroup
 	probing, stopProbes := context.WithCancel(d.failed)

@@ -22,7 +22,7 @@
 //
 //   - node.go and cluster.go start a node, and follow.go carries out what the cluster commits.
 //   - identity.go and disk.go find out that the node's directory is of another cluster, or on a disk that has failed.
-//     stall.go finds a disk that hangs, and recover.go goes on from one directory after the loss of the quorum.
+//     stall.go finds a disk that hangs, and recover.go goes on after the loss of the quorum.
 //   - submit.go has the way of a job from its submission to running tasks, and stop.go the way to its end.
 //   - job.go and epoch.go have the parts that a job has on this node.
 //   - server.go and health.go have what package api serves, and apply.go the submission that can be repeated.

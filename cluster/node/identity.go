@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +27,7 @@ func (n *Node) awaitIdentity() error {
 	case <-n.members.Joined():
 	case <-ctx.Done():
 	}
-	return cmp.Or(n.Err(), n.checkIdentity())
+	return n.checkIdentity()
 }
 
 // checkIdentity returns an error if this node finds no other node of its cluster, and nodes of another one at the
@@ -56,8 +55,8 @@ func (n *Node) checkIdentity() error {
 		strings.Join(foreign, ", "))
 }
 
-var errReplaced = errors.New("its cluster has been recovered without it (nodes recover); leave the node off, start it " +
-	"with an empty directory, or let it join the recovered cluster (nodes recover -rejoin)")
+var errReplaced = errors.New("its cluster has been recovered without it (nodes recover); leave the node off, start " +
+	"it with an empty directory, or let it join the recovered cluster (nodes recover -rejoin)")
 
 var replacedPoint = failpoint.New("node.replaced")
 

@@ -154,7 +154,10 @@ func (n *Node) start() (err error) {
 	if err = n.checkName(); err == nil {
 		err = n.awaitIdentity()
 	}
-	if err != nil {
+	if n.Err() != nil {
+		_ = n.Close() // its errors follow from the failure
+		return n.Err()
+	} else if err != nil {
 		return errors.Join(err, n.Close())
 	}
 	if n.Cluster.Expect == 1 && len(n.Cluster.Join) == 0 { // a quorum by itself should not refuse the first requests

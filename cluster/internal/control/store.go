@@ -239,7 +239,8 @@ func getEntry(tx *bbolt.Tx, index uint64, l *raft.Log) error {
 		return nil
 	}
 	var then seal // of this transaction: a writer may have removed the entry since, or added it
-	if !decodeRecord(tx.Bucket(valuesBucket).Get([]byte(sealKey)), &then) || then.Covered < index && index <= then.Last {
+	isWhole := decodeRecord(tx.Bucket(valuesBucket).Get([]byte(sealKey)), &then)
+	if !isWhole || then.Covered < index && index <= then.Last {
 		return damaged("entry %d is missing", index)
 	}
 	return raft.ErrLogNotFound
