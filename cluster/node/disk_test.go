@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/timeouts"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
@@ -94,7 +95,7 @@ func TestFailedDisk(t *testing.T) {
 func TestDeviceError(t *testing.T) {
 	for fault, works := range map[error]bool{syscall.EIO: false, syscall.EROFS: false, syscall.ENOSPC: true} {
 		var ended atomic.Bool
-		d := newDisk(t.TempDir(), env.NewClock(), func() { ended.Store(true) })
+		d := newDisk(t.TempDir(), timeouts.Default().Disk, env.NewClock(), func() { ended.Store(true) })
 		d.observe(&os.PathError{Op: "read", Path: "volume", Err: fault})
 		d.probe()
 		if ended.Load() {

@@ -77,8 +77,9 @@ type Node struct {
 	clock   env.Clock
 	unlock  func() error // releases the directory
 
-	timeouts timeouts.Table // for Cluster.Network
-	opening  env.Patience   // with other nodes that open a job
+	timeouts     timeouts.Table // for Cluster.Network
+	opening      env.Patience   // with other nodes that open a job
+	stopWatching func()         // the disk
 
 	network  *link.Network
 	exchange *host.Exchange
@@ -124,7 +125,6 @@ func New(c Config) (*Node, error) {
 	}
 	n.started = n.clock.Wall()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.disk = newDisk(n.jobsDir(), n.clock, n.cancel)
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("start node %s: %w", c.Link.Name, err)
 	}
@@ -138,6 +138,7 @@ func (n *Node) start() (err error) {
 	if n.timeouts, err = timeouts.For(n.Cluster.Network); err != nil {
 		return err
 	}
+	n.disk = newDisk(n.jobsDir(), n.timeouts.Disk, n.clock, n.cancel)
 	if n.build, err = n.program(); err != nil {
 		return err
 	}
@@ -154,12 +155,16 @@ func (n *Node) start() (err error) {
 	n.running.Go(retrier{n}.run)
 	n.running.Go(n.keepReportingWorkload)
 	n.running.Go(n.watchLeader)
-	n.running.Go(func() { n.disk.watch(n.ctx) })
+	n.running.Go(func() { reportStalls(n) })
+	n.stopWatching = n.disk.watch(n.SpillDir)
 
 	if err = n.checkName(); err == nil {
 		err = n.awaitIdentity()
 	}
-	if err != nil {
+	if n.Err() != nil {
+		_ = n.Close() // its errors follow from the failure
+		return n.Err()
+	} else if err != nil {
 		return errors.Join(err, n.Close())
 	}
 	if n.Cluster.Expect == 1 && len(n.Cluster.Join) == 0 { // a quorum by itself should not refuse the first requests
@@ -193,6 +198,7 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.Link.Build, n.Link.Log, n.Link.Timeouts = n.build, n.Log, n.timeouts
+	n.Link.Foreign = n.endIfReplaced
 	n.Link.AwaitsCall = len(n.otherAddresses()) == 0 && n.Cluster.Expect != 1
 	n.Link.Refused = func(from net.Addr, why error) { n.Log.Info("refused a connection", "from", from, "why", why) }
 	if n.network, err = link.New(n.Link); err != nil {
@@ -276,7 +282,7 @@ func (n *Node) Addr() net.Addr { return n.network.Addr() }
 // Ready returns nil if the cluster can lose another node, and all jobs that this node leads run and complete
 // checkpoints.
 func (n *Node) Ready() error {
-	if err := n.Err(); err != nil {
+	if err := (health{n}).CheckDisk(); err != nil {
 		return err
 	}
 	if err := n.network.CheckCertificate(); errors.Is(err, link.ErrTLS) {
@@ -337,9 +343,7 @@ func (n *Node) Err() error {
 	if n.disk.failed.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("the disk of node %s has failed: %w; its jobs go on without it if they can; repair the disk of "+
-		"%s, or start the node with an empty directory on another one (-data)", n.Link.Name,
-		context.Cause(n.disk.failed), n.Dir)
+	return explainFailure(n.Link.Name, n.Dir, context.Cause(n.disk.failed))
 }
 
 // Uses returns the memory use of all jobs that run here.
@@ -397,11 +401,37 @@ func (n *Node) allJobs() []*job {
 
 // Close stops the jobs that this node leads, with a final checkpoint. They go on when other nodes take over or when the
 // node is started again.
+//
+// If the disk has failed, or does so meanwhile, Close closes the network at once, so that the others go on. It
+// then waits only for [closeTimeout], and may leave goroutines behind that wait for the disk.
 func (n *Node) Close() error {
 	n.cancel()
-	if n.Err() != nil { // the others must not wait while this node waits for its disk
-		_ = n.network.Close()
+	defer context.AfterFunc(n.disk.failed, func() {
+		n.control.Disconnect()
+		_ = n.network.Close() // closeParts has the error
+	})()
+	closed := make(chan error, 1)
+	go func() { closed <- n.closeParts() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-n.Failed():
 	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	select {
+	case err := <-closed:
+		return err
+	case <-ctx.Done():
+		return n.Err()
+	}
+}
+
+// closeTimeout is how long a node whose disk has failed may take to close.
+const closeTimeout = 10 * time.Second
+
+func (n *Node) closeParts() error {
 	var closing sync.WaitGroup
 	for _, j := range n.allJobs() {
 		closing.Go(j.close)
@@ -409,5 +439,6 @@ func (n *Node) Close() error {
 	closing.Wait()
 	err := errors.Join(n.leaveCluster(), n.server.Close(), n.network.Close())
 	n.running.Wait()
+	n.stopWatching()
 	return errors.Join(err, n.unlock())
 }
