@@ -62,11 +62,13 @@ type JobObservation struct {
 	// Cost is the working time that the next checkpoint is predicted to cost: the
 	// highest [Decision.CheckpointCost] of all tasks. It is 0 before the first
 	// checkpoint.
-	Cost     time.Duration
-	Duration time.Duration // duration of the last checkpoint, until it was durable
-	// Paused is the part of Duration in which a [Pace] has held the writing back. Records
-	// had that time. If it counted, a longer interval would slow the pace, and so lengthen
-	// the interval again.
+	Cost time.Duration
+	// Duration is the time until a checkpoint is durable: that of the last one, unless that
+	// has stalled (see [estimate.Usual]).
+	Duration time.Duration
+	// Paused is the part of Duration in which the checkpoint does no work: it waits for a
+	// sink, a bucket or a quorum, or a [Pace] holds the writing back. Records have that time.
+	// If the pace counted, a longer interval would slow it, and so lengthen the interval again.
 	Paused  time.Duration
 	Restart time.Duration // measured or predicted time to restart and restore
 	// Load is the share of its time in which the busiest task is busy, from 0 to 1.

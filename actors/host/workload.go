@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
@@ -49,9 +50,17 @@ func (h *Host) summarize() message.Summary {
 
 // propose answers for tasks from their latest estimates, so it does not wait for a task that is busy.
 func (h *Host) propose(m message.Propose) (answer message.Proposed) {
+	d := h.deployment()
+	if d == nil {
+		return answer
+	}
 	h.eachEstimate(func(vertex int, w *meter.Workload) {
 		i := slices.IndexFunc(m.Requests, func(r workload.Request) bool { return r.Task == w.Index })
-		if i >= 0 && vertex == m.Vertex && h.Stamp(w.Owners) == m.Stamp {
+		switch {
+		case i < 0 || vertex != m.Vertex || h.Stamp(w.Owners) != m.Stamp:
+		case w.Estimate.IsStalled(time.Duration(d.env.Clock.Mono() - w.At)):
+			answer.Proposals = append(answer.Proposals, workload.Proposal{Task: w.Index, Load: w.Estimate.Load})
+		default:
 			answer.Proposals = append(answer.Proposals, w.Estimate.Propose(m.Requests[i]))
 		}
 	})

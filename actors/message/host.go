@@ -43,7 +43,8 @@ type (
 	}
 	// Report has the stats of a host at the end of a control period.
 	Report struct {
-		Attempt, Host int // Host is an index in Deploy.Hosts
+		Attempt, Host int           // Host is an index in Deploy.Hosts
+		RestoreTime   time.Duration // the longest that a task has taken to restore its state
 		Tasks         []TaskReport
 		Left          []stats.Task // the counts of the tasks that have left the attempt, by vertex
 		Counters      map[stats.CounterKey]int64

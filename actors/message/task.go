@@ -115,7 +115,7 @@ type (
 		Dirty, State int64
 		Alignment    time.Duration  // from the first barrier to the last
 		Persist      time.Duration  // from the last barrier until the part was durable
-		Paused       time.Duration  // the part of Persist in which the task's pace has held the writing back
+		Paused       time.Duration  // the part of Persist in which the task has kept its pace, or waited for sinks
 		Disk         stats.PartTime // the longest wait
 		Acknowledges bool           // the task sends [Committed] even without output: it has readers to tell or fills
 		Unsent       []Unsent

@@ -20,10 +20,12 @@ type Conditions struct {
 	Full     atomic.Bool   // sources wait for the next barrier because a sink is full
 	Stops    atomic.Bool   // the next checkpoint is the final one, so sources stop reading
 	Writing  stopwatch     // time in which a checkpoint was being written
-	Up       atomic.Int64  // time for which the process has run, without pauses
-	Resumed  atomic.Int64  // value of Up at the end of the latest pause
-	Knobs    Knobs
-	Costs    Costs
+
+	RestoreTime atomic.Int64 // the longest that a task has taken to restore its state
+	Up          atomic.Int64 // time for which the process has run, without pauses
+	Resumed     atomic.Int64 // value of Up at the end of the latest pause
+	Knobs       Knobs
+	Costs       Costs
 }
 
 // NewConditions returns the conditions at the start of an attempt.

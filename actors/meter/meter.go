@@ -193,6 +193,7 @@ func (k *Knobs) Linger() time.Duration { return time.Duration(k.linger.Load()) }
 type Workload struct {
 	// Estimate is nil in the first round after key groups have moved.
 	Estimate *workload.Estimate
+	At       int64  // of the estimate, monotonic
 	Owners   uint32 // hash of the owners of all key groups during the measurement
 	Index    int    // of the task in its vertex
 	// Stats are for people. They are renewed less often, because they travel to the leader.

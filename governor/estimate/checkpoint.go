@@ -42,6 +42,7 @@ type Checkpoints struct {
 	capture, encode, persist Linear
 	own, hold                errorEstimate
 	align                    recentMedian
+	durations                Usual
 }
 
 // recentMedian is the median of recent durations, in seconds. It is used for the
@@ -77,9 +78,13 @@ const checkpointForget = 0.92
 // explain it equally well, because changed bytes show changes of the load.
 var priorCosts = Vector{0.1, 0.4, 0.1}
 
-// Observe learns from a durable checkpoint.
+// Observe learns from a durable checkpoint, unless that has stalled. The first one is better than none.
 func (c *Checkpoints) Observe(k Checkpoint) {
 	if k.Dirty < 0 || k.State < 0 || k.Capture < 0 || k.Encode < 0 || k.Persist < 0 || k.Align < 0 {
+		return
+	}
+	_, isStall := c.durations.Observe(k.Align + k.Capture + max(k.Encode, k.Persist))
+	if isStall && c.capture.samples > 0 {
 		return
 	}
 	for _, l := range []*Linear{&c.capture, &c.encode, &c.persist} {

@@ -18,6 +18,7 @@ type Service struct {
 	fit             Linear
 	persistSlowdown float64       // relative slowdown while a checkpoint is being written
 	carriedBusy     time.Duration // busy time since the last completed batch
+	samples         Usual         // of the busy time
 }
 
 // Work holds the work of a task in a period.
@@ -36,7 +37,7 @@ const (
 
 // Observe learns from a period. If no batch was completed, its busy time is added to
 // the next period with a completed batch. A batch may take longer than a period, and a
-// window that fires works for earlier records.
+// window that fires works for earlier records. A stall says nothing about the speed.
 func (s *Service) Observe(w Work) {
 	if w.Busy < 0 {
 		return
@@ -47,7 +48,7 @@ func (s *Service) Observe(w Work) {
 		return
 	}
 	s.carriedBusy = 0
-	if w.Busy <= 0 {
+	if _, isStall := s.samples.Observe(w.Busy); w.Busy <= 0 || isStall && s.Known() {
 		return
 	}
 

@@ -26,7 +26,8 @@ type Sample struct {
 	Checkpointed  bool          // a checkpoint has become durable
 
 	Moving bool // the parallelism that the tuner has asked for is not yet in force
-	// Disturbed says that something else acts on the job, such as a restart or a move that the tuner has not asked for.
+	// Disturbed says that something else acts on the job, such as a restart, a stall, or a move that the tuner has not
+	// asked for.
 	Disturbed bool
 }
 

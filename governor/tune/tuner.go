@@ -156,7 +156,7 @@ func (t *Tuner) Step(s Sample) {
 		return
 	case s.Disturbed:
 		t.behindFor, t.congestion = 0, congestion{}
-		t.discard("the job has restarted, or something else has changed it")
+		t.discard("the job has restarted or stalled, or something else has changed it")
 		return
 	case s.Moving:
 		t.behindFor, t.congestion = 0, congestion{}

@@ -32,6 +32,9 @@ type Tracker struct {
 	busy       float64 // seconds
 	rounds     int
 
+	lengths   estimate.Usual // of rounds
+	unsettled int            // rounds until the loads have recovered from a stall
+
 	random  *rand.PCG
 	stride  int // mean number of records from one sampled record to the next
 	skip    int // records before the next sampled one
@@ -137,12 +140,20 @@ type Round struct {
 	State  int64         // bytes of its keyed state at the end
 }
 
-// EndRound returns the estimate after a round, and halves the counts.
+// settleRounds is the number of rounds in which tasks that have waited for a stalled one regain their loads.
+const settleRounds = 4
+
+// EndRound returns the estimate after a round, and halves the counts. A round that has stalled counts as a usual one.
 func (t *Tracker) EndRound(r Round) *Estimate {
+	t.unsettled = max(0, t.unsettled-1)
+	if usual, isStall := t.lengths.Observe(r.Length); isStall && t.seconds > 0 {
+		r.Length, r.Busy, t.unsettled = usual, estimate.FromSeconds(usual.Seconds()*t.busy/t.seconds), settleRounds
+	}
 	t.seconds += r.Length.Seconds()
 	t.busy += max(0, min(r.Busy, r.Length).Seconds())
 	t.rounds++
 	e := &Estimate{Rounds: t.rounds, Load: ratio(t.busy, t.seconds), HotKeys: t.keys.hot()}
+	e.isUnsettled, e.lasts = t.unsettled > 0, t.lengths.Limit()
 	if t.grid.Tiles() > 0 {
 		t.estimatePartitions(e, float64(r.State))
 	} else {
@@ -249,7 +260,14 @@ type Estimate struct {
 	groups     []int
 	groupLoads []float64 // by index in groups
 	groupBytes float64   // state of each group
+
+	isUnsettled bool          // the task has stalled lately
+	lasts       time.Duration // if the next estimate takes longer, the task has stalled
 }
+
+// IsStalled reports whether the task waits for something, or has just done so, given the age of its latest estimate.
+// Other tasks then idle, which is no reason to give them work.
+func (e *Estimate) IsStalled(age time.Duration) bool { return e.isUnsettled || age > e.lasts }
 
 // A Partition is a rectangle of tiles that one task owns.
 type Partition struct {

@@ -216,3 +216,23 @@ func BenchmarkCount(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed())/float64(b.N*batches*len(batch)), "ns/record")
 }
+
+func TestStallIsNoLoad(t *testing.T) {
+	const round = time.Second / 2
+	tracker := newTestTracker(Grid{}, 8)
+	end := func(length, busy time.Duration) *Estimate {
+		tracker.Add(0, 100)
+		return tracker.EndRound(Round{Length: length, Busy: busy})
+	}
+	if e := end(round, round/4); e.IsStalled(round) || !e.IsStalled(10*time.Second) {
+		t.Error("only an estimate that is overdue shows a stall")
+	}
+	if e := end(time.Minute, time.Minute); e.Load != 0.25 || !e.IsStalled(0) {
+		t.Errorf("after a stall: load %v, stalled %v", e.Load, e.IsStalled(0))
+	}
+	for i := 0; end(round, round/4).IsStalled(0); i++ {
+		if i == 10 {
+			t.Fatal("the task never gives work away again")
+		}
+	}
+}

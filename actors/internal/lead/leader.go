@@ -254,7 +254,7 @@ func (l *Leader) mono() time.Duration { return time.Duration(l.cfg.Clock.Mono())
 // tick lets the deciders see the time.
 func (l *Leader) tick(now time.Time) {
 	load := loadOf(l.reports)
-	l.planner.recordRestore(now.Sub(l.cfg.Began), load, len(l.tasks))
+	l.planner.recordRestore(load, len(l.tasks))
 	l.adaptInterval(now, load)
 	if l.batcher != nil {
 		l.release(l.batcher.tick(l.mono(), load.dirty, load.state))
@@ -502,7 +502,8 @@ func (l *Leader) handleSaved(m saved) {
 		l.cfg.Observer.Durable(c)
 		p.timeline.durable, p.uncopied = c, m.uncopied
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
-			l.planner.recordCheckpoint(c, p.paused)
+			// To save the manifest is to wait for the other hosts, the bucket and the quorum.
+			l.planner.recordCheckpoint(c.Duration, p.paused+m.checkpoint.Disk.Took)
 			l.adaptInterval(c.At, loadOf(l.reports))
 		}
 		p.answer(nil)

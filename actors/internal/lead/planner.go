@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/governor/estimate"
 )
 
 // A planner decides how often checkpoints start. A [governor.Schedule] weighs their cost against the recovery goal,
@@ -17,11 +18,12 @@ type planner struct {
 	interval time.Duration
 	period   time.Duration // of control
 
-	decided        time.Time // time of the latest decision
-	lastCheckpoint stats.Checkpoint
-	paused         time.Duration // the part of its duration for which a task has held the writing back
-	restoreTime    time.Duration // from the start of the attempt until all tasks have their state
-	restoredBytes  int64         // bytes of state at that time
+	decided          time.Time // time of the latest decision
+	hasCheckpoint    bool
+	duration, work   time.Duration // of a checkpoint: all, and without what it waits for
+	durations, works estimate.Usual
+	restoreTime      time.Duration // that the slowest task has taken to restore its state
+	restoredBytes    int64         // bytes of state when all had theirs
 }
 
 const (
@@ -33,17 +35,19 @@ const (
 )
 
 // recordRestore records how long the attempt took to restore its state, and the bytes of that state, once all tasks
-// have restored theirs. Elapsed is the time since the start of the attempt.
-func (p *planner) recordRestore(elapsed time.Duration, l load, tasks int) {
+// have restored theirs. The time since its start would include waits for hosts and for the services of sinks.
+func (p *planner) recordRestore(l load, tasks int) {
 	if p.restoreTime == 0 && l.open == tasks {
-		p.restoreTime, p.restoredBytes = elapsed, l.state
+		p.restoreTime, p.restoredBytes = max(1, l.restoreTime), l.state
 	}
 }
 
-// recordCheckpoint records a durable checkpoint. The next decision is due at once: the next checkpoint may be overdue,
-// and only a new interval can delay it.
-func (p *planner) recordCheckpoint(c stats.Checkpoint, paused time.Duration) {
-	p.lastCheckpoint, p.paused, p.decided = c, paused, time.Time{}
+// recordCheckpoint records the duration of a durable checkpoint, and the part in which it is known to have waited. The
+// next decision is due at once: the next checkpoint may be overdue, and only a new interval can delay it.
+func (p *planner) recordCheckpoint(took, waited time.Duration) {
+	p.duration, _ = p.durations.Observe(took)
+	p.work, _ = p.works.Observe(max(0, took-waited))
+	p.hasCheckpoint, p.decided = true, time.Time{}
 }
 
 // decide asks the schedule once in each control period. It reports false if no decision is due.
@@ -59,13 +63,13 @@ func (p *planner) decide(now time.Time, mono time.Duration, l load) (governor.Pr
 
 func (p *planner) observe(mono time.Duration, l load) governor.JobObservation {
 	o := governor.JobObservation{
-		Now: mono, Duration: p.lastCheckpoint.Duration, Paused: p.paused, Load: l.busy, Behind: l.behind,
+		Now: mono, Duration: p.duration, Paused: max(0, p.duration-p.work), Load: l.busy, Behind: l.behind,
 		Restart: restartFixed + time.Duration(float64(l.state)/restoreSpeed*float64(time.Second)),
 	}
 	if p.restoredBytes > 0 {
 		o.Restart = restartFixed + time.Duration(float64(p.restoreTime)*float64(l.state)/float64(p.restoredBytes))
 	}
-	if p.lastCheckpoint.ID != 0 {
+	if p.hasCheckpoint {
 		o.Cost = max(l.checkpointCost, time.Microsecond)
 	}
 	return o
@@ -77,11 +81,13 @@ type load struct {
 	behind         bool          // a source has more records than it may send
 	checkpointCost time.Duration // predicted cost of a checkpoint
 	dirty, state   int64         // bytes: changed since the last checkpoint, and all
+	restoreTime    time.Duration // the longest of any task
 	open           int           // tasks that have restored their state
 }
 
 func loadOf(reports map[int]message.Report) (sum load) {
 	for _, r := range reports {
+		sum.restoreTime = max(sum.restoreTime, r.RestoreTime)
 		for i := range r.Tasks {
 			t := &r.Tasks[i]
 			g := &t.Governed

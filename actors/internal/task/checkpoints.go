@@ -259,13 +259,16 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	p.result = result
 	p.cost.Persist = time.Duration(result.endedAt - p.capturedAt)
 	p.cost.Encode += time.Duration(t.chain.copyTime() - p.copyTime)
-	t.regulator.recordCheckpoint(p.id, p.cost)
+	work := p.cost
+	work.Persist -= result.sinkTime
+	t.regulator.recordCheckpoint(p.id, work)
 
 	disk := stats.Slower(stats.PartTime{Took: time.Duration(result.storeTime)}, result.slowestSink)
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
-		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused, Disk: disk, HasRead: p.hasRead,
+		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused + result.sinkTime,
+		Disk: disk, HasRead: p.hasRead,
 		Acknowledges: len(p.readers) > 0 || t.fill.isOn, Unsent: p.unsent,
 		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})

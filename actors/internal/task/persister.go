@@ -51,6 +51,7 @@ type persisted struct {
 	commits     []snapshot.PendingCommit
 	storeTime   int64         // nanoseconds
 	paused      time.Duration // to keep the pace
+	sinkTime    time.Duration // in which it has waited for sinks
 	slowestSink stats.PartTime
 }
 
@@ -206,6 +207,7 @@ func (p *persister) persistTransactions(r *persisted) error {
 		p.env.Fault(env.AfterPersist)
 		p.meter.PendingCall.Store(nil)
 		took := time.Duration(p.env.Clock.Mono() - began)
+		r.sinkTime += took
 		r.slowestSink = stats.Slower(r.slowestSink, stats.PartTime{Took: took, Step: x.step})
 		if err != nil {
 			return fmt.Errorf("step %q: prepare sink: %w", x.step, p.env.Plan.Graph.Step(x.step).Conceal(err))

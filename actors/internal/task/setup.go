@@ -136,7 +136,17 @@ func (t *Task) open(s *stage) error {
 	if t.move.joins { // its state comes from other tasks
 		return t.openOperator(s, state.Config{})
 	}
+	defer t.countRestore(t.env.Clock.Mono())
 	return t.openOperator(s, state.Config{Owned: t.groups, Restore: t.env.Restored.Step(s.step.Name, t.groups)})
+}
+
+// countRestore adds the time since began to that for which the task has restored state.
+func (t *Task) countRestore(began int64) {
+	t.restoreTime += t.env.Clock.Mono() - began
+	longest := &t.env.Conditions.RestoreTime
+	for old := longest.Load(); old < t.restoreTime && !longest.CompareAndSwap(old, t.restoreTime); {
+		old = longest.Load()
+	}
 }
 
 // openOperator opens the operator of a step with the key groups and the state of cfg.

@@ -78,8 +78,9 @@ type Task struct {
 	unsaved     int64       // its part of [meter.Conditions.Unsaved]
 	estimator   estimator
 	watchdog    watchdog
-	isOpen      bool // all steps are open
-	hasFailed   bool // the attempt is over
+	isOpen      bool  // all steps are open
+	restoreTime int64 // nanoseconds in which it has restored their state
+	hasFailed   bool  // the attempt is over
 
 	sampler meter.Sampler
 	sample  meter.Sample

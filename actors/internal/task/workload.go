@@ -101,7 +101,7 @@ func (t *Task) estimateWorkload() {
 	busy := time.Duration(update(&e.worked, t.workTime(now)))
 	estimate := e.tracker.EndRound(workload.Round{Length: length, Busy: busy, State: t.withoutDisk})
 
-	e.published.Estimate = estimate
+	e.published.Estimate, e.published.At = estimate, now
 	if estimate.Rounds%statsRounds == 1 {
 		e.published.Stats = stats.NewWorkload(estimate)
 	}

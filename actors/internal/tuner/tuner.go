@@ -32,6 +32,7 @@ type Tuner struct {
 	cfg         Config
 	decider     *tune.Tuner // nil before Load
 	sampler     sampler
+	stalls      stalls
 	logged      time.Time // of the latest step in the log
 	isPinned    bool      // a user has set the parallelism
 	parallelism int       // that the job had at the start, or after the tuner's latest move
@@ -230,6 +231,10 @@ func (t *Tuner) sample(o *Observation) (s tune.Sample, ok bool) {
 		s.Latency, s.P99, s.Behind = done.latency/time.Duration(done.batches), done.longest, done.isFull
 	} else if length > 0 {
 		s.Latency, s.P99 = s.Period, s.Period
+	}
+
+	if !s.Disturbed {
+		s.Disturbed = t.stalls.observe(&s, &o.Stats, 3*length)
 	}
 
 	_, needsMove := t.wanted()
