@@ -16,8 +16,14 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
+// After an attempt an address answers 503 for some time. In a cluster that is short, because the next attempt may want
+// the address in another process of the machine.
 const (
-	linger         = 30 * time.Second // for which an address answers 503 after an attempt
+	linger        = 30 * time.Second
+	clusterLinger = 3 * time.Second
+)
+
+const (
 	headerTimeout  = 10 * time.Second
 	idleTimeout    = 2 * time.Minute // above that of common load balancers, so that they close first
 	maxHeader      = 32 << 10
@@ -47,6 +53,8 @@ type route struct {
 	path    string
 	holders int
 	readers []*reader
+	// lingering keeps the route open after its last holder. It is nil while there is one.
+	lingering *time.Timer
 }
 
 // holdRoute opens the route of a listener, if need be, and keeps it open until release.
@@ -70,25 +78,45 @@ func holdRoute(l *Listener) (*route, error) {
 	}
 	r := p.routes[l.Path]
 	r.holders++
+	if r.lingering != nil {
+		r.lingering.Stop()
+		r.lingering = nil
+	}
 	return r, nil
 }
 
-// release ends a hold after a time. The last one of a port closes it.
+// release ends a hold. The last one decides for how long the route stays open, so no earlier attempt keeps the address
+// from a split that has left.
 func (r *route) release(after time.Duration) {
-	time.AfterFunc(after, func() {
+	ports.Lock()
+	defer ports.Unlock()
+	if r.holders--; r.holders > 0 {
+		return
+	}
+	if after == 0 {
+		r.close()
+		return
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(after, func() {
 		ports.Lock()
 		defer ports.Unlock()
-		p := r.port
-		r.holders--
-		if r.holders == 0 {
-			delete(p.routes, r.path)
-		}
-		if len(p.routes) == 0 {
-			delete(ports.open, p.address)
-			_ = p.listener.Close() // now, for whoever opens the address next
-			go p.shutDown()
+		if r.lingering == timer {
+			r.close()
 		}
 	})
+	r.lingering = timer
+}
+
+// close removes the route, and closes the port with its last one. The caller holds the lock.
+func (r *route) close() {
+	p := r.port
+	delete(p.routes, r.path)
+	if len(p.routes) == 0 {
+		delete(ports.open, p.address)
+		_ = p.listener.Close() // now, for whoever opens the address next
+		go p.shutDown()
+	}
 }
 
 // attach fails if another step has the route. An earlier reader of the same step may still wait for its checkpoint.

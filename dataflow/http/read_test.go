@@ -216,6 +216,35 @@ func TestAnswerFollowsCheckpoint(t *testing.T) {
 	wantStatus(t, "after the attempt", post(a, `{}`), 503)
 }
 
+// TestAddressFollowsSplit ends an attempt of a cluster by a failure, and the next one by a move of its split.
+func TestAddressFollowsSplit(t *testing.T) {
+	t.Parallel()
+	l := http.Listener{Address: freeAddress(t)}
+	s, err := startSource(t, l, operator.Site{Host: "a"})
+	must(t, err)
+	attempt := func(moves bool) {
+		ctx, cancel := context.WithCancel(t.Context())
+		r, err := s.Open(ctx, operator.Split{}, nil)
+		must(t, err)
+		if cancel(); moves {
+			must(t, r.(operator.Acknowledger).Acknowledge(t.Context(), r.Offset()))
+		}
+		must(t, r.Close())
+	}
+	isFree := func() bool {
+		other, err := net.Listen("tcp", l.Address)
+		return err == nil && other.Close() == nil
+	}
+
+	attempt(false)
+	attempt(true)
+	if !isFree() {
+		t.Error("the failed attempt keeps the address from the split's next node")
+	}
+	attempt(false)
+	await(t, "the address is free for the next attempt", isFree)
+}
+
 func TestTimeouts(t *testing.T) {
 	a := freeAddress(t)
 	defer openReader(t, http.Listener{Address: a, Timeout: 100 * time.Millisecond}).Close()

@@ -221,9 +221,12 @@ func (r *reader) Close() error {
 	defer r.mu.Unlock()
 	r.answer(slices.Concat(r.taken, r.queued), false)
 	r.taken, r.queued, r.isClosed = nil, nil, true
-	if r.hasLeft {
+	switch {
+	case r.hasLeft:
 		r.route.release(0)
-	} else {
+	case r.source.site.Host != "":
+		r.route.release(clusterLinger)
+	default:
 		r.route.release(linger)
 	}
 	return nil
