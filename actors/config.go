@@ -239,7 +239,7 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
 		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
-		SharesProcess: c.SharesProcess,
+		SharesProcess: c.SharesProcess, JobName: c.Epoch.job(),
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 
 // An Epoch is the epoch of a job in a cluster, and connects the job with the cluster's control.
 type Epoch struct {
+	// Job is the name of the job. Its goroutines have it as a label, which profiles and the report of a crash show.
+	Job string
 	// StateID identifies the job's state. It is the same in all epochs, and sinks recognize their output by it.
 	StateID string
 	// Number is the number of the epoch. Runs with lower numbers can no longer write.
@@ -31,6 +33,14 @@ type Epoch struct {
 	// DiskFailed is called with each error of the files in this host's state directory, if it is not nil. It must not
 	// wait.
 	DiskFailed func(error)
+}
+
+// job returns Job, or "" for a job without a cluster.
+func (e *Epoch) job() string {
+	if e == nil {
+		return ""
+	}
+	return e.Job
 }
 
 // diskFailed returns DiskFailed, or nil for a job without a cluster.

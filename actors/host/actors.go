@@ -75,6 +75,14 @@ type mailbox struct {
 // Send implements [channel.Mailbox].
 func (m mailbox) Send(msg any) { m.root.Send(m.pid, msg) }
 
+// labels returns the labels of a goroutine that runs the code of the job, with further pairs of a key and a value.
+func (h *Host) labels(more ...string) pprof.LabelSet {
+	if h.JobName != "" {
+		more = append(more, "job", h.JobName)
+	}
+	return pprof.Labels(append(more, "flow", h.graph.Flow)...)
+}
+
 // start starts an actor and returns its mailbox. Receive handles its messages, and end is called when it stops. An
 // actor never restarts after a panic: its state would be gone.
 //

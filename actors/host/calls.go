@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/pprof"
 	"sync"
 
 	"github.com/flyball-stream/flyball/actors/message"
@@ -129,6 +130,7 @@ func (x *Exchange) answerNode(peer string, l message.Letter, request message.HTT
 // answerHost handles a request to a host.
 func (x *Exchange) answerHost(h *Host, peer string, l message.Letter) {
 	defer h.requests.leave()
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), h.labels())) // a request may call sinks
 	answer, err := h.handle(h.requests.ctx, l.Body)
 	switch {
 	case err != nil && h.requests.ctx.Err() != nil: // the host closes, and further requests will get the same answer

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/pprof"
 	"slices"
 	"strconv"
 	"sync"
@@ -168,7 +167,7 @@ func (d *deployment) blameHost(msg any) any {
 // startActors starts the actors of tasks. The tasks wait until start.
 func (d *deployment) startActors(tasks []*task.Task) error {
 	for _, t := range tasks {
-		labels := pprof.Labels("flow", d.env.Flow, "vertex", t.Vertex.Name, "subtask", strconv.Itoa(t.ID.Subtask))
+		labels := d.host.labels("vertex", t.Vertex.Name, "subtask", strconv.Itoa(t.ID.Subtask))
 		m, err := d.actors.start(taskName(d.order().Generation, t.ID), labels, d.host.onTaskPanic, t.Receive, t.Close)
 		if err != nil {
 			return fmt.Errorf("start task %v: %w", t, err)

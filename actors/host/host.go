@@ -38,6 +38,7 @@ type Config struct {
 	Replicas    Replicas      // nil if the host keeps no replicas
 	Exchange    *Exchange     // nil if the job has no other hosts
 	Job         uint64        // number of the job among the hosts
+	JobName     string        // in a cluster; "" without one
 	IsBalanced  bool          // the job balances itself, so its leader needs summaries of the workload
 
 	// Memory steers the memory of tables. It may be nil.

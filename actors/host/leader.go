@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"runtime/pprof"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
@@ -15,8 +14,7 @@ import (
 // waits for it.
 func (h *Host) StartLeader(order *message.Deploy, receive func(msg any)) (stop func(), err error) {
 	g := newActorGroup(h.system)
-	_, err = g.start(leaderName(order.Generation), pprof.Labels("flow", h.graph.Flow), h.onLeaderPanic, receive,
-		func() {})
+	_, err = g.start(leaderName(order.Generation), h.labels(), h.onLeaderPanic, receive, func() {})
 	return g.stop, err
 }
 

@@ -139,6 +139,8 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, controller *memory.Contro
 		ViewToken: guard.ViewToken, Inspect: guard.Inspect, ReadOnly: guard.ReadOnly,
 		Memory: cmp.Or(int64(f.Memory), m.Available()), Log: newLogger(a.out, f.LogLevel, f.LogFormat),
 		Link: link.Config{Name: f.Name, Address: f.Listen, Cluster: f.Cluster, Insecure: f.Insecure},
+
+		OwnsProcess: true,
 	}
 	if f.CA != "" || f.Cert != "" || f.Key != "" {
 		c.Link.TLS = &link.Files{Certificate: f.Cert, Key: f.Key, Authorities: f.CA}

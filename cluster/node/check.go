@@ -20,6 +20,9 @@ import (
 
 // checkResume returns an error if this node's program cannot resume a running job from a checkpoint.
 func (n *Node) checkResume(ctx context.Context, j *controlv1.Job, checkpoint uint64) error {
+	if err := n.inquest.checkRun(j.Job); err != nil {
+		return err
+	}
 	own := n.job(j.Job.Name)
 	f, err := own.build(j.Job)
 	if err != nil {
@@ -37,7 +40,9 @@ func (n *Node) checkResume(ctx context.Context, j *controlv1.Job, checkpoint uin
 	if err != nil {
 		return err
 	}
-	return f.check(ctx, m, rereadLabel(j.Job), operator.Trial{State: j.Identity, Kept: []uint64{m.ID}})
+	return n.inquest.visit(j.Job, func() error {
+		return f.check(ctx, m, rereadLabel(j.Job), operator.Trial{State: j.Identity, Kept: []uint64{m.ID}})
+	})
 }
 
 // checkSubmission returns an error if a flow cannot resume from the state of a job. If no node has the checkpoint, the

@@ -25,6 +25,7 @@ import (
 //	jobs/NAME/history-IDENTITY/  what this node has recorded of the job, and copies from other nodes
 //	copies/                      replicas of other nodes' state
 //	control/                     the Raft log and its snapshots
+//	crash/                       how processes have died; see package crash
 //	peers.json                   the addresses of other nodes
 //	LOCK
 

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/internal/crash"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
@@ -205,7 +206,7 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	cfg.Gossip, cfg.RereadLabel = n.members.Summary, rereadLabel(r)
 	cfg.Replicas = n.stores.Reader(j.GetIdentity())
 	cfg.Epoch = &actors.Epoch{
-		StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),
+		Job: r.Name, StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),
 		ConfirmDurable: func(ctx context.Context, checkpoint uint64, holders []string) error {
 			return n.completeCheckpoint(ctx, &controlv1.CompleteCheckpoint{
 				Name: r.Name, Run: r.Run, Checkpoint: checkpoint, Holders: holders,
@@ -337,7 +338,8 @@ func (e *epoch) run() {
 	n.running.Go(func() { e.trial.examine(e.ctx) })
 
 	e.startRecording()
-	err := e.flow.Run(e.ctx)
+	var err error
+	crash.Do(e.record().Name, func() { err = e.flow.Run(e.ctx) })
 	if why := e.trial.failure.Load(); why != nil && err != nil {
 		err = *why
 	}

@@ -303,7 +303,7 @@ func (n *Node) followJob(committed *controlv1.Job) {
 	}
 
 	j.setRecord(record)
-	if action == place.LeadEpoch && n.follow.epochsAtStart != nil {
+	if action == place.LeadEpoch && n.follow.epochsAtStart != nil && n.inquest.checkLead(record) == nil {
 		j.doIfDue(func() bool { return j.ledEpoch() == nil && n.mustLead(record) }, func() { j.resume(record) })
 	}
 }

@@ -159,7 +159,7 @@ func (j *job) report() *nodev1.Job {
 	record, e := j.record, j.epoch
 	j.mu.Unlock()
 	if e == nil {
-		return proto.CloneOf(record)
+		return j.node.inquest.describe(record)
 	}
 	return e.withProgress(record, e.measure())
 }

@@ -62,6 +62,8 @@ type Config struct {
 	// everything that concerns the cluster.
 	BuildFlow func(job *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error)
 	Log       *slog.Logger
+	// OwnsProcess lets the node take the crash output of the process, to find the job that has caused a crash.
+	OwnsProcess bool
 
 	freeDisk    func(dir string) int64 // bytes; tests replace it to fill the disk
 	retryPeriod time.Duration          // see [retryPeriod]; tests shorten it
@@ -88,6 +90,7 @@ type Node struct {
 	disk     *disk
 	draining atomic.Bool
 	rollout  rollout
+	inquest  inquest
 
 	ctx     context.Context // ends when the node closes
 	cancel  context.CancelFunc
@@ -136,10 +139,13 @@ func (n *Node) start() (err error) {
 	if err := n.lockDir(); err != nil {
 		return fmt.Errorf("use directory %s (-data): %w", n.Dir, err)
 	}
+	n.inquest.begin(n)
 	if err := n.open(); err != nil {
+		n.inquest.close()
 		return errors.Join(err, n.unlock())
 	}
 
+	n.inquest.start()
 	n.serve()
 	n.meetNodes()
 	n.running.Go(n.followCluster)
@@ -405,5 +411,6 @@ func (n *Node) Close() error {
 	closing.Wait()
 	err := errors.Join(n.leaveCluster(), n.server.Close(), n.network.Close())
 	n.running.Wait()
+	n.inquest.close()
 	return errors.Join(err, n.unlock())
 }

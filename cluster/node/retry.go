@@ -65,7 +65,10 @@ func (j *job) retry(ctx context.Context, failed *controlv1.Job) error {
 		FailedBuilds: append(slices.Clone(old.FailedBuilds), old.Build),
 		Reason:       fmt.Sprintf("tried again, because it had failed under build %.6s", old.Build),
 	}
-	f, err := j.build(r)
+	if err := n.inquest.checkRun(old); err != nil {
+		return err
+	}
+	f, err := j.build(old) // a death counts against the failed job, because r is new each time
 	if err != nil {
 		return err
 	}

@@ -161,7 +161,11 @@ type builtFlow struct {
 }
 
 func (j *job) build(record *nodev1.Job) (f builtFlow, err error) {
-	if f.graph, f.config, err = j.node.BuildFlow(record, j.log()); err != nil {
+	err = j.node.inquest.visit(record, func() (err error) {
+		f.graph, f.config, err = j.node.BuildFlow(record, j.log())
+		return err
+	})
+	if err != nil {
 		err = fmt.Errorf("node %s: %w", j.node.Link.Name, err) // other nodes may know other flows
 	}
 	f.config.Parallelism = cmp.Or(int(record.Parallelism), f.config.Parallelism)
@@ -461,6 +465,9 @@ func (n *Node) OpenJob(ctx context.Context, q *nodev1.OpenJobRequest) (*nodev1.O
 		return nil, connect.NewError(connect.CodeInvalidArgument, err)
 	}
 	if err := n.awaitEpoch(ctx, q.Job.Name, q.Job.Run); err != nil {
+		return nil, connect.NewError(connect.CodeUnavailable, err)
+	}
+	if err := n.inquest.checkRun(q.Job); err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
 	j := n.job(q.Job.Name)
