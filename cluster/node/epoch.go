@@ -157,6 +157,7 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 	cfg := e.job.node.withCluster(e.record(), e.built.config)
 	cfg.Resumes, cfg.PrepareHost, cfg.Cluster = resumes, e.ensureJoined, rescaler{e}
 	e.trial.configure(cfg.Epoch)
+	e.job.node.inquest.configure(e.record(), cfg.Epoch)
 	cfg.Events.Restored = func(id uint64, _ time.Time) {
 		e.mu.Lock()
 		defer e.mu.Unlock()

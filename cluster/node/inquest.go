@@ -16,8 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/crash"
 	"github.com/flyball-stream/flyball/cluster/internal/member"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
@@ -163,7 +163,7 @@ func (q *inquest) visit(r *nodev1.Job, f func() error) error {
 	}
 	leave, err := q.recorder.Enter(place.Visit{
 		Submission: place.SubmissionOf(r), Epoch: r.Run, Held: s.Hold,
-		Checkpoint: control.LatestCheckpoint(n.control.State().GetJobs()[r.Name]).GetId(),
+		Checkpoints: place.CheckpointsOf(n.control.State().GetJobs()[r.Name]),
 	}, n.clock.Wall())
 	if err != nil {
 		n.Log.Debug("a death would not count against a job", "job", r.Name, "err", err) // beat warns
@@ -283,6 +283,15 @@ func (q *inquest) checkLead(r *nodev1.Job) error {
 		time.AfterFunc(s.Hold, q.node.wakeFollower)
 	}
 	return q.check(s, h.since)
+}
+
+// configure defers the checkpoints of a suspect that begins now, for its probation.
+func (q *inquest) configure(r *nodev1.Job, cfg *actors.Epoch) {
+	if probation := q.suspicion(r).Probation(); probation > 0 {
+		clock, other := q.node.clock, cfg.Defers
+		end := clock.Wall().Add(probation)
+		cfg.Defers = func() bool { return clock.Wall().Before(end) || other != nil && other() }
+	}
 }
 
 // checkRun returns an error while this node must not run code of a job that it does not lead. The leader has held the

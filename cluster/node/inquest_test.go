@@ -65,7 +65,9 @@ func (p *plague) configure(c *Config) {
 			p.dying <- d
 		}
 		<-process.Done()
-		panic("the process is dead")
+		if !p.inBuild {
+			panic("the process is dead") // no checkpoint may pass the poison
+		}
 	}
 	bad := dataflow.Define("count", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		if p.inBuild {
@@ -160,7 +162,8 @@ func TestKillerFailsAlone(t *testing.T) {
 				}
 			}
 			t.Logf("%d deaths in %v: %s", p.deaths, time.Since(began), j.Reason)
-			if j.State != nodev1.Job_STATE_FAILED || !strings.Contains(j.Reason, c.words) || j.Failure.GetRemedy() == "" {
+			if j.State != nodev1.Job_STATE_FAILED || !strings.Contains(j.Reason, c.words) ||
+				j.Failure.GetRemedy() == "" {
 				t.Errorf("the job is %v, want one that has failed with %q", j, c.words)
 			}
 			if !wasHeld && len(p.names) == 1 {

@@ -30,11 +30,11 @@ type Submission struct {
 // A Visit is the time for which a process has run the code of a job, since it last built the flow.
 type Visit struct {
 	Submission
-	Epoch      uint64
-	Checkpoint uint64        // the job's latest one at the beginning
-	Held       time.Duration `json:",omitempty"` // before the beginning; see [Suspicion.Hold]
-	Age        time.Duration // at the death
-	Named      bool          `json:",omitempty"` // the goroutine that has crashed descends from the job
+	Epoch       uint64
+	Checkpoints uint64        // that the job had completed at the beginning
+	Held        time.Duration `json:",omitempty"` // before the beginning; see [Suspicion.Hold]
+	Age         time.Duration // at the death
+	Named       bool          `json:",omitempty"` // the goroutine that has crashed descends from the job
 }
 
 // isSilent reports whether nothing shows that the process has caused its own end.

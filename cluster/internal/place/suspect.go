@@ -25,8 +25,9 @@ import (
 //     follows the start of one suspect alone is a proof against it, and clears the jobs that had been running for
 //     longer. Deaths that come from outside go on during the hold, and clear the suspect.
 //
-// A silent death is no strike for a job that has completed a checkpoint since its start. Otherwise nothing would tell
-// a killer from an operator who waits for output and then kills the process, again and again.
+// A silent death is no strike for a job that has completed a checkpoint after the one with which each epoch begins. An
+// operator may also wait for that first one and then kill the process, again and again. So a suspect takes no
+// checkpoint until its death is overdue: a killer does not wait for it.
 //
 // The deaths are not in Raft's log. They take the quorum with them, and a command that an earlier release cannot apply
 // would close the way back to it just when a new build crashes. Nodes that know different deaths may judge differently,
@@ -84,7 +85,9 @@ func Suspects(deaths []Death, jobs map[string]*controlv1.Job, build string, now 
 			files.of(v).name(d, v)
 			continue
 		}
-		files.strike(d, func(v *Visit) bool { return nextCheckpoint(v, deaths[i+1:], jobs) > v.Checkpoint })
+		files.strike(d, func(v *Visit) bool {
+			return nextCheckpoints(v, deaths[i+1:], jobs) > v.Checkpoints+uint64(oneIf(v.Held == 0))
+		})
 	}
 	files.forget(now)
 	return files.suspicions()
@@ -111,16 +114,27 @@ func (d *Death) tried() (youngest *Visit) {
 	return youngest
 }
 
-// nextCheckpoint returns the latest checkpoint of a job when its next visit began that has ended in a death, or now.
-func nextCheckpoint(v *Visit, later []Death, jobs map[string]*controlv1.Job) uint64 {
+// nextCheckpoints counts the checkpoints of a job when its next visit began that has ended in a death, or now.
+func nextCheckpoints(v *Visit, later []Death, jobs map[string]*controlv1.Job) uint64 {
 	for _, d := range later {
 		for _, next := range d.Visits {
 			if next.Submission == v.Submission && next.Epoch > v.Epoch {
-				return next.Checkpoint
+				return next.Checkpoints
 			}
 		}
 	}
-	return latestOf(jobs[v.Job])
+	return CheckpointsOf(jobs[v.Job])
+}
+
+// CheckpointsOf returns how many checkpoints a job has completed.
+func CheckpointsOf(j *controlv1.Job) uint64 { return uint64(j.GetJob().GetFigures().GetCheckpoints()) }
+
+// Probation returns the time after its start in which the job takes no checkpoint.
+func (s Suspicion) Probation() time.Duration {
+	if s.Hold == 0 || !s.Last.isSilent() {
+		return 0
+	}
+	return s.Hold/2 + ageError/2
 }
 
 // A dossier has the evidence against a job.
@@ -220,21 +234,25 @@ func (f *dossier) strike(d *Death, v *Visit, isProof bool) {
 }
 
 // excuse counts a silent death of a job that has completed a checkpoint. That does not undo all evidence, because a
-// killer may complete one now and then. A suspect that does so takes more proofs from then on. The dossier may be nil.
+// killer may complete one now and then. A suspect that does so has outlived its probation, and takes more strikes and
+// proofs from then on. The dossier may be nil.
 func (f *dossier) excuse(v *Visit) {
 	if f == nil {
 		return
 	}
-	f.strikes = max(0, min(f.strikes, strikesToSuspect)-1)
+	if f.strikes > 0 {
+		f.strikes = min(f.strikes, strikesToSuspect) - 1
+	}
 	if v.Held > 0 {
-		f.proofs = max(f.proofs-2, -maxDoubt)
+		f.proofs = max(min(f.proofs, 0)-2, -maxDoubt)
+		f.strikes = f.proofs * strikesToSuspect
 	}
 }
 
 // clear drops the strikes and proofs against a job. The dossier may be nil.
 func (f *dossier) clear() {
 	if f != nil && !f.guilty {
-		f.strikes, f.proofs, f.deaths = 0, min(f.proofs, 0), f.names
+		f.strikes, f.proofs, f.deaths = min(f.strikes, 0), min(f.proofs, 0), f.names
 	}
 }
 

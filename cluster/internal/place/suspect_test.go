@@ -28,7 +28,7 @@ type tenant struct {
 // A house is the model of a node that is started again after each death, and obeys [Suspects].
 type house struct {
 	tenants []*tenant
-	// outside returns the age of the process at which it is killed, given the time at which its first job starts.
+	// outside returns the age of the process at which it is killed, given the time of the first checkpoint.
 	outside func(firstStart time.Duration) time.Duration
 	now     time.Duration
 	deaths  []Death
@@ -41,7 +41,7 @@ func (h *house) live() bool {
 	h.now += 3 * time.Second
 	jobs := map[string]*controlv1.Job{}
 	for _, x := range h.tenants {
-		jobs[x.name] = &controlv1.Job{Checkpoints: []*controlv1.Checkpoint{{Id: x.checkpoint}}}
+		jobs[x.name] = &controlv1.Job{Job: &nodev1.Job{Figures: &nodev1.Figures{Checkpoints: x.checkpoint}}}
 	}
 	suspects := Suspects(h.deaths, jobs, "", time.Unix(0, int64(h.now)))
 	holdOf := func(x *tenant) time.Duration { return suspects[Submission{Job: x.name}].Hold }
@@ -54,7 +54,7 @@ func (h *house) live() bool {
 		if x.failedAt != 0 {
 			continue
 		}
-		first, h.longest = min(first, holdOf(x)), max(h.longest, holdOf(x))
+		first, h.longest = min(first, holdOf(x)+suspects[Submission{Job: x.name}].Probation()), max(h.longest, holdOf(x))
 		if x.kills != nil {
 			if at := holdOf(x) + x.kills(); at < end {
 				end, killer = at, x
@@ -72,10 +72,12 @@ func (h *house) live() bool {
 	for _, x := range h.tenants {
 		if age := end - holdOf(x); x.failedAt == 0 && age >= 0 {
 			d.Visits = append(d.Visits, Visit{
-				Submission: Submission{Job: x.name}, Epoch: uint64(h.now), Checkpoint: x.checkpoint, Held: holdOf(x),
+				Submission: Submission{Job: x.name}, Epoch: uint64(h.now), Checkpoints: x.checkpoint, Held: holdOf(x),
 				Age: age.Truncate(time.Second), Named: x == killer && x.isNamed,
 			})
-			x.checkpoint += uint64(age / x.interval)
+			if age -= suspects[Submission{Job: x.name}].Probation(); age > 0 {
+				x.checkpoint += 1 + uint64(age/x.interval) // an epoch begins with one
+			}
 		}
 	}
 	h.now, h.deaths = h.now+end, MergeDeaths(h.deaths, []Death{d})
@@ -105,7 +107,8 @@ func TestKillersAreFound(t *testing.T) {
 		"memory":                  {one(tenant{reason: OutOfMemory}, 6), 5},
 		"memory in a restore":     {one(tenant{reason: OutOfMemory, interval: time.Hour}, 100), 5},
 		"two panics": {func() []*tenant {
-			return slices.Concat(one(tenant{reason: "a", isNamed: true}, 9)(), one(tenant{reason: "b", isNamed: true}, 7)())
+			panics := tenant{reason: "panic", isNamed: true}
+			return slices.Concat(one(panics, 9)(), one(panics, 7)())
 		}, 12},
 		"two exits": {func() []*tenant { return slices.Concat(one(tenant{}, 0.5)(), one(tenant{}, 0.7)()) }, 14},
 	} {
@@ -116,7 +119,8 @@ func TestKillersAreFound(t *testing.T) {
 					x.name = fmt.Sprint(prefix, i)
 				}
 				for i := range others {
-					h.tenants = append(h.tenants, &tenant{name: fmt.Sprint("m", i), interval: []time.Duration{s, time.Hour}[i%2]})
+					interval := []time.Duration{s, time.Hour}[i%2]
+					h.tenants = append(h.tenants, &tenant{name: fmt.Sprint("m", i), interval: interval})
 				}
 				h.tenants = append(h.tenants, killers...)
 				most := c.deaths + others/4
@@ -156,6 +160,7 @@ func TestKillsFromOutsideConvictNobody(t *testing.T) {
 		"within 3 s":         func(time.Duration) time.Duration { return upTo(3 * s) },
 		"within 10 s":        func(time.Duration) time.Duration { return upTo(10 * s) },
 		"within 40 s":        func(time.Duration) time.Duration { return upTo(40 * s) },
+		"when ready":         func(start time.Duration) time.Duration { return start + upTo(s/2) + 1 },
 		"after a checkpoint": func(start time.Duration) time.Duration { return start + s + upTo(s) },
 	} {
 		for _, intervals := range [][]time.Duration{{s}, {time.Hour}, {s, time.Hour, time.Hour}} {
@@ -187,7 +192,8 @@ func TestWhatDeathsCountFor(t *testing.T) {
 	die := func(reason string, held time.Duration) (all []Death) {
 		for _, node := range []string{"a", "b", "c"} {
 			all = append(all, Death{
-				Node: node, At: now, Build: "new", Reason: reason, Visits: []Visit{{Submission: j, Epoch: 1, Held: held}},
+				Node: node, At: now, Build: "new", Reason: reason,
+				Visits: []Visit{{Submission: j, Epoch: 1, Held: held}},
 			})
 		}
 		return MergeDeaths(all, all)
