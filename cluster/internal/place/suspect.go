@@ -183,7 +183,8 @@ func (all dossiers) strike(d *Death, hasProgressed func(*Visit) bool) {
 	var struck []*Visit
 	for i := range d.Visits {
 		v, limit := &d.Visits[i], closely
-		progressed := hasProgressed(v)
+		// A checkpoint of a suspect that has died early was that of a leader who had not heard of the hold.
+		progressed := hasProgressed(v) && !(d.isSilent() && v.Age < v.Held/2)
 		if !progressed && !d.isSilent() {
 			limit = stalled
 		}
