@@ -558,12 +558,17 @@ func (j *job) awaitLedEpoch(ctx context.Context) (*epoch, error) {
 	}
 	if r := j.currentRecord(); isOver(r) {
 		return nil, errNotRunning(r)
+	} else if s := j.node.inquest.suspicion(r); s.Deaths > 0 {
+		return nil, j.errMoving(errors.New(s.Cause()))
 	}
 	return nil, j.errMoving(errors.New("its next epoch has not begun"))
 }
 
 // errNotRunning refuses a request that only a running job can fulfill.
 func errNotRunning(r *nodev1.Job) error {
-	return connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("job %s does not run: its state is %s", r.Name,
-		report.StateOf(r)))
+	err := fmt.Errorf("job %s does not run: its state is %s", r.Name, report.StateOf(r))
+	if r.State == nodev1.Job_STATE_FAILED && r.Reason != "" {
+		err = fmt.Errorf("%w: %s", err, r.Reason)
+	}
+	return connect.NewError(connect.CodeFailedPrecondition, err)
 }
