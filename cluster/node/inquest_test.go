@@ -183,22 +183,27 @@ func TestKillerFailsAlone(t *testing.T) {
 	}
 }
 
-// TestKillsFailNoJob kills the leader of a job whenever that has shown output, and then at a fixed rate.
+// TestKillsFailNoJob kills the leader of a job after its second output, after its first, and at a fixed rate.
 func TestKillsFailNoJob(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		p := startPlague(t, true, false, "a")
-		for range 8 {
+		for range 5 {
+			p.awaitOutput("good") // of the checkpoint with which the epoch begins
 			p.awaitOutput("good")
 			p.restart(p.deathOf("a"))
 		}
 		if strings.Contains(p.logOf("a"), "held for") {
 			t.Error("a job that makes progress was held")
 		}
+		for range 10 {
+			p.awaitOutput("good")
+			p.restart(p.deathOf("a"))
+		}
 		for range 16 {
 			<-time.After(300 * time.Millisecond)
 			p.restart(p.deathOf("a"))
 		}
-		if n := strings.Count(p.logOf("a"), "has died"); n != p.deaths {
+		if n := strings.Count(p.logOf("a"), "before this one has died"); n != p.deaths {
 			t.Errorf("the node has noticed %d of %d deaths", n, p.deaths)
 		}
 		p.awaitOutput("good")
