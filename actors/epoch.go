@@ -12,6 +12,8 @@ import (
 
 // An Epoch is the epoch of a job in a cluster, and connects the job with the cluster's control.
 type Epoch struct {
+	// Job is the name of the job. Its goroutines have it as a label, which profiles and the report of a crash show.
+	Job string
 	// StateID identifies the job's state. It is the same in all epochs, and sinks recognize their output by it.
 	StateID string
 	// Number is the number of the epoch. Runs with lower numbers can no longer write.
@@ -33,6 +35,14 @@ type Epoch struct {
 	DiskFailed func(error)
 	// Patience is how long another host that is not lost may take to answer a small request; default 10 s.
 	Patience time.Duration
+}
+
+// job returns Job, or "" for a job without a cluster.
+func (e *Epoch) job() string {
+	if e == nil {
+		return ""
+	}
+	return e.Job
 }
 
 // diskFailed returns DiskFailed, or nil for a job without a cluster.

@@ -54,7 +54,8 @@ func (m *mover) next() (place.Move, bool) {
 	if move == (place.Move{}) {
 		m.tried = move
 	}
-	return move, move != m.tried && move.Fits(r)
+	// A job that may end processes would only bring that to another node.
+	return move, move != m.tried && move.Fits(r) && n.inquest.suspicion(r).Deaths == 0
 }
 
 // move makes the move that is due, now that the job's queue has let it pass. If it fails, the job has its old nodes, or

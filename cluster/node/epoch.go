@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/internal/crash"
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
@@ -156,6 +157,7 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 	cfg := e.job.node.withCluster(e.record(), e.built.config)
 	cfg.Resumes, cfg.PrepareHost, cfg.Cluster = resumes, e.ensureJoined, rescaler{e}
 	e.trial.configure(cfg.Epoch)
+	e.job.node.inquest.configure(e.record(), cfg.Epoch)
 	cfg.Events.Restored = func(id uint64, _ time.Time) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -205,7 +207,7 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	cfg.Gossip, cfg.RereadLabel = n.members.Summary, rereadLabel(r)
 	cfg.Replicas = n.stores.Reader(j.GetIdentity())
 	cfg.Epoch = &actors.Epoch{
-		StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),
+		Job: r.Name, StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),
 		ConfirmDurable: func(ctx context.Context, checkpoint uint64, holders []string) error {
 			return n.completeCheckpoint(ctx, &controlv1.CompleteCheckpoint{
 				Name: r.Name, Run: r.Run, Checkpoint: checkpoint, Holders: holders,
@@ -335,7 +337,8 @@ func (e *epoch) run() {
 	n.running.Go(func() { e.trial.examine(e.ctx) })
 
 	e.startRecording()
-	err := e.flow.Run(e.ctx)
+	var err error
+	crash.Do(e.record().Name, func() { err = e.flow.Run(e.ctx) })
 	if why := e.trial.failure.Load(); why != nil && err != nil {
 		err = *why
 	}
@@ -553,12 +556,17 @@ func (j *job) awaitLedEpoch(ctx context.Context) (*epoch, error) {
 	}
 	if r := j.currentRecord(); isOver(r) {
 		return nil, errNotRunning(r)
+	} else if s := j.node.inquest.suspicion(r); s.Deaths > 0 {
+		return nil, j.errMoving(errors.New(s.Cause()))
 	}
 	return nil, j.errMoving(errors.New("its next epoch has not begun"))
 }
 
 // errNotRunning refuses a request that only a running job can fulfill.
 func errNotRunning(r *nodev1.Job) error {
-	return connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("job %s does not run: its state is %s", r.Name,
-		report.StateOf(r)))
+	err := fmt.Errorf("job %s does not run: its state is %s", r.Name, report.StateOf(r))
+	if r.State == nodev1.Job_STATE_FAILED && r.Reason != "" {
+		err = fmt.Errorf("%w: %s", err, r.Reason)
+	}
+	return connect.NewError(connect.CodeFailedPrecondition, err)
 }
