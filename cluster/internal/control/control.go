@@ -219,7 +219,7 @@ func (c *Control) stop() error {
 	c.cancel()
 	err := c.Listener.Close()
 	c.running.Wait()
-	return errors.Join(err, c.store.db.Close())
+	return errors.Join(err, c.store.close())
 }
 
 // rpcTimeout is how long a node may take to answer in a fast network.

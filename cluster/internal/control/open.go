@@ -51,7 +51,7 @@ func openStore(dir string) (*store, error) {
 		return nil, err
 	}
 	if err := s.verify(dir); err != nil {
-		return nil, errors.Join(err, s.db.Close())
+		return nil, errors.Join(err, s.close())
 	}
 	s.closing, s.beginClose = context.WithCancel(context.Background())
 	return s, nil
@@ -112,7 +112,7 @@ func (s *store) verify(dir string) (err error) {
 	if err := s.snapshots.describe(&c.found); err != nil {
 		return err
 	}
-	if err := guard(func() error { return s.db.View(c.read) }); err != nil {
+	if err := s.guard(func() error { return s.db.View(c.read) }); err != nil {
 		return err
 	}
 	if c.stored != nil {

@@ -57,6 +57,8 @@ type store struct {
 	writing sync.Mutex           // held from the beginning of a transaction until sealed has its seal
 	sealed  atomic.Pointer[seal] // of the latest transaction; never changed
 
+	panicked atomic.Pointer[error] // see guard
+
 	isRunning  atomic.Bool     // only goroutines of raft read entries
 	isBroken   atomic.Bool     // all further writes fail
 	closing    context.Context // ends when the node closes
@@ -101,7 +103,7 @@ func (s *store) commit(write func(tx *bbolt.Tx, next *seal) error) error {
 		}
 		return tx.Bucket(valuesBucket).Put([]byte(sealKey), b)
 	}
-	err := guard(func() error { return s.db.Update(sealed) })
+	err := s.guard(func() error { return s.db.Update(sealed) })
 	if err == nil {
 		s.sealed.Store(&next)
 	}
@@ -110,14 +112,28 @@ func (s *store) commit(write func(tx *bbolt.Tx, next *seal) error) error {
 
 // guard calls f, which uses bbolt, and returns a panic as damage. bbolt panics on a damaged page, and its mapping
 // faults if the file has been cut.
-func guard(f func() error) (err error) {
+// It may keep its locks then, so it is not called again.
+func (s *store) guard(f func() error) (err error) {
+	if why := s.panicked.Load(); why != nil {
+		return *why
+	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			err = damaged("%s: %v", fileName, p)
+			why := damaged("%s: %v", fileName, p)
+			s.panicked.Store(&why)
+			err = why
 		}
 	}()
 	return f()
+}
+
+// close closes the file. After a panic of bbolt it stays open until the process ends.
+func (s *store) close() error {
+	if s.panicked.Load() != nil {
+		return nil
+	}
+	return s.db.Close()
 }
 
 // observe breaks the store after damage, and after an error of the device, when nobody knows what the file has. A disk
@@ -193,7 +209,7 @@ func (s *store) GetUint64(k []byte) (uint64, error) {
 
 // view reads in a transaction.
 func (s *store) view(read func(*bbolt.Tx) error) error {
-	err := guard(func() error { return s.db.View(read) })
+	err := s.guard(func() error { return s.db.View(read) })
 	s.observe(err)
 	return err
 }
