@@ -215,5 +215,5 @@ func (c *Control) stop() error {
 	c.cancel()
 	err := c.Listener.Close()
 	c.running.Wait()
-	return errors.Join(err, c.store.db.Close())
+	return errors.Join(err, c.store.close())
 }
