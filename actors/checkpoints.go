@@ -218,6 +218,7 @@ func (c *checkpoints) copySavepoints(ctx context.Context) error {
 		return nil
 	}
 	for len(c.scattered) > 0 {
+		copySavepointPoint.Hit()
 		id := c.scattered[0]
 		if err := c.copySavepoint(ctx, id); err != nil && !c.isUnreadable(id, err) {
 			return fmt.Errorf("copy savepoint %d: %w", id, err)

@@ -66,6 +66,7 @@ func (j *Job) deleteUnconfirmed() error {
 		if c.ID <= j.latestDurable() || uint32(c.Generation>>32) >= j.cfg.Epoch.Number {
 			continue
 		}
+		unconfirmedPoint.Hit()
 		if err := j.host.Store.Delete(c.ID, true); err != nil {
 			return err
 		}
@@ -79,6 +80,9 @@ func (j *Job) deleteUnconfirmed() error {
 func (j *Job) confirmRestored(ctx context.Context, m *snapshot.Manifest) error {
 	if m == nil {
 		return nil
+	}
+	if j.cfg.Epoch != nil && m.ID > j.latestDurable() {
+		lateConfirmPoint.Hit()
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.cfg.StopTimeout)
 	defer cancel()
@@ -111,6 +115,7 @@ func (j *Job) awaitCluster(ctx context.Context, err error) bool {
 
 // yieldLeadership asks the cluster for another leader until that has replaced this run, which ends ctx.
 func (j *Job) yieldLeadership(ctx context.Context) {
+	yieldPoint.Hit()
 	logged := ""
 	for {
 		env.Wait(ctx, 2*time.Second)

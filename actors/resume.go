@@ -212,6 +212,7 @@ func (j *Job) findRestorable(ctx context.Context, from uint64) (*snapshot.Manife
 
 func (j *Job) reportDamage(damage []snapshot.Damage) {
 	for _, d := range damage {
+		skipDamagedPoint.Hit()
 		j.cfg.Logger.Error("skipping damaged checkpoint", "damage", d)
 		if j.cfg.Events.Damaged != nil {
 			j.cfg.Events.Damaged(d)
@@ -261,6 +262,7 @@ func (j *Job) locateState(ctx context.Context, m *snapshot.Manifest) (hosts map[
 				"the state directory %s, which none of the flow's %d hosts has; %w",
 				m.ID, ref.Step, ref.Store, len(j.Hosts()), errScattered))
 		}
+		fromReplicaPoint.Hit()
 		if hosts[ref.Store], err = j.findReplica(ctx, m, ref.Store, replicas[ref.Store]); err != nil {
 			return nil, err
 		}

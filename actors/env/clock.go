@@ -9,22 +9,28 @@ import (
 )
 
 // A Clock reads the time of one process. It is safe for concurrent use.
-type Clock struct{ start time.Time }
+type Clock struct {
+	start time.Time
+	skew  time.Duration
+}
 
 // NewClock returns a clock whose monotonic time starts now.
-func NewClock() Clock { return Clock{time.Now()} }
+func NewClock() Clock { return Clock{start: time.Now()} }
+
+// NewSkewedClock is NewClock for a simulated machine whose wall time is ahead by skew.
+func NewSkewedClock(skew time.Duration) Clock { return Clock{time.Now(), skew} }
 
 // Now returns processing time.
-func (Clock) Now() operator.Timestamp { return operator.Timestamp(time.Now().UnixNano()) }
+func (c Clock) Now() operator.Timestamp { return operator.Timestamp(c.Wall().UnixNano()) }
 
 // Wall returns the current time as logs and manifests record it.
-func (Clock) Wall() time.Time { return time.Now() }
+func (c Clock) Wall() time.Time { return time.Now().Add(c.skew) }
 
 // Mono returns monotonic time in nanoseconds. Only differences have a meaning.
 func (c Clock) Mono() int64 { return int64(time.Since(c.start)) }
 
 // MonoAt converts a wall time to monotonic nanoseconds.
-func (c Clock) MonoAt(t time.Time) int64 { return int64(t.Sub(c.start)) }
+func (c Clock) MonoAt(t time.Time) int64 { return int64(t.Sub(c.start) - c.skew) }
 
 // Wait waits for d or until ctx ends.
 func Wait(ctx context.Context, d time.Duration) {

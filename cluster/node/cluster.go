@@ -62,7 +62,7 @@ func (n *Node) joinCluster() (err error) {
 	n.control, err = control.New(control.Config{
 		Name: n.Link.Name, Address: n.Cluster.Address, Dir: filepath.Join(n.Dir, "control"),
 		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Profile: n.Cluster.Network,
-		Joined: n.network.SetIdentity, Failed: n.disk.fail,
+		Joined: n.network.SetIdentity, Failed: n.disk.fail, Witness: n.Simulation.witness(),
 		Listener: n.network.Listen("control"), Open: n.dialer("control"), Log: n.Log,
 	})
 	if err != nil {

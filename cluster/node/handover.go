@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -17,6 +18,8 @@ import (
 // This file has the cluster's part in the change of a job's leader. Package actors has the protocol, in handover.go.
 // The entry that names the successor also sets Job.HandedOver, so that the successor takes the running attempt over
 // (job.resume), and never begins the same epoch a second time (repeatIfBegun).
+
+var takeOverPoint = failpoint.New("node.take-over")
 
 // handOver makes another node the leader of the running job, and ends the epoch on this one.
 func (e *epoch) handOver(ctx context.Context, ch *actors.Changer, successor string) error {
@@ -71,6 +74,7 @@ func (j *job) takeOver(record *nodev1.Job) error {
 		return err
 	}
 
+	takeOverPoint.Hit()
 	before := &nodev1.Job{}
 	if err := proto.Unmarshal(note, before); err != nil {
 		j.log().Warn("the stats of earlier epochs are lost", "err", err)

@@ -62,6 +62,8 @@ type Config struct {
 	// everything that concerns the cluster.
 	BuildFlow func(job *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error)
 	Log       *slog.Logger
+	// Simulation is for simulators, and may be nil.
+	Simulation *Simulation
 
 	freeDisk    func(dir string) int64 // bytes; tests replace it to fill the disk
 	retryPeriod time.Duration          // see [retryPeriod]; tests shorten it
@@ -117,6 +119,7 @@ func New(c Config) (*Node, error) {
 		Config: c, clock: env.NewClock(), jobs: map[string]*job{}, nextRound: make(chan struct{}),
 		follow: followState{met: place.Met{}, caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)},
 	}
+	n.simulate()
 	n.started = n.clock.Wall()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.disk = newDisk(n.jobsDir(), n.clock, n.cancel)

@@ -60,7 +60,8 @@ func (v storesView) Met() []string { return v.n.peerNames() }
 
 func (v storesView) Dial(ctx context.Context, node string) (net.Conn, error) {
 	if m, ok := v.n.findMember(node); ok {
-		return v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
+		c, err := v.n.network.OpenNamed(ctx, "replica", node, v.n.reachableAddress(m.Address))
+		return v.n.Simulation.replicate(node, c), err
 	}
 	return nil, fmt.Errorf("node %s has left the cluster", node)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -18,6 +19,8 @@ import (
 
 // errUnfit says that a job cannot go on with another program.
 var errUnfit = errors.New("the job cannot go on with the other program")
+
+var upgradePoint = failpoint.New("node.upgrade")
 
 // upgrade stops the job for an epoch on nodes with another program, if they can resume it.
 func (e *epoch) upgrade(ctx context.Context, ch *actors.Changer, names []string) error {
@@ -56,6 +59,7 @@ func (e *epoch) upgrade(ctx context.Context, ch *actors.Changer, names []string)
 	e.mu.Lock()
 	e.nextBuild = successors[0].Build
 	e.mu.Unlock()
+	upgradePoint.Hit()
 	e.stopFor(place.UpgradeEpoch(j, successors, needed))
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // The receiver stores the header of every frame in the file CERTIFICATES before it writes the frame's bytes. After a
@@ -33,6 +34,12 @@ const (
 
 	// maxCertificates is the length in bytes from which on the file is replaced.
 	maxCertificates = 1 << 20
+)
+
+// Rare branches of repair.
+var (
+	tornPoint = failpoint.New("replica.torn-write")
+	cutPoint  = failpoint.New("replica.cut-uncertified")
 )
 
 // parseCertificates returns the headers in b up to the first that does not continue the chain.
@@ -78,6 +85,7 @@ func certifiedLengths(certificates []byte, intact func(header) bool) map[string]
 		case opWrite:
 			isPart := strings.HasSuffix(h.path, volume.PartSuffix) // repair removes these files
 			if i > lastDurable && !isPart && (h.offset != lengths[h.path] || !intact(h)) {
+				tornPoint.Hit()
 				return lengths
 			}
 			lengths[h.path] = h.offset + h.length
@@ -112,6 +120,7 @@ func repair(dir string) error {
 		case strings.HasSuffix(name, volume.PartSuffix) || !certified && grows(name):
 			return state.Remove(name)
 		case size > length && grows(name):
+			cutPoint.Hit()
 			// This need not be durable: after a power cut, repair does it again.
 			return os.Truncate(filepath.Join(dir, stateName, name), length)
 		}

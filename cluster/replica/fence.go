@@ -62,5 +62,5 @@ func (f fence) store(dir string) error {
 		return err
 	}
 	_, err = file.Write(text)
-	return errors.Join(err, file.Sync(), file.Close(), volume.Disk{}.SyncDir(dir))
+	return errors.Join(err, volume.Disk{}.SyncFile(file), file.Close(), volume.Disk{}.SyncDir(dir))
 }

@@ -304,7 +304,7 @@ func (s *session) sync() error {
 	var syncs []func() error
 	for name, f := range s.files {
 		if f.dirty {
-			syncs = append(syncs, f.Sync)
+			syncs = append(syncs, syncOf(f.File))
 			f.dirty = false
 		} else { // not written since the last sync
 			_ = f.Close()
@@ -316,7 +316,7 @@ func (s *session) sync() error {
 	}
 	clear(s.dirs)
 	if s.mustSync {
-		syncs = append(syncs, s.certificates.Sync)
+		syncs = append(syncs, syncOf(s.certificates))
 	}
 
 	// checkFence comes last: if another node has taken over the replica meanwhile, this one must not answer.
@@ -327,6 +327,9 @@ func (s *session) sync() error {
 	h := header{op: opDurable, epoch: s.epoch, sum: s.chain}
 	return s.certify(h.appendTo(nil, s.chain), false)
 }
+
+// syncOf returns a function that makes a file durable.
+func syncOf(f *os.File) func() error { return func() error { return volume.Disk{}.SyncFile(f) } }
 
 // checkFence returns an error if another node that uses the same directory has admitted a newer sender or has opened
 // the replica.
@@ -356,7 +359,7 @@ func (s *session) syncWithRecord() error {
 	if err := s.sync(); err != nil {
 		return err
 	}
-	return s.certificates.Sync()
+	return volume.Disk{}.SyncFile(s.certificates)
 }
 
 // replaceCertificates replaces the file of certificates by one that certifies the current files. All files must be

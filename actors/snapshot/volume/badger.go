@@ -2,7 +2,9 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime/debug"
 	"sync/atomic"
 	"syscall"
@@ -83,6 +85,15 @@ func (w *writer) write(recs []Record) error {
 		}
 		return txn.Commit()
 	})
+}
+
+// sync makes both logs durable.
+func (w *writer) sync() error {
+	if err := w.db.Sync(); err != nil {
+		return err
+	}
+	return errors.Join(
+		syncedPoint.At(filepath.Join(w.dir, valueLog)), syncedPoint.At(filepath.Join(w.dir, workDir, keyLogName)))
 }
 
 func (w *writer) get(key, buf []byte) ([]byte, error) {

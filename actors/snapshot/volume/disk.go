@@ -29,17 +29,18 @@ type Disk struct {
 	Replicas *Replicas
 }
 
-// try calls f, unless Fault returns an error.
+// try calls f, unless the point of the call or Fault returns an error.
 func (d Disk) try(call, path string, f func() error) (err error) {
 	defer func() {
 		if err != nil && d.Failed != nil {
 			d.Failed(err)
 		}
 	}()
-	if d.Fault != nil {
-		if err := d.Fault(call, path); err != nil {
-			return &os.PathError{Op: call, Path: path, Err: err}
-		}
+	if err = pointOf(call).At(path); err == nil && d.Fault != nil {
+		err = d.Fault(call, path)
+	}
+	if err != nil {
+		return &os.PathError{Op: call, Path: path, Err: err}
 	}
 	return f()
 }
@@ -182,7 +183,7 @@ func (d Disk) WriteFile(path string, data []byte) (err error) {
 	err = d.withFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f *os.File) error {
 		return errors.Join(
 			d.try("write", part, func() error { _, err := f.Write(data); return err }),
-			d.try("sync", part, f.Sync))
+			d.SyncFile(f))
 	})
 	if err == nil {
 		err = d.try("rename", path, func() error { return os.Rename(part, path) })
@@ -195,7 +196,7 @@ func (d Disk) WriteFile(path string, data []byte) (err error) {
 
 // SyncDir makes the names in a directory durable.
 func (d Disk) SyncDir(dir string) error {
-	return d.withFile(dir, os.O_RDONLY, func(f *os.File) error { return d.try("sync", dir, f.Sync) })
+	return d.withFile(dir, os.O_RDONLY, d.SyncFile)
 }
 
 // withFile opens a file, calls use, and closes the file.

@@ -43,6 +43,7 @@ var ErrChecksum = errors.New("checksum does not match: the bytes are not those w
 func Open(d Disk, dir string, log *slog.Logger) (*Volume, error) {
 	_, err := d.ReadFile(filepath.Join(dir, sealName))
 	if errors.Is(err, fs.ErrNotExist) {
+		sealAfterCrashPoint.Hit()
 		err = d.sealAfterCrash(dir)
 	}
 	if err != nil {

@@ -181,7 +181,7 @@ func (v *Volume) sync() error {
 	if v.failed != nil || v.sealed {
 		return v.failed
 	}
-	err := v.disk.callBadger("badger sync", v.dir, v.writer.db.Sync)
+	err := v.disk.callBadger("badger sync", v.dir, v.writer.sync)
 	if err == nil {
 		err = v.sendLogs()
 	}

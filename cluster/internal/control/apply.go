@@ -114,6 +114,7 @@ func (c *Control) propose(command *controlv1.Command) *controlv1.Answer {
 	if err != nil {
 		return newAnswer(0, err)
 	}
+	c.passProposal(command)
 	f := c.raft.Apply(data, 0)
 	if err := c.await(f); err != nil {
 		return newAnswer(0, remoteError{ErrNoLeader, err.Error()})

@@ -40,6 +40,8 @@ type Config struct {
 	Listener net.Listener
 	// Open opens a connection to the Listener of the node at an address.
 	Open func(ctx context.Context, address string) (net.Conn, error)
+	// Witness is for simulators, and may be nil.
+	Witness Witness
 	// Log may be nil.
 	Log *slog.Logger
 
@@ -148,7 +150,7 @@ func (c *Control) startRaft() error {
 		// With two, a leader that steps down between them may wait for itself, and never shut down.
 		MaxRPCsInFlight: 1,
 	})
-	c.raft, err = raft.NewRaft(c.raftConfig(log), &stateMachine{c}, c.store, c.store, snapshots, c.transport)
+	c.raft, err = c.newRaft(c.raftConfig(log), &stateMachine{c}, snapshots, c.transport)
 	if err != nil {
 		return errors.Join(err, c.transport.Close())
 	}

@@ -1,0 +1,46 @@
+package volume
+
+import (
+	"os"
+
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+)
+
+var (
+	// Points before the calls of a Disk: those that need room, those that sync, rename or remove, and all others.
+	writePoint  = failpoint.New("volume.write")
+	syncPoint   = failpoint.New("volume.sync")
+	renamePoint = failpoint.New("volume.rename")
+	removePoint = failpoint.New("volume.remove")
+	callPoint   = failpoint.New("volume.call")
+	// syncedPoint follows each sync of a file or directory that has succeeded, and nothing else: a simulator takes
+	// what the path has then for durable.
+	syncedPoint = failpoint.New("volume.synced")
+
+	sealAfterCrashPoint = failpoint.New("volume.seal-after-crash")
+)
+
+// pointOf returns the point before a call.
+func pointOf(call string) *failpoint.Point {
+	switch call {
+	case "write", "reserve", "mkdir":
+		return writePoint
+	case "sync", "badger sync":
+		return syncPoint
+	case "rename":
+		return renamePoint
+	case "remove":
+		return removePoint
+	}
+	return callPoint
+}
+
+// SyncFile makes an open file or directory durable.
+func (d Disk) SyncFile(f *os.File) error {
+	return d.try("sync", f.Name(), func() error {
+		if err := f.Sync(); err != nil {
+			return err
+		}
+		return syncedPoint.At(f.Name())
+	})
+}
