@@ -39,4 +39,6 @@
 //
 // [Search] plays many seeds, and fails if a verb, option, event, or sink with a setting has not occurred. The module
 // in the directory lake adds the sinks of other modules.
+//
+// [DrawFlow] and [Flow] give the same flows and oracles to tests that run them elsewhere, as test/system/stack does.
 package draw

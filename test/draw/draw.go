@@ -43,6 +43,8 @@ type drawing struct {
 	*Script
 	r      *rand.Rand
 	models map[string]*model
+
+	sourceOptions [][]string // nil for the usual ones
 }
 
 // Draw returns the run of a seed. Its last output goes to one of the sinks.
@@ -159,7 +161,11 @@ func (d *drawing) drawLeaf(want shape) string {
 	names := slices.Sorted(maps.Keys(d.models))
 	names = slices.DeleteFunc(names, func(name string) bool { return !want.fits(d.models[name]) })
 	if want == aStream && len(d.Sources) < 3 && (len(names) == 0 || d.r.IntN(4) > 0) {
-		l := Line{string(rune('a' + len(d.Sources))), d.choose(sourceOptions)}
+		options := sourceOptions
+		if d.sourceOptions != nil {
+			options = d.sourceOptions
+		}
+		l := Line{string(rune('a' + len(d.Sources))), d.choose(options)}
 		d.Sources = append(d.Sources, l)
 		newInput(l).addModels(d.models, time.Hour)
 		return l.Name

@@ -105,7 +105,7 @@ type Directory struct {
 // Destination returns the destination of a sink that writes to the directory.
 func (d *Directory) Destination(write func(s dataflow.Stream[Event], name string)) *Destination {
 	d.seen = map[string]bool{}
-	return &Destination{Write: write, Read: d.read, Remedy: d.moveAway}
+	return &Destination{Write: write, Read: d.read, Remedy: d.moveAway, directory: d}
 }
 
 func (d *Directory) read() ([]Event, error) {

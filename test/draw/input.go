@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -45,6 +46,7 @@ var sourceOptions = [][]string{
 type input struct {
 	Line
 	splits []split
+	fed    *atomic.Int64 // replaces the clock in a [Flow], and is nil otherwise
 }
 
 type split struct {

@@ -42,6 +42,7 @@ type run struct {
 	process     *process
 	dir         string
 	parallelism int
+	keyGroups   int // 0 for the default
 	starts      int
 	hasLostLag  bool          // a disk was lost while the bucket was behind
 	mayRepeat   bool          // the bucket has been told to go on nevertheless

@@ -42,7 +42,7 @@ func (r *run) graph() (*plan.Graph, error) {
 	if slices.ContainsFunc(r.destinations, func(d *Destination) bool { return d.AtLeastOnce }) {
 		guarantee = dataflow.AtLeastOnce
 	}
-	return dataflow.Define("drawn", guarantee, func(g *dataflow.Graph, _ struct{}) {
+	flow := dataflow.Define("drawn", guarantee, func(g *dataflow.Graph, _ struct{}) {
 		nodes := map[string]node{}
 		for _, l := range r.Sources {
 			source{r.inputs[l.Name], &r.service}.read(&site{g, l, r.starts}, nodes)
@@ -64,7 +64,11 @@ func (r *run) graph() (*plan.Graph, error) {
 			}
 			r.destinations[i].Write(n.stream, name)
 		}
-	}).Build(&struct{}{})
+	})
+	if r.keyGroups > 0 {
+		flow = flow.WithKeyGroups(r.keyGroups)
+	}
+	return flow.Build(&struct{}{})
 }
 
 // weighted yields the rows of an update; see [Event.At].

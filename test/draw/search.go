@@ -17,6 +17,14 @@ var (
 	from  = flag.Uint64("from", 1, "the first of these seeds")
 )
 
+// AskedSeeds returns the seeds that the flags -seeds and -from name, or nil.
+func AskedSeeds() (list []uint64) {
+	for i := range *seeds {
+		list = append(list, *from+i)
+	}
+	return list
+}
+
 // Search plays a fixed list of seeds, or those that the flags -seeds and -from name. The list has the first n seeds,
 // and later ones with the words that these lack. The test fails if a word that is wanted has taken effect in no run,
 // unless only a few seeds are asked for.
@@ -28,10 +36,7 @@ func Search(t *testing.T, sinks []Sink, n uint64, isWanted func(word string) boo
 func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(seed uint64) *Script) {
 	list := fixedList(draw, n, wanted)
 	if *seeds > 0 {
-		list = nil
-		for i := range *seeds {
-			list = append(list, *from+i)
-		}
+		list = AskedSeeds()
 	}
 
 	var mu sync.Mutex

@@ -41,7 +41,10 @@ type Destination struct {
 	// AtLeastOnce says that the sink repeats records after any failure.
 	AtLeastOnce bool
 
-	mirror *mirror // nil for other sinks
+	// Each of these is nil for other sinks.
+	mirror    *mirror
+	memory    dataflow.Sink[Event]
+	directory *Directory
 }
 
 // A Gate is the way to the servers of sinks. It is closed during an outage, and for a process that has been killed.
@@ -75,6 +78,8 @@ var Memory = Sink{Name: "memory", Open: func(*testing.T, Words, *Gate) *Destinat
 	return &Destination{
 		Write: func(s events, name string) { dataflow.Write(s, name, c.Sink()) },
 		Read:  func() ([]Event, error) { return c.Values(), nil },
+
+		memory: c.Sink(),
 	}
 }}
 

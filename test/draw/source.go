@@ -117,6 +117,9 @@ func (r *reader) untilRecord() time.Duration {
 	if r.next == len(r.records) {
 		return time.Hour
 	}
+	if r.fed != nil {
+		return min(r.records[r.next].arrives-time.Duration(r.fed.Load())*Portion, 2*Portion)
+	}
 	return max(r.records[r.next].arrives, r.awayUntil()) - sinceStart()
 }
 
