@@ -211,7 +211,10 @@ stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with c
 	go test -C test/draw/lake -count=1 -timeout 0 . -run TestRuns -seeds=$$(($(or $(N),5000) / 10)) -from=$(SEED) $(FLAGS)
 
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
-	$(SEARCH) ./test/system/stack -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)
+
+stress/planted: ## Show for each bug in test/system/stack/testdata/planted the first of N (100) seeds that finds it
+	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
 
 stress/switches: ## Move key groups, splits and tasks through all kinds of steps and faults, with N (500) seeds
 	$(SEARCH) ./actors -run 'TestMovesKeepResults|TestMovesWithFaults' -move-seeds=$(MANY) $(FLAGS)

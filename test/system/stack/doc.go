@@ -1,26 +1,53 @@
-// Package stack judges whole nodes of a cluster in one process, on virtual time.
+// Package stack is a simulator: it runs whole nodes of a cluster on virtual time, with faults that a seed draws.
 //
-// The nouns:
+// Gossip, Raft, links, replicas, the engine and its stores are those of the product. The network and the durability of
+// disks are simulated. Flows and their oracles come from package test/draw.
 //
-//   - A world has the nodes, and a user who submits, stops and rescales a job. A seed says what happens.
-//   - A machine is one life of a node's process. The next one finds what was in its files when it was killed.
-//   - A network connects machines. It is slow, cut in one direction or both, and loses datagrams.
-//   - A fault is what happens to all of them until the world is calm. Many catch a node at a point of a run.
+//	go test -tags system ./test/system/stack    # a short search, and the stories in testdata
+//	make stress NAME=stack N=1000               # a long search
+//	make stress NAME=planted                    # the first seed that finds each planted bug
+//	go test -tags system ./test/system/stack -run Seeds -from 7 -seeds 1 -histories /tmp    # writes /tmp/7.log
 //
-// Nothing in a node is simulated: gossip, consensus, links, replicas, the engine and its stores are those of the
-// product. The job must end, with the output that it has without faults, whatever the seed. Twenty in a row have each
-// fault:
+// # Stories
 //
-//	go test -tags system ./test/system/stack                # a few seeds, rescales, drains and a lasting partition
-//	go test -tags system ./test/system/stack -seeds 1000    # make stress NAME=stack N=1000
-//	go test -tags system ./test/system/stack -run Seeds/7 -from 7 -seeds 1 -v    # seed 7 again, with its history
+// A seed always draws the same story, which prints as a script. Times are in milliseconds:
 //
-// A seed takes about two seconds of a CPU if TMPDIR is in memory. Virtual time stands still while a goroutine
-// waits for a mutex: a test that hangs has found one that is held for long.
+//	cluster nodes=4 servers=3 zones=2 copies=1 network=lan udp noise=17
+//	job x parallelism=2 interval=500 bucket spill via=n3
+//		read a seed=1 splits=2 keys=8 records=50 active=4095 sticky
+//		s1 = Upsert a
+//		write s1 memory
+//	after 700 power who=caught also=zone at=published tear down=1200
+//	after 40 cut who=raft how=deaf for=3000
+//	end who=lead how=mute
 //
-// # Not here
+// The word at sets a trap at a point of package failpoint or env, and who names a node or a role. The table kinds in
+// faults_test.go has all faults. A story that fails is shrunk. To keep it as a test, put it into testdata.
 //
-// A seed repeats the faults and not the order of goroutines. All nodes have one clock. When the power goes, replicas
-// lose what was not synced, and state directories nothing: see the tests of package actors/snapshot. Full disks are
-// tested in cluster/node, and processes that stand still in test/system/e2e.
+// # Rules
+//
+// These are checked whenever a node does something that could break one:
+//
+//   - A term has one leader, and a node one vote in it. A node starts with the term, vote and entries that it has
+//     promised. Nodes have the same state at the same index.
+//   - Only the current epoch confirms checkpoints, and no epoch is opened twice or by an outdated process.
+//   - Output is of confirmed checkpoints, is never wrong, repeated or withdrawn, and in the end is whole.
+//   - No job fails. Without a fault no job restarts, no node ends, and none is taken for lost.
+//   - With one useless node, all jobs commit again within 30 seconds, or later with -network.
+//
+// The last phase heals only a quorum, which must take a new job and go on with the others.
+//
+// # Hits
+//
+// Each fault, trap, rule and point counts its hits. The short search fails unless it has had every kind of fault and
+// the usual branches, and one of 500 seeds or more unless it has had all; see hits_test.go. The patches in
+// testdata/planted are bugs that a search of 100 seeds is to find.
+//
+// # Limits
+//
+// A seed does not fix the order of goroutines, so a story that has failed may pass; the table of planted bugs says how
+// often. Virtual time stands still while a goroutine waits for a mutex, so a disk hangs at the engine's points before a
+// volume, and a replica on its way to the keeper. The timers of a paused process go on. A skewed clock is that of the
+// node, not that of its tasks. Two builds differ in their identity and in the names of steps with an alias; package
+// test/released runs real ones.
 package stack

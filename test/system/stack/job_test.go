@@ -3,177 +3,201 @@
 package stack
 
 import (
-	"bufio"
+	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/binary"
 	"errors"
-	"fmt"
+	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/agg"
-	"github.com/flyball-stream/flyball/dataflow/file"
-	"github.com/flyball-stream/flyball/dataflow/gen"
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
-	"github.com/flyball-stream/flyball/dataflow/window"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
-	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/test/draw"
 )
 
-const (
-	numbers = 4000 // that the job reads
-	rate    = 400  // of them a second
-	digits  = 10
-	pane    = 100 // numbers in a window
-)
+// A job has all that outlives the processes that run it.
+type job struct {
+	jobLines
+	flow    *draw.Flow
+	bucket  *blobtest.Memory
+	checked int64 // commits that the player has checked
 
-// counting counts numbers by their last digit, and writes each count, and those of windows.
-var counting = dataflow.Define("counting", dataflow.ExactlyOnce, func(g *dataflow.Graph, p struct{ Rate float64 }) {
-	at := func(n int64) time.Time { return time.UnixMilli(n) }
-	in := gen.Sequence(g, "numbers", numbers, gen.Rate[int64](p.Rate), gen.Splits[int64](3), dataflow.EventTime(at, 0))
-	byDigit := dataflow.KeyBy(in, "by-digit", func(n int64) int64 { return n % digits })
-	file.WriteJSON(dataflow.Rolling(byDigit, "count", agg.Count[int64]()), "counts", "counts")
-	panes := dataflow.Window(byDigit, window.Tumbling(pane*time.Millisecond))
-	file.WriteJSON(dataflow.Aggregate(panes, "count-panes", agg.Count[int64]()), "panes", "panes")
-})
+	commits     atomic.Int64
+	outages     atomic.Int32 // of the bucket
+	parallelism atomic.Int32 // that the user has last asked for
+	isChanging  atomic.Bool  // the user is stopping it or submitting it
+	savepoint   atomic.Uint64
+}
 
-// prepare makes the job, on a node.
-func (w *world) prepare(m *machine) func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error) {
-	return func(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
-		cfg := actors.Config{
-			CheckpointInterval: 200 * time.Millisecond, StoreBytes: 16 << 20, Logger: log,
-			Restart: actors.RestartPolicy{UserAttempts: -1}, Faults: func(point string) { w.at(m, point) },
+// jobOf returns the job that the word job names.
+func (w *world) jobOf(f words) *job { return w.jobs[f.number("job")%len(w.story.jobs)] }
+
+// submitNew adds a job to the world.
+func (w *world) submitNew(lines jobLines) *job {
+	flow, err := draw.NewFlow(w.t, lines.flow)
+	if err != nil {
+		w.fail("simulator", "job %s: %v", lines.name, err)
+	}
+	flow.Feed(w.portions)
+	j := &job{jobLines: lines, flow: flow, bucket: blobtest.NewMemory()}
+	j.bucket.Before(func(context.Context, blobtest.Op, string) error {
+		if j.outages.Load() == 0 {
+			return nil
 		}
-		g, err := counting.In(j.Directory).Build(&struct{ Rate float64 }{w.rate})
-		if err == nil {
-			cfg.Parallelism, err = strconv.Atoi(j.Arguments[0])
-		}
+		w.count("bucket is away")
+		return operator.Unavailable(errors.New("connection refused"))
+	})
+	for _, word := range lines.words {
+		w.countSetting("job", word)
+	}
+	w.mu.Lock()
+	w.jobs = append(w.jobs, j)
+	w.mu.Unlock()
+	w.request(func() { w.submit(j, max(lines.number("parallelism"), 1)) })
+	return j
+}
+
+// check checks the output of the job, if it may have changed.
+func (j *job) check(w *world) {
+	commits := j.commits.Load()
+	if commits == j.checked {
+		return
+	}
+	j.checked = commits
+	err := j.flow.Check(false)
+	w.judge.demand(err == nil, "right output", "job %s: %v", j.name, err)
+	if n, latest := j.flow.LatestFile(), latestCheckpoint(w.judge.job(j.name)).GetId(); n > 0 {
+		w.judge.demand(n <= latest, "confirmed files", "job %s shows a file of checkpoint %d, and Raft has confirmed %d",
+			j.name, n, latest)
+	}
+}
+
+// flowBuilder returns the function by which a process builds jobs.
+func (w *world) flowBuilder(p *process) func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error) {
+	return func(record *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
+		w.mu.Lock()
+		j := w.jobs[slices.IndexFunc(w.jobs, func(j *job) bool { return j.name == record.Name })]
+		w.mu.Unlock()
+		g, err := j.flow.Graph(p.build, func(s dataflow.Sink[draw.Event]) dataflow.Sink[draw.Event] {
+			return sink{s, w.judge, p, j.name}
+		})
+		cfg := w.configure(j, p)
+		cfg.Logger = log
+		cfg.Parallelism, _ = strconv.Atoi(record.Arguments[0]) // see submit
 		return g, cfg, err
 	}
 }
 
-// ask asks any node, until one answers.
-func (w *world) ask(what string, f func(context.Context, nodev1connect.NodeServiceClient) error) {
-	next := w.random.IntN(len(w.names))
-	w.await("a node answers to "+what, func() error {
-		name := w.names[next%len(w.names)]
-		next++
-		ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
-		defer cancel()
-		if err := f(ctx, nodev1connect.NewNodeServiceClient(w.client, "http://"+w.address(name))); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		w.say("%s answers to %s", name, what)
-		return nil
-	})
-}
-
-// job is what the cluster says of it.
-func (w *world) job() (j *nodev1.Job) {
-	w.ask("status", func(ctx context.Context, c nodev1connect.NodeServiceClient) error {
-		r, err := c.GetJob(ctx, &nodev1.GetJobRequest{Name: "x"})
-		j = r.GetJob()
-		return err
-	})
-	return j
-}
-
-// change asks for something that brings the job into one of some states. An earlier call may have arrived.
-func (w *world) change(
-	what string, done func(nodev1.Job_State) bool, f func(context.Context, nodev1connect.NodeServiceClient) error,
-) {
-	w.ask(what, func(ctx context.Context, c nodev1connect.NodeServiceClient) error {
-		err := f(ctx, c)
-		if err == nil {
-			return nil
-		}
-		if r, why := c.GetJob(ctx, &nodev1.GetJobRequest{Name: "x"}); why == nil && done(r.Job.State) {
-			return nil
-		}
-		return err
-	})
-}
-
-func over(s nodev1.Job_State) bool { return s >= nodev1.Job_STATE_ENDED }
-
-// submit submits the job, which resumes if it has been stopped.
-func (w *world) submit(parallelism int) {
-	live := func(s nodev1.Job_State) bool { return s <= nodev1.Job_STATE_ENDED }
-	w.change("submit", live, func(ctx context.Context, c nodev1connect.NodeServiceClient) error {
-		_, err := c.SubmitJob(ctx, &nodev1.SubmitJobRequest{Job: &nodev1.Job{
-			Name: "x", Flow: "counting", Arguments: []string{strconv.Itoa(parallelism)}, Directory: w.output(),
-		}})
-		return err
-	})
-}
-
-// savepoint keeps a checkpoint of the job, unless it has ended.
-func (w *world) savepoint() {
-	w.change("savepoint", over, func(ctx context.Context, c nodev1connect.NodeServiceClient) error {
-		_, err := c.TakeSavepoint(ctx, &nodev1.TakeSavepointRequest{Name: "x", Label: "kept"})
-		return err
-	})
-}
-
-// stop stops the job, unless it has ended.
-func (w *world) stop(how nodev1.StopJobRequest_How) {
-	w.change("stop", over, func(ctx context.Context, c nodev1connect.NodeServiceClient) error {
-		_, err := c.StopJob(ctx, &nodev1.StopJobRequest{Name: "x", How: how})
-		return err
-	})
-}
-
-// rescale stops the job and has it go on with other tasks, unless it has ended.
-func (w *world) rescale() {
-	how := nodev1.StopJobRequest_HOW_STOP
-	if w.random.IntN(2) == 0 {
-		how = nodev1.StopJobRequest_HOW_CANCEL
-	}
-	w.stop(how)
-	if w.job().State != nodev1.Job_STATE_ENDED {
-		w.submit(1 + w.random.IntN(4))
-	}
-}
-
-func (w *world) output() string { return filepath.Join(w.dir, "output") }
-
-// judge compares what the job has written with what it should have.
-func (w *world) judge() {
-	count := func(e dataflow.Entry[int64, int64]) bool { return e.Value >= 1 && e.Value <= numbers/digits }
-	whole := func(p dataflow.Pane[int64, int64]) bool { return p.Value == pane/digits }
-	if err := errors.Join(each(w, "counts", count, numbers), each(w, "panes", whole, numbers/pane*digits)); err != nil {
-		w.fail("%v", err)
-	}
-}
-
-// each makes sure that there are so many records in the files of a sink, all right and different.
-func each[T comparable](w *world, sink string, right func(T) bool, want int) error {
-	paths, err := filepath.Glob(filepath.Join(w.output(), sink+"-*"))
-	if err != nil {
-		return err
-	}
-	seen := map[T]bool{}
-	for _, path := range paths {
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		for in := bufio.NewScanner(f); in.Scan(); {
-			var v T
-			if err := json.Unmarshal(in.Bytes(), &v); err != nil || !right(v) || seen[v] {
-				return fmt.Errorf("%s: %s is wrong, or there twice: %v", path, in.Text(), err)
+func (w *world) configure(j *job, p *process) actors.Config {
+	cfg := actors.Config{
+		CheckpointInterval: cmp.Or(j.duration("interval"), time.Second), ControlPeriod: 500 * time.Millisecond,
+		Linger: 50 * time.Millisecond, StoreBytes: 16 << 20,
+		Restart: actors.RestartPolicy{Attempts: 1000, UserAttempts: -1}, // however long a disk is full
+		Events: actors.Events{Restarting: func(_ int, _ time.Duration, err error) {
+			if !p.isDead() {
+				w.judge.checkRestart(j.name, err)
 			}
-			seen[v] = true
-		}
+		}},
+		Faults: func(point string) {
+			w.count("point " + point)
+			if point == env.AfterCommit || point == env.AfterRecover {
+				j.commits.Add(1)
+			}
+			_ = w.pass(p, point, "") // the engine's points do not fail
+		},
 	}
-	if len(seen) != want {
-		return fmt.Errorf("%s: %d records, want %d", sink, len(seen), want)
+	if j.has("spill") {
+		cfg.Goals.Memory, cfg.Goals.Disk, cfg.EvictAt = 16<<30, 1<<30, 1
 	}
-	return nil
+	if j.has("bucket") {
+		cfg.Bucket = &actors.Bucket{Store: bucket{j.bucket, p}, URL: "mem://bucket/" + j.name}
+	}
+	return cfg
+}
+
+var errDead = errors.New("the process has been killed")
+
+// A bucket is one as a process reaches it.
+type bucket struct {
+	blob.Store
+	p *process
+}
+
+func (b bucket) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	if b.p.isDead() {
+		return errDead
+	}
+	return b.Store.Put(ctx, name, body, size)
+}
+
+func (b bucket) Delete(ctx context.Context, names []string) error {
+	if b.p.isDead() {
+		return errDead
+	}
+	return b.Store.Delete(ctx, names)
+}
+
+// A sink shows the judge what a process does to the output of a job. Its tokens begin with their generation and their
+// checkpoint.
+type sink struct {
+	dataflow.Sink[draw.Event]
+	judge *judge
+	p     *process
+	job   string
+}
+
+func (s sink) Recover(ctx context.Context, r operator.Recovery) error {
+	if s.p.isDead() {
+		return errDead
+	}
+	s.judge.checkAttempt(s.p, attempt{s.job, r.Generation})
+	return s.Sink.Recover(ctx, r)
+}
+
+func (s sink) Open(ctx context.Context, at operator.Place) (dataflow.Writer[draw.Event], error) {
+	w, err := s.Sink.Open(ctx, at)
+	return writer{w, at.Generation}, err
+}
+
+func (s sink) Commit(ctx context.Context, token []byte) error {
+	if s.p.isDead() {
+		return errDead
+	}
+	s.judge.checkCommit(attempt{s.job, binary.BigEndian.Uint64(token)}, binary.BigEndian.Uint64(token[8:]))
+	err := s.Sink.Commit(ctx, token[16:])
+	s.judge.demand(err == nil, "kept output", "job %s has discarded output of a confirmed checkpoint: %v", s.job, err)
+	return err
+}
+
+type writer struct {
+	dataflow.Writer[draw.Event]
+	generation uint64
+}
+
+func (w writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
+	p, err := w.Writer.Prepare(checkpoint)
+	if p == nil {
+		return nil, err
+	}
+	return transaction{p, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, w.generation), checkpoint)}, err
+}
+
+type transaction struct {
+	operator.Prepared
+	head []byte
+}
+
+func (t transaction) Persist(ctx context.Context) ([]byte, error) {
+	token, err := t.Prepared.Persist(ctx)
+	return slices.Concat(t.head, token), err
 }

@@ -3,12 +3,156 @@
 package stack
 
 import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"runtime/pprof"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
+
+// Each story is played by a process of its own. So the counts of hits are those of one story, a panic or a deadlock is a
+// verdict like any other, and the process can be a build with a planted bug.
+
+var isPlayer = flag.Bool("player", false, "play the script on the standard input, and print the history and the verdict")
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
 	m.Run()
+}
+
+// A verdict is the result of a story.
+type verdict struct {
+	Rule, Why string // that was broken; both are "" if none was
+	Hits      map[string]int64
+
+	history string
+	cpu     time.Duration
+}
+
+func (v verdict) failed() bool { return v.Rule != "" }
+
+// verdictMark begins the last line of a player.
+const verdictMark = "\nverdict "
+
+// playWith lets a test binary play a story.
+func playWith(t *testing.T, program string, s story) (v verdict) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "stack-") // not the test's, which would stay for all stories
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	player := exec.CommandContext(t.Context(), program, "-test.run=^TestSeeds$", "-player")
+	player.Stdin = strings.NewReader(s.String())
+	// With one thread, goroutines mostly run in the order in which they become ready.
+	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400")
+	out, err := player.CombinedOutput()
+	if player.ProcessState == nil {
+		t.Fatal(err)
+	}
+
+	history, text, _ := bytes.Cut(out, []byte(verdictMark))
+	if err != nil || json.Unmarshal(text, &v) != nil {
+		_, cause, _ := strings.Cut(string(history), "\npanic: ")
+		cause, _, _ = strings.Cut(cause, "\n")
+		v = verdict{Rule: "no crash", Why: fmt.Sprintf("the process has ended with %v: %s", err, cause)}
+	}
+	v.history, v.cpu = string(history), player.ProcessState.UserTime()+player.ProcessState.SystemTime()
+	return v
+}
+
+// playHere lets this binary play a story.
+func playHere(t *testing.T, s story) verdict {
+	t.Helper()
+	virtual.SkipUnderRace(t)
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return playWith(t, program, s)
+}
+
+func runPlayer(t *testing.T) {
+	text, err := io.ReadAll(os.Stdin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := parseStory(string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &report{hits: map[string]int64{}}
+	go r.watch()
+	virtual.Test(t, func(t *testing.T) {
+		r.began = time.Now()
+		play(t, s, r)
+	})
+}
+
+// A report takes the history and the hits of a story. Any goroutine may call its methods.
+type report struct {
+	began time.Time
+	steps atomic.Int64 // of the world
+
+	mu   sync.Mutex
+	hits map[string]int64
+}
+
+// say adds a line to the history.
+func (r *report) say(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Printf("%8.3f %s\n", time.Since(r.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// count counts a hit.
+func (r *report) count(what string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.hits[what]++
+}
+
+// countSetting counts a word of a line, if a search wants it.
+func (r *report) countSetting(line, word string) {
+	if hit := settingOf(line, word); hit != "" {
+		r.count(hit)
+	}
+}
+
+// fail ends the story because a rule is broken.
+func (r *report) fail(rule, format string, args ...any) { r.finish(rule, fmt.Sprintf(format, args...)) }
+
+// finish prints the verdict and ends the process.
+func (r *report) finish(rule, why string) {
+	r.mu.Lock()
+	maps.Copy(r.hits, failpoint.Hits())
+	text, _ := json.Marshal(verdict{Rule: rule, Why: why, Hits: r.hits}) // strings and numbers
+	pprof.StopCPUProfile()
+	fmt.Printf("%s%s\n", verdictMark, text)
+	os.Exit(0)
+}
+
+// watch fails the story if virtual time stands still. It runs in real time, and counts that in parts, so that a machine
+// that has been suspended fails nothing.
+func (r *report) watch() {
+	for idle, last := 0, int64(-1); idle < 60; idle++ {
+		time.Sleep(time.Second)
+		if steps := r.steps.Load(); steps != last {
+			idle, last = 0, steps
+		}
+	}
+	_ = pprof.Lookup("goroutine").WriteTo(os.Stdout, 1)
+	r.fail("time passes", "virtual time stands still: a goroutine spins, or waits for a mutex whose holder waits for time")
 }

@@ -3,52 +3,107 @@
 package stack
 
 import (
-	"bytes"
-	"math/rand/v2"
+	"net"
+	"os"
+	"slices"
+	"sync/atomic"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
-// A machine is one life of a process.
-type machine = simnet.Host
+// newNetwork returns a network with a little jitter, which loses one datagram in ten.
+func newNetwork(r stream) *simnet.Network {
+	return &simnet.Network{
+		Latency: func() time.Duration { return time.Duration(50_000 + r.IntN(200_000)) },
+		Loses:   func() bool { return r.IntN(10) == 0 },
+	}
+}
+
+// An impairment delays what some machines send to others.
+type impairment struct {
+	from, to []*machine
+	delay    time.Duration
+}
 
 // held is the delay of a way on which nothing arrives.
-const held = -1
+const held = forever
 
-// newNetwork returns a network with a little jitter, which loses one datagram in ten.
-func (w *world) newNetwork(seed uint64) *simnet.Network {
-	random := rand.New(rand.NewPCG(seed, 1))
-	return &simnet.Network{
-		Latency: func() time.Duration { return time.Duration(50_000 + random.IntN(200_000)) },
-		Loses:   func() bool { return random.IntN(10) == 0 },
-		Tap:     w.tap,
+// impair delays what some machines send to others, for some time.
+func (w *world) impair(from, to []*machine, delay, d time.Duration) {
+	x := &impairment{from, to, delay}
+	w.impairments = append(w.impairments, x)
+	w.setWays(x)
+	w.later(d, func() {
+		w.impairments = slices.DeleteFunc(w.impairments, func(other *impairment) bool { return other == x })
+		w.setWays(x)
+	})
+}
+
+// setWays gives each way of an impairment the longest delay that it has now.
+func (w *world) setWays(of *impairment) {
+	for _, from := range of.from {
+		for _, to := range of.to {
+			var delay time.Duration
+			for _, x := range w.impairments {
+				if from != to && slices.Contains(x.from, from) && slices.Contains(x.to, to) {
+					delay = max(delay, x.delay)
+				}
+			}
+			if delay == held {
+				w.network.Cut(from.ip, to.ip)
+			} else {
+				w.network.Delay(from.ip, to.ip, delay)
+			}
+		}
 	}
 }
 
-// tap passes the point asking, and lets each piece of a copy take the time of its keeper's disk.
-func (w *world) tap(from, _ *machine) func([]byte) {
-	i, copies := 0, false
-	return func(b []byte) {
-		if i == 3 && completes(b) {
-			w.at(from, asking)
-		}
-		copies = copies || i == 1 && bytes.Contains(b, []byte("replica")) // the hello names the service
-		for n := 0; copies && n < len(b); n += 64 << 10 {
-			<-time.After(time.Duration(w.copyTime.Load()))
-		}
-		i++
-	}
+// part lets nothing pass between two groups of machines for some time.
+func (w *world) part(a, b []*machine, d time.Duration) {
+	w.impair(a, b, held, d)
+	w.impair(b, a, held, d)
 }
 
-// slowCopies sets how long a piece of a copy takes.
-func (w *world) slowCopies(d time.Duration) { w.copyTime.Store(int64(d)) }
+// replicate returns a connection on which a replica travels as fast as the disk of its keeper takes it. The keeper
+// itself cannot wait for its disk, because it holds a mutex.
+func (w *world) replicate(to string, c net.Conn) net.Conn {
+	return &replicaConn{Conn: c, w: w, keeper: w.processAt(to).machine}
+}
 
-// completes reports whether bytes are a call by which a node has a checkpoint be complete.
-func completes(b []byte) bool {
-	var call controlv1.Call
-	return proto.Unmarshal(b, &call) == nil && call.Command.GetCompleteCheckpoint() != nil
+type replicaConn struct {
+	net.Conn
+	w        *world
+	keeper   *machine
+	deadline atomic.Pointer[time.Time] // of writes
+	isClosed atomic.Bool
+}
+
+func (c *replicaConn) Write(b []byte) (int, error) {
+	if d := c.w.ailmentOf(c.keeper).delay; d > 0 {
+		c.w.count("replica is slow")
+		time.Sleep(d)
+	}
+	for c.w.ailmentOf(c.keeper).hangs && !c.isClosed.Load() {
+		if t := c.deadline.Load(); t != nil && !t.IsZero() && time.Until(*t) <= 0 {
+			return 0, os.ErrDeadlineExceeded
+		}
+		time.Sleep(step / 2)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *replicaConn) SetDeadline(t time.Time) error {
+	c.deadline.Store(&t)
+	return c.Conn.SetDeadline(t)
+}
+
+func (c *replicaConn) SetWriteDeadline(t time.Time) error {
+	c.deadline.Store(&t)
+	return c.Conn.SetWriteDeadline(t)
+}
+
+func (c *replicaConn) Close() error {
+	c.isClosed.Store(true)
+	return c.Conn.Close()
 }

@@ -3,217 +3,238 @@
 package stack
 
 import (
-	"flag"
 	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors/env"
-	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
-	"github.com/flyball-stream/flyball/test/kit/virtual"
+	"github.com/flyball-stream/flyball/test/draw"
 )
+
+// A story is all that happens in one run. The package comment shows its script.
+type story struct {
+	cluster words
+	jobs    []jobLines
+	faults  []fault
+	end     words
+}
+
+// jobLines describe a job.
+type jobLines struct {
+	name string
+	words
+	flow *draw.Script
+}
+
+// A fault begins some time after the one before has begun. Most last for longer, so faults overlap.
+type fault struct {
+	after time.Duration
+	name  string
+	words
+}
+
+// words are the options of a line, such as "udp" and "who=lead". Durations are in milliseconds.
+type words []string
+
+func (w words) has(name string) bool { return draw.Words(w).Has(name) }
+
+// text returns the value behind a name, or "".
+func (w words) text(name string) string {
+	for _, word := range w {
+		if value, ok := strings.CutPrefix(word, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+func (w words) number(name string) int { return draw.Words(w).Int(name) }
+
+func (w words) duration(name string) time.Duration {
+	return time.Duration(w.number(name)) * time.Millisecond
+}
+
+// line returns the words behind some others.
+func (w words) line(head ...string) string { return strings.Join(append(head, w...), " ") }
+
+func (f fault) String() string { return f.line(f.name) }
+
+// String returns the script that parseStory reads.
+func (s story) String() string {
+	lines := []string{s.cluster.line("cluster")}
+	for _, j := range s.jobs {
+		lines = append(lines, j.line("job", j.name))
+		for _, l := range strings.Split(j.flow.String(), "\n") {
+			if strings.Contains(l, " ") { // the settings and the end are empty
+				lines = append(lines, "\t"+l)
+			}
+		}
+	}
+	for _, f := range s.faults {
+		lines = append(lines, fmt.Sprint("after ", f.after.Milliseconds(), " ", f))
+	}
+	return strings.Join(append(lines, s.end.line("end")), "\n") + "\n"
+}
+
+// parseStory reads a script. It ignores empty lines, and those that begin with #.
+func parseStory(text string) (s story, err error) {
+	flow := ""
+	for line := range strings.Lines(text) {
+		switch f := strings.Fields(line); {
+		case len(f) == 0 || f[0][0] == '#':
+		case strings.ContainsAny(line[:1], " \t") && len(s.jobs) > 0:
+			flow += line
+			s.jobs[len(s.jobs)-1].flow, err = draw.Parse(flow)
+		case f[0] == "cluster":
+			s.cluster = f[1:]
+		case f[0] == "job" && len(f) > 1:
+			s.jobs, flow = append(s.jobs, jobLines{f[1], f[2:], plainFlow()}), ""
+		case f[0] == "after" && len(f) > 2 && kindNamed(f[2]) != nil:
+			var ms int
+			ms, err = strconv.Atoi(f[1])
+			s.faults = append(s.faults, fault{time.Duration(ms) * time.Millisecond, f[2], f[3:]})
+		case f[0] == "end":
+			s.end = f[1:]
+		default:
+			err = fmt.Errorf("bad line %q; see go doc ./test/system/stack", strings.TrimSpace(line))
+		}
+		if err != nil {
+			return s, err
+		}
+	}
+	if servers := s.cluster.number("servers"); len(s.jobs) == 0 || servers < 3 || s.cluster.number("nodes") < servers {
+		err = fmt.Errorf("a story needs a job, and a cluster with three servers or more among its nodes")
+	}
+	return s, err
+}
+
+// plainFlow returns the flow of a job without lines of its own.
+func plainFlow() *draw.Script {
+	s, _ := draw.Parse("read a seed=1 splits=2 keys=8 records=50 active=4095 sticky\n" + // TestStoriesComeBack reads it
+		"s1 = Upsert a\nwrite s1 memory\n")
+	return s
+}
+
+// choices are lists of alternatives, of which one each is drawn. An alternative may be empty or have several words. The
+// value <N is a number below N, and a value from the sets in [alternativeSets] is one of that set.
+type choices [][]string
 
 var (
-	seeds = flag.Uint64("seeds", 3, "play so many seeds")
-	from  = flag.Uint64("from", 1, "the first `seed`")
+	clusterChoices = choices{
+		{
+			"nodes=3 servers=3", "nodes=3 servers=3", "nodes=3 servers=3", "nodes=4 servers=3", "nodes=4 servers=3",
+			"nodes=4 servers=4", "nodes=5 servers=3", "nodes=5 servers=5",
+		},
+		{"", "zones=2", "zones=3"}, {"copies=1", "copies=1", "copies=2"},
+		{"", "", "", "", "", "", "", "network=lan", "network=lan", "network=wan"}, {"", "udp"}, {"noise=<10000"},
+	}
+	jobChoices = choices{
+		{"parallelism=1", "parallelism=2", "parallelism=3", "parallelism=4"}, {"interval=500", "interval=1000"},
+		{"", "", "bucket"}, {"", "", "", "spill"}, {"via=@node"},
+	}
+	endChoices = choices{
+		{"who=lead", "who=raft", "who=member", "who=@node"}, {"", "also=raft", "also=@node"},
+		{"how=dead", "how=dark", "how=cut", "how=mute", "how=deaf", "how=pause", "how=hang"},
+	}
 )
 
-// faults are what happens. Each is over when the world is calm.
-var faults = []struct {
-	name string
-	do   func(w *world)
-}{
-	{"kill", func(w *world) { w.restart(w.any(), false) }},
-	{"power cut", func(w *world) { w.restart(w.any(), true) }},
-	{"lost disk", func(w *world) { // with a checkpoint that is just complete, and perhaps with the power of all nodes
-		w.calm()
-		w.slowCopies(100 * time.Millisecond)
-		name, leave := w.catch(env.AfterPublish)
-		name = w.either(name)
-		w.kill(name, w.random.IntN(2) == 0, true)
-		if w.random.IntN(2) == 0 {
-			w.killAll(true)
+// A stream is one of the independent sources of random numbers of a seed, so that a new choice of one part of a story
+// leaves the others as they were.
+type stream struct{ *rand.Rand }
+
+// The streams. Each job and each fault has its own, from the given one on.
+const (
+	clusterStream = iota
+	endStream
+	networkStream
+	diskStream
+	jobStream   = 100
+	faultStream = 200
+)
+
+func newStream(seed uint64, number int) stream {
+	return stream{rand.New(rand.NewPCG(seed*0x9e3779b97f4a7c15, uint64(number)))}
+}
+
+func pick[T any](r stream, from []T) T { return from[r.IntN(len(from))] }
+
+func (r stream) choose(all choices) (w words) {
+	for _, alternatives := range all {
+		for _, word := range strings.Fields(pick(r, alternatives)) {
+			name, value, _ := strings.Cut(word, "=")
+			if limit, err := strconv.Atoi(strings.TrimPrefix(value, "<")); err == nil && value[0] == '<' {
+				word = fmt.Sprint(name, "=", r.IntN(limit))
+			} else if set := alternativeSets[value]; set != nil {
+				word = name + "=" + pick(r, set)
+			}
+			w = append(w, word)
 		}
-		leave()
-		w.pause(3000)
-		w.start(name)
-	}},
-	{"two at once", func(w *world) {
-		w.kill(w.any(), false, false)
-		w.pause(200)
-		w.kill(w.any(), false, false)
-		w.pause(2000)
-	}},
-	{"all at once", func(w *world) { w.killAll(w.random.IntN(2) == 0) }},
-	{"kill at a point", func(w *world) {
-		name, leave := w.catch(w.point())
-		w.restart(name, false)
-		leave()
-	}},
-	{"lost at completion", func(w *world) { // its lead, or who leads the cluster
-		name, leave := w.catch(env.BeforePublish)
-		leave()
-		w.moment()
-		w.restart(w.either(name), w.random.IntN(2) == 0)
-	}},
-	{"late completion", func(w *world) { // a run ends while it asks for one, and is heard when the next has begun
-		first, arrives := w.catch(asking)
-		w.kill(first, false, false)
-		second, leave := w.catch(env.AfterRecover)
-		leave()
-		w.start(first)
-		arrives()
-		w.moment()
-		w.kill(second, false, false)
-	}},
-	{"cut off", func(w *world) {
-		w.delayAll(w.any(), held, held)
-		w.pause(5000)
-	}},
-	{"mute", func(w *world) {
-		w.delayAll(w.any(), held, 0)
-		w.pause(5000)
-	}},
-	{"deaf", func(w *world) {
-		w.delayAll(w.any(), 0, held)
-		w.pause(5000)
-	}},
-	{"cut pair", func(w *world) {
-		a, b := w.any(), w.any()
-		w.delay(a, b, held)
-		w.delay(b, a, held)
-		w.pause(5000)
-	}},
-	{"slow network", func(w *world) {
-		w.delayAll(w.any(), time.Duration(w.random.IntN(100))*time.Millisecond, 0)
-	}},
-	{"slow disk", func(w *world) {
-		w.mu.Lock()
-		w.slow[w.any()] = time.Duration(w.random.IntN(300)) * time.Millisecond
-		w.mu.Unlock()
-	}},
-	{"rescale", func(w *world) {
-		w.revive()
-		_, leave := w.catch(w.point()) // such as one of a checkpoint
-		leave()
-		w.rescale()
-	}},
-	{"stop during start", func(w *world) {
-		w.revive()
-		w.rescale()
-		w.moment()
-		w.rescale()
-	}},
-	{"savepoint", func(w *world) {
-		w.revive()
-		w.savepoint()
-	}},
-	{"join", func(w *world) { w.start(w.any()) }},
-	{"join during recovery", func(w *world) {
-		w.kill(w.any(), false, false)
-		_, leave := w.catch(env.BeforeRecover)
-		w.revive()
-		leave()
-	}},
-}
-
-// any is the name of a node.
-func (w *world) any() string { return w.names[w.random.IntN(len(w.names))] }
-
-// point is one of a run.
-func (w *world) point() string {
-	all := env.Points()
-	return all[w.random.IntN(len(all))]
-}
-
-// either is the name of a node or of any.
-func (w *world) either(name string) string {
-	if w.random.IntN(2) == 0 {
-		return name
 	}
-	return w.any()
+	return w
 }
 
-// pause lets at most so many milliseconds pass.
-func (w *world) pause(most int) {
-	<-time.After(time.Duration(w.random.IntN(most+1)) * time.Millisecond)
+// drawStory returns the story of a seed.
+func drawStory(seed uint64) story {
+	r := newStream(seed, clusterStream)
+	s := story{cluster: r.choose(clusterChoices)}
+	for i := range pick(r, []int{1, 1, 1, 1, 1, 1, 1, 2, 2, 3}) {
+		r := newStream(seed, jobStream+i)
+		flow := draw.DrawFlow(r.Uint64())
+		s.jobs = append(s.jobs, jobLines{string(rune('x' + i)), r.choose(jobChoices), flow})
+	}
+	for i := range 3 + r.IntN(4) {
+		f := s.drawFault(newStream(seed, faultStream+i))
+		s.faults = append(s.faults, f)
+		if kindNamed(f.name).isLast {
+			break
+		}
+	}
+	for r := newStream(seed, endStream); s.end == nil || isWithheld("end", s.end); {
+		s.end = r.choose(endChoices)
+	}
+	return s
 }
 
-// moment lets as much time pass as a few messages take.
-func (w *world) moment() { <-time.After(time.Duration(w.random.IntN(3000)) * time.Microsecond) }
-
-func (w *world) delay(from, to string, d time.Duration) {
-	switch {
-	case from == to:
-	case d == held:
-		w.network.Cut(w.ip(from), w.ip(to))
-	default:
-		w.network.Delay(w.ip(from), w.ip(to), d)
+func (s story) drawFault(r stream) fault {
+	var weighted []*kind
+	for i, k := range kinds {
+		weighted = append(weighted, slices.Repeat([]*kind{&kinds[i]}, k.weight)...)
+	}
+	hasBucket := slices.ContainsFunc(s.jobs, func(j jobLines) bool { return j.has("bucket") })
+	for {
+		k := pick(r, weighted)
+		f := fault{time.Duration(r.IntN(pick(r, []int{100, 1500, 3000}))) * time.Millisecond, k.name, r.choose(k.choices)}
+		if len(s.jobs) > 1 {
+			f.words = append(f.words, fmt.Sprint("job=", r.IntN(len(s.jobs))))
+		}
+		if !isWithheld(f.name, f.words) && (f.name != "outage" || hasBucket) {
+			return f
+		}
 	}
 }
 
-// delayAll delays what a node sends to all others, and what it gets from them.
-func (w *world) delayAll(name string, sent, received time.Duration) {
-	for _, other := range w.names {
-		w.delay(name, other, sent)
-		w.delay(other, name, received)
-	}
-}
-
-func (w *world) killAll(silent bool) {
-	for _, name := range w.names {
-		w.kill(name, silent, false)
-	}
-}
-
-// restart kills a node, and starts it again now or later.
-func (w *world) restart(name string, silent bool) {
-	w.kill(name, silent, false)
-	w.pause(3000)
-	if w.random.IntN(2) == 0 {
-		w.start(name)
-	}
-}
-
-// TestSeeds plays stories. In each a job reads to its end, whatever happens, and writes what it should.
-func TestSeeds(t *testing.T) {
+func TestStoriesComeBack(t *testing.T) {
 	t.Parallel()
-	for seed := *from; seed < *from+*seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			virtual.Test(t, func(t *testing.T) { play(t, seed) })
-		})
-	}
-}
-
-func play(t *testing.T, seed uint64) {
-	w := newWorld(t, seed, 3+int(seed%3))
-	defer w.end()
-	w.submit(1 + w.random.IntN(4))
-	next := int(seed) // so that a few seeds have all faults
-	for range 1 + w.random.IntN(5) {
-		w.pause(1500)
-		f := faults[next%len(faults)]
-		w.say("%s", f.name)
-		f.do(w)
-		next = w.random.IntN(len(faults))
-	}
-	w.calm()
-	w.awaitEnd()
-}
-
-// awaitEnd waits until the job has read all its input, and judges its output.
-func (w *world) awaitEnd() {
-	w.await("the job ends", func() error {
-		if j := w.job(); j.State != nodev1.Job_STATE_ENDED {
-			return fmt.Errorf("it is %v", j)
+	seen := map[string]bool{}
+	for seed := range uint64(40) {
+		text := drawStory(seed).String()
+		if again := drawStory(seed).String(); again != text || seen[text] {
+			t.Fatalf("seed %d draws the story of another seed, or different ones:\n%s\n%s", seed, text, again)
 		}
-		return nil
-	})
-	w.judge()
-	if *seeds == 1 {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.t.Log("\n" + w.log.String())
+		seen[text] = true
+		if parsed, err := parseStory(text); err != nil || parsed.String() != text {
+			t.Fatalf("seed %d: got %v\n%v\nwant\n%s", seed, err, parsed, text)
+		}
+	}
+	for _, bad := range []string{"after 1 melt", "after soon kill", "job y\n\ts1 = Melt a", "cluster nodes=2 servers=3"} {
+		if _, err := parseStory("cluster nodes=3 servers=3\njob x\n" + bad); err == nil {
+			t.Errorf("a story with %q is accepted", bad)
+		}
+	}
+	if _, err := draw.NewFlow(t, plainFlow()); err != nil {
+		t.Error(err)
 	}
 }
