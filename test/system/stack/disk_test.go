@@ -348,7 +348,8 @@ func TestDiskKeepsWhatWasSynced(t *testing.T) {
 
 	must(os.MkdirAll(path(""), 0o700), write("changed", "old"), write("replaced", "old"), write("unsynced", "new"))
 	must(d.synced(path("changed")), d.synced(path("replaced")), d.synced(path("")))
-	must(write("changed", "new"), write("part", "new"), d.synced(path("part")), os.Rename(path("part"), path("replaced")))
+	must(write("changed", "new"), write("part", "new"), d.synced(path("part")))
+	must(os.Rename(path("part"), path("replaced")))
 	must(write("unnamed", "new"), d.synced(path("unnamed")))
 	want(crash{}, map[string]string{"changed": "new", "replaced": "new", "unsynced": "new", "unnamed": "new"})
 	want(crash{isDark: true}, map[string]string{"changed": "old", "replaced": "old", "unsynced": ""})

@@ -80,7 +80,9 @@ func init() { // the functions refer to kinds
 		{name: "disk", weight: 3, strike: (*world).strikeDisable, choices: choices{
 			orCaught, {"how=full", "how=broken", "how=hang"}, somePoint, anyLength,
 		}},
-		{name: "slow-disk", weight: 1, strike: (*world).strikeSlowDisk, choices: choices{anyNode, {"by=<300"}, anyLength}},
+		{name: "slow-disk", weight: 1, strike: (*world).strikeSlowDisk, choices: choices{
+			anyNode, {"by=<300"}, anyLength,
+		}},
 		{name: "cut", weight: 4, strike: (*world).strikeDisable, choices: choices{
 			orCaught, {"", "", "also=raft", "also=zone"}, {"how=cut", "how=mute", "how=deaf"}, somePoint, anyLength,
 		}},

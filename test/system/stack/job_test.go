@@ -77,8 +77,8 @@ func (j *job) check(w *world) {
 	err := j.flow.Check(false)
 	w.judge.demand(err == nil, "right output", "job %s: %v", j.name, err)
 	if n, latest := j.flow.LatestFile(), latestCheckpoint(w.judge.job(j.name)).GetId(); n > 0 {
-		w.judge.demand(n <= latest, "confirmed files", "job %s shows a file of checkpoint %d, and Raft has confirmed %d",
-			j.name, n, latest)
+		w.judge.demand(n <= latest, "confirmed files",
+			"job %s shows a file of checkpoint %d, and Raft has confirmed %d", j.name, n, latest)
 	}
 }
 
@@ -189,7 +189,8 @@ func (w writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
 	if p == nil {
 		return nil, err
 	}
-	return transaction{p, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, w.generation), checkpoint)}, err
+	head := binary.BigEndian.AppendUint64(nil, w.generation)
+	return transaction{p, binary.BigEndian.AppendUint64(head, checkpoint)}, err
 }
 
 type transaction struct {

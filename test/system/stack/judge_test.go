@@ -166,15 +166,16 @@ func (j *judge) checkChange(name string, before, now *controlv1.Job) {
 			"checkpoint {%v} of job %s is confirmed after {%v}, in epoch %d", c, name, old, was.GetRun())
 		j.confirmed[jobEpoch{name, c.Run}] = c.Id
 	}
-	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping(), "no failure", "job %s has failed: %s", name,
-		is.Reason)
+	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping(), "no failure",
+		"job %s has failed: %s", name, is.Reason)
 	if !ran || is.Run == was.Run {
 		return
 	}
 
 	j.say("job %s has epoch %d on %v: %s", name, is.Run, is.Nodes, is.Reason)
 	j.demand(is.Run > was.Run, "current epoch", "epoch %d of job %s follows epoch %d", is.Run, name, was.Run)
-	j.demand(j.isSuspect("") || j.hasFault(), "no restart", "job %s has a new epoch without a fault: %s", name, is.Reason)
+	j.demand(j.isSuspect("") || j.hasFault(), "no restart",
+		"job %s has a new epoch without a fault: %s", name, is.Reason)
 	for _, node := range was.Nodes {
 		if !slices.Contains(is.Nodes, node) && strings.HasPrefix(is.Reason, "lost ") {
 			j.demand(j.isSuspect(node), "no false loss", "job %s leaves %s, which has had no fault: %s", name, node,

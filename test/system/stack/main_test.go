@@ -22,10 +22,10 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
-// Each story is played by a process of its own. So the counts of hits are those of one story, a panic or a deadlock is a
-// verdict like any other, and the process can be a build with a planted bug.
+// Each story is played by a process of its own. So the counts of hits are those of one story, a panic or a deadlock is
+// a verdict like any other, and the process can be a build with a planted bug.
 
-var isPlayer = flag.Bool("player", false, "play the script on the standard input, and print the history and the verdict")
+var isPlayer = flag.Bool("player", false, "play the script on the standard input, and print history and verdict")
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
@@ -154,5 +154,5 @@ func (r *report) watch() {
 		}
 	}
 	_ = pprof.Lookup("goroutine").WriteTo(os.Stdout, 1)
-	r.fail("time passes", "virtual time stands still: a goroutine spins, or waits for a mutex whose holder waits for time")
+	r.fail("time passes", "virtual time stands still: a goroutine spins, or waits for a mutex that is held for long")
 }

@@ -47,7 +47,8 @@ func (x *search) play(t *testing.T, s story) {
 		if *logDir == "" {
 			return
 		}
-		if err := os.WriteFile(filepath.Join(*logDir, filepath.Base(t.Name())+suffix), []byte(text), 0o666); err != nil {
+		path := filepath.Join(*logDir, filepath.Base(t.Name())+suffix)
+		if err := os.WriteFile(path, []byte(text), 0o666); err != nil {
 			t.Error(err)
 		}
 	}
@@ -125,8 +126,8 @@ func TestSeeds(t *testing.T) {
 }
 
 // playShort plays few seeds that together have every kind of fault. It takes the seed next that promises most of the
-// hits that are still missing, for each of its jobs. So a fault that misses its moment costs one more seed, and only one
-// that misses it again and again fails the test.
+// hits that are still missing, for each of its jobs. So a fault that misses its moment costs one more seed, and only
+// one that misses it again and again fails the test.
 func (x *search) playShort(t *testing.T) {
 	const candidates, most = 200, 40
 	stories := make([]story, candidates)

@@ -112,7 +112,8 @@ end who=lead how=dead`)
 		text := c.String()
 		isLucky := len(tried) == 1 && !tried[text] // one passes by chance
 		tried[text] = true
-		return !isLucky && strings.Contains(text, "bucket") && strings.Contains(text, "tear") && strings.Contains(text, "mute")
+		return !isLucky && strings.Contains(text, "bucket") && strings.Contains(text, "tear") &&
+			strings.Contains(text, "mute")
 	}
 	if got, _ := shrink(s, 1000, fails); got.String() != want.String() || s.String() != before {
 		t.Errorf("got\n%v\nwant\n%v\nof\n%v", got, want, s)

@@ -206,7 +206,8 @@ func (s story) drawFault(r stream) fault {
 	hasBucket := slices.ContainsFunc(s.jobs, func(j jobLines) bool { return j.has("bucket") })
 	for {
 		k := pick(r, weighted)
-		f := fault{time.Duration(r.IntN(pick(r, []int{100, 1500, 3000}))) * time.Millisecond, k.name, r.choose(k.choices)}
+		after := time.Duration(r.IntN(pick(r, []int{100, 1500, 3000}))) * time.Millisecond
+		f := fault{after, k.name, r.choose(k.choices)}
 		if len(s.jobs) > 1 {
 			f.words = append(f.words, fmt.Sprint("job=", r.IntN(len(s.jobs))))
 		}
@@ -229,7 +230,7 @@ func TestStoriesComeBack(t *testing.T) {
 			t.Fatalf("seed %d: got %v\n%v\nwant\n%s", seed, err, parsed, text)
 		}
 	}
-	for _, bad := range []string{"after 1 melt", "after soon kill", "job y\n\ts1 = Melt a", "cluster nodes=2 servers=3"} {
+	for _, bad := range []string{"after 1 melt", "after x kill", "\ts1 = Melt a", "cluster nodes=2 servers=3"} {
 		if _, err := parseStory("cluster nodes=3 servers=3\njob x\n" + bad); err == nil {
 			t.Errorf("a story with %q is accepted", bad)
 		}
