@@ -349,8 +349,8 @@ func (w *world) strikeRoll(f words) bool {
 	return true
 }
 
-// strikeNewcomer lets a process lead Raft that has just started, and is slow to meet a node of a job. That node has no
-// fault, so the job must keep it.
+// strikeNewcomer ends Raft's leader while a process has just started, and is slow to meet a node of a job. That node
+// has no fault, so the job must keep it, whichever process leads next.
 func (w *world) strikeNewcomer(f words) bool {
 	w.rest()
 	leader, nodes := w.choose("raft", f, nil)[0], w.judge.job(w.jobOf(f).name).GetJob().GetNodes()
@@ -368,12 +368,15 @@ func (w *world) strikeNewcomer(f words) bool {
 		return false
 	}
 	w.terminate(leader)
-	return w.within(2*time.Second, func() error {
+	if w.within(2*time.Second, func() error {
 		if name := w.judge.leader(); name != newcomer.name {
 			return fmt.Errorf("%s leads", name)
 		}
 		return nil
-	}) == nil
+	}) == nil {
+		w.count("newcomer leads")
+	}
+	return true
 }
 
 // strikeJoin adds a node.

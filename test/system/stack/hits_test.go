@@ -37,7 +37,7 @@ var usualHits = map[string]string{
 // rareHits are the further effects that a long search wants.
 var rareHits = []string{
 	"disk loses log", "disk loses replica", "disk loses names", "disk tears log", "disk tears state",
-	"disk tears replica", "rule parted", "several jobs",
+	"disk tears replica", "rule parted", "several jobs", "newcomer leads",
 }
 
 // settingOf returns the hit of a word in a line, or "" if only its line counts.
