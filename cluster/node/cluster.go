@@ -67,6 +67,7 @@ func (n *Node) joinCluster() (err error) {
 		Expect: n.Cluster.Expect, Server: n.Cluster.Server, Timeouts: n.timeouts,
 		Alone:  n.Cluster.Expect == 1 && len(n.otherAddresses()) == 0,
 		Joined: n.network.SetIdentity, Failed: n.disk.fail, Watch: n.disk.writes.watch,
+		Witness:  n.Simulation.witness(),
 		Listener: n.network.Listen("control"), Open: n.dialer("control"), Log: n.Log,
 	})
 	if err != nil {

@@ -65,6 +65,8 @@ type Config struct {
 	Log       *slog.Logger
 	// OwnsProcess lets the node take the crash output of the process, to find the job that has caused a crash.
 	OwnsProcess bool
+	// Simulation is for simulators, and may be nil.
+	Simulation *Simulation
 
 	freeDisk    func(dir string) int64 // bytes; tests replace it to fill the disk
 	retryPeriod time.Duration          // see [retryPeriod]; tests shorten it
@@ -126,6 +128,7 @@ func New(c Config) (*Node, error) {
 		Config: c, clock: env.NewClock(), jobs: map[string]*job{}, nextRound: make(chan struct{}),
 		follow: followState{met: place.Met{}, caughtUp: make(chan struct{}), wake: make(chan struct{}, 1)},
 	}
+	n.simulate()
 	n.started = n.clock.Wall()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if err := n.start(); err != nil {

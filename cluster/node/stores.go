@@ -75,7 +75,7 @@ func (v storesView) Dial(ctx context.Context, node string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return link.Bind(session, c), nil
+	return link.Bind(session, v.n.Simulation.replicate(node, c)), nil
 }
 
 func (v storesView) Transport(node string) http.RoundTripper { return peerTransport{v.n, node} }
