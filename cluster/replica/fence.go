@@ -46,8 +46,7 @@ func readFence(dir string) (f fence, err error) {
 		_, err = fmt.Sscanf(string(b), "epoch %d\nleast %d\n", &f.epoch, &f.least)
 	}
 	if err != nil {
-		err = fmt.Errorf("read %s: %w; remove the replica, and its owner makes a new one",
-			filepath.Join(dir, fenceName), err)
+		err = fmt.Errorf("read %s: %w", filepath.Join(dir, fenceName), err)
 	}
 	return f, err
 }

@@ -246,8 +246,10 @@ func (r *Receiver) lock(job, store string, conn net.Conn, update func(fence) (fe
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	// A replica whose fence is damaged counts as none, like any other that is damaged. A sender makes a new one.
+	isReplaced := func(err error) bool { return conn != nil && errors.Is(err, volume.ErrChecksum) }
 	current, err := readFence(dir)
-	if err != nil {
+	if err != nil && !isReplaced(err) {
 		return "", nil, err
 	}
 	updated, err := update(current)
@@ -270,7 +272,10 @@ func (r *Receiver) lock(job, store string, conn net.Conn, update func(fence) (fe
 	lock.Lock()
 
 	// The session that has ended may have removed the replica with its fence, so read it again.
-	current, err = readFence(dir)
+	if current, err = readFence(dir); isReplaced(err) {
+		r.log.Error("the replica is damaged", "dir", dir, "err", err)
+		err = os.RemoveAll(dir)
+	}
 	if err == nil && current != updated {
 		err = errors.Join(os.MkdirAll(dir, 0o700), updated.store(dir))
 	}

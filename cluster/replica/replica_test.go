@@ -137,6 +137,28 @@ func TestOwnerEnds(t *testing.T) {
 	}
 }
 
+// TestDamagedFence changes the file with the epoch of a replica. The next sender must get a new replica.
+func TestDamagedFence(t *testing.T) {
+	t.Parallel()
+	n, o := receive(t, t.TempDir()), openOwner(t, t.TempDir())
+	o.mustCheckpoint(1000, 1)
+	first := o.replicateTo(3, n.dial)
+	o.RemoveReplica(first)
+	n.checkReplica(t, o.ID())
+	dir, _ := n.replicaDir(testJob, o.ID())
+	if err := os.WriteFile(filepath.Join(dir, fenceName), []byte("epoch 3"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if all := n.Replicas(testJob); len(all) > 0 {
+		t.Errorf("the receiver offers %v", all)
+	}
+
+	o.replicateTo(4, n.dial)
+	if got, want := n.checkReplica(t, o.ID()), 1; len(got) != want {
+		t.Errorf("the new replica has the checkpoints %v, want %d", got, want)
+	}
+}
+
 // TestEpoch connects senders of several epochs. A higher epoch must replace a lower one, and after the replica was
 // opened, its last epoch must be refused.
 func TestEpoch(t *testing.T) {
