@@ -196,3 +196,11 @@ func (t Targets) ShouldMove(taken []string, i int) bool {
 	wanted := t.Wanted()
 	return !slices.Contains(wanted, taken[i]) && len(Without(wanted, taken)) > 0
 }
+
+// IsExposed reports whether the replicas on some nodes would be lost with the owner's zone, though [Targets.Wanted] has
+// a node in another one.
+func (t Targets) IsExposed(keepers []string) bool {
+	outside := Names(slices.DeleteFunc(slices.Concat(t.Groups...), func(n Node) bool { return n.Zone == t.Owner.Zone }))
+	isOutside := func(name string) bool { return slices.Contains(outside, name) }
+	return len(outside) > 0 && !slices.ContainsFunc(keepers, isOutside) && slices.ContainsFunc(t.Wanted(), isOutside)
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -147,13 +148,18 @@ func (m *Manager) Ready() error {
 		return err
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	for s := range m.sent {
-		if err := s.checkReplicas(); err != nil {
+	all, absent := slices.Collect(maps.Keys(m.sent)), m.idle.absent
+	m.mu.Unlock()
+	for _, s := range all {
+		targets := m.targetsOf(s)
+		m.mu.Lock()
+		err := cmp.Or(s.checkReplicas(), s.checkZones(targets))
+		m.mu.Unlock()
+		if err != nil {
 			return err
 		}
 	}
-	return m.idle.absent
+	return absent
 }
 
 // Stats counts the replicas of a node.

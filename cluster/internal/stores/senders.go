@@ -44,6 +44,7 @@ type slot struct {
 	target
 	err      error              // why the replica is not complete, nil if it is
 	retarget context.CancelFunc // replaces a complete replica by one on a better node; nil while there is none
+	keeper   string             // of the latest complete replica, which stays while its successor is sent
 	pace     place.ReplicaPace
 }
 
@@ -79,6 +80,19 @@ func (s *sentState) checkReplicas() error {
 	}
 	return fmt.Errorf("the state of job %s in %s has %d of %d replicas: %w",
 		s.name, s.store, len(s.slots)-len(missing), len(s.slots), missing[0])
+}
+
+// checkZones returns an error while the complete replicas of a running job have yet to move out of this node's zone.
+// The caller holds Manager.mu.
+func (s *sentState) checkZones(targets place.Targets) error {
+	var keepers []string
+	for _, slot := range s.slots[:s.replicas] {
+		keepers = append(keepers, slot.keeper)
+	}
+	if s.idle || !targets.IsExposed(keepers) {
+		return nil
+	}
+	return fmt.Errorf("the state of job %s in %s has no replica outside zone %q yet", s.name, s.store, targets.Owner.Zone)
 }
 
 // Replicate sends the open state directory of a job's epoch to other nodes, until the caller calls stop. The remaining
@@ -241,7 +255,7 @@ func (m *Manager) keepReplica(ctx context.Context, slot *slot, sender *replicaSe
 	kept, retarget := context.WithCancel(ctx)
 	defer retarget()
 	m.mu.Lock()
-	slot.err, slot.retarget = nil, retarget
+	slot.err, slot.retarget, slot.keeper = nil, retarget, slot.node
 	m.mu.Unlock()
 
 	err := sender.Wait(kept)
@@ -272,7 +286,7 @@ func (m *Manager) chooseTarget(
 		return "", nil
 	}
 	s.slots[i].target = target{to.Name, to.Started}
-	s.slots[i].pace.Chosen(failed != "", m.clock.Wall())
+	s.slots[i].pace.Chosen(failed != "" && !targets.IsExposed(s.nodes()), m.clock.Wall())
 	return to.Name, func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, to.Name) }
 }
 
