@@ -17,7 +17,12 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 )
 
-func recurse(n int) int { return recurse(n+1) + 1 }
+func recurse(depth int) int {
+	if depth == 0 {
+		return 0
+	}
+	return recurse(depth-1) + 1
+}
 
 var kept []byte
 
@@ -29,7 +34,10 @@ var ends = map[string]struct {
 }{
 	"panic": {func() { panic("a fault\nin two lines") }, "^panic: a fault$", "init.func", true},
 	"nil":   {func() { _ = *(*int)(nil) + 1 }, "^panic: runtime error: invalid memory", "init.func", true},
-	"stack": {func() { debug.SetMaxStack(1 << 16); recurse(0) }, "stack overflow", "recurse", true},
+	"stack": {func() {
+		debug.SetMaxStack(1 << 16)
+		os.Exit(recurse(1 << 30))
+	}, "stack overflow", "recurse", true},
 	"fatal": {func() { log.Fatalf("no %s", "way") }, "^log.Fatal: .*no way$", "init.func", true},
 	"map": {func() {
 		m := map[int]int{}
