@@ -32,6 +32,9 @@ const (
 	restartFixed = 200 * time.Millisecond
 	// restoreSpeed is assumed until a restore has been measured, in bytes a second.
 	restoreSpeed = 200 << 20
+	// longestFirst is the duration up to which a first checkpoint is no stall. It has none to be compared with, and
+	// often has the most work.
+	longestFirst = 5 * time.Second
 )
 
 // recordRestore records how long the attempt took to restore its state, and the bytes of that state, once all tasks
@@ -45,8 +48,12 @@ func (p *planner) recordRestore(l load, tasks int) {
 // recordCheckpoint records the duration of a durable checkpoint, and the part in which it is known to have waited. The
 // next decision is due at once: the next checkpoint may be overdue, and only a new interval can delay it.
 func (p *planner) recordCheckpoint(took, waited time.Duration) {
+	work := max(0, took-waited)
 	p.duration, _ = p.durations.Observe(took)
-	p.work, _ = p.works.Observe(max(0, took-waited))
+	p.work, _ = p.works.Observe(work)
+	if !p.hasCheckpoint && took <= longestFirst {
+		p.duration, p.work = took, work
+	}
 	p.hasCheckpoint, p.decided = true, time.Time{}
 }
 

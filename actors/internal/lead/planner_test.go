@@ -39,6 +39,7 @@ func TestWaitsAreNoCosts(t *testing.T) {
 		"a quorum, again and again": {{quick, 0, s}, {40 * s, 40 * s, s}, {40 * s, 40 * s, s}, {quick, 0, s}},
 		"a pause":                   {{quick, 0, s}, {40 * s, 0, s}, {quick, 0, s}},
 		"a pause at the first":      {{40 * s, 0, s}, {quick, 0, s}},
+		"work at the first":         {{3 * s, 0, 6 * s}, {quick, 0, s}},
 		"work":                      {{quick, 0, s}, {5 * s, 0, s}, {5 * s, 0, 10 * s}, {8 * s, 2 * s, 12 * s}},
 		"a pause during work":       {{s, 0, 2 * s}, {40 * s, 0, 2 * s}, {s, 0, 2 * s}},
 	} {
