@@ -122,6 +122,7 @@ func (s *Store) readCatalogue(manifests []uint64) error {
 	}
 	x.catalogue.generation += numberGap
 	x.catalogue.checkpoint += numberGap
+	x.isGuessed = true
 	return nil
 }
 
@@ -145,8 +146,12 @@ func (s *Store) begin(ctx context.Context, g Generation, mayRepeat bool) (began 
 	defer s.mu.Unlock()
 
 	next := s.catalogue()
-	if g != 0 && (g < next.generation || g == next.generation && !mayRepeat) {
-		return 0, fmt.Errorf("%d: %w (now %d)", g, ErrFenced, next.generation)
+	known := next.generation
+	if s.index.isGuessed { // a guess fences nobody: the caller has g from a cluster or a bucket, which know better
+		known -= numberGap
+	}
+	if g != 0 && (g < known || g == known && !mayRepeat) {
+		return 0, fmt.Errorf("%d: %w (now %d)", g, ErrFenced, known)
 	}
 	if err := ctx.Err(); err != nil {
 		return 0, err
@@ -159,6 +164,7 @@ func (s *Store) begin(ctx context.Context, g Generation, mayRepeat bool) (began 
 	s.owner = next.generation
 	s.index.Lock()
 	defer s.index.Unlock()
+	s.index.isGuessed = false
 	s.index.abandon(next.checkpoint)
 	return next.generation, nil
 }

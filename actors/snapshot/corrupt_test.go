@@ -269,3 +269,28 @@ func TestForeignKeys(t *testing.T) {
 		t.Errorf("latest: got %+v, error %v, want checkpoint 6", m, err)
 	}
 }
+
+// TestDamagedCatalogueFencesNobody begins the generation that a cluster has chosen, which does not know of the damage.
+func TestDamagedCatalogueFencesNobody(t *testing.T) {
+	t.Parallel()
+	cfg := testConfig(t, t.TempDir())
+	s, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	publishSix(t, s)
+	last := s.Generation()
+	if err := errors.Join(s.Close(), os.WriteFile(filepath.Join(cfg.Dir, catalogueName), []byte("?"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	if s, err = Open(cfg); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for i, g := range []Generation{last, last + 1, last + 1} {
+		if _, err := s.Begin(t.Context(), g); errors.Is(err, ErrFenced) == (i == 1) {
+			t.Errorf("call %d, with generation %d after %d: got %v", i, g, last, err)
+		}
+	}
+}

@@ -67,6 +67,7 @@ type index struct {
 
 	damaged         map[uint64]error // retained checkpoints that are not whole, by number
 	catalogueDamage []Damage         // may have cost checkpoints newer than the retained ones
+	isGuessed       bool             // the catalogue's generation is one of a manifest plus numberGap
 }
 
 // add records that a volume has a segment.
