@@ -330,7 +330,7 @@ func (q *inquest) failGuilty() {
 		r = proto.CloneOf(r)
 		r.State, r.Build, r.Ended = nodev1.Job_STATE_FAILED, n.build, timestamppb.New(n.clock.Wall())
 		r.Reason, r.Summary = s.Cause()+"; "+s.Remedy(), fmt.Sprintf("job %s failed", r.Name)
-		r.Failure = &nodev1.Failure{Cause: s.Cause(), Remedy: s.Remedy(), At: s.Last.Line}
+		r.Failure = &nodev1.Failure{Kind: place.EndsProcesses, Cause: s.Cause(), Remedy: s.Remedy(), At: s.Last.Line}
 		if err := n.propose(n.rollout.failTrial(r, endCommand(r))); err != nil {
 			n.Log.Info("a job that ends processes has not failed yet", "job", r.Name, "err", err)
 			continue

@@ -27,7 +27,8 @@ import (
 //
 // A silent death is no strike for a job that has completed a checkpoint after the one with which each epoch begins. An
 // operator may also wait for that first one and then kill the process, again and again. So a suspect takes no
-// checkpoint until its death is overdue: a killer does not wait for it.
+// checkpoint until its death is overdue: a killer does not wait for it, unless the checkpoint is what kills. That one
+// then never completes, and the death follows the end of the probation each time.
 //
 // The deaths are not in Raft's log. They take the quorum with them, and a command that an earlier release cannot apply
 // would close the way back to it just when a new build crashes. Nodes that know different deaths may judge differently,
@@ -105,13 +106,19 @@ func (d *Death) named() *Visit {
 }
 
 // tried returns the visit of the suspect whose start a death has followed as soon as expected, or nil.
-func (d *Death) tried() (youngest *Visit) {
+func (d *Death) tried(hasProgressed func(*Visit) bool) (youngest *Visit) {
 	for i, v := range d.Visits {
-		if v.Held > 0 && v.Age <= v.Held/2 && (youngest == nil || v.Age < youngest.Age) {
+		isExpected := v.Age <= v.Held/2 || d.isSilent() && v.isAtCheckpoint() && !hasProgressed(&v)
+		if v.Held > 0 && isExpected && (youngest == nil || v.Age < youngest.Age) {
 			youngest = &d.Visits[i]
 		}
 	}
 	return youngest
+}
+
+// isAtCheckpoint reports whether the visit of a suspect has ended with its probation, when a checkpoint is due.
+func (v *Visit) isAtCheckpoint() bool {
+	return v.Held > 0 && v.Age > v.Held/2 && v.Age <= v.Held/2+ageError
 }
 
 // nextCheckpoints counts the checkpoints of a job when its next visit began that has ended in a death, or now.
@@ -179,7 +186,7 @@ func (f *dossier) name(d *Death, v *Visit) {
 
 // strike counts a death that names no job.
 func (all dossiers) strike(d *Death, hasProgressed func(*Visit) bool) {
-	tried := d.tried()
+	tried := d.tried(hasProgressed)
 	var struck []*Visit
 	for i := range d.Visits {
 		v, limit := &d.Visits[i], closely
@@ -189,7 +196,10 @@ func (all dossiers) strike(d *Death, hasProgressed func(*Visit) bool) {
 			limit = stalled
 		}
 		if tried != nil {
-			limit = 2*tried.Age + ageError
+			limit = tried.Age + ageError
+			if !tried.isAtCheckpoint() { // which comes on time
+				limit += tried.Age
+			}
 		}
 		switch f := all[v.Submission]; {
 		case progressed && d.isSilent():
@@ -223,6 +233,9 @@ func (f *dossier) strike(d *Death, v *Visit, isProof bool) {
 		return
 	}
 	isAsBefore := f.last != nil && (v.Age-f.visit.Age).Abs() <= ageError/2+f.visit.Age/4
+	if v.isAtCheckpoint() {
+		isAsBefore = f.last != nil && f.visit.isAtCheckpoint()
+	}
 	f.add(d, v)
 	f.strikes += 2 - oneIf(d.isSilent())
 	switch {
@@ -268,7 +281,7 @@ func (f *dossier) acquit() {
 
 // turn returns the time that the job needs to show whether it kills.
 func (f *dossier) turn() time.Duration {
-	if f.strikes < strikesToSuspect {
+	if f.strikes < strikesToSuspect || f.last.isSilent() && f.visit.isAtCheckpoint() {
 		return minHold
 	}
 	return max(minHold, 2*f.visit.Age.Round(time.Second)+ageError)

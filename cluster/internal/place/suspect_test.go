@@ -20,6 +20,8 @@ type tenant struct {
 	kills   func() time.Duration
 	reason  string
 	isNamed bool
+	// inCheckpoint lets the age count from the start of its first checkpoint, which then does not complete.
+	inCheckpoint bool
 
 	checkpoint uint64
 	failedAt   time.Duration // 0 while it runs
@@ -56,7 +58,11 @@ func (h *house) live() bool {
 		}
 		first, h.longest = min(first, holdOf(x)+suspects[Submission{Job: x.name}].Probation()), max(h.longest, holdOf(x))
 		if x.kills != nil {
-			if at := holdOf(x) + x.kills(); at < end {
+			at := holdOf(x) + x.kills()
+			if x.inCheckpoint {
+				at += suspects[Submission{Job: x.name}].Probation()
+			}
+			if at < end {
 				end, killer = at, x
 			}
 		}
@@ -75,7 +81,7 @@ func (h *house) live() bool {
 				Submission: Submission{Job: x.name}, Epoch: uint64(h.now), Checkpoints: x.checkpoint, Held: holdOf(x),
 				Age: age.Truncate(time.Second), Named: x == killer && x.isNamed,
 			})
-			if age -= suspects[Submission{Job: x.name}].Probation(); age > 0 {
+			if age -= suspects[Submission{Job: x.name}].Probation(); age > 0 && !x.inCheckpoint {
 				x.checkpoint += 1 + uint64(age/x.interval) // an epoch begins with one
 			}
 		}
@@ -103,6 +109,7 @@ func TestKillersAreFound(t *testing.T) {
 		"panic after checkpoints": {one(tenant{reason: "panic", isNamed: true}, 600), 3},
 		"exit":                    {one(tenant{}, 0.5), 7},
 		"exit in the build":       {one(tenant{}, 0), 7},
+		"exit in a checkpoint":    {one(tenant{inCheckpoint: true}, 0.1), 8},
 		"exit after a checkpoint": {one(tenant{}, 0.2, 0.2, 0.2, 0.2, 0.2, 1.5), 14},
 		"memory":                  {one(tenant{reason: OutOfMemory}, 6), 5},
 		"memory in a restore":     {one(tenant{reason: OutOfMemory, interval: time.Hour}, 100), 5},

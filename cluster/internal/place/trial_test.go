@@ -155,6 +155,8 @@ func TestRetrier(t *testing.T) {
 		{"a b c", func(j *controlv1.Job) { j.Job.FailedBuilds = []string{"old"} }, ""},
 		{"a* b* c", func(j *controlv1.Job) { j.Job.FailedBuilds = []string{"old"} }, "a"},
 		{"a b c", func(j *controlv1.Job) { j.Job.Failure = &nodev1.Failure{Stopping: true} }, ""},
+		{"a b c+", func(j *controlv1.Job) { j.Job.Failure = &nodev1.Failure{Kind: EndsProcesses} }, ""},
+		{"a b c", func(j *controlv1.Job) { j.Job.Failure = &nodev1.Failure{Kind: EndsProcesses} }, "a"},
 		{"a b c", func(j *controlv1.Job) { j.Job.State = nodev1.Job_STATE_STOPPED }, ""},
 		{"a b c", func(j *controlv1.Job) { j.Job.State = nodev1.Job_STATE_CANCELED }, ""},
 		{"a b c", func(j *controlv1.Job) { j.Job.State = nodev1.Job_STATE_ENDED }, ""},

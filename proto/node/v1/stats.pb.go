@@ -260,8 +260,8 @@ type Failure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty if it is not that of a step.
 	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	// internal, user, source, sink, state, network, lost, memory, unavailable, unready, input or hung; empty if it is not
-	// that of a task.
+	// internal, user, source, sink, state, network, lost, memory, unavailable, unready, input or hung for the failure of a
+	// task, and process if the job has ended processes; empty for others.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Text of the error, with "…" for each of values. It needs the right to inspect, because the errors of a flow's
 	// functions and of libraries may have further values.
