@@ -189,6 +189,9 @@ func (d *disk) copyDir(dir string, next *disk, c crash, r stream, count func(str
 		if err := errors.Join(left.write(filepath.Join(to, name)), next.adopt(filepath.Join(to, name), n)); err != nil {
 			return err
 		}
+		if info, err := os.Stat(filepath.Join(from, name)); err == nil { // package crash dates a death by that time
+			_ = os.Chtimes(filepath.Join(to, name), info.ModTime(), info.ModTime())
+		}
 	}
 	if c.isDark && self.names != nil {
 		self.names = files

@@ -90,6 +90,9 @@ func init() { // the functions refer to kinds
 			anyNode, {"how=dead", "how=dark", "how=cut", "how=mute", "how=deaf", "how=pause", "how=full", "how=broken",
 				"how=hang"},
 		}},
+		{name: "killer", weight: 2, strike: (*world).strikeKiller, choices: choices{
+			{"how=panic", "how=exit"}, {"parallelism=1", "parallelism=3"}, {"via=@node"},
+		}},
 		{name: "skew", weight: 1, strike: (*world).strikeSkew, choices: choices{
 			anyNode, {"by=3000", "by=-3000", "by=7200000", "by=-7200000"},
 		}},
@@ -338,16 +341,13 @@ func (w *world) strikeRoll(f words) bool {
 func (w *world) strikeNewcomer(f words) bool {
 	w.rest()
 	leader, nodes := w.choose("raft", f, nil)[0], w.judge.job(w.jobOf(f).name).GetJob().GetNodes()
-	rest := w.others(leader)
-	i := slices.IndexFunc(rest, func(m *machine) bool { return slices.Contains(nodes, m.name) })
-	if i < 0 {
+	newcomer := w.others(leader)[0] // a leader that leaves names the first server as its heir
+	unmet := slices.DeleteFunc(w.others(leader, newcomer), func(m *machine) bool { return !slices.Contains(nodes, m.name) })
+	if len(unmet) == 0 {
 		return false
 	}
-	unmet := rest[i : i+1]
-	rest = w.others(leader, unmet[0])
-	newcomer := rest[0]
 	w.restart(crash{}, 0, newcomer)
-	w.part(unmet, rest[:1], 2*time.Second+f.duration("for"))
+	w.part(unmet[:1], []*machine{newcomer}, 2*time.Second+f.duration("for"))
 	if w.within(time.Second, func() error { return w.probe(newcomer) }) != nil {
 		return false
 	}

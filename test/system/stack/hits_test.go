@@ -14,7 +14,12 @@ import (
 
 // unreached lists the points that no story comes to, with the reason. A long search wants a hit of every other point
 // of the program.
-var unreached = map[string]string{}
+var unreached = map[string]string{
+	"control.reseal":                "only an older release leaves entries without checksums; see test/released",
+	"control.damaged-while-running": "bits flip between two processes; see TestDamageWhileRunning",
+	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
+	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
+}
 
 // usualHits are the effects and branches that even the short search wants, each with a word that makes it likely.
 var usualHits = map[string]string{
@@ -33,7 +38,8 @@ var usualHits = map[string]string{
 	"rule current epoch": "", "rule fresh epoch": "", "rule confirmed output": "", "rule kept output": "",
 	"rule confirmed files": "file", "rule right output": "", "rule all output": "", "rule no failure": "",
 	"rule no restart": "", "rule no false loss": "", "rule no exit": "disk how=broken", "rule quorum": "",
-	"rule sick node": "fault sick", "rule savepoint": "fault savepoint",
+	"rule sick node": "fault sick", "rule killer": "fault killer", "node.job-guilty": "fault killer",
+	"rule savepoint": "fault savepoint",
 }
 
 // rareHits are the further effects that a long search wants.

@@ -43,7 +43,18 @@ type job struct {
 func (w *world) jobOf(f words) *job { return w.jobs[f.number("job")%len(w.story.jobs)] }
 
 // submitNew adds a job to the world.
-func (w *world) submitNew(lines jobLines) *job {
+func (w *world) submitNew(lines jobLines) {
+	j := w.newJob(lines)
+	for _, word := range lines.words {
+		w.countSetting("job", word)
+	}
+	w.mu.Lock()
+	w.jobs = append(w.jobs, j)
+	w.mu.Unlock()
+	w.request(func() { w.submit(j, max(lines.number("parallelism"), 1)) })
+}
+
+func (w *world) newJob(lines jobLines) *job {
 	flow, err := draw.NewFlow(w.t, lines.flow)
 	if err != nil {
 		w.fail("simulator", "job %s: %v", lines.name, err)
@@ -57,13 +68,6 @@ func (w *world) submitNew(lines jobLines) *job {
 		w.count("bucket is away")
 		return operator.Unavailable(errors.New("connection refused"))
 	})
-	for _, word := range lines.words {
-		w.countSetting("job", word)
-	}
-	w.mu.Lock()
-	w.jobs = append(w.jobs, j)
-	w.mu.Unlock()
-	w.request(func() { w.submit(j, max(lines.number("parallelism"), 1)) })
 	return j
 }
 
@@ -86,9 +90,13 @@ func (j *job) check(w *world) {
 func (w *world) flowBuilder(p *process) func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error) {
 	return func(record *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
 		w.mu.Lock()
-		j := w.jobs[slices.IndexFunc(w.jobs, func(j *job) bool { return j.name == record.Name })]
+		all := slices.Concat(w.jobs, w.killers)
 		w.mu.Unlock()
+		j := all[slices.IndexFunc(all, func(j *job) bool { return j.name == record.Name })]
 		g, err := j.flow.Graph(p.build, func(s dataflow.Sink[draw.Event]) dataflow.Sink[draw.Event] {
+			if isKiller(j.name) {
+				s = deadlySink{s, func() { w.dieOf(j, p) }}
+			}
 			return sink{s, w.judge, p, j.name}
 		})
 		cfg := w.configure(j, p)

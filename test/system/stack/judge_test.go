@@ -166,7 +166,7 @@ func (j *judge) checkChange(name string, before, now *controlv1.Job) {
 			"checkpoint {%v} of job %s is confirmed after {%v}, in epoch %d", c, name, old, was.GetRun())
 		j.confirmed[jobEpoch{name, c.Run}] = c.Id
 	}
-	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping(), "no failure",
+	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping() || isKiller(name), "no failure",
 		"job %s has failed: %s", name, is.Reason)
 	if !ran || is.Run == was.Run {
 		return

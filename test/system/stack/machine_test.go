@@ -50,6 +50,7 @@ type process struct {
 
 	node      atomic.Pointer[node.Node] // nil while it starts
 	isLeaving atomic.Bool               // it has had a SIGTERM
+	isDying   atomic.Bool               // it has had a panic
 	exit      atomic.Pointer[error]     // not nil when it has ended by itself
 }
 

@@ -57,7 +57,7 @@ func playWith(t *testing.T, program string, s story) (v verdict) {
 	player := exec.CommandContext(t.Context(), program, "-test.run=^TestSeeds$", "-player")
 	player.Stdin = strings.NewReader(s.String())
 	// With one thread, goroutines mostly run in the order in which they become ready.
-	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400")
+	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400", "GODEBUG=tracebacklabels=1")
 	out, err := player.CombinedOutput()
 	if player.ProcessState == nil {
 		t.Fatal(err)

@@ -105,11 +105,15 @@ func (w *world) bring(j *job, what string, runs bool, f func(context.Context, cl
 func (w *world) submit(j *job, parallelism int) {
 	j.parallelism.Store(int32(parallelism))
 	w.bring(j, "submit", true, func(ctx context.Context, c client) error {
-		_, err := c.SubmitJob(ctx, &nodev1.SubmitJobRequest{Job: &nodev1.Job{
-			Name: j.name, Flow: "drawn", Arguments: []string{strconv.Itoa(parallelism)}, Directory: w.dir,
-		}})
+		_, err := c.SubmitJob(ctx, w.submission(j, parallelism))
 		return err
 	})
+}
+
+func (w *world) submission(j *job, parallelism int) *nodev1.SubmitJobRequest {
+	return &nodev1.SubmitJobRequest{Job: &nodev1.Job{
+		Name: j.name, Flow: "drawn", Arguments: []string{strconv.Itoa(parallelism)}, Directory: w.dir,
+	}}
 }
 
 func (w *world) stop(j *job, how nodev1.StopJobRequest_How) {

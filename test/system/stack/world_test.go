@@ -30,6 +30,7 @@ type world struct {
 	client  *http.Client // of the user
 	judge   *judge
 	jobs    []*job // replaced under mu
+	killers []*job // likewise; they have no output
 
 	// Only the player uses these.
 	random      stream // for disks
