@@ -60,7 +60,7 @@ func (tc *testCluster) finishUnbroken(names []string) {
 
 // TestJobsMoveToIdleNode also checks that the node which is asked does not lead all jobs.
 func TestJobsMoveToIdleNode(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		tc.parallelism = 2
 		names := tc.pileUp(3)
@@ -78,7 +78,7 @@ func TestJobsMoveToIdleNode(t *testing.T) {
 
 // TestLeadersMove has jobs on all nodes, of which the last one has joined late and leads none.
 func TestLeadersMove(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		names := tc.pileUp(5)
 		tc.await("the last node leads a job", func() (bool, any) {
@@ -103,33 +103,35 @@ func TestOptionalMoveDoesNoHarm(t *testing.T) {
 			return map[string]error{"c": errors.New("no such file")}[node]
 		},
 	} {
-		simulateCase(t, why, func(t *testing.T) {
-			tc := startClusterWith(t, func(c *Config) {
-				build, node := c.BuildFlow, c.Link.Name
-				c.BuildFlow = func(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
-					g, cfg, err := build(j, log)
-					err = errors.Join(err, edit(node, &cfg))
-					return g, cfg, err
+		t.Run(why, func(t *testing.T) {
+			simulateOnly(t, func(t *testing.T) {
+				tc := startClusterWith(t, func(c *Config) {
+					build, node := c.BuildFlow, c.Link.Name
+					c.BuildFlow = func(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
+						g, cfg, err := build(j, log)
+						err = errors.Join(err, edit(node, &cfg))
+						return g, cfg, err
+					}
+				}, "a", "b", "c")
+				tc.parallelism = 2
+				names := tc.pileUp(2)
+				tc.await("a job has tried to move", func() (bool, any) {
+					log := tc.logOf("a") + tc.logOf("b")
+					return strings.Contains(log, "the job stays on its nodes") && strings.Contains(log, why), log
+				})
+				if parts, _ := tc.shares(); !slices.Equal(parts, []int{2, 2, 0}) {
+					t.Errorf("the nodes take part in %v jobs", parts)
 				}
-			}, "a", "b", "c")
-			tc.parallelism = 2
-			names := tc.pileUp(2)
-			tc.await("a job has tried to move", func() (bool, any) {
-				log := tc.logOf("a") + tc.logOf("b")
-				return strings.Contains(log, "the job stays on its nodes") && strings.Contains(log, why), log
+				tc.awaitReady()
+				tc.finishUnbroken(names)
 			})
-			if parts, _ := tc.shares(); !slices.Equal(parts, []int{2, 2, 0}) {
-				t.Errorf("the nodes take part in %v jobs", parts)
-			}
-			tc.awaitReady()
-			tc.finishUnbroken(names)
 		})
 	}
 }
 
 // TestPinnedJobsStay checks that a move which is due is not made.
 func TestPinnedJobsStay(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		tc := startClusterWith(t, func(c *Config) { c.Cluster.PinJobs = true }, "a", "b", "c")
 		tc.parallelism = 2
 		tc.pileUp(2)
@@ -147,7 +149,7 @@ func TestPinnedJobsStay(t *testing.T) {
 
 // TestZonesComeLater begins a cluster and a job in one zone, and adds servers in two more. Then that zone is lost.
 func TestZonesComeLater(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		zones := map[string]string{"a": "x", "b": "x", "c": "x", "d": "y", "e": "z"}
 		inZone := func(c *Config) {
 			joining(c)
@@ -184,7 +186,7 @@ func TestZonesComeLater(t *testing.T) {
 
 // TestReplicasFollowZones widens a job whose replicas were in their owners' zone.
 func TestReplicasFollowZones(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		inZone := func(c *Config) {
 			oneServer(c)
 			c.Cluster.Copies, c.Cluster.Zone = 1, fmt.Sprint(c.Link.Name < "c")

@@ -58,6 +58,12 @@ func simulate(t *testing.T, test func(*testing.T)) {
 	virtual.TestOrLive(t, test)
 }
 
+// simulateOnly is simulate for a test that depends on durations. The race detector skips it.
+func simulateOnly(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	virtual.Test(t, test)
+}
+
 // simulateCase is simulate for a subtest.
 func simulateCase(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { simulate(t, test) })

@@ -139,53 +139,55 @@ func TestKillerFailsAlone(t *testing.T) {
 		"exit":               {"a b c", true, false, "look for os.Exit"},
 		"panic in the build": {"a", false, true, "panic: a fault in a library"},
 	} {
-		simulateCase(t, name, func(t *testing.T) {
-			p := startPlague(t, c.isSilent, c.inBuild, strings.Fields(c.nodes)...)
-			p.submit("a", "bad", -1)
-			p.isArmed.Store(true)
-			if c.inBuild {
-				p.restart(p.deathOf("a"))
-			}
-
-			began, wasHeld := time.Now(), false
-			var j *nodev1.Job
-			for !isOver(j) {
-				select {
-				case d := <-p.dying:
-					p.restart(d)
-				case <-time.After(time.Second / 4):
-					j = p.nodes["a"].job("bad").report()
-					wasHeld = wasHeld || j.State == nodev1.Job_STATE_WAITING && strings.HasPrefix(j.Reason, "held for")
+		t.Run(name, func(t *testing.T) {
+			simulateOnly(t, func(t *testing.T) {
+				p := startPlague(t, c.isSilent, c.inBuild, strings.Fields(c.nodes)...)
+				p.submit("a", "bad", -1)
+				p.isArmed.Store(true)
+				if c.inBuild {
+					p.restart(p.deathOf("a"))
 				}
-				if time.Since(began) > 90*time.Second {
-					t.Fatalf("after %d deaths the job is %v\n%s", p.deaths, j, p.logOf("a"))
-				}
-			}
-			t.Logf("%d deaths in %v: %s", p.deaths, time.Since(began), j.Reason)
-			if j.State != nodev1.Job_STATE_FAILED || !strings.Contains(j.Reason, c.words) ||
-				j.Failure.GetRemedy() == "" {
-				t.Errorf("the job is %v, want one that has failed with %q", j, c.words)
-			}
-			if !wasHeld && len(p.names) == 1 {
-				t.Error("the job has not shown its hold")
-			}
-			p.awaitOutput("good")
-			p.awaitReady()
 
-			// The remedy: the job is submitted again.
-			p.isArmed.Store(false)
-			p.submit("a", "bad", -1)
-			p.awaitJob("a", "bad", "has passed its poison", func(j *nodev1.Job) bool {
-				return j.State == nodev1.Job_STATE_RUNNING && j.Figures.GetRecordsRead() > 100
+				began, wasHeld := time.Now(), false
+				var j *nodev1.Job
+				for !isOver(j) {
+					select {
+					case d := <-p.dying:
+						p.restart(d)
+					case <-time.After(time.Second / 4):
+						j = p.nodes["a"].job("bad").report()
+						wasHeld = wasHeld || j.State == nodev1.Job_STATE_WAITING && strings.HasPrefix(j.Reason, "held for")
+					}
+					if time.Since(began) > 90*time.Second {
+						t.Fatalf("after %d deaths the job is %v\n%s", p.deaths, j, p.logOf("a"))
+					}
+				}
+				t.Logf("%d deaths in %v: %s", p.deaths, time.Since(began), j.Reason)
+				if j.State != nodev1.Job_STATE_FAILED || !strings.Contains(j.Reason, c.words) ||
+					j.Failure.GetRemedy() == "" {
+					t.Errorf("the job is %v, want one that has failed with %q", j, c.words)
+				}
+				if !wasHeld && len(p.names) == 1 {
+					t.Error("the job has not shown its hold")
+				}
+				p.awaitOutput("good")
+				p.awaitReady()
+
+				// The remedy: the job is submitted again.
+				p.isArmed.Store(false)
+				p.submit("a", "bad", -1)
+				p.awaitJob("a", "bad", "has passed its poison", func(j *nodev1.Job) bool {
+					return j.State == nodev1.Job_STATE_RUNNING && j.Figures.GetRecordsRead() > 100
+				})
+				p.finish("a", "good")
 			})
-			p.finish("a", "good")
 		})
 	}
 }
 
 // TestKillsFailNoJob kills the leader of a job after its second output, after its first, and at a fixed rate.
 func TestKillsFailNoJob(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
 		p := startPlague(t, true, false, "a")
 		for range 5 {
 			p.awaitOutput("good") // of the checkpoint with which the epoch begins

@@ -3,9 +3,11 @@ package node
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,6 +62,100 @@ func testRecover(t *testing.T) {
 	tc.start("b", everywhere)
 	tc.awaitNodes("a", "a", "b", "c")
 	tc.finish("b", "x")
+}
+
+// TestRecoverFromOldLog has a survivor whose log lacks the confirmations of checkpoints with visible output.
+func TestRecoverFromOldLog(t *testing.T) { simulate(t, testRecoverFromOldLog) }
+
+func testRecoverFromOldLog(t *testing.T) {
+	tc := startCluster(t, "a")
+	tc.run("a", "x")
+	tc.stop("a")
+	log, old := filepath.Join(tc.dir, "a", "control"), filepath.Join(t.TempDir(), "control")
+	if err := os.CopyFS(old, os.DirFS(log)); err != nil {
+		t.Fatal(err)
+	}
+	tc.start("a", nil)
+	tc.awaitOutput("x")
+	tc.awaitOutput("x")
+	confirmed := control.LatestCheckpoint(tc.nodes["a"].control.State().Jobs["x"]).Id
+	tc.stop("a")
+	if err := errors.Join(os.RemoveAll(log), os.Rename(old, log)); err != nil {
+		t.Fatal(err)
+	}
+
+	if j := tc.recoverFrom("a").Jobs[0]; j.Checkpoint < confirmed {
+		t.Errorf("the plan is %+v, and checkpoint %d has output", j, confirmed)
+	}
+	tc.start("a", nil)
+	tc.awaitOutput("x")
+	tc.finish("a", "x")
+}
+
+// TestRecoverWithSurvivors loses three of five servers. The two others together have all state of the job.
+func TestRecoverWithSurvivors(t *testing.T) { simulateOnly(t, testRecoverWithSurvivors) }
+
+func testRecoverWithSurvivors(t *testing.T) {
+	thrice := func(c *Config) { c.Cluster.Copies = 3 }
+	tc := startClusterWith(t, thrice, "a", "b", "c", "d", "e")
+	tc.run("a", "x")
+	tc.awaitReady()
+	tc.awaitOutput("x")
+	for _, name := range tc.names {
+		tc.stop(name)
+	}
+	i := slices.IndexFunc(tc.names, func(name string) bool {
+		r, err := PlanRecovery(tc.config(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		return r.Jobs[0].Taken.IsZero()
+	})
+	if i < 0 {
+		t.Fatal("no node needs another one")
+	}
+	first, second := tc.names[i], tc.names[(i+1)%len(tc.names)]
+	tc.recoverFrom(first)
+	if err := Rejoin(tc.config(second).Dir); err != nil {
+		t.Fatal(err)
+	}
+	tc.start(first, thrice)
+	tc.start(second, thrice)
+	tc.awaitOutput("x")
+	tc.finish(second, "x")
+}
+
+// TestRecoverPartlyDamaged has a log in which the submission of one of two jobs is damaged.
+func TestRecoverPartlyDamaged(t *testing.T) { simulate(t, testRecoverPartlyDamaged) }
+
+func testRecoverPartlyDamaged(t *testing.T) {
+	tc := startCluster(t, "a")
+	tc.run("a", "whole")
+	before := tc.nodes["a"].control.State().Index
+	tc.submit("a", "x", -1)
+	after := tc.nodes["a"].control.State().Index
+	tc.awaitOutput("x")
+	tc.stop("a")
+	path := filepath.Join(tc.dir, "a", "control", "control.db")
+	b, err := os.ReadFile(path)
+	for i := before + 1; i <= after; i++ {
+		entry := fmt.Appendf(nil, `{"Index":%d,`, i)
+		b = bytes.ReplaceAll(b, entry, bytes.ToUpper(entry))
+	}
+	if err := errors.Join(err, os.WriteFile(path, b, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	r := tc.recoverFrom("a")
+	if r.Missing == 0 || len(r.Jobs) != 1 || r.Jobs[0].Runs || len(r.Orphans) != 1 {
+		t.Fatalf("%d entries are missing; the jobs are %+v, and the orphans %+v", r.Missing, r.Jobs, r.Orphans)
+	}
+	tc.start("a", nil)
+	tc.resumeFrom("a", r.Orphans[0].To)
+	tc.submit("a", "whole", -1)
+	tc.awaitOutput("whole")
+	tc.finish("a", "whole")
 }
 
 // TestRecoverDamagedAlone follows the remedy of the only node of a cluster, whose log has lost all entries.
