@@ -126,7 +126,7 @@ func (c *Calls) checkLine(class int, miss float64) {
 	noise := firstNoise + c.moreNoise
 	limit := minChange + 3*noise
 	if class == c.last {
-		c.moreNoise += (min(miss, limit) - noise) / 8
+		c.moreNoise += (min(miss, limit) - noise) / 16
 	}
 	if miss <= limit {
 		return
@@ -139,10 +139,11 @@ func (c *Calls) checkLine(class int, miss float64) {
 	c.gap, c.due = 2, 2
 }
 
-// add adds a call to its class.
+// add adds a call to its class. A change within a class applies to the others, unless the step is noisy: the classes
+// that are not in use would then take a random walk, and give the line a false slope.
 func (c *Calls) add(class int, records, seconds float64) {
 	k := &c.classes[class]
-	if class == c.last && k.weight > 0 {
+	if class == c.last && k.weight > 0 && c.moreNoise <= 0 {
 		expected := k.seconds + (records-k.records)*c.each
 		if expected > 0 {
 			factor := 1 + (seconds/expected-1)/min(k.weight+1, classWeight)

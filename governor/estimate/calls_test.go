@@ -174,3 +174,21 @@ func TestCostChanges(t *testing.T) {
 		}
 	}
 }
+
+// TestJitterLeavesNoBacklog gives a step whose calls vary by half the records that have arrived, for hours. Full calls
+// would take twice as many, so only a false slope lets records wait.
+func TestJitterLeavesNoBacklog(t *testing.T) {
+	const rate, call, record = 3000, 0.08, 30e-6
+	var c Calls
+	random, waiting := rand.New(rand.NewPCG(1, 2)), 1.0
+	for i := range 300_000 {
+		n := max(1, min(c.Size(), int(waiting)))
+		took := call*(0.5+random.Float64()) + record*float64(n)
+		waiting += rate*took - float64(n)
+		c.Observe(n, FromSeconds(took))
+		if i > 300 && waiting > 5*call*rate {
+			fixed, each := c.Cost()
+			t.Fatalf("%.0f records wait after %d calls; the model has %v and %v a record", waiting, i, fixed, each)
+		}
+	}
+}

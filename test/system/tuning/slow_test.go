@@ -33,15 +33,8 @@ func TestSlowCalls(t *testing.T) {
 				launch(t, f, actors.Config{Parallelism: c.parallelism, Goals: governor.Goals{Latency: c.goal}})
 
 				measure(t, f, 25)
-				// With jitter, the backlog of the start may take longer to drain.
-				for left := 6; ; left-- {
-					m := measure(t, f, 5)
-					if m.Latency <= 5*c.call.Seconds() && m.Rate >= 0.9*c.rate {
-						break
-					}
-					if left == 0 || c.jitter == 0 {
-						t.Fatalf("rate %.0f, latency %.3f s; want %v within %v", m.Rate, m.Latency, c.rate, 5*c.call)
-					}
+				if m := measure(t, f, 5); m.Latency > 5*c.call.Seconds() || m.Rate < 0.9*c.rate {
+					t.Errorf("rate %.0f, latency %.3f s; want %v within %v", m.Rate, m.Latency, c.rate, 5*c.call)
 				}
 			})
 		})
