@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"flag"
 	"slices"
 	"testing"
@@ -32,26 +31,22 @@ func tryVirtually(t *testing.T, one trial) (r result) {
 	return r
 }
 
-// TestBalanceBeatsStaticGrid runs the nodes of a cluster with a hotspot that drifts. The order of goroutines
-// decides which moves are made, so it judges the median of five trials.
+// TestBalanceBeatsStaticGrid runs the nodes of a cluster with a hotspot that drifts. The throughput then sinks by a
+// third until the next move, every four seconds or so, and the order of goroutines sets the phase. So the trial spans
+// several of these periods.
 func TestBalanceBeatsStaticGrid(t *testing.T) {
 	one := trial{
 		Section: "throughput", Hotspot: "gaussian", Seed: 1, Service: 250 * time.Microsecond,
-		Goal: 200 * time.Millisecond, Warmup: 8 * time.Second, Length: 4 * time.Second,
+		Goal: 200 * time.Millisecond, Warmup: 8 * time.Second, Length: 12 * time.Second,
 	}
 	static := tryVirtually(t, one)
 	one.Balances = true
-	var trials []result
-	for range 5 {
-		trials = append(trials, tryVirtually(t, one))
-	}
-	slices.SortFunc(trials, func(a, b result) int { return cmp.Compare(a.Throughput, b.Throughput) })
-	balanced := trials[len(trials)/2]
+	balanced := tryVirtually(t, one)
 
 	t.Logf("static: %.0f points a second, %d moves; balanced: %.0f, %d moves, %d restarts",
 		static.Throughput, static.Moves, balanced.Throughput, balanced.Moves, balanced.Restarts)
-	if balanced.Throughput < 1.8*static.Throughput || balanced.Restarts > 0 || static.Moves > 0 {
-		t.Error("want about twice the throughput by moves alone")
+	if balanced.Throughput < 2*static.Throughput || balanced.Restarts > 0 || static.Moves > 0 {
+		t.Error("want twice the throughput by moves alone")
 	}
 	if a := balanced.Accuracy; a.Looks == 0 || a.PartitionError > 0.15*a.Served {
 		t.Errorf("the estimates are wrong: %+v", a)
