@@ -102,7 +102,9 @@ func init() { // the functions refer to kinds
 		{name: "roll", weight: 2, strike: (*world).strikeRoll, choices: choices{
 			{"", "build", "build"}, {"", "backward"}, {"", "", "crash=<3"},
 		}},
-		{name: "newcomer", weight: 2, strike: (*world).strikeNewcomer, choices: choices{{"for=<1500"}}},
+		{name: "newcomer", weight: 2, strike: (*world).strikeNewcomer, choices: choices{
+			{"for=<1500"}, {"how=heir", "how=all"},
+		}},
 		{name: "join", weight: 1, strike: (*world).strikeJoin, choices: choices{somePoint}},
 		{name: "outage", weight: 2, strike: (*world).strikeOutage, choices: choices{somePoint, anyLength}},
 		{name: "rescale", weight: 2, strike: (*world).strikeRescale, choices: choices{anyTasks}},
@@ -336,10 +338,18 @@ func (w *world) strikeRoll(f words) bool {
 	return true
 }
 
-// strikeNewcomer ends Raft's leader while a process has just started, and is slow to meet a node of a job. That node
-// has no fault, so the job must keep it, whichever process leads next.
+// strikeNewcomer lets a process lead that has just started, and is slow to meet a node of a job. That node has no fault,
+// so the job must keep it. Either Raft's leader leaves, or all others start again, so that none can tell of that node.
 func (w *world) strikeNewcomer(f words) bool {
 	w.rest()
+	if f.text("how") == "all" {
+		unmet := w.choose("member", f, nil)
+		d := w.tolerance()/3 + f.duration("for")
+		w.part(unmet, w.others(unmet...), d)
+		w.restart(crash{}, 0, w.others(unmet...)...)
+		w.sleep(d + time.Second)
+		return true
+	}
 	leader, nodes := w.choose("raft", f, nil)[0], w.judge.job(w.jobOf(f).name).GetJob().GetNodes()
 	newcomer := w.others(leader)[0] // a leader that leaves names the first server as its heir
 	unmet := slices.DeleteFunc(w.others(leader, newcomer), func(m *machine) bool { return !slices.Contains(nodes, m.name) })
