@@ -78,6 +78,20 @@ func (d *disk) observe(err error) {
 	env.Notify(d.due)
 }
 
+// probeFirst probes the disk before the node joins the others, and reports whether it works. A supervisor starts a node
+// again and again on a disk that has failed, and each of these processes would get work and hold it up.
+func (d *disk) probeFirst() bool {
+	probing, done := context.WithCancel(d.failed)
+	go func() {
+		defer done()
+		d.probe()
+	}()
+	if err := d.writes.run(probing, nil); err != nil {
+		d.fail(err)
+	}
+	return d.failed.Err() == nil
+}
+
 // watch takes the node out when a write misses its deadline. It probes the disk from time to time and after each error,
 // and also the disk of spillDir, if that is not "". Errors there only fail the jobs that use it. Stop ends all that,
 // and waits for a probe that is under way.

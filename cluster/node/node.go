@@ -151,6 +151,9 @@ func (n *Node) start() (err error) {
 	if err := n.lockDir(); err != nil {
 		return fmt.Errorf("use directory %s (-data): %w", n.Dir, err)
 	}
+	if !n.disk.probeFirst() {
+		return errors.Join(n.Err(), n.unlock())
+	}
 	n.inquest.begin(n)
 	if err := n.open(); err != nil {
 		n.inquest.close()
