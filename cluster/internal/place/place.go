@@ -47,8 +47,8 @@ func NextEpoch(j *controlv1.Job, all []Node) *controlv1.StartRun {
 
 	// A job that has lost all its nodes cannot go on, because its replicas were on them. Only a job with a single
 	// node has its replicas on others. Such a job can also move from the last node with an old program to those with
-	// a new one.
-	canLoseAll := len(r.Nodes) == 1 && len(joined) > 0 && len(j.Checkpoints) > 0
+	// a new one. A job without a checkpoint has no state to lose.
+	canLoseAll := len(joined) > 0 && (len(r.Nodes) == 1 || len(j.Checkpoints) == 0)
 	switch {
 	case len(lost)+len(joined) == 0: // nothing has changed
 		return nil

@@ -79,6 +79,8 @@ func TestNextEpoch(t *testing.T) {
 		// Before the first checkpoint, all that the job has done would be done again.
 		{0, "a b", "a b c", "none", "stays"},
 		{0, "a b", "a c", "none", "a c: lost b"},
+		{2, "a", "b c", "none", "b c: lost a"},
+		{2, "a b", "c d", "none", "c d: lost a, b"},
 	} {
 		j := &controlv1.Job{Job: &nodev1.Job{
 			Name: "flights", Run: 3, State: nodev1.Job_STATE_RUNNING, Lead: c.nodes[:1], Nodes: strings.Fields(c.nodes),
