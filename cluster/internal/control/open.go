@@ -131,7 +131,10 @@ func (s *store) verify(dir string) (err error) {
 	if c.stored != nil {
 		resealPoint.Hit()
 	}
-	return s.commit(func(tx *bbolt.Tx, _ *seal) error { return putEntries(tx, c.plain) })
+	if err := s.commit(func(tx *bbolt.Tx, _ *seal) error { return putEntries(tx, c.plain) }); err != nil {
+		return err
+	}
+	return s.passSynced()
 }
 
 // read reads all values and entries. The snapshots are in c.found already.

@@ -80,11 +80,19 @@ func (s *store) update(write func(tx *bbolt.Tx, next *seal) error) (err error) {
 	if err == nil {
 		err = s.commit(write)
 	}
-	if err == nil && !s.db.NoSync {
-		err = syncedPoint.At(s.db.Path())
+	if err == nil {
+		err = s.passSynced()
 	}
 	s.observe(err)
 	return err
+}
+
+// passSynced passes the point after a commit.
+func (s *store) passSynced() error {
+	if s.db.NoSync {
+		return nil
+	}
+	return syncedPoint.At(s.db.Path())
 }
 
 // commit writes a transaction with its seal.

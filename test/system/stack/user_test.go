@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
 	"io"
 	"net/http"
 	"strconv"
@@ -93,11 +95,14 @@ func (w *world) bring(j *job, what string, runs bool, f func(context.Context, cl
 		if err == nil {
 			return nil
 		}
-		time.Sleep(time.Second) // a submission may be taken back
-		if r := w.judge.job(j.name).GetJob(); r != nil && (r.State == nodev1.Job_STATE_RUNNING) == runs {
-			return nil
+		time.Sleep(time.Second)
+		now := w.judge.job(j.name)
+		if r := now.GetJob(); r == nil || (r.State == nodev1.Job_STATE_RUNNING) != runs {
+			return err
+		} else if runs && latestCheckpoint(now).GetRun() != r.Run { // the submission may yet be taken back
+			return err
 		}
-		return err
+		return nil
 	})
 }
 
@@ -140,6 +145,22 @@ func (w *world) rescale(j *job, parallelism int) {
 		_, err := c.RescaleJob(ctx, &nodev1.RescaleJobRequest{Name: j.name, Parallelism: uint32(parallelism)})
 		return err
 	})
+}
+
+var damagedDir = regexp.MustCompile(`open state directory (\S+): .*move the directory away`)
+
+// followRemedy removes a state directory and starts its node again, if a message asks for that.
+func (w *world) followRemedy(message string) {
+	found := damagedDir.FindStringSubmatch(message)
+	if found == nil {
+		return
+	}
+	if p := w.processAt(found[1]); p != nil && !p.isDead() {
+		w.restart(crash{}, 0, p.machine)
+		if err := os.RemoveAll(strings.Replace(found[1], p.disk.dir, p.machine.disk.dir, 1)); err != nil {
+			w.fail("simulator", "follow a remedy: %v", err)
+		}
+	}
 }
 
 // status returns what the first of some nodes that answers says of a job.

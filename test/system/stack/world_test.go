@@ -200,7 +200,13 @@ func (w *world) calm() {
 	w.heal()
 	w.feed(0)
 	w.awaitRequests()
-	w.await("ready", "all nodes are ready", w.checkReady)
+	w.await("ready", "all nodes are ready", func() error {
+		err := w.checkReady()
+		if err != nil && w.isRotten {
+			w.followRemedy(err.Error())
+		}
+		return err
+	})
 	w.judge.trustSoon()
 	w.isExposed, w.isWounded = false, false
 	w.feed(3 * time.Second)
