@@ -113,6 +113,7 @@ const (
 	RecurringRestarts // it has often restarted, last because of the error Private
 	NoQuorum          // the cluster needs the nodes Name
 	StalledDisk       // the disks of the nodes Name do not answer
+	SilentNode        // the nodes Name do not answer, and are not lost yet
 	Fill              // it fills changed steps with stored rows
 	NearLimit         // the room Other, whose limit is Name, is nearly used up
 	SilentSplit       // a silent split of a task holds the watermark of the waiter Other

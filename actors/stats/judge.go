@@ -36,6 +36,7 @@ type Record struct {
 	Sources, Sinks []string // if nil, they are taken from the job's tasks
 	LostVoters     []string // servers that do not answer, if the cluster has no quorum without them
 	StalledNodes   []string // nodes that the job needs, and whose disks do not answer
+	SilentNodes    []string // nodes of the job that do not answer, and are not lost yet
 }
 
 // A Judgment says whether a job is well, and why not.
@@ -52,8 +53,9 @@ func (s Job) Judge(r Record) Judgment {
 	if r.Sources == nil {
 		j.record.Sources, j.record.Sinks = s.connectors()
 	}
-	j.findQuorum()
-	j.findStalls()
+	j.findNodes(NoQuorum, r.LostVoters)
+	j.findNodes(StalledDisk, r.StalledNodes)
+	j.findNodes(SilentNode, r.SilentNodes)
 	switch {
 	case r.State != noVerdict:
 		j.findInRecord()
@@ -169,19 +171,10 @@ func (j *judge) findInRecord() {
 	}
 }
 
-// findQuorum finds the servers without which a job that is not over commits nothing.
-func (j *judge) findQuorum() {
-	r := &j.record
-	if r.LostVoters != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, r.State) {
-		j.add(VerdictWaiting, Grave, Finding{Kind: NoQuorum, Task: -1, Name: strings.Join(r.LostVoters, ", ")})
-	}
-}
-
-// findStalls finds the nodes for whose disks a job that is not over waits.
-func (j *judge) findStalls() {
-	r := &j.record
-	if r.StalledNodes != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, r.State) {
-		j.add(VerdictWaiting, Grave, Finding{Kind: StalledDisk, Task: -1, Name: strings.Join(r.StalledNodes, ", ")})
+// findNodes adds a finding about some nodes for which a job that is not over waits.
+func (j *judge) findNodes(kind Kind, names []string) {
+	if names != nil && slices.Contains([]Verdict{noVerdict, VerdictWaiting, VerdictUnknown}, j.record.State) {
+		j.add(VerdictWaiting, Grave, Finding{Kind: kind, Task: -1, Name: strings.Join(names, ", ")})
 	}
 }
 

@@ -130,4 +130,8 @@ func TestJobsThatWait(t *testing.T) {
 	if w := (Job{}).Words(j.Findings[0]); j.Verdict != VerdictWaiting || !strings.HasPrefix(w.Remedy, "start n1, n3") {
 		t.Errorf("without a quorum: got %+v", w)
 	}
+	j = l.Judge(Record{SilentNodes: []string{"n2"}})
+	if w := l.Words(j.Findings[0]); j.Verdict != VerdictWaiting || !strings.Contains(w.Evidence, "from n2") {
+		t.Errorf("with a silent node: got %+v", w)
+	}
 }

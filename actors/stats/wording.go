@@ -286,11 +286,16 @@ var wordings = [endOfKinds]wording{
 	AwaitsBucket: {CauseOutside, plain("its start needs the bucket"), quoting(bucketRemedy)},
 	NoQuorum: {CauseQuorum, plain("the cluster has no quorum"), func(v view) (string, string) {
 		return fmt.Sprintf("These servers do not answer: %s. Without a majority nothing is committed.", v.Name),
-			fmt.Sprintf("start %s; the job goes on by itself when a majority of the servers is there", v.Name)
+			fmt.Sprintf("start %s; the job goes on by itself when a majority of the servers is there. If they are "+
+				"lost for good, see the command nodes recover", v.Name)
 	}},
 	StalledDisk: {CauseDisk, plain("the disk of a node does not answer"), func(v view) (string, string) {
 		return fmt.Sprintf("A write to the disk hangs on: %s. Checkpoints wait for it.", v.Name),
 			fmt.Sprintf("check the disk of %s; if that lasts, the node ends and the job goes on without it", v.Name)
+	}},
+	SilentNode: {CauseOutside, plain("one of its nodes is silent"), func(v view) (string, string) {
+		return fmt.Sprintf("Nothing has come from %s for some seconds. Tasks and checkpoints wait for it.", v.Name),
+			"nothing if that is a pause; after the tolerance of -network, the job goes on without it"
 	}},
 	Fill: {CauseFill, plain("it fills changed steps with stored rows"), func(v view) (string, string) {
 		return fmt.Sprintf("Steps have sent %s so far. Sources do not read meanwhile.",

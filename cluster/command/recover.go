@@ -99,6 +99,7 @@ func describeRecovery(r *node.Recovery) string {
 			line("  has no checkpoint here, and begins from the start")
 		case j.Taken.IsZero():
 			line("  resumes from checkpoint %d, and needs other survivors or its bucket for a part of it", j.Checkpoint)
+			line("  fails without these; an exported savepoint can then take its place (checkpoints import)")
 		default:
 			line("  resumes from checkpoint %d of %s UTC", j.Checkpoint, j.Taken.UTC().Format(time.DateTime))
 		}

@@ -109,6 +109,16 @@ func (n *Node) checkSilence(names ...string) error {
 	return nil
 }
 
+// SilentNodes implements [api.Links].
+func (h health) SilentNodes(of []string) (names []string) {
+	for _, name := range of {
+		if h.node.checkSilence(name) != nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // silenceOf returns an error if a link is silent.
 func (n *Node) silenceOf(p link.State) error {
 	if p.Silence < n.timeouts.Answer {

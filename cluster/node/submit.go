@@ -595,8 +595,9 @@ func (n *Node) takeState(r *nodev1.Job, dir string) (taken ownedState, back func
 		dir = filepath.Join(r.Directory, dir)
 	}
 	if n.control.State().GetJobs()[r.Name] != nil {
-		return taken, nil, fmt.Errorf("take over the state in %s: job %s has state already; choose another name "+
-			"(-name), or delete it (cancel -forget)", dir, r.Name)
+		return taken, nil, fmt.Errorf("take over the state in %s: job %s has state already, which an earlier "+
+			"submission may have taken from there; leave -from-state out to go on from it, choose another name (-name), "+
+			"or delete it (cancel -forget)", dir, r.Name)
 	}
 	return n.moveState(r.Name, dir)
 }

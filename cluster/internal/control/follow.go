@@ -173,7 +173,11 @@ func (c *Control) Ready() error {
 	if err := f.Error(); err != nil {
 		return err
 	}
-	if text := missingVotes(f.Configuration().Servers, c.known()); text != "" {
+	known := c.known()
+	if len(known) == 0 { // not even this one, which would count as lost
+		return errors.New(noNodes)
+	}
+	if text := missingVotes(f.Configuration().Servers, known); text != "" {
 		return errors.New(text)
 	}
 	return nil

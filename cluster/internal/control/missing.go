@@ -34,6 +34,9 @@ func (c *Control) CheckLeader(silent map[string]string) error {
 	return errors.New(why)
 }
 
+// noNodes is the reason for a wait before the first SetNodes.
+const noNodes = "waiting for the other nodes (-join, -peers) to answer"
+
 // whyNoLeader names the nodes or flags that a cluster without a leader needs. No nodes are known before the first
 // SetNodes.
 func whyNoLeader(now []raft.Server, known []Node, self Node) string {
@@ -41,7 +44,7 @@ func whyNoLeader(now []raft.Server, known []Node, self Node) string {
 	case self.Cluster != "" && len(now) > 0:
 		return whyNoQuorum(now, known)
 	case len(known) == 0:
-		return "waiting for the other nodes (-join, -peers) to answer"
+		return noNodes
 	case i >= 0:
 		return fmt.Sprintf("waiting for the leader of the cluster to let this node in, which node %s belongs to",
 			known[i].Name)

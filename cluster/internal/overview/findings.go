@@ -36,7 +36,9 @@ func addJudgment(o *nodev1.Overview, m *nodev1.Status) {
 
 // RecordOf returns the parts of a status that the judge needs besides the stats.
 func RecordOf(m *nodev1.Status) stats.Record {
-	r := stats.Record{Reason: m.Job.GetReason(), LostVoters: m.LostVoters, StalledNodes: m.StalledNodes}
+	r := stats.Record{
+		Reason: m.Job.GetReason(), LostVoters: m.LostVoters, StalledNodes: m.StalledNodes, SilentNodes: m.SilentNodes,
+	}
 	switch state := m.Job.GetState(); {
 	case isRunning(m):
 	case state == nodev1.Job_STATE_ENDED:

@@ -71,7 +71,8 @@ func (v view) checkRestorable(j *controlv1.Job, from uint64, all []place.StateDi
 			goBack, strings.Join(absent, ", "))
 	}
 	return fmt.Errorf("checkpoint %d of job %s is %w: no node has all of its state; %sput back a backup of the nodes' "+
-		"directories, or begin from the start after cancel -forget", wanted, name, ErrLost, goBack)
+		"directories; or, after cancel -forget, begin from an exported savepoint (checkpoints import) or from the "+
+		"start", wanted, name, ErrLost, goBack)
 }
 
 // onNodes returns the state directories that are on some nodes.

@@ -240,7 +240,9 @@ type Status struct {
 	// Servers that do not answer, if the cluster has no quorum without them.
 	LostVoters []string `protobuf:"bytes,11,rep,name=lost_voters,json=lostVoters,proto3" json:"lost_voters,omitempty"`
 	// Nodes whose disks do not answer, of those of the job and the leader of the cluster.
-	StalledNodes  []string `protobuf:"bytes,12,rep,name=stalled_nodes,json=stalledNodes,proto3" json:"stalled_nodes,omitempty"`
+	StalledNodes []string `protobuf:"bytes,12,rep,name=stalled_nodes,json=stalledNodes,proto3" json:"stalled_nodes,omitempty"`
+	// Nodes of the job that are silent, and not lost yet.
+	SilentNodes   []string `protobuf:"bytes,13,rep,name=silent_nodes,json=silentNodes,proto3" json:"silent_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -355,6 +357,13 @@ func (x *Status) GetLostVoters() []string {
 func (x *Status) GetStalledNodes() []string {
 	if x != nil {
 		return x.StalledNodes
+	}
+	return nil
+}
+
+func (x *Status) GetSilentNodes() []string {
+	if x != nil {
+		return x.SilentNodes
 	}
 	return nil
 }
@@ -1415,7 +1424,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fperiod_nanos\x18\x02 \x01(\x03R\vperiodNanos\">\n" +
 	"\x13WatchStatusResponse\x12'\n" +
-	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\xed\x03\n" +
+	"\x06status\x18\x01 \x01(\v2\x0f.node.v1.StatusR\x06status\"\x90\x04\n" +
 	"\x06Status\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12 \n" +
@@ -1430,7 +1439,8 @@ const file_node_v1_status_proto_rawDesc = "" +
 	" \x01(\x03R\x0fnodeMemoryBound\x12\x1f\n" +
 	"\vlost_voters\x18\v \x03(\tR\n" +
 	"lostVoters\x12#\n" +
-	"\rstalled_nodes\x18\f \x03(\tR\fstalledNodes\"\xcb\x06\n" +
+	"\rstalled_nodes\x18\f \x03(\tR\fstalledNodes\x12!\n" +
+	"\fsilent_nodes\x18\r \x03(\tR\vsilentNodes\"\xcb\x06\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +
