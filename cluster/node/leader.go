@@ -160,13 +160,21 @@ func (n *Node) GetJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.Get
 	return a, err
 }
 
-func (n *Node) getJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
-	ask := func(c api.Client, ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
-		if err := n.checkSilence(n.job(q.Name).currentRecord().Lead); err != nil { // a user wants to know that now
-			return nil, connect.NewError(connect.CodeUnavailable, err)
+// unlessSilent returns a method of the node API that does not ask a silent leader. Who asks about a job wants to know
+// of that now, and not when the leader is lost.
+func unlessSilent[Q interface{ GetName() string }, A any](
+	n *Node, ask func(api.Client, context.Context, Q) (A, error),
+) func(api.Client, context.Context, Q) (A, error) {
+	return func(c api.Client, ctx context.Context, q Q) (a A, err error) {
+		if err := n.checkSilence(n.job(q.GetName()).currentRecord().Lead); err != nil {
+			return a, connect.NewError(connect.CodeUnavailable, err)
 		}
-		return c.GetJob(ctx, q)
+		return ask(c, ctx, q)
 	}
+}
+
+func (n *Node) getJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.GetJobResponse, error) {
+	ask := unlessSilent(n, api.Client.GetJob)
 	a, err := routeToLeader(ctx, n, q, ask, func(j *job) (*nodev1.GetJobResponse, error) {
 		return &nodev1.GetJobResponse{Job: j.report()}, nil
 	})

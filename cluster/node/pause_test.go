@@ -126,9 +126,9 @@ func TestSilentForGood(t *testing.T) {
 				if j, err := tc.getJob(next, "x"); err != nil || !strings.Contains(j.Reason, want) {
 					t.Errorf("got the job %v, %v, want %q", j, err, want)
 				}
-				s, err := tc.client(next).GetStatus(t.Context(), &nodev1.GetStatusRequest{Name: "x"})
-				if got := s.GetStatus().GetSilentNodes(); !slices.Equal(got, []string{lead}) {
-					t.Errorf("the status has the silent nodes %v, %v, want %s", got, err, lead)
+				why, err := tc.client(next).ExplainJob(t.Context(), &nodev1.ExplainJobRequest{Name: "x"})
+				if !strings.Contains(why.GetText(), "Nothing has come from "+lead) {
+					t.Errorf("why says %q, %v, want that %s is silent", why.GetText(), err, lead)
 				}
 				if took := time.Since(began); took > timeouts.Default().Tolerance {
 					t.Errorf("the silence was reported after %v", took)

@@ -60,7 +60,8 @@ func (b backend) Status(ctx context.Context, q *nodev1.GetStatusRequest, patient
 	if patient {
 		ask = askLeaderUntilAnswered
 	}
-	a, err := ask(ctx, b.Node, q, api.Client.GetStatus, func(e *epoch) (*nodev1.GetStatusResponse, error) {
+	get := unlessSilent(b.Node, api.Client.GetStatus)
+	a, err := ask(ctx, b.Node, q, get, func(e *epoch) (*nodev1.GetStatusResponse, error) {
 		return &nodev1.GetStatusResponse{Status: e.status(q.Trend)}, nil
 	})
 	return a.GetStatus(), err

@@ -86,13 +86,25 @@ func (s services) TakeSavepoint(
 	return s.Process.TakeSavepoint(ctx, q)
 }
 
+// statusToExplain returns the status of a job. It waits for a leader, unless this node knows why none answers.
+func (s services) statusToExplain(ctx context.Context, q *nodev1.GetStatusRequest) (*nodev1.Status, error) {
+	m, err := s.Status(ctx, q, false)
+	if code := connect.CodeOf(err); err == nil || code != connect.CodeAborted && code != connect.CodeUnavailable {
+		return m, err
+	}
+	if m, err := s.recordOnly(ctx, q.Name, err); err == nil && len(m.LostVoters)+len(m.SilentNodes) > 0 {
+		return m, nil
+	}
+	return s.Status(ctx, q, true)
+}
+
 // ExplainJob renders the status of a job. A leader of an earlier release has no status, and renders the text itself.
 func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (*nodev1.ExplainJobResponse, error) {
 	job := &nodev1.GetStatusRequest{}
 	if s.server.Cluster != nil { // a program that runs alone has always ignored the name
 		job.Name = q.Name
 	}
-	m, err := s.Status(ctx, job, true)
+	m, err := s.statusToExplain(ctx, job)
 	if connect.CodeOf(err) == connect.CodeUnimplemented && !isViewer(ctx) { // that text has keys and errors
 		if leader, _ := s.Leader(ctx, q.Name); leader != nil {
 			return NodeClient(leader).ExplainJob(ctx, q)
