@@ -306,10 +306,11 @@ func (q *inquest) check(s place.Suspicion, since time.Time) error {
 	return nil
 }
 
-// describe returns a copy of the record of a job that this node does not lead now. It shows a hold.
+// describe returns a copy of the record of a job of which this node leads no epoch now. It shows a hold if the node is
+// to lead one. Others cannot tell, because a job that runs may stay a suspect.
 func (q *inquest) describe(r *nodev1.Job) *nodev1.Job {
 	r = proto.CloneOf(r)
-	if s := q.suspicion(r); !isOver(r) && s.Deaths > 0 {
+	if s := q.suspicion(r); !isOver(r) && s.Deaths > 0 && r.Lead == q.node.Link.Name {
 		r.State, r.Reason = nodev1.Job_STATE_WAITING, s.Cause()
 	}
 	return r
