@@ -273,6 +273,13 @@ func (n *Node) changeLeader(r *nodev1.Job, from uint64) error {
 		failed.Ended, failed.Summary = timestamppb.New(n.clock.Wall()), fmt.Sprintf("job %s failed", r.Name)
 		failed.Build = n.build
 		return n.propose(n.rollout.failTrial(failed, endCommand(failed)))
+	case errors.Is(why, stores.ErrOtherProgram):
+		next := place.StrandedEpoch(j, n.reachableNodes(), all)
+		if next == nil {
+			return why
+		}
+		strandedPoint.Hit()
+		return n.propose(&controlv1.Command{Decision: &controlv1.Command_StartRun{StartRun: next}})
 	case why != nil:
 		return why
 	}

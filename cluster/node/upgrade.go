@@ -20,7 +20,10 @@ import (
 // errUnfit says that a job cannot go on with another program.
 var errUnfit = errors.New("the job cannot go on with the other program")
 
-var upgradePoint = failpoint.New("node.upgrade")
+var (
+	upgradePoint  = failpoint.New("node.upgrade")
+	strandedPoint = failpoint.New("node.stranded")
+)
 
 // upgrade stops the job for an epoch on nodes with another program, if they can resume it.
 func (e *epoch) upgrade(ctx context.Context, ch *actors.Changer, names []string) error {

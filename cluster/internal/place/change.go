@@ -87,6 +87,19 @@ func Successors(j *controlv1.Job, all []Node) (most []Node) {
 	return most
 }
 
+// StrandedEpoch returns the epoch in which a job goes on with its successors, without a trial, because its own program
+// lacks a part of its state. It could not start to hand itself over, and the update would wait for that. StrandedEpoch
+// returns nil if the job has no successors, or has rejected them.
+func StrandedEpoch(j *controlv1.Job, all []Node, dirs []StateDir) *controlv1.StartRun {
+	successors := Successors(j, all)
+	if len(successors) == 0 || isRejected(j, all) {
+		return nil
+	}
+	needed := NodesWithState(latestOf(j), dirs, nil, Names(successors))
+	return newEpoch(j, ChooseNodes(j, needed, successors),
+		fmt.Sprintf("a part of its state is only on nodes with build %.6s", successors[0].Build))
+}
+
 // UpgradeEpoch returns the epoch in which a job goes on with another program. Needed are the successors that have
 // replicas of its state.
 func UpgradeEpoch(j *controlv1.Job, successors []Node, needed []string) *controlv1.StartRun {

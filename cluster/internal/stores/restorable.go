@@ -16,6 +16,8 @@ import (
 var (
 	// ErrAbsent says that unreachable nodes may have the missing part.
 	ErrAbsent = errors.New("not whole on the nodes that are there")
+	// ErrOtherProgram says that the missing part is on nodes that cannot run the job with this one.
+	ErrOtherProgram = errors.New("on nodes that run another program")
 	// ErrLost says that no node has it.
 	ErrLost = errors.New("lost")
 )
@@ -56,8 +58,8 @@ func (v view) checkRestorable(j *controlv1.Job, from uint64, all []place.StateDi
 	}
 
 	if elsewhere, _ := wholeCheckpoints(latest, onNodes(all, v.reachable)); slices.Contains(elsewhere, wanted) {
-		return fmt.Errorf("a part of checkpoint %d of job %s is on nodes that run another program than %v; start the "+
-			"same one on all nodes", wanted, name, place.Names(usable))
+		return fmt.Errorf("a part of checkpoint %d of job %s is %w than %v; start the same one on all nodes", wanted,
+			name, ErrOtherProgram, place.Names(usable))
 	}
 	if listing := place.NewestStateDir(latest, all); wanted != latest && listing != nil && !listing.Has(from) {
 		return fmt.Errorf("job %s has no checkpoint %d; it has %v", name, from, listing.IDs())

@@ -106,7 +106,7 @@ func (m *Manager) view() view {
 }
 
 // CheckRestorable returns nil if the nodes that can run a job have all state of a checkpoint, 0 for the latest, in the
-// directories that [Manager.StateDirs] has returned. The error names a remedy, and may wrap [ErrAbsent] or [ErrLost].
+// directories that [Manager.StateDirs] has returned. The error names a remedy, and may wrap one of this package.
 func (m *Manager) CheckRestorable(j *controlv1.Job, from uint64, all []place.StateDir) error {
 	return m.view().checkRestorable(j, from, all)
 }

@@ -18,6 +18,7 @@ var unreached = map[string]string{
 	"control.reseal":                "only an older release leaves entries without checksums; see test/released",
 	"control.damaged-while-running": "bits flip between two processes; see TestDamageWhileRunning",
 	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
+	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
 	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
 }
 
