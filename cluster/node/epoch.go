@@ -171,14 +171,15 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 // and runs the epoch or closes its flow.
 func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch, err error) {
 	n, e := j.node, j.newEpoch(record, f, resumes)
-	if e.flow, err = actors.New(f.graph, e.flowConfig(resumes)); err != nil {
+	cfg := e.flowConfig(resumes)
+	if e.flow, err = actors.New(f.graph, cfg); err != nil {
 		return nil, err
 	}
 	e.fingerprint = e.flow.Plan().Fingerprint
 	if record.Width > 0 && n.width(e.flow.Plan()) == 0 {
 		err = fmt.Errorf("the flow of job %s now has files on each node, and did not when it was submitted; submit it "+
 			"again", record.Name)
-	} else {
+	} else if err = j.checkDamage(e.flow.Store(), cfg); err == nil {
 		err = n.reserveMemory(j, e.flow.Bound())
 	}
 	if err != nil {

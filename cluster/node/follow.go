@@ -264,6 +264,8 @@ func (n *Node) changeLeader(r *nodev1.Job, from uint64) error {
 		from = 0 // the job has gone on from there
 	}
 
+	led := n.job(r.Name)
+	led.noteDamage(led.currentStore())
 	all, silent := n.stores.StateDirs(n.ctx, r.Name)
 	why := n.stores.CheckRestorable(j, from, all)
 	switch {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -39,6 +40,7 @@ type job struct {
 	applying chan struct{}
 	// trialState is the state of the job's trial that was last logged; see logTrial.
 	trialState controlv1.Trial_State
+	damage     atomic.Pointer[knownDamage] // the latest that was found in the state; see damage.go
 
 	mu          sync.Mutex
 	record      *nodev1.Job   // replaced, never changed; without a flow if the job is unknown
@@ -225,6 +227,9 @@ func (j *job) leaveEpoch() error {
 		return nil
 	}
 	stopReplication()
+	if j.node.ctx.Err() == nil { // or no epoch follows, and the disk may hang
+		j.noteDamage(h.Store)
+	}
 	return h.Close()
 }
 

@@ -544,11 +544,15 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 		return err
 	}
 
-	h, bound, err := actors.NewHost(f.graph, n.withCluster(q.Job, f.config))
+	cfg := n.withCluster(q.Job, f.config)
+	h, bound, err := actors.NewHost(f.graph, cfg)
 	if err != nil {
 		return err
 	}
-	if err := n.reserveMemory(j, bound); err != nil {
+	if err = j.checkDamage(h.Store, cfg); err == nil {
+		err = n.reserveMemory(j, bound)
+	}
+	if err != nil {
 		return errors.Join(err, h.Close())
 	}
 	j.mu.Lock()

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+)
+
+// A job reads a replica only if the owner of that state does not take part. So a node whose part of the latest
+// checkpoint is damaged refuses the job, before its sender can pass the damage on. It agrees again once the others have
+// completed a checkpoint without it.
+
+var damagedStatePoint = failpoint.New("node.state-damaged")
+
+// damageOf returns the damage of a state directory's part of the latest checkpoint of a job, or nil.
+func (n *Node) damageOf(job string, s *snapshot.Store) *snapshot.Damage {
+	latest := control.LatestCheckpoint(n.control.State().GetJobs()[job]).GetId()
+	if latest == 0 || s == nil {
+		return nil
+	}
+	_, err := s.Load(latest)
+	if d, ok := errors.AsType[snapshot.Damage](err); ok && !volume.FailedIO(err) {
+		return &d
+	}
+	return nil
+}
+
+// noteDamage remembers the damage that an epoch has met. A changed byte shows only when it is read, so the next epoch
+// would not see it in time.
+func (j *job) noteDamage(s *snapshot.Store) {
+	if d := j.node.damageOf(j.currentRecord().Name, s); d != nil {
+		j.damage.Store(&knownDamage{s.ID(), *d})
+	}
+}
+
+// knownDamage is that of a state directory, which has an identity.
+type knownDamage struct {
+	store string
+	snapshot.Damage
+}
+
+// checkDamage returns an error if this node must stay out of an epoch, for which it has opened a state directory.
+func (j *job) checkDamage(s *snapshot.Store, cfg actors.Config) error {
+	latest := cfg.Epoch.Durable
+	if goesBack := cfg.From != 0 && latest <= cfg.Since; goesBack || !j.node.hasReplicas() {
+		return nil
+	}
+	j.noteDamage(s)
+	d := j.damage.Load()
+	if d == nil || d.store != s.ID() || d.Checkpoint != latest {
+		return nil
+	}
+	damagedStatePoint.Hit()
+	return fmt.Errorf("the state on node %s is damaged: %w; check its disk. If the job does not go on with the "+
+		"replicas, move %s away", j.node.Link.Name, d.Damage, cfg.Dir)
+}
