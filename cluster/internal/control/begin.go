@@ -13,8 +13,8 @@ import (
 
 // beginCluster begins a cluster if enough servers are there and this node is the first of them.
 func (c *Control) beginCluster() error {
-	c.joining.Lock()
-	defer c.joining.Unlock()
+	c.joining <- struct{}{}
+	defer func() { <-c.joining }()
 	known := c.known()
 	if len(known) == 0 {
 		return nil
@@ -32,8 +32,8 @@ func (c *Control) beginCluster() error {
 
 // joinCluster makes this node belong to the cluster of a node that calls it. A node never changes its cluster.
 func (c *Control) joinCluster(cluster string) error {
-	c.joining.Lock()
-	defer c.joining.Unlock()
+	c.joining <- struct{}{}
+	defer func() { <-c.joining }()
 	switch own := c.State().Cluster; {
 	case cluster == "":
 		return errors.New("the caller belongs to no cluster")

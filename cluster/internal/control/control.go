@@ -61,6 +61,7 @@ type Control struct {
 	raft      *raft.Raft
 	transport *raft.NetworkTransport
 	streams   *streams
+	answers   answers
 
 	leads        chan bool             // raft reports whether this node leads
 	observed     chan raft.Observation // raft reports another leader
@@ -69,7 +70,9 @@ type Control struct {
 	ctx          context.Context       // ends when raft has been shut down or disconnected
 	cancel       context.CancelFunc
 	running      sync.WaitGroup
-	joining      sync.Mutex // held while the node comes to belong to a cluster
+	// joining has an element while the node comes to belong to a cluster. That waits for the disk, and a wait for a
+	// mutex would stop virtual time.
+	joining chan struct{}
 
 	// Only the goroutine of follow uses these.
 	mayElectFast bool             // there has been a leader since the last fast election
@@ -91,6 +94,7 @@ func New(config Config) (*Control, error) {
 	c := &Control{
 		Config: config, leads: make(chan bool, 16), observed: make(chan raft.Observation, 16),
 		nodesChanged: make(chan struct{}, 1), leaderLost: make(chan struct{}, 1), changed: make(chan struct{}),
+		joining: make(chan struct{}, 1),
 	}
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Joined == nil {
@@ -127,7 +131,9 @@ func (c *Control) startRaft() (err error) {
 		// With two, a leader that steps down between them may wait for itself, and never shut down.
 		MaxRPCsInFlight: 1,
 	})
-	c.raft, err = c.newRaft(c.raftConfig(log), &stateMachine{c}, c.store.snapshots, c.transport)
+	c.answers.last = map[raft.ServerID]time.Time{}
+	transport := answeredTransport{ballotTransport{c.transport}, &c.answers}
+	c.raft, err = c.newRaft(c.raftConfig(log), &stateMachine{c}, c.store.snapshots, transport)
 	if err != nil {
 		return errors.Join(err, c.transport.Close())
 	}

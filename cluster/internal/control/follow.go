@@ -272,6 +272,10 @@ func (c *Control) updateVoters() error {
 		if !ok {
 			return c.restoreRemovedNodes(known)
 		}
+		answering := append(c.answers.recent(c.Timeouts.Answer), raft.ServerID(c.id))
+		if !keepsQuorum(f.Configuration().Servers, next, answering) {
+			return errTooFewAnswers
+		}
 		if err := c.change(next, f.Index()); err != nil {
 			return fmt.Errorf("change the part of node %s: %w", parseNode(next.Address).Name, err)
 		}

@@ -44,7 +44,7 @@ func (c *Control) passProposal(command *controlv1.Command) {
 
 // newRaft is [raft.NewRaft] with the node's log, and with its witness if it has one.
 func (c *Control) newRaft(
-	config *raft.Config, machine raft.FSM, snapshots raft.SnapshotStore, transport *raft.NetworkTransport,
+	config *raft.Config, machine raft.FSM, snapshots raft.SnapshotStore, transport answeredTransport,
 ) (*raft.Raft, error) {
 	if c.Witness == nil {
 		return raft.NewRaft(config, machine, c.store, c.store, snapshots, transport)
@@ -76,7 +76,7 @@ func (m witnessedMachine) Apply(l *raft.Log) any {
 
 // A witnessedTransport sees all entries that the node sends, because raft has no pipeline with one RPC in flight.
 type witnessedTransport struct {
-	*raft.NetworkTransport
+	answeredTransport
 	c *Control
 }
 
@@ -84,7 +84,7 @@ type witnessedTransport struct {
 func (t witnessedTransport) RequestVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse,
 ) error {
-	err := t.NetworkTransport.RequestVote(id, to, q, a)
+	err := t.answeredTransport.RequestVote(id, to, q, a)
 	if err == nil && a.Granted {
 		t.c.Witness.Voted(string(id), t.c.id, q.Term)
 	}
@@ -96,7 +96,7 @@ func (t witnessedTransport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
 ) error {
 	t.c.Witness.Led(t.c.id, q.Term)
-	err := t.NetworkTransport.AppendEntries(id, to, q, a)
+	err := t.answeredTransport.AppendEntries(id, to, q, a)
 	if err == nil && a.Success {
 		t.c.Witness.Followed(string(id), q.Term, min(q.PrevLogEntry+uint64(len(q.Entries)), q.LeaderCommitIndex))
 	}

@@ -18,6 +18,8 @@ var unreached = map[string]string{
 	"control.reseal":                "only an older release leaves entries without checksums; see test/released",
 	"control.damaged-while-running": "bits flip between two processes; see TestDamageWhileRunning",
 	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
+	"control.unknown-candidate":     "few seeds lose a leader just after a vote has moved; see testdata/ballot.txt",
+	"node.state-damaged":            "few flips hit the latest checkpoint; see TestDamagedState",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
 	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
 }

@@ -1,0 +1,62 @@
+package control
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A configuration counts as soon as it is in a log, committed or not. If the leader takes a vote away and the other
+// voters are silent, the cluster needs these from then on, even when the server that has lost its vote is back. Gossip
+// lists a silent node for long, so the leader asks its own record of who answers.
+
+// errTooFewAnswers defers a change.
+var errTooFewAnswers = errors.New("no quorum of the remaining voters answers")
+
+// answers has the time at which each server has last answered this node as a leader.
+type answers struct {
+	mu   sync.Mutex
+	last map[raft.ServerID]time.Time
+}
+
+// recent returns the servers that have answered within some time, and forgets the others.
+func (a *answers) recent(d time.Duration) []raft.ServerID {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	maps.DeleteFunc(a.last, func(_ raft.ServerID, at time.Time) bool { return time.Since(at) > d })
+	return slices.Collect(maps.Keys(a.last))
+}
+
+// An answeredTransport keeps the answers to entries and heartbeats.
+type answeredTransport struct {
+	ballotTransport
+	answers *answers
+}
+
+// AppendEntries implements [raft.Transport].
+func (t answeredTransport) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
+) error {
+	err := t.ballotTransport.AppendEntries(id, to, q, a)
+	if err == nil {
+		t.answers.mu.Lock()
+		defer t.answers.mu.Unlock()
+		t.answers.last[id] = time.Now()
+	}
+	return err
+}
+
+// keepsQuorum reports whether a change takes no vote, or leaves a quorum of some servers that answer.
+func keepsQuorum(now []raft.Server, next change, answering []raft.ServerID) bool {
+	voters := votersOf(now)
+	left := slices.DeleteFunc(slices.Clone(voters), func(s raft.Server) bool { return s.ID == next.ID })
+	if next.action == addVoter || next.action == addFollower || len(left) == len(voters) {
+		return true
+	}
+	need := len(left)/2 + 1
+	return len(slices.DeleteFunc(left, func(s raft.Server) bool { return !slices.Contains(answering, s.ID) })) >= need
+}
