@@ -600,8 +600,8 @@ func (n *Node) takeState(r *nodev1.Job, dir string) (taken ownedState, back func
 	}
 	if n.control.State().GetJobs()[r.Name] != nil {
 		return taken, nil, fmt.Errorf("take over the state in %s: job %s has state already, which an earlier "+
-			"submission may have taken from there; leave -from-state out to go on from it, choose another name (-name), "+
-			"or delete it (cancel -forget)", dir, r.Name)
+			"submission may have taken from there; leave -from-state out to go on from it, choose another name "+
+			"(-name), or delete it (cancel -forget)", dir, r.Name)
 	}
 	return n.moveState(r.Name, dir)
 }

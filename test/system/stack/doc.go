@@ -32,7 +32,8 @@
 //     promised. Nodes have the same state at the same index.
 //   - Only the current epoch confirms checkpoints, and no epoch is opened twice or by an outdated process.
 //   - Output is of confirmed checkpoints, is never wrong, repeated or withdrawn, and in the end is whole.
-//   - No job fails, but for one that ends its processes, which must. Without a fault no job restarts, no node ends, and none is taken for lost.
+//   - No job fails, but for one that ends its processes, which must. Without a fault no job restarts, no node ends,
+//     and none is taken for lost.
 //   - With one useless node, all jobs commit again within 30 seconds, or later with -network.
 //
 // The last phase heals only a quorum, which must take a new job and go on with the others.
