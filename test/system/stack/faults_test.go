@@ -257,7 +257,7 @@ func (w *world) strikeLate(f words) bool {
 			victim = w.choose("lead", f, nil)[0]
 		}
 	}
-	p := w.catch(point, victim, func() {})
+	p := w.catch(point, victim, trapTime, func() {})
 	if p == nil {
 		return false
 	}
@@ -267,7 +267,7 @@ func (w *world) strikeLate(f words) bool {
 		victim = p.machine
 	}
 	w.disable(f.text("how"), forever, victim)
-	next := w.catch(env.AfterRecover, victim, func() {})
+	next := w.catch(env.AfterRecover, victim, w.recoveryTime(), func() {})
 	w.heal()
 	goOn()
 	return next != nil

@@ -20,6 +20,8 @@ var unreached = map[string]string{
 	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
 	"control.unknown-candidate":     "few seeds lose a leader just after a vote has moved; see testdata/ballot.txt",
 	"node.state-damaged":            "few flips hit the latest checkpoint; see TestDamagedState",
+	"replica.timeout":               "a node whose disk hangs ends before that; see TestSlowReceiver",
+	"replica.torn-write":            "the power must go within one write of a replica; see TestTorn",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
 	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
 }
@@ -42,7 +44,7 @@ var usualHits = map[string]string{
 	"rule confirmed files": "file", "rule right output": "", "rule all output": "", "rule no failure": "",
 	"rule no restart": "", "rule no false loss": "", "rule no exit": "disk how=broken", "rule quorum": "",
 	"rule sick node": "fault sick", "rule killer": "fault killer", "node.job-guilty": "fault killer",
-	"rule savepoint": "fault savepoint",
+	"rule savepoint": "fault savepoint", "late how=cut": "late how=cut",
 }
 
 // rareHits are the further effects that a long search wants.

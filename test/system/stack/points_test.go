@@ -154,9 +154,12 @@ func (w *world) springTrap(p *process, point string) {
 	}
 }
 
+// trapTime is how long a trap waits for a point that is passed in the normal course.
+const trapTime = 4 * time.Second
+
 // catch waits until a process comes to a point, where it stays until time passes or w.release is called. It returns nil
-// if none comes soon. Provoke is called when the trap is set.
-func (w *world) catch(point string, spares *machine, provoke func()) *process {
+// if none comes within a limit. Provoke is called when the trap is set.
+func (w *world) catch(point string, spares *machine, limit time.Duration, provoke func()) *process {
 	t := &trap{point, spares, make(chan *process, 1), make(chan struct{})}
 	open := sync.OnceFunc(func() { close(t.opened) })
 	w.mu.Lock()
@@ -164,8 +167,7 @@ func (w *world) catch(point string, spares *machine, provoke func()) *process {
 	w.mu.Unlock()
 	provoke()
 
-	const limit = 4 * time.Second
-	w.feed(limit)
+	w.feed(trapTime)
 	p := w.wait(limit, t.caught)
 	w.feed(2 * time.Second)
 	if p == nil {
@@ -189,7 +191,7 @@ func (w *world) aim(f words) *process {
 	if point == "" {
 		return nil
 	}
-	p := w.catch(point, nil, func() {
+	p := w.catch(point, nil, trapTime, func() {
 		switch {
 		case slices.Contains(startPoints, point):
 			w.restart(crash{}, time.Second, w.choose("lead", f, nil)...)
