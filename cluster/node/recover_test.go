@@ -96,14 +96,21 @@ func testRecoverFromOldLog(t *testing.T) {
 func TestRecoverWithSurvivors(t *testing.T) { simulateOnly(t, testRecoverWithSurvivors) }
 
 func testRecoverWithSurvivors(t *testing.T) {
-	thrice := func(c *Config) { c.Cluster.Copies = 3 }
-	tc := startClusterWith(t, thrice, "a", "b", "c", "d", "e")
+	tc := newCluster(t, "a", "b", "c", "d", "e")
+	t.Cleanup(tc.cables.Heal)
+	thrice := tc.apart(func(c *Config) { c.Cluster.Copies = 3 })
+	for _, name := range tc.names {
+		tc.start(name, thrice)
+	}
+	tc.awaitReady()
 	tc.run("a", "x")
 	tc.awaitReady()
 	tc.awaitOutput("x")
+	tc.silence(tc.names...) // or the last nodes would commit output of which the first ones know nothing
 	for _, name := range tc.names {
 		tc.stop(name)
 	}
+	tc.cables.Heal()
 	i := slices.IndexFunc(tc.names, func(name string) bool {
 		r, err := PlanRecovery(tc.config(name))
 		if err != nil {
