@@ -147,7 +147,7 @@ func (s *Store) begin(ctx context.Context, g Generation, mayRepeat bool) (began 
 
 	next := s.catalogue()
 	known := next.generation
-	if s.index.isGuessed { // a guess fences nobody: the caller has g from a cluster or a bucket, which know better
+	if s.index.isGuessed { // g comes from a cluster or a bucket, so only a generation in a manifest may refuse it
 		known -= numberGap
 	}
 	if g != 0 && (g < known || g == known && !mayRepeat) {

@@ -38,7 +38,7 @@ func (j *job) noteDamage(s *snapshot.Store) {
 	}
 }
 
-// knownDamage is that of a state directory, which has an identity.
+// knownDamage is damage with the identity of the state directory in which it was found.
 type knownDamage struct {
 	store string
 	snapshot.Damage

@@ -160,8 +160,8 @@ func (n *Node) GetJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.Get
 	return a, err
 }
 
-// unlessSilent returns a method of the node API that does not ask a silent leader. Who asks about a job wants to know
-// of that now, and not when the leader is lost.
+// unlessSilent returns a method of the node API that does not ask a silent leader. It returns an error at once,
+// where the request would wait until the leader is lost.
 func unlessSilent[Q interface{ GetName() string }, A any](
 	n *Node, ask func(api.Client, context.Context, Q) (A, error),
 ) func(api.Client, context.Context, Q) (A, error) {

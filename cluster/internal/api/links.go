@@ -8,7 +8,7 @@ import (
 
 // Links is implemented by a [Process] that is a node of a cluster.
 type Links interface {
-	// SilentNodes returns those of some nodes that are silent, and not lost yet.
+	// SilentNodes returns the given nodes that are silent and not yet lost.
 	SilentNodes(of []string) []string
 }
 

@@ -12,7 +12,7 @@ import (
 
 // A configuration counts as soon as it is in a log, committed or not. If the leader takes a vote away and the other
 // voters are silent, the cluster needs these from then on, even when the server that has lost its vote is back. Gossip
-// lists a silent node for long, so the leader asks its own record of who answers.
+// lists a silent node until it is lost, so the leader checks which servers have answered its own requests.
 
 // errTooFewAnswers defers a change.
 var errTooFewAnswers = errors.New("no quorum of the remaining voters answers")

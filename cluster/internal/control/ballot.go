@@ -9,11 +9,11 @@ import (
 // A voter must answer a candidate that has no vote in the voter's own configuration, because that may be outdated
 // (section 4.1 of Ongaro's thesis). Package raft refuses such a candidate. If a voter has missed that a vote has moved,
 // and the leader is then lost, the new voter cannot win without it, and it cannot win with its older log: a quorum is
-// there and elects nobody.
+// reachable, and no election succeeds.
 //
-// So a candidate avoids that check, which goes by the ID in the header. This is safe: the vote is stored under the
-// candidate's address, and counted in the candidate's configuration. A node that has missed the loss of its vote
-// disturbs nobody, since its log is too old for the pre-vote.
+// That check uses the ID in the header, so a candidate omits or replaces the ID. This is safe: the vote is stored under
+// the candidate's address, and counted in the candidate's configuration. A node that has missed the loss of its vote
+// cannot raise the term, since its log is too old for the pre-vote.
 
 var unknownCandidatePoint = failpoint.New("control.unknown-candidate")
 

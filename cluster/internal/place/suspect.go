@@ -27,8 +27,8 @@ import (
 //
 // A silent death is no strike for a job that has completed a checkpoint after the one with which each epoch begins. An
 // operator may also wait for that first one and then kill the process, again and again. So a suspect takes no
-// checkpoint until its death is overdue: a killer does not wait for it, unless the checkpoint is what kills. That one
-// then never completes, and the death follows the end of the probation each time.
+// checkpoint until its death is overdue: a killer does not wait for it, unless it exits in a checkpoint. That
+// checkpoint never completes, and the death follows the end of the probation each time.
 //
 // The deaths are not in Raft's log. They take the quorum with them, and a command that an earlier release cannot apply
 // would close the way back to it just when a new build crashes. Nodes that know different deaths may judge differently,
