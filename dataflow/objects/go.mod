@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261231003527-9d9aa60f066d
+	github.com/flyball-stream/flyball v0.0.0-20261231005228-0a057d92d2a1
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
