@@ -1,12 +1,6 @@
 package api
 
-import (
-	"net/http"
-
-	"google.golang.org/protobuf/proto"
-
-	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
-)
+import "net/http"
 
 // Disks is implemented by a [Process] that is a node of a cluster.
 type Disks interface {
@@ -23,17 +17,4 @@ func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
 		err = d.CheckDisk()
 	}
 	writeReadiness(w, "", err)
-}
-
-// withStalls returns a status with the nodes for whose disks its job waits.
-func (s services) withStalls(m *nodev1.Status) *nodev1.Status {
-	d, ok := s.Process.(Disks)
-	if !ok {
-		return m
-	}
-	if stalled := d.StalledNodes(m.GetJob().GetNodes()); stalled != nil {
-		m = proto.CloneOf(m)
-		m.StalledNodes = stalled
-	}
-	return m
 }

@@ -36,7 +36,7 @@ func (s services) recordOnly(ctx context.Context, name string, why error) (*node
 			name)
 	}
 	m := &nodev1.Status{Job: r.Job, Time: timestamppb.New(env.Clock{}.Wall()), Unavailable: Plain(why).Error()}
-	return statusFor(ctx, s.withSilence(s.withStalls(s.withQuorum(m)))), nil
+	return statusFor(ctx, s.withSickNodes(m)), nil
 }
 
 // Times between two messages of WatchStatus.

@@ -29,7 +29,7 @@ func (s services) Status(ctx context.Context, q *nodev1.GetStatusRequest, patien
 	if err != nil {
 		return nil, err
 	}
-	return statusFor(ctx, s.withSilence(s.withStalls(s.withQuorum(m)))), nil
+	return statusFor(ctx, s.withSickNodes(m)), nil
 }
 
 // statusFor returns a status as far as the caller may see it.
