@@ -1,50 +1,185 @@
 package node
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/gen"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// TestDamagedState lets the leader of a job or another node lose its volumes while all nodes are off. The job must go
-// on from the replicas, and take the node back.
+// padding makes segments so long that they are in the value log, which nothing reads before a restore.
+var padding = strings.Repeat("0", 300)
+
+var padded = dataflow.Define("padded", dataflow.ExactlyOnce, func(g *dataflow.Graph, p struct{ Limit int64 }) {
+	numbers := gen.Sequence(g, "numbers", p.Limit, gen.Rate[int64](rate))
+	byRest := dataflow.KeyBy(numbers, "by-rest", func(n int64) string { return padding + strconv.Itoa(int(n%30)) })
+	counts := dataflow.Rolling(byRest, "count", agg.Count[int64]())
+	file.WriteJSON(dataflow.Map(counts, "trim", func(e dataflow.Entry[string, int64]) dataflow.Entry[int, int64] {
+		key, _ := strconv.Atoi(e.Key)
+		return dataflow.Entry[int, int64]{Key: key, Value: e.Value}
+	}), "counts", "out/counts")
+})
+
+// damages change a volume, and report whether they did.
+var damages = map[string]func(volume string) (bool, error){
+	"missing": func(volume string) (bool, error) { return true, os.RemoveAll(volume) },
+	"changed": func(volume string) (bool, error) {
+		path := filepath.Join(volume, "000001.vlog")
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return false, err
+		}
+		changed := bytes.ReplaceAll(b, []byte(padding), []byte("1"+padding[1:]))
+		return !bytes.Equal(b, changed), os.WriteFile(path, changed, 0o600)
+	},
+}
+
+// damage damages all volumes of the state directories that match a pattern.
+func (tc *testCluster) damage(how, pattern string) {
+	tc.t.Helper()
+	volumes, _ := filepath.Glob(filepath.Join(tc.dir, pattern, "volume-*"))
+	some := false
+	for _, path := range volumes {
+		did, err := damages[how](path)
+		if err != nil {
+			tc.t.Fatal(err)
+		}
+		some = some || did
+	}
+	if !some {
+		tc.t.Fatalf("nothing in %s is damaged", pattern)
+	}
+}
+
+// runPadded runs job x until all its keys are in a savepoint, and all state has its replicas.
+func (tc *testCluster) runPadded() {
+	tc.t.Helper()
+	tc.awaitReady()
+	if _, err := tc.trySubmit("a", "x", "padded", -1); err != nil {
+		tc.t.Fatal(err)
+	}
+	for range 5 {
+		tc.awaitOutput("x")
+	}
+	tc.savepoint("a", "x")
+	tc.awaitReady()
+}
+
+// TestDamagedState damages the state of a job's leader or of another node while all nodes are off. The job must go on
+// from the replicas, and take the node back.
 func TestDamagedState(t *testing.T) {
 	for name, position := range map[string]int{"leader": 0, "member": 1} {
-		t.Run(name, func(t *testing.T) {
-			simulateOnly(t, func(t *testing.T) {
-				quick := func(c *Config) { c.retryPeriod = time.Second }
-				tc := startApart(t, "")
-				victim := tc.awaitState("a", "x", nodev1.Job_STATE_RUNNING).Nodes[position]
-				tc.silence(tc.names...) // so that the job stays on its nodes
-				for _, name := range tc.names {
-					tc.stop(name)
-				}
-				tc.cables.Heal()
+		for how := range damages {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				simulateOnly(t, func(t *testing.T) { testDamagedState(t, position, how) })
+			})
+		}
+	}
+}
 
-				volumes, err := filepath.Glob(filepath.Join(tc.dir, victim, "jobs", "x", "state-*", "volume-*"))
-				if len(volumes) == 0 {
-					t.Fatalf("node %s has no volume: %v", victim, err)
-				}
-				for _, path := range volumes {
-					if err := os.RemoveAll(path); err != nil {
-						t.Fatal(err)
-					}
-				}
-				for _, name := range tc.names {
-					tc.start(name, tc.apart(quick))
-				}
-				tc.awaitOutput("x")
-				tc.awaitNodes("a", "a", "b", "c")
-				tc.awaitReady()
+func testDamagedState(t *testing.T, position int, how string) {
+	tc := newCluster(t, "a", "b", "c")
+	start := func() {
+		for _, name := range tc.names {
+			tc.start(name, tc.apart(func(c *Config) { c.retryPeriod = time.Second }))
+		}
+	}
+	start()
+	tc.runPadded()
+	victim := tc.awaitState("a", "x", nodev1.Job_STATE_RUNNING).Nodes[position]
+	tc.silence(tc.names...) // so that the job stays on its nodes
+	for _, name := range tc.names {
+		tc.stop(name)
+	}
+	tc.cables.Heal()
+
+	tc.damage(how, victim+"/jobs/x/state-*")
+	start()
+	tc.await("a node names the damage", func() (bool, any) {
+		return strings.Contains(tc.logOf("a")+tc.logOf("b")+tc.logOf("c"), victim+" is damaged"), nil
+	})
+	tc.awaitOutput("x")
+	tc.awaitNodes("a", "a", "b", "c")
+	tc.awaitReady()
+	tc.finish("a", "x")
+}
+
+// stopPadded returns a cluster with a stopped job, in which node b is off.
+func stopPadded(t *testing.T, copies int) *testCluster {
+	tc := startClusterWith(t, withCopies(copies), "a", "b", "c")
+	tc.runPadded()
+	tc.mustEnd("a", "x", stop)
+	tc.awaitReady()
+	tc.stop("b")
+	return tc
+}
+
+// TestDamagedIdleState damages the state of a stopped job. Its node must not pass that on to the replicas.
+func TestDamagedIdleState(t *testing.T) {
+	for how := range damages {
+		t.Run(how, func(t *testing.T) {
+			simulateOnly(t, func(t *testing.T) {
+				tc := stopPadded(t, 1)
+				tc.damage(how, "b/jobs/x/state-*")
+				tc.start("b", withCopies(1))
+				tc.runPadded()
 				tc.finish("a", "x")
-				if log := tc.logOf("a") + tc.logOf("b") + tc.logOf("c"); !strings.Contains(log, victim+" is damaged") {
-					t.Errorf("no node has named the damage:\n%s", log)
+				tc.awaitLog("b", "its replicas take its place", 1)
+				if aside, _ := filepath.Glob(filepath.Join(tc.dir, "b/jobs/x/damaged-*")); len(aside) != 1 {
+					t.Errorf("got the damaged directories %q, want one", aside)
 				}
 			})
 		})
 	}
+}
+
+// TestDamagedLastCopy drains a node whose damaged state has no replica. Other checkpoints in it may be of use, so it is
+// handed over all the same.
+func TestDamagedLastCopy(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
+		tc := stopPadded(t, 0)
+		tc.damage("changed", "b/jobs/x/state-*")
+		tc.start("b", withCopies(0))
+		tc.awaitReady()
+		tc.drain("a", "b")
+		tc.awaitLog("b", "no node has another copy", 1)
+	})
+}
+
+// TestDamagedIdleReplica damages one of two replicas whose owner is gone, and follows the remedy.
+func TestDamagedIdleReplica(t *testing.T) {
+	simulateOnly(t, func(t *testing.T) {
+		tc := stopPadded(t, 2)
+		tc.await("node a sends the replica", func() (bool, any) {
+			s := tc.nodes["a"].stores.Stats()
+			return s.Idle == 2 && s.Missing == 2, s
+		})
+		tc.deleteDisk("b")
+		tc.damage("changed", "a/copies/*/*/state")
+		tc.start("b", withCopies(2))
+
+		var dir string
+		tc.await("node a names the replica", func() (found bool, _ any) {
+			_, text := tc.probe("a")
+			_, dir, _ = strings.Cut(text, "stop node a, delete ")
+			dir, _, found = strings.Cut(dir, ", and start it again")
+			return found, text
+		})
+		tc.stop("a")
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+		tc.start("a", withCopies(2))
+		tc.runPadded()
+		tc.finish("a", "x")
+	})
 }

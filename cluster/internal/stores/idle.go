@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
@@ -98,7 +99,10 @@ func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (abse
 	idle, complete := idleJobs(state), m.completeTargets()
 	c := comparison{self: m.config.Name, build: m.config.Build, nodes: nodes}
 	if len(idle) > 0 {
-		c.dirs, c.silent = m.stateDirsOfJobs(m.ctx, idle)
+		c.dirs, c.silent = m.stateDirsOfJobs(m.ctx, idle, m.hasLostDir.Load())
+	}
+	if len(c.silent) == 0 {
+		m.hasLostDir.Store(false)
 	}
 	err = c.checkAnswers()
 
@@ -119,6 +123,7 @@ func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (abse
 	for _, s := range m.idleSenders("") {
 		isOutdated := s.replicas != m.idleReplicas() || c.hasLostReplica(s.name, s.store, complete[s], m.targets(s))
 		if wanted[s.store] && !isOutdated {
+			err = errors.Join(m.handleDamage(s, state.Jobs[s.name], c), err)
 			continue
 		}
 		m.stopSending(s)
@@ -189,11 +194,12 @@ func (m *Manager) sendIdleState(j *controlv1.Job, store string) error {
 			return err
 		}
 	}
-	m.startSending(&sentState{
+	s := &sentState{
 		name: name, identity: j.Identity, store: store, epoch: j.Job.Run, idle: true, replicas: m.idleReplicas(),
-		addReplica:    func(r snapshot.Replica) error { return snapshot.ReplicateDir(dir, r) },
-		removeReplica: func(snapshot.Replica) {},
-	})
+		dir: dir, removeReplica: func(snapshot.Replica) {},
+	}
+	s.addReplica = m.addToIdle(s, control.LatestCheckpoint(j).GetId())
+	m.startSending(s)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -88,6 +89,8 @@ type Manager struct {
 	local  *replica.Receiver // replicas of other nodes' state
 	shared *replica.Receiver // replicas in the shared directory, nil without one
 	calls  env.Patience      // with requests to nodes
+
+	hasLostDir atomic.Bool // some nodes have yet to hear that a directory of an idle job is gone from this one
 
 	lastCleaning   time.Time       // when Review last looked for replicas that no checkpoint needs
 	cleaningFailed map[string]bool // jobs for which that failed

@@ -83,3 +83,15 @@ func (c comparison) hasLostReplica(job, store string, complete []string, targets
 		return to.node != "" && !slices.ContainsFunc(c.nodes, isTarget)
 	})
 }
+
+// hasOtherCopy reports whether another node or the shared directory has a state directory, with all checkpoints that it
+// has here.
+func (c comparison) hasOtherCopy(job, store string) bool {
+	all := slices.Clone(c.dirs[job])
+	for i := range all {
+		if all[i].Shared { // it counts as a node without a name
+			all[i].Node, all[i].Shared = "", false
+		}
+	}
+	return len(place.Without(place.Holders(c.self, store, all), []string{c.self})) > 0
+}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -31,8 +32,13 @@ type sentState struct {
 
 	// addReplica sends the whole directory, and returns when the replica is complete. If the job runs, the store then
 	// sends its changes, too, until removeReplica is called.
-	addReplica    func(snapshot.Replica) error
+	addReplica    func(context.Context, snapshot.Replica) error
 	removeReplica func(snapshot.Replica)
+
+	// Only an idle job has these; see damage.go.
+	dir        string
+	damage     atomic.Pointer[error]
+	isLastCopy atomic.Bool // the directory is sent despite its damage
 
 	slots   []slot             // one for each replica on another node, then one for the shared directory, if any
 	stop    context.CancelFunc // ends the goroutines that send
@@ -100,7 +106,7 @@ func (s *sentState) checkZones(targets place.Targets) error {
 func (m *Manager) Replicate(store *snapshot.Store, job string, epoch uint64) (stop func()) {
 	s := &sentState{
 		name: job, identity: m.job(job).GetIdentity(), store: store.ID(), epoch: epoch,
-		replicas: m.config.Replicas, addReplica: store.AddReplica, removeReplica: store.RemoveReplica,
+		replicas: m.config.Replicas, addReplica: m.addToOpen(store, job), removeReplica: store.RemoveReplica,
 	}
 	m.startSending(s)
 	return func() { m.stopSending(s) }
@@ -182,7 +188,7 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 		}
 
 		sender, closeSender := s.newSender(ctx, open, patience.Timeout(m.config.Timeouts.Patience), setError)
-		err := s.addReplica(sender)
+		err := s.addReplica(ctx, sender)
 		closeOld()
 		if err == nil {
 			m.config.Log.Debug("a replica is complete", "job", s.name, "on", name)
@@ -241,7 +247,7 @@ func (s *sentState) newSender(
 		}),
 		replaced: make(chan struct{}), lost: lost,
 	}
-	// addReplica does not know ctx, and may take long. It fails when the sender is closed.
+	// Sending does not know ctx, and may take long. It fails when the sender is closed.
 	stopWatching := context.AfterFunc(ctx, func() { _ = sender.Close() })
 	return sender, func() {
 		s.removeReplica(sender) // waits for checkpoints that wait for the sender, unless ctx ends

@@ -52,6 +52,9 @@ func (s service) withJob(name string, f func(*controlv1.Job) error) error {
 func (s service) ListStateDirs(
 	_ context.Context, q *storesv1.ListStateDirsRequest,
 ) (*storesv1.ListStateDirsResponse, error) {
+	if q.Compare {
+		s.m.requestComparison()
+	}
 	a := &storesv1.ListStateDirsResponse{}
 	for _, name := range q.Jobs {
 		err := s.withJob(name, func(j *controlv1.Job) error {

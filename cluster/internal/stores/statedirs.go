@@ -21,18 +21,20 @@ import (
 // StateDirs returns the state directories and replicas of a job on all nodes, and the nodes that did not answer, with
 // the reasons.
 func (m *Manager) StateDirs(ctx context.Context, job string) (all []place.StateDir, silent map[string]error) {
-	jobs, silent := m.stateDirsOfJobs(ctx, []string{job})
+	jobs, silent := m.stateDirsOfJobs(ctx, []string{job}, false)
 	return jobs[job], silent
 }
 
-// stateDirsOfJobs is as StateDirs for several jobs. The result is by the name of the job.
+// stateDirsOfJobs is as StateDirs for several jobs. The result is by the name of the job. If compare is set, the other
+// nodes compare the state of idle jobs again.
 func (m *Manager) stateDirsOfJobs(
-	ctx context.Context, jobs []string,
+	ctx context.Context, jobs []string, compare bool,
 ) (all map[string][]place.StateDir, silent map[string]error) {
 	nodes := place.Names(m.config.Peers.Members())
 	answers, errs := make([]*storesv1.ListStateDirsResponse, len(nodes)), make([]error, len(nodes))
 	env.ForEach(nodes, func(i int, node string) {
-		answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, &storesv1.ListStateDirsRequest{Jobs: jobs})
+		q := &storesv1.ListStateDirsRequest{Jobs: jobs, Compare: compare && node != m.config.Name}
+		answers[i], errs[i] = call(ctx, m, node, api.ListStateDirs, q)
 	})
 
 	all, silent = map[string][]place.StateDir{}, map[string]error{}

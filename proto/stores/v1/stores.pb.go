@@ -25,8 +25,10 @@ const (
 )
 
 type ListStateDirsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Jobs          []string               `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Jobs  []string               `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// The caller has lost a directory of a job that does not run, so the node looks for replicas that it must send.
+	Compare       bool `protobuf:"varint,2,opt,name=compare,proto3" json:"compare,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -66,6 +68,13 @@ func (x *ListStateDirsRequest) GetJobs() []string {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *ListStateDirsRequest) GetCompare() bool {
+	if x != nil {
+		return x.Compare
+	}
+	return false
 }
 
 type ListStateDirsResponse struct {
@@ -671,9 +680,10 @@ var File_stores_v1_stores_proto protoreflect.FileDescriptor
 
 const file_stores_v1_stores_proto_rawDesc = "" +
 	"\n" +
-	"\x16stores/v1/stores.proto\x12\tstores.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"*\n" +
+	"\x16stores/v1/stores.proto\x12\tstores.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"D\n" +
 	"\x14ListStateDirsRequest\x12\x12\n" +
-	"\x04jobs\x18\x01 \x03(\tR\x04jobs\"@\n" +
+	"\x04jobs\x18\x01 \x03(\tR\x04jobs\x12\x18\n" +
+	"\acompare\x18\x02 \x01(\bR\acompare\"@\n" +
 	"\x15ListStateDirsResponse\x12'\n" +
 	"\x04dirs\x18\x01 \x03(\v2\x13.stores.v1.StateDirR\x04dirs\"\xf7\x01\n" +
 	"\bStateDir\x12\x10\n" +
