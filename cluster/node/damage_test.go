@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -169,7 +170,7 @@ func TestDamagedIdleReplica(t *testing.T) {
 
 		var dir string
 		tc.await("node a names the replica", func() (found bool, _ any) {
-			_, text := tc.probe("a")
+			text := fmt.Sprint(tc.nodes["a"].Ready())
 			_, dir, _ = strings.Cut(text, "stop node a, delete ")
 			dir, _, found = strings.Cut(dir, ", and start it again")
 			return found, text
