@@ -336,17 +336,26 @@ func TestFewReplicasMove(t *testing.T) {
 	}
 }
 
-// TestReplicaPace checks that a replica moves after two looks, and much later after a failure.
+// TestReplicaPace checks that a replica moves after two looks, and much later after a failure unless it is exposed.
 func TestReplicaPace(t *testing.T) {
-	for afterFailure, want := range map[bool]time.Duration{false: CalmTime, true: moveTime + CalmTime} {
+	for _, c := range []struct {
+		afterFailure    bool
+		exposedAt, want time.Duration
+	}{
+		{false, time.Hour, CalmTime},
+		{true, time.Hour, moveTime + CalmTime},
+		{true, 0, CalmTime},
+		{true, time.Minute, time.Minute + CalmTime},
+	} {
 		var p ReplicaPace
 		start, passed := time.Unix(0, 0), time.Duration(0)
-		p.Chosen(afterFailure, start)
-		for passed < time.Hour && !p.IsDue(func() bool { return true }, start.Add(passed)) {
+		p.Chosen(c.afterFailure, start)
+		isExposed := func() bool { return passed >= c.exposedAt }
+		for passed < time.Hour && !p.IsDue(func() bool { return true }, isExposed, start.Add(passed)) {
 			passed += time.Second
 		}
-		if passed != want {
-			t.Errorf("after a failure: %v; it moves after %v, want %v", afterFailure, passed, want)
+		if passed != c.want {
+			t.Errorf("%+v: it moves after %v", c, passed)
 		}
 	}
 }

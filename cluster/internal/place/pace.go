@@ -88,6 +88,7 @@ func processesOf(nodes []Node) string {
 // A ReplicaPace says when a complete replica moves to the node that should have it. The zero value is ready.
 type ReplicaPace struct {
 	next         time.Time // of the next look
+	heldUntil    time.Time
 	wasMisplaced bool      // at the latest one
 }
 
@@ -96,16 +97,18 @@ type ReplicaPace struct {
 func (p *ReplicaPace) Chosen(afterFailure bool, now time.Time) {
 	*p = ReplicaPace{next: now}
 	if afterFailure {
-		p.next = now.Add(moveTime)
+		p.heldUntil = now.Add(moveTime)
 	}
 }
 
 // IsDue reports whether the replica moves now: it was misplaced at two looks in a row, which are [CalmTime] apart.
-func (p *ReplicaPace) IsDue(isMisplaced func() bool, now time.Time) bool {
+// A failure does not hold it while the state would be lost with one zone. That may begin at any time, such as when the
+// only node of another zone comes back.
+func (p *ReplicaPace) IsDue(isMisplaced, isExposed func() bool, now time.Time) bool {
 	if now.Before(p.next) {
 		return false
 	}
 	was := p.wasMisplaced
-	p.next, p.wasMisplaced = now.Add(CalmTime), isMisplaced()
+	p.next, p.wasMisplaced = now.Add(CalmTime), isMisplaced() && (!now.Before(p.heldUntil) || isExposed())
 	return was && p.wasMisplaced
 }

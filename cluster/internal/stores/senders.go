@@ -292,7 +292,7 @@ func (m *Manager) chooseTarget(
 		return "", nil
 	}
 	s.slots[i].target = target{to.Name, to.Started}
-	s.slots[i].pace.Chosen(failed != "" && !targets.IsExposed(s.nodes()), m.clock.Wall())
+	s.slots[i].pace.Chosen(failed != "", m.clock.Wall())
 	return to.Name, func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, to.Name) }
 }
 
@@ -314,7 +314,8 @@ func (m *Manager) retargetReplicas() {
 		for i := range s.replicas {
 			slot, taken := &s.slots[i], s.nodes()
 			isMisplaced := func() bool { return !s.idle && targets.ShouldMove(taken, i) }
-			if slot.retarget != nil && (targets.MustMove(taken, i) || slot.pace.IsDue(isMisplaced, now)) {
+			isExposed := func() bool { return targets.IsExposed(taken) }
+			if slot.retarget != nil && (targets.MustMove(taken, i) || slot.pace.IsDue(isMisplaced, isExposed, now)) {
 				slot.retarget()
 			}
 		}
