@@ -144,7 +144,7 @@ func TestDamagedIdleState(t *testing.T) {
 }
 
 // TestDamagedLastCopy drains a node whose damaged state has no replica. Other checkpoints in it may be of use, so it is
-// handed over all the same.
+// handed over anyway.
 func TestDamagedLastCopy(t *testing.T) {
 	simulateOnly(t, func(t *testing.T) {
 		tc := stopPadded(t, 0)

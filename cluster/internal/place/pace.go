@@ -89,7 +89,7 @@ func processesOf(nodes []Node) string {
 type ReplicaPace struct {
 	next         time.Time // of the next look
 	heldUntil    time.Time
-	wasMisplaced bool      // at the latest one
+	wasMisplaced bool // at the latest one
 }
 
 // Chosen records that the replica has got a node. One that replaces a failed replica stays for long, because the node

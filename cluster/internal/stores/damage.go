@@ -61,7 +61,7 @@ func (m *Manager) addToIdle(s *sentState, latest uint64) func(context.Context, s
 	}
 }
 
-// handleDamage acts on the damage that the sender of an idle job has found, if any. The error says what it waits for.
+// handleDamage acts on the damage that the sender of an idle job has found, if any. The error names the remedy.
 func (m *Manager) handleDamage(s *sentState, j *controlv1.Job, c comparison) error {
 	found := s.damage.Load()
 	if found == nil || s.isLastCopy.Load() {
