@@ -150,7 +150,7 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 	}
 
 	a.checkpoints.ownStores = maps.Clone(start.Stores)
-	for store, name := range a.job.stores {
+	for store, name := range a.job.located.hosts {
 		if _, ok := start.Stores[store]; !ok { // only a replica has this part of the state
 			start.Stores[store] = name
 		}

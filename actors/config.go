@@ -116,7 +116,7 @@ type Config struct {
 	Others   []string
 	Job      uint64
 	// Assign returns the tasks of a plan, their hosts, and the owners of the key groups for an attempt. Default
-	// [plan.Assign].
+	// [plan.Assign], or [plan.Resume] with a checkpoint.
 	Assign func(p *plan.Plan, hosts int) *plan.Assignment
 	// PrepareHost makes sure that another node has a host for the job, if it is not nil. The job calls it before each
 	// attempt for all Others at the same time, when it can reach them. If a call fails, the job waits and calls
@@ -202,9 +202,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Policy == nil {
 		c.Policy = func(cfg governor.Config) governor.Policy { return governor.New(cfg) }
-	}
-	if c.Assign == nil {
-		c.Assign = plan.Assign
 	}
 	setDefault(&c.Logger, slog.New(slog.DiscardHandler))
 	return c

@@ -41,11 +41,11 @@ type Job struct {
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when Run returns
 
-	isChecked bool              // the run has passed the checks of a start
-	started   bool              // an attempt has started
-	taken     *takenAttempt     // the attempt with which Run begins, nil for a new one
-	stores    map[string]string // the host of each state directory that the checkpoint to restore needs
-	durable   atomic.Uint64     // the latest checkpoint that this run has confirmed in the cluster
+	isChecked bool          // the run has passed the checks of a start
+	started   bool          // an attempt has started
+	taken     *takenAttempt // the attempt with which Run begins, nil for a new one
+	located   location      // of the checkpoint to restore
+	durable   atomic.Uint64 // the latest checkpoint that this run has confirmed in the cluster
 	current   atomic.Pointer[attempt]
 	patience  env.Patience // see awaitingHosts
 

@@ -71,10 +71,13 @@ func (j *Job) updateLayout(f func(l *layout) error) error {
 func (j *Job) restartLayout() (next layout, err error) {
 	err = j.updateLayout(func(l *layout) error {
 		hosts := j.Hosts()
-		if l.isMoved {
+		switch {
+		case l.isMoved:
 			l.assignment = l.assignment.OnHosts(indexesIn(l.hosts, hosts)).Restart()
-		} else {
+		case j.cfg.Assign != nil:
 			l.assignment = j.cfg.Assign(l.plan, len(hosts))
+		default: // until the checkpoint is known; see followState
+			l.assignment = plan.Assign(l.plan, len(hosts))
 		}
 		l.hosts = hosts
 		next = *l

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/task"
@@ -86,7 +85,8 @@ func (j *Job) prepareAttempt(
 	}
 	r := v.restored
 	lowered := r.LowerWatermarks(j.cfg.LowerWatermarks)
-	order.Restored, order.Declared = r.Manifest, r.Declared
+	j.followState(l, r.Manifest)
+	order.Restored, order.Declared, order.Assignment = r.Manifest, r.Declared, l.assignment
 
 	if err := j.confirmRestored(ctx, m); err != nil {
 		return order, false, err
@@ -199,7 +199,7 @@ func (j *Job) from() uint64 {
 // findRestorable returns the checkpoint to restore: the given one or, for 0, the newest one without damage on any host.
 // It logs the checkpoints that it skips.
 func (j *Job) findRestorable(ctx context.Context, from uint64) (*snapshot.Manifest, error) {
-	j.stores = nil
+	j.located = location{}
 	m, damage, err := findCheckpoint(j.host.Store, from, func(m *snapshot.Manifest) error {
 		return j.checkRestorable(ctx, m)
 	})
@@ -222,7 +222,7 @@ func (j *Job) reportDamage(damage []snapshot.Damage) {
 
 // checkRestorable checks that the hosts have all state and all unread input of a checkpoint.
 func (j *Job) checkRestorable(ctx context.Context, m *snapshot.Manifest) (err error) {
-	if j.stores, err = j.locateState(ctx, m); err != nil {
+	if j.located, err = j.locate(ctx, m); err != nil {
 		return err
 	}
 	machines := []string{""} // any host can read a split without a host
@@ -237,60 +237,6 @@ func (j *Job) checkRestorable(ctx context.Context, m *snapshot.Manifest) (err er
 		}
 	}
 	return nil
-}
-
-// locateState returns the host of each state directory that a checkpoint needs. The host may have a replica of it.
-func (j *Job) locateState(ctx context.Context, m *snapshot.Manifest) (hosts map[string]string, err error) {
-	hosts, replicas := map[string]string{}, map[string][]string{}
-	for _, name := range j.Hosts() {
-		d, err := j.checkState(ctx, name, message.CheckState{Manifest: m})
-		if err != nil {
-			return nil, err
-		}
-		hosts[d.Store] = name
-		for _, store := range d.Replicas {
-			replicas[store] = append(replicas[store], name)
-		}
-	}
-
-	for ref := range m.Refs() {
-		if _, ok := hosts[ref.Store]; ok {
-			continue
-		}
-		if replicas[ref.Store] == nil {
-			return nil, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q is in "+
-				"the state directory %s, which none of the flow's %d hosts has; %w",
-				m.ID, ref.Step, ref.Store, len(j.Hosts()), errScattered))
-		}
-		fromReplicaPoint.Hit()
-		if hosts[ref.Store], err = j.findReplica(ctx, m, ref.Store, replicas[ref.Store]); err != nil {
-			return nil, err
-		}
-	}
-	return hosts, nil
-}
-
-// findReplica returns the first host whose replica of a state directory has its part of a checkpoint. Others may be
-// outdated, because the cluster has replaced them.
-func (j *Job) findReplica(
-	ctx context.Context, m *snapshot.Manifest, store string, names []string,
-) (name string, err error) {
-	for _, name = range names {
-		if _, err = j.checkState(ctx, name, message.CheckState{Manifest: m, Replica: store}); err == nil {
-			return name, nil
-		}
-	}
-	return "", err
-}
-
-// checkState asks a host whether it has its part of a checkpoint. If the part is damaged, the error is a
-// [snapshot.Damage].
-func (j *Job) checkState(ctx context.Context, name string, request message.CheckState) (message.Deployed, error) {
-	d, err := host.As[message.Deployed](j.host.Ask(ctx, name, request))
-	if operator.IsPermanent(err) {
-		err = snapshot.Damage{Checkpoint: request.Manifest.ID, Path: fmt.Sprintf("host %q", name), Err: err}
-	}
-	return d, err
 }
 
 // startContext returns the context for calls of connectors before an attempt runs. They may wait for a service, and
