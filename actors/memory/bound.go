@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/governor/credit"
 )
 
 // Bound is the memory that a job may use, in bytes. It contains the keyed state only if there is a memory goal. It
@@ -20,8 +21,8 @@ import (
 // [operator.BatchBytes].
 type Bound struct {
 	Channels int
-	// InFlight is for batches that have been sent and not yet processed: for each channel the window, and the batch
-	// that may exceed it.
+	// InFlight is for batches that have been sent and not yet processed: for each channel its [credit.Share], and the
+	// batch that may exceed it.
 	InFlight int64
 	// Buffers is for batches that are being filled: one for each channel, two for each step, and one for each open
 	// split. The last record of a batch may exceed [operator.BatchBytes].
@@ -136,10 +137,14 @@ func boundOf(p *plan.Plan, cfg Config) Bound {
 	for _, e := range p.Edges {
 		b.Channels += e.Channels()
 	}
-	b.InFlight = int64(b.Channels) * int64(cfg.Window.Bytes+operator.BatchBytes)
 	b.Buffers = int64(b.Channels) * operator.BatchBytes
 	for _, v := range p.Vertices {
-		n := int64(v.Parallelism)
+		n, inputs := int64(v.Parallelism), 0
+		for _, e := range v.In {
+			inputs += e.Channels() / v.Parallelism
+		}
+		window := credit.Share(cfg.Window, inputs, operator.BatchBytes)
+		b.InFlight += n * int64(inputs) * int64(window+operator.BatchBytes)
 		b.Buffers += n * int64(len(v.Steps)) * 2 * operator.BatchBytes
 		if p.Graph.Steps[v.Steps[0]].Source != nil {
 			b.Buffers += n * int64(cfg.Readers) * 2 * operator.BatchBytes

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/governor/credit"
 	"github.com/flyball-stream/flyball/governor/estimate"
 )
 
@@ -200,6 +201,7 @@ func (r *regulator) grant() {
 			busy++
 		}
 	}
+	share := credit.Share(t.env.Window, len(t.inputs), operator.BatchBytes)
 	for i, in := range t.inputs {
 		if in.joins { // the sender's host may not know the channel yet
 			continue
@@ -208,6 +210,7 @@ func (r *regulator) grant() {
 		if i < len(r.decision.Grants) {
 			g = r.decision.Grants[i]
 		}
+		g.Window.Bytes = min(g.Window.Bytes, share)
 		intake := t.intake
 		if in.isTable { // its records are not for calls
 			intake.SetLimit(0)
