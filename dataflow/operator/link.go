@@ -61,8 +61,19 @@ const (
 	recentKeySize  = 256
 )
 
-func newLink(p *pool) (_ Link, err error) {
-	l := &link{pool: p}
+// newLink returns a link that shares its codecs with the others of the pool.
+func newLink(p *pool) (Link, error) {
+	shared, err := p.codecs()
+	if err != nil {
+		return nil, err
+	}
+	l := *shared
+	return &l, nil
+}
+
+// compileLink returns the link of which all others of a pool are copies.
+func (p *pool) compileLink() (l *link, err error) {
+	l = &link{pool: p}
 	if l.values, err = column.Of(p.Value.Reflect()); err == nil {
 		l.times, err = column.Of(reflect.TypeFor[Timestamp]())
 	}

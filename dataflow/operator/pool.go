@@ -42,6 +42,8 @@ type pool struct {
 	valueSizer  *codec.Sizer // the same for records
 	limit       int          // records in a full batch
 	hasPointers bool         // keys or records must be measured, and cleared on release
+
+	codecs func() (*link, error) // compileLink, called once
 }
 
 func newPool(newBatch func() Batch, scatter scatterFunc) *pool {
@@ -50,7 +52,7 @@ func newPool(newBatch func() Batch, scatter scatterFunc) *pool {
 	if p.Key != nil {
 		p.fixed, p.keySizer = p.fixed+int(p.Key.Size())+keyOverhead, codec.SizerOf(p.Key.Reflect())
 	}
-	p.limit = limitFor(p.fixed)
+	p.limit, p.codecs = limitFor(p.fixed), sync.OnceValues(p.compileLink)
 	p.hasPointers = p.keySizer != nil || p.valueSizer != nil
 	return p
 }
