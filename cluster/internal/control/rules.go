@@ -3,10 +3,12 @@ package control
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -48,7 +50,7 @@ func isImport(c *controlv1.PutJob) bool {
 // Later programs read the log again, so the rules of a format never change, mistakes included. A corrected rule belongs
 // to the next format, which new commands then have.
 func NextState(before *controlv1.State, index uint64, c *controlv1.Command) (*controlv1.State, error) {
-	s := proto.CloneOf(before)
+	s := cloneFor(before, c)
 	s.Index = index
 	if c.Format > 1 {
 		s.Format = max(s.Format, c.Format)
@@ -67,6 +69,25 @@ func NextState(before *controlv1.State, index uint64, c *controlv1.Command) (*co
 	}
 	return s, fmt.Errorf("a command has format %d, and this program knows %d: update this node", c.Format,
 		MaxFormat)
+}
+
+// cloneFor returns a copy of a state that a command may change. Nearly all commands complete a checkpoint, and their
+// copy shares all other jobs with the original.
+func cloneFor(before *controlv1.State, c *controlv1.Command) *controlv1.State {
+	name := c.GetCompleteCheckpoint().GetName()
+	if c.GetCompleteCheckpoint() == nil || c.SetTrial != nil || before.Jobs[name] == nil {
+		return proto.CloneOf(before)
+	}
+	s := &controlv1.State{}
+	from, to := before.ProtoReflect(), s.ProtoReflect()
+	from.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+		to.Set(f, v)
+		return true
+	})
+	to.SetUnknown(from.GetUnknown())
+	s.Jobs = maps.Clone(before.Jobs)
+	s.Jobs[name] = proto.CloneOf(before.Jobs[name])
+	return s
 }
 
 // applyFormat1 applies the rules of jobs and their checkpoints.

@@ -441,3 +441,20 @@ func TestImport(t *testing.T) {
 		t.Errorf("got %v", j)
 	}
 }
+
+// TestCheckpointCopiesOneJob checks that a checkpoint leaves the state before it alone, and copies no other job.
+func TestCheckpointCopiesOneJob(t *testing.T) {
+	s, _ := NextState(&controlv1.State{RemovedNodes: []string{"z"}}, 1, put("x", "id-x", 1, 1, "a"))
+	s, _ = NextState(s, 2, put("y", "id-y", 1, 1, "a"))
+	before := proto.CloneOf(s)
+	next, err := NextState(s, 3, complete("x", 1, 7))
+	if err != nil || LatestCheckpoint(next.Jobs["x"]).GetId() != 7 || len(next.RemovedNodes) != 1 {
+		t.Fatalf("got %v, %v", next, err)
+	}
+	if !proto.Equal(s, before) {
+		t.Errorf("the state before has changed to %v", s)
+	}
+	if next.Jobs["y"] == nil || next.Jobs["y"] != s.Jobs["y"] {
+		t.Error("job y is copied")
+	}
+}
