@@ -19,29 +19,22 @@ const maxBeat = 5 * time.Millisecond
 
 // runClock sends ticks until ctx ends: to tasks that have a batch to flush, an alarm that is due, or stats to
 // update, and to the leader if it is on this host. The leader also receives the host's report in each control
-// period. An idle task receives nothing.
+// period. The clock of an idle attempt beats only then; see doze.go.
 func (d *deployment) runClock(ctx context.Context) {
 	linger, period := d.linger()
-	ticker := time.NewTicker(period)
-	defer ticker.Stop()
+	beats := newMetronome(period)
 
 	var controlled, flushed time.Time
 	used := meter.CPUTime()
-	uptime := task.NewUptime(period)
 	sampler, sampled := newSampler(), (*topology)(nil)
 	workloads := sentWorkloads{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for until, wake := time.Now(), (<-chan struct{})(nil); beats.await(ctx, until, wake); {
 		if tuned, beat := d.linger(); tuned != linger {
 			linger, period = tuned, beat
-			ticker.Reset(period)
+			beats = newMetronome(period)
 		}
-		now := time.Now()
-		d.updateTime(now, uptime)
+		now := d.pulse.updateTime()
+		idle := d.idleFor(now) // before the ticks make the tasks busy
 		if current := d.topology.Load(); current != sampled {
 			sampled = current
 			sampler.setTasks(current.tasks)
@@ -63,12 +56,19 @@ func (d *deployment) runClock(ctx context.Context) {
 			d.env.Conditions.Memory.Store(d.memoryInUse())
 			controlled = now
 			if sampler.isDue() {
-				d.addSample(sampler.read(d.env.Clock.MonoAt(now), used, d.env.Conditions.Memory.Load()))
+				s := sampler.read(d.env.Clock.MonoAt(now), used, d.env.Conditions.Memory.Load())
+				s.setSystem(meter.ReadSystem(now, samplePeriods*d.env.ControlPeriod), now)
+				d.addSample(s)
 			}
 			d.env.SendToLeader(workloads.omit(d.report()))
 		}
 		if d.hasLeader() {
 			d.env.SendToLeader(lead.Tick{Now: now})
+		}
+
+		until, wake = now, nil
+		if idle = min(idle, d.env.ControlPeriod-now.Sub(controlled)); idle > period {
+			until, wake = now.Add(idle), d.pulse.wake
 		}
 	}
 }
@@ -89,16 +89,6 @@ func (d *deployment) linger() (linger, beat time.Duration) {
 		return tuned, tuned / ((tuned + maxBeat - 1) / maxBeat)
 	}
 	return d.env.Linger, min(d.env.Linger, maxBeat)
-}
-
-// updateTime stores the time for tasks that need it often.
-func (d *deployment) updateTime(now time.Time, uptime *task.Uptime) {
-	mono := d.env.Clock.MonoAt(now)
-	up, resumed := uptime.Beat(time.Duration(mono), time.Duration(now.UnixNano()))
-	c := d.env.Conditions
-	c.Now.Store(mono)
-	c.Up.Store(int64(up))
-	c.Resumed.Store(int64(resumed))
 }
 
 // tickTasks sends a tick to each task that needs one and has handled the one before.

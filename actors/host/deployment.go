@@ -30,6 +30,7 @@ type deployment struct {
 	env            *task.Environment
 	topology       atomic.Pointer[topology]
 	toLeader       gate
+	pulse          *pulse
 	connectors     *connector.Set
 	ownsConnectors bool // the deployment has started them, and not the job
 
@@ -81,6 +82,8 @@ func (h *Host) newDeployment(order message.Deploy) (*deployment, error) {
 	}
 
 	d.env = d.newEnvironment(p, settings)
+	d.pulse = newPulse(h.Clock, d.env.Conditions)
+	d.env.Stir = d.pulse.stir
 	if err = d.openSpill(); err == nil {
 		err = d.makeTasks()
 	}

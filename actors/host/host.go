@@ -266,6 +266,7 @@ func (h *Host) receive(msg any) {
 	c.Hurries.Store(m.Haste >= message.Hurrying)
 	c.Stops.Store(m.Haste == message.Stopping)
 	c.Knobs.Set(m.Knobs.Linger)
+	d.pulse.stir()
 }
 
 // LastHalt limits the time for tasks to return from user code if no other attempt follows.

@@ -39,15 +39,22 @@ func (d *deployment) report() message.Report {
 	return r
 }
 
-// A sample has the meters of an attempt at one moment. All values but memory only grow.
+// A sample has the meters of an attempt at one moment. All values but memory and lag only grow.
 type sample struct {
 	at                      int64         // monotonic
 	used                    time.Duration // CPU time
 	waited                  float64       // seconds that threads and goroutines were ready to run and did not run
 	worked, collected       float64       // CPU time in seconds, as the Go runtime measures it
 	machineBusy, machineAll int64
-	memory                  int64 // bytes
+	lag                     time.Duration // by which the reading of these five precedes at
+	memory                  int64         // bytes
 	tasks                   map[message.TaskID]task.Totals
+}
+
+// setSystem adds the meters that all jobs share to a sample that is taken now.
+func (s *sample) setSystem(m meter.System, now time.Time) {
+	s.waited, s.worked, s.collected = m.Waited, m.Worked, m.Collected
+	s.machineBusy, s.machineAll, s.lag = m.MachineBusy, m.MachineAll, now.Sub(m.At)
 }
 
 const (
@@ -98,8 +105,8 @@ func addRates(r *message.Report, samples []sample, cpus int) {
 func (s *sample) process(from *sample, cpus int) stats.Process {
 	seconds := time.Duration(s.at - from.at).Seconds()
 	p := stats.Process{
-		Used: (s.used - from.used).Seconds() / seconds, Waited: max(0, s.waited-from.waited) / seconds,
-		May: cpus, Machine: -1,
+		Used: (s.used - from.used).Seconds() / seconds, May: cpus, Machine: -1,
+		Waited: max(0, s.waited-from.waited) / (seconds - (s.lag - from.lag).Seconds()),
 	}
 	if all := s.machineAll - from.machineAll; all > 0 {
 		p.Machine = stats.Share(s.machineBusy-from.machineBusy, all)
@@ -153,9 +160,6 @@ func (s *sampler) isDue() bool {
 // read takes a sample.
 func (s *sampler) read(now int64, used time.Duration, memory int64) sample {
 	r := sample{at: now, used: used, memory: memory, tasks: map[message.TaskID]task.Totals{}}
-	r.worked, r.collected = meter.GCTime()
-	r.waited = meter.GoroutinesWaited() + time.Duration(meter.ThreadsWaited()).Seconds()
-	r.machineBusy, r.machineAll = meter.MachineTime()
 	for _, t := range s.tasks {
 		r.tasks[t.ID] = t.Totals(now, t.steps)
 	}

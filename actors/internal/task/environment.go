@@ -68,12 +68,20 @@ type Environment struct {
 
 	Memory *memory.State
 	Spill  *spill.File // nil if state stays in memory
+	// Stir wakes the host's clock, and updates the times in Conditions if it has dozed. It may be nil.
+	Stir func()
 	// WarnOnce logs a warning, unless some attempt on the host has logged it.
 	WarnOnce func(message string, args ...any)
 
 	stacks     env.Stacks
 	goroutines sync.WaitGroup
 	shared     sync.Map // by step; see [operator.Background]
+}
+
+func (e *Environment) stir() {
+	if e.Stir != nil {
+		e.Stir()
+	}
 }
 
 // Go runs f in a goroutine. Tasks read splits, persist checkpoints and commit transactions in such

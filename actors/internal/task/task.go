@@ -100,11 +100,17 @@ func (t *Task) Receive(msg any) {
 	if _, ok := msg.(asked); ok || t.hasFailed {
 		return
 	}
-	began := t.env.Clock.Mono()
+	if _, isTick := msg.(Tick); !isTick {
+		t.env.stir()
+	}
+	began, alarm := t.env.Clock.Mono(), t.Meter.Alarm.Load()
 	t.idle.pause(began, t.hasWaitingRecords())
 	ended := t.handleMeasured(msg, began)
 	if !t.hasWaitingRecords() {
 		t.idle.since = ended
+	}
+	if t.Meter.Partial.Load() || t.Meter.Alarm.Load() < alarm {
+		t.env.stir()
 	}
 
 	// The control period ends here and not in a message, which might wait behind thousands of batches.
