@@ -76,6 +76,9 @@ func (j *Job) IsFilling() bool {
 // errBehind says that this host cannot restore the latest confirmed checkpoint.
 var errBehind = errors.New("it does not have the checkpoint whole, so another one must lead")
 
+// errDamagedPart says that each checkpoint of a job in a cluster is damaged on some host.
+var errDamagedPart = errors.New("a part of the state is damaged, and the cluster looks for its replica")
+
 // errScattered says that a part of a checkpoint is on hosts that the job does not have.
 var errScattered = errors.New("run it on the hosts that it ran on")
 
@@ -129,7 +132,8 @@ func (j *Job) awaitCluster(ctx context.Context, err error) bool {
 		env.Wait(ctx, time.Second)
 		return true
 	}
-	if !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, errBehind) && !errors.Is(err, errScattered) {
+	is := func(target error) bool { return errors.Is(err, target) }
+	if !is(snapshot.ErrDamaged) && !is(errDamagedPart) && !is(errBehind) && !is(errScattered) {
 		return false
 	}
 

@@ -112,6 +112,9 @@ func testDamagedState(t *testing.T, position int, how string) {
 	tc.awaitNodes("a", "a", "b", "c")
 	tc.awaitReady()
 	tc.finish("a", "x")
+	if log := tc.logOf("a") + tc.logOf("b") + tc.logOf("c"); strings.Contains(log, "to start over") {
+		t.Errorf("a node advises to give up the state:\n%s", log)
+	}
 }
 
 // stopPadded returns a cluster with a stopped job, in which node b is off.

@@ -25,6 +25,10 @@ func isDamage(err error) bool {
 	return ok && !volume.FailedIO(err)
 }
 
+func errUnsent(cause error) error {
+	return fmt.Errorf("this node cannot read its own copy, and leaves the replica as it is: %w", cause)
+}
+
 // addToOpen returns [sentState.addReplica] for a store that an epoch has just opened. The check ends with the first
 // checkpoint of the epoch, because its tasks have then read the state.
 func (m *Manager) addToOpen(store *snapshot.Store, job string) func(context.Context, snapshot.Replica) error {
@@ -33,7 +37,7 @@ func (m *Manager) addToOpen(store *snapshot.Store, job string) func(context.Cont
 	return func(ctx context.Context, r snapshot.Replica) error {
 		if latest() == restored {
 			if err := store.Scrub(ctx, restored); err != nil {
-				return err
+				return errUnsent(err)
 			}
 		}
 		return store.AddReplica(r)
@@ -55,7 +59,7 @@ func (m *Manager) addToIdle(s *sentState, latest uint64) func(context.Context, s
 			}
 		}
 		if damage := s.damage.Load(); damage != nil && !s.isLastCopy.Load() {
-			return *damage
+			return errUnsent(*damage)
 		}
 		return snapshot.ReplicateDir(s.dir, r)
 	}
