@@ -24,7 +24,7 @@ func TestIdleInputs(t *testing.T) {
 	virtual.SkipUnderRace(t)
 	eachSeed(t, 0, 2, func(t *testing.T, seed uint64) {
 		s, takes := newScene(seed, 300), [2]time.Duration{3 * time.Second, 3 * time.Second}
-		takes[seed%2] = 15 * time.Second
+		takes[seed%2] = 16 * time.Second // out of phase with the control period, in which sources look for silence
 		var out *dataflowtest.Collected[string]
 		f := dataflow.Define("idle", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 			source := func(name string, events []event, takes time.Duration) dataflow.Stream[event] {
