@@ -80,9 +80,9 @@ func (q *sendQueue) open(c channel) *stream {
 
 // fill moves parts into a packet until it has quantum bytes, or until the queue is empty.
 func (q *sendQueue) fill(p *packet) {
-	for len(q.order) > 0 && p.size < quantum {
-		s := q.order[0]
-		q.order = slices.Delete(q.order, 0, 1) // keeps the array; there are only a few streams
+	turns := 0
+	for ; turns < len(q.order) && p.size < quantum; turns++ {
+		s := q.order[turns]
 		s.fill(p)
 		if s.sent < len(s.items) {
 			q.order = append(q.order, s)
@@ -93,6 +93,7 @@ func (q *sendQueue) fill(p *packet) {
 		s.items, s.sent, s.deficit = s.items[:0], 0, 0
 		q.unused = append(q.unused, s)
 	}
+	q.order = slices.Delete(q.order, 0, turns) // keeps the array
 }
 
 // fill takes the stream's turn: it moves as many parts into a packet as the deficit allows.
