@@ -60,6 +60,7 @@ func newTaskTable(p *plan.Plan, reported []message.TaskReport, earlier []stats.T
 func (table *taskTable) indexOutputs(t *stats.Task) {
 	outputs, blocked := make([][]int, len(t.Outputs)), make([][]float64, len(t.Outputs))
 	for i, receivers := range t.Outputs {
+		outputs[i], blocked[i] = slices.Grow(outputs[i], len(receivers)), slices.Grow(blocked[i], len(receivers))
 		for j, number := range receivers {
 			index, ok := table.indexOf[number]
 			if !ok {

@@ -2,7 +2,6 @@ package stats
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -70,8 +69,9 @@ func (t *Task) work() (d time.Duration, isOverdue bool) {
 // LargestBacklog says which step holds the most work, and how much. It returns "" if none holds any.
 func (s *Job) LargestBacklog() (text string) {
 	var most time.Duration
-	for i := range s.Tasks {
-		t := s.withUnsent(i)
+	for i, records := range s.unsent() {
+		t := s.Tasks[i]
+		t.Backlog.Records += records
 		if work, _ := t.work(); work > most {
 			most, text = work, t.describeBacklog()
 		}
@@ -82,14 +82,23 @@ func (s *Job) LargestBacklog() (text string) {
 // withUnsent returns a task whose backlog includes its part of the records that its senders hold.
 func (s *Job) withUnsent(task int) *Task {
 	t := s.Tasks[task]
+	t.Backlog.Records += s.unsent()[task]
+	return &t
+}
+
+// unsent returns for each task its part of the records that its senders hold.
+func (s *Job) unsent() []int64 {
+	records := make([]int64, len(s.Tasks))
 	for i := range s.Tasks {
 		for _, receivers := range s.Tasks[i].Outputs {
-			if slices.Contains(receivers, task) {
-				t.Backlog.Records += s.Tasks[i].Backlog.Unsent / int64(len(receivers))
+			for _, r := range receivers {
+				if 0 <= r && r < len(records) {
+					records[r] += s.Tasks[i].Backlog.Unsent / int64(len(receivers))
+				}
 			}
 		}
 	}
-	return &t
+	return records
 }
 
 func (t *Task) describeBacklog() string {
