@@ -172,7 +172,7 @@ func (ch *Changer) rescale(ctx context.Context, c Change) (restarted string, err
 	}
 
 	j.isUnsettled.Store(true)
-	if target.bound.Total > j.Bound().Total {
+	if c.Parallelism > j.Parallelism() || target.bound.Total > j.Bound().Total {
 		err = cluster.Reserve(ctx, c.Parallelism)
 	}
 	if err == nil && c.IsTuned {

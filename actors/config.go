@@ -140,6 +140,8 @@ type Config struct {
 
 	// apart makes hosts in this process count as machines of their own.
 	apart bool
+	// shares is the number of processes that divide the tasks, if it is not that of Others and this one.
+	shares int
 	// isBalanced says that the job balances without a request.
 	isBalanced bool
 	// expiry is the longest time between checkpoints that the sinks allow, 0 for any.
@@ -231,8 +233,10 @@ func (c Config) fault(point string) {
 func (c Config) host(g *plan.Graph) host.Config {
 	return host.Config{
 		Settings: c.taskSettings(),
-		Compile:  func(parallelism int) (*plan.Plan, task.Settings, error) { return c.compileTasks(g, parallelism) },
-		Name:     c.Name, Dir: c.Dir, Retain: c.Retain, StoreBytes: c.StoreBytes, HaltTimeout: c.HaltTimeout,
+		Compile: func(parallelism int, hosts []string) (*plan.Plan, task.Settings, error) {
+			return c.on(hosts).compileTasks(g, parallelism)
+		},
+		Name: c.Name, Dir: c.Dir, Retain: c.Retain, StoreBytes: c.StoreBytes, HaltTimeout: c.HaltTimeout,
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
 		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
@@ -253,7 +257,10 @@ func (c Config) taskSettings() task.Settings {
 func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.Settings, error) {
 	c.Parallelism = cmp.Or(parallelism, c.Parallelism)
 	p, c, b, err := fit(g, c)
+	if err != nil {
+		return nil, task.Settings{}, err
+	}
 	s := c.taskSettings()
-	s.Bound = b
-	return p, s, err
+	s.Bound, s.Buffers = b, memory.ConnectorBuffers(p, c.Goals.Memory, c.processes())
+	return p, s, nil
 }

@@ -15,8 +15,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/changes"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
-	"github.com/flyball-stream/flyball/actors/internal/task"
-	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -144,12 +142,6 @@ func NewHost(g *plan.Graph, cfg Config) (*host.Host, Bound, error) {
 	return h, bound, err
 }
 
-// BoundOf returns the plan of a flow and the memory that it may use in one process, or why it cannot run.
-func BoundOf(g *plan.Graph, cfg Config) (*plan.Plan, Bound, error) {
-	p, _, bound, err := compile(g, cfg)
-	return p, bound, err
-}
-
 // compile checks the configuration and fills in its defaults. It returns the plan and its memory bound.
 func compile(g *plan.Graph, cfg Config) (*plan.Plan, Config, Bound, error) {
 	fail := func(err error) (*plan.Plan, Config, Bound, error) {
@@ -188,19 +180,6 @@ func fit(g *plan.Graph, cfg Config) (*plan.Plan, Config, Bound, error) {
 	}
 	cfg, bound, err := fitWindows(p, cfg)
 	return p, cfg, bound, err
-}
-
-// A Bound is the memory that a job may use.
-type Bound = memory.Bound
-
-// fitWindows returns the configuration with credit windows that fit the memory goal, and the bound of a plan.
-func fitWindows(p *plan.Plan, cfg Config) (Config, Bound, error) {
-	fitted, bound, err := memory.Divide(p, memory.Config{
-		Goals: cfg.Goals, Window: cfg.Window, Store: cfg.StoreBytes, Garbage: cfg.Memory.Garbage(),
-		Hosts: max(cfg.Hosts, 1+len(cfg.Others)), Readers: task.MaxReaders, Blocks: task.BufferBound(),
-	})
-	cfg.Window = fitted.Window
-	return cfg, bound, err
 }
 
 // checkPerHostSources checks that each host has a task for each source with separate input on each host.

@@ -80,6 +80,7 @@ func (j *Job) restartLayout() (next layout, err error) {
 			l.assignment = plan.Assign(l.plan, len(hosts))
 		}
 		l.hosts = hosts
+		l.fitBound(j.cfg.on(hosts))
 		next = *l
 		return operator.Permanent(l.assignment.Validate(l.plan, len(hosts)))
 	})
@@ -109,7 +110,7 @@ func (l *layout) apply(c Change, cfg Config) (notLive, err error) {
 	next.Version++
 
 	if c.Parallelism > 0 && c.Parallelism != l.parallelism {
-		if notLive, err = l.setParallelism(c.Parallelism, cfg); err != nil {
+		if notLive, err = l.setParallelism(c.Parallelism, cfg.on(usable)); err != nil {
 			return nil, err
 		}
 		resized, why := next.Resize(before, l.plan, len(usable))
@@ -128,6 +129,9 @@ func (l *layout) apply(c Change, cfg Config) (notLive, err error) {
 			return nil, err
 		}
 	}
+	if l.bound.Goal == 0 { // tasks keep their parts of a goal until the next attempt
+		l.fitBound(cfg.on(usable))
+	}
 	l.assignment, l.isMoved = next, true
 	return notLive, l.check(cfg)
 }
@@ -145,6 +149,13 @@ func (l *layout) setParallelism(n int, cfg Config) (notLive, err error) {
 	}
 	l.parallelism, l.plan, l.bound = n, p, bound
 	return notLive, nil
+}
+
+// fitBound lets the bound follow the number of hosts. If there is none, the next deployment says why.
+func (l *layout) fitBound(cfg Config) {
+	if _, bound, err := fitWindows(l.plan, cfg); err == nil {
+		l.bound = bound
+	}
 }
 
 // check returns an error if a task is on a host that has left, or if a host would have no task to read the source that

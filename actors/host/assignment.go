@@ -103,7 +103,7 @@ func (h *Host) endTasks(m message.EndTasks) error {
 	t := *d.topology.Load()
 	t.links, t.senders, t.inputs = maps.Clone(t.links), maps.Clone(t.senders), maps.Clone(t.inputs)
 	maps.DeleteFunc(t.links, func(l link, _ bool) bool { return hasLeft(l.from) || hasLeft(l.to) })
-	maps.DeleteFunc(t.senders, func(l link, _ *channel.Out) bool { return !t.links[l] })
+	maps.DeleteFunc(t.senders, func(l link, _ *channel.Out) bool { return hasLeft(l.from) || hasLeft(l.to) })
 	maps.DeleteFunc(t.inputs, func(_ uint32, in *input) bool { return hasLeft(in.Task) || hasLeft(in.task.ID.Number) })
 
 	var left []*task.Task

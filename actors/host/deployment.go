@@ -61,7 +61,7 @@ func (h *Host) newDeployment(order message.Deploy) (*deployment, error) {
 	if !slices.Contains(order.Hosts, h.Name) {
 		return nil, fmt.Errorf("host %q is not among %q", h.Name, order.Hosts)
 	}
-	p, settings, err := h.Compile(order.Parallelism)
+	p, settings, err := h.Compile(order.Parallelism, order.Hosts)
 	if err != nil {
 		return nil, err
 	}

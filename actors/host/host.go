@@ -25,8 +25,8 @@ import (
 type Config struct {
 	task.Settings // before they are fitted to a plan
 	// Compile returns the plan and the settings of the tasks for an attempt with some parallelism, 0 for the configured
-	// one.
-	Compile     func(parallelism int) (*plan.Plan, task.Settings, error)
+	// one, on some hosts.
+	Compile     func(parallelism int, hosts []string) (*plan.Plan, task.Settings, error)
 	Name        string        // "" if it is the only host of the job
 	Dir         string        // the state directory
 	SpillDir    string        // for the spill file; "" for Dir

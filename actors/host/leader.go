@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/internal/connector"
-	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -50,12 +49,12 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	if order.Joins { // the attempt's own checkpoints would look as if it had resumed from an older one
 		at.Kept = slices.DeleteFunc(slices.Clone(at.Kept), func(n uint64) bool { return n > at.Restored })
 	}
-	p, settings, err := h.Compile(order.Parallelism)
+	_, settings, err := h.Compile(order.Parallelism, order.Hosts)
 	if err != nil {
 		return nil, err
 	}
 	return connector.Start(ctx, connector.Config{
-		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: memory.ConnectorBuffers(p, settings.Goals.Memory),
+		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: settings.Buffers,
 		Dir: h.Dir, Log: h.Log, Tracer: h.Tracer, Now: h.Clock.Wall,
 	})
 }

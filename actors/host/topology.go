@@ -3,6 +3,7 @@ package host
 import (
 	"fmt"
 	"maps"
+	"runtime"
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/internal/task"
@@ -19,7 +20,8 @@ type topology struct {
 	senders map[link]*channel.Out   // the sending ends
 	outputs map[uint32]*channel.Out // to other hosts, by number of the channel
 	inputs  map[uint32]*input       // from other hosts, by number of the channel
-	links   map[link]bool           // all channels of the attempt
+	wired   map[int]bool            // all tasks of the attempt, by number; those of an edge have all their channels
+	links   map[link]bool           // all channels of forward edges, which connect only some of them
 	next    uint32                  // number of the next channel
 
 	assignment *plan.Assignment // in force, or from the next barrier on
@@ -43,6 +45,9 @@ type additions struct {
 	inputs map[int][]*channel.In // new inputs of older tasks, by number of the task
 }
 
+// crowd is the number of tasks for each CPU above which they take short turns.
+const crowd = 16
+
 // newTopology returns the topology for an assignment that follows another one, whose topology is before. It makes the
 // tasks and channels that are new, and connects them. It goes through all channels of the attempt, in the same order on
 // all hosts, because two hosts name a channel to each other by its number in this order.
@@ -53,6 +58,7 @@ func (d *deployment) newTopology(before *topology, a *plan.Assignment) (*topolog
 		tasks: before.tasks, senders: maps.Clone(before.senders), links: maps.Clone(before.links),
 		outputs: maps.Clone(before.outputs), inputs: maps.Clone(before.inputs), next: before.next, assignment: a,
 	}
+	t.wired = map[int]bool{}
 	if before.links == nil {
 		t.senders, t.links = map[link]*channel.Out{}, map[link]bool{}
 		t.outputs, t.inputs = map[uint32]*channel.Out{}, map[uint32]*input{}
@@ -64,7 +70,8 @@ func (d *deployment) newTopology(before *topology, a *plan.Assignment) (*topolog
 	}
 	added, byVertex := &additions{inputs: map[int][]*channel.In{}}, make([][]endpoint, len(a.Vertices))
 	for _, id := range message.Tasks(a) {
-		end := endpoint{id: id, task: known[id.Number]}
+		end := endpoint{id: id, task: known[id.Number], isWired: before.wired[id.Number]}
+		t.wired[id.Number] = true
 		if end.task == nil && d.order().Hosts[id.Host] == d.host.Name {
 			end.task, end.isNew = task.New(d.env, a, id, d.halt), true
 			added.tasks = append(added.tasks, end.task)
@@ -72,6 +79,8 @@ func (d *deployment) newTopology(before *topology, a *plan.Assignment) (*topolog
 		byVertex[id.Vertex] = append(byVertex[id.Vertex], end)
 	}
 	t.tasks = append(t.tasks[:len(t.tasks):len(t.tasks)], added.tasks...)
+
+	d.env.IsCrowded.Store(len(t.tasks) > crowd*runtime.GOMAXPROCS(0))
 
 	p := d.env.Plan
 	d.env.Channels = 0
@@ -99,9 +108,10 @@ func hopsOf(p *plan.Plan) []int {
 
 // An endpoint is a task of the attempt.
 type endpoint struct {
-	id    message.TaskID
-	task  *task.Task // nil if the task is on another host
-	isNew bool       // the task has not started
+	id      message.TaskID
+	task    *task.Task // nil if the task is on another host
+	isNew   bool       // the task has not started
+	isWired bool       // the topology before has it
 }
 
 // connectEdge makes this host's ends of the channels that an edge does not have yet.
@@ -111,13 +121,18 @@ func (d *deployment) connectEdge(t *topology, added *additions, e *plan.Edge, fr
 		if e.Partitioning == plan.Forward {
 			receivers = to[i : i+1]
 		}
-		d.env.Channels += len(receivers)
 		for _, receiver := range receivers {
 			l := link{e, sender.id.Number, receiver.id.Number}
-			if t.links[l] {
+			if sender.task != nil || receiver.task != nil {
+				d.env.Channels++
+			}
+			exists := sender.isWired && receiver.isWired
+			if e.Partitioning == plan.Forward {
+				exists, t.links[l] = t.links[l], true
+			}
+			if exists {
 				continue
 			}
-			t.links[l] = true
 			out, in, err := d.newChannel(t, e, sender, receiver)
 			if err != nil {
 				return err

@@ -7,20 +7,18 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/governor"
-	"github.com/flyball-stream/flyball/governor/credit"
 )
 
-// Bound is the memory that a job may use, in bytes. It contains the keyed state only if there is a memory goal. It
-// follows from the plan and the configuration. It does not depend on the input if no record is larger than
-// [operator.BatchBytes].
+// Bound is the memory that a job may use in one process, in bytes. It contains the keyed state only if there is a
+// memory goal. It follows from the plan and the configuration. It does not depend on the input if no record is larger
+// than [BatchBytes].
 type Bound struct {
-	Channels int
+	Channels int // with an end in the process
 	// InFlight is for batches that have been sent and not yet processed: for each channel its [credit.Share], and the
 	// batch that may exceed it.
 	InFlight int64
@@ -84,6 +82,7 @@ type Config struct {
 	Store   int64           // bytes of the state store
 	Garbage Garbage
 	Hosts   int   // that share the keyed state
+	Shares  int   // processes over which the tasks are spread evenly; 0 is one
 	Readers int   // that a source task has at the same time
 	Blocks  int64 // bytes of the buffers for encoded state that a keyed task keeps
 }
@@ -99,72 +98,6 @@ func StoreFor(g governor.Goals) int64 {
 	}
 	return max(MinStore, min(defaultStore, share))
 }
-
-// connectorShare is the fraction of a memory goal that connectors get, unless they need more to work at all.
-const connectorShare = 1.0 / 8
-
-// ConnectorBuffers returns the bytes that each [operator.Buffered] connector of a plan may hold on one host, by the
-// name of its step. Without a memory goal each gets its most. With one, all get the same fraction of what they want
-// beyond their least.
-func ConnectorBuffers(p *plan.Plan, goal int64) map[string]int64 {
-	type limits struct{ least, more int64 }
-	steps, all := map[string]limits{}, limits{}
-	for _, v := range p.Vertices {
-		for _, i := range v.Steps {
-			step := p.Graph.Steps[i]
-			if b, ok := operator.As[operator.Buffered](connector.Of(step)); ok {
-				least, most := b.Buffers(v.Parallelism)
-				l := limits{least, max(0, most-least)}
-				steps[step.Name], all = l, limits{all.least + l.least, all.more + l.more}
-			}
-		}
-	}
-
-	fraction := 1.0
-	if goal > 0 && all.more > 0 {
-		fraction = min(1, max(0, float64(goal)*connectorShare-float64(all.least))/float64(all.more))
-	}
-	bytes := make(map[string]int64, len(steps))
-	for name, l := range steps {
-		bytes[name] = l.least + int64(fraction*float64(l.more))
-	}
-	return bytes
-}
-
-// boundOf returns the bound without a memory goal.
-func boundOf(p *plan.Plan, cfg Config) Bound {
-	b := Bound{Store: cfg.Store, Garbage: cfg.Garbage}
-	for _, e := range p.Edges {
-		b.Channels += e.Channels()
-	}
-	b.Buffers = int64(b.Channels) * operator.BatchBytes
-	for _, v := range p.Vertices {
-		n, inputs := int64(v.Parallelism), 0
-		for _, e := range v.In {
-			inputs += e.Channels() / v.Parallelism
-		}
-		window := credit.Share(cfg.Window, inputs, operator.BatchBytes)
-		b.InFlight += n * int64(inputs) * int64(window+operator.BatchBytes)
-		b.Buffers += n * int64(len(v.Steps)) * 2 * operator.BatchBytes
-		if p.Graph.Steps[v.Steps[0]].Source != nil {
-			b.Buffers += n * int64(cfg.Readers) * 2 * operator.BatchBytes
-		}
-		if slices.ContainsFunc(v.In, isKeyed) { // other tasks have no keyed state
-			b.Snapshot += n * cfg.Blocks
-		}
-		for _, i := range v.Steps {
-			b.Connectors += n * p.Graph.Steps[i].Buffers
-		}
-	}
-	for _, n := range ConnectorBuffers(p, cfg.Goals.Memory) {
-		b.Connectors += n
-	}
-	b.Runtime = processBytes + b.liveBytes()
-	b.Total = b.liveBytes() + b.Runtime + b.Store
-	return b
-}
-
-func isKeyed(e *plan.Edge) bool { return e.Partitioning == plan.Hash }
 
 // Divide divides the memory goal among the parts of a plan, or refuses it. It returns cfg with a window that fits the
 // goal, if there is one. Half of the memory that remains with the smallest windows is for keyed state. With a disk it
@@ -191,8 +124,9 @@ func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	widen := func(connectors int64) (Config, Bound) {
 		c, b := narrow, least
 		b.Connectors = connectors
-		if b.Channels > 0 {
-			more := withoutGarbage(goal-b.LeastTotal()) / windowShare / int64(b.Channels)
+		if wider := int64(cfg.Window.Bytes - narrow.Window.Bytes); b.Channels > 0 && wider > 0 {
+			windows := max(1, (boundOf(p, cfg).InFlight-least.InFlight+wider-1)/wider) // channels may share them
+			more := withoutGarbage(goal-b.LeastTotal()) / windowShare / windows
 			c.Window.Bytes = int(min(int64(cfg.Window.Bytes), int64(c.Window.Bytes)+more))
 		}
 		b = boundOf(p, c)

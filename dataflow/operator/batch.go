@@ -138,7 +138,7 @@ func (h *header) Full() bool {
 	if h.pool == nil {
 		return n >= BatchSize
 	}
-	return n >= h.pool.limit || h.pool.hasPointers && h.Bytes() >= BatchBytes
+	return n >= h.pool.limit || h.pool.hasPointers && h.Bytes() >= h.pool.fullBytes
 }
 
 // Bytes returns the memory of the records, with their keys and hashes if they have

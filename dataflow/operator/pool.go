@@ -41,13 +41,15 @@ type pool struct {
 	keySizer    *codec.Sizer // measures the data that keys point to; nil if there is none
 	valueSizer  *codec.Sizer // the same for records
 	limit       int          // records in a full batch
+	fullBytes   int          // memory of a full batch
 	hasPointers bool         // keys or records must be measured, and cleared on release
 
-	codecs func() (*link, error) // compileLink, called once
+	codecs  func() (*link, error) // compileLink, called once
+	smaller sync.Map              // the shapes of [Smaller], by their bytes
 }
 
 func newPool(newBatch func() Batch, scatter scatterFunc) *pool {
-	p := &pool{View: ViewOf(newBatch()), newBatch: newBatch, scatter: scatter}
+	p := &pool{View: ViewOf(newBatch()), newBatch: newBatch, scatter: scatter, fullBytes: BatchBytes}
 	p.fixed, p.valueSizer = int(p.Value.Size())+8, codec.SizerOf(p.Value.Reflect())
 	if p.Key != nil {
 		p.fixed, p.keySizer = p.fixed+int(p.Key.Size())+keyOverhead, codec.SizerOf(p.Key.Reflect())
@@ -70,8 +72,10 @@ func (p *pool) get() *UntypedRecords {
 		return r
 	}
 	r := p.bare()
-	// A keyed batch gets the capacity of a batch without keys, so that KeyBy can swap their buffers.
-	n := min(limitFor(int(p.Value.Size())+8), p.limit+p.limit/2)
+	n := p.limit
+	if p.fullBytes == BatchBytes { // the capacity of a batch without keys, so that KeyBy can swap their buffers
+		n = min(limitFor(int(p.Value.Size())+8), p.limit+p.limit/2)
+	}
 	r.Values, r.Times = p.Value.Make(n), make([]Timestamp, 0, n)
 	if p.Key != nil {
 		k := keyedOf(r)

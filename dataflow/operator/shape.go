@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"reflect"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -17,10 +18,10 @@ type Shape interface {
 	// did not copy.
 	Copy(dst, src Batch, from, most int) int
 	// Scatter distributes the records of src, starting at index from, to the
-	// batches dst. A record of key group g goes to dst[route[g]]. Scatter stops
-	// when a batch is full. It returns the index of the first record that it did
-	// not copy, and the index of the full batch or -1. Only keyed shapes support
-	// it.
+	// batches dst. A record of key group g goes to dst[route[g]], which gets a new
+	// batch if it is nil. Scatter stops when a batch is full. It returns the index of
+	// the first record that it did not copy, and the index of the full batch or -1.
+	// Only keyed shapes support it.
 	Scatter(src Batch, from int, route []uint16, dst []Batch) (next, full int)
 	// Link makes a [Link] for the batches. It returns an error that names the type
 	// if they cannot be encoded.
@@ -34,6 +35,24 @@ type shape struct{ pool *pool }
 //go:noinline
 func newShape(newBatch func() Batch, scatter scatterFunc) shape {
 	return shape{newPool(newBatch, scatter)}
+}
+
+// Smaller returns a shape for the same records whose batches are full at some bytes, at most [BatchBytes], and have no
+// capacity for more. All shapes of a type accept each other's batches as the source of a copy.
+func Smaller(s Shape, bytes int) Shape {
+	if bytes >= BatchBytes {
+		return s
+	}
+	b := s.New()
+	defer b.Release()
+	full := (*header)(reflect.ValueOf(b).UnsafePointer()).pool
+	small, ok := full.smaller.Load(bytes)
+	if !ok {
+		p := newPool(full.newBatch, full.scatter)
+		p.fullBytes, p.limit = bytes, max(1, min(p.limit, bytes/p.fixed))
+		small, _ = full.smaller.LoadOrStore(bytes, &shape{p})
+	}
+	return small.(Shape)
 }
 
 // New returns an empty batch.
@@ -72,7 +91,7 @@ func (p *pool) copy(dst, src *UntypedRecords, from, most int) int {
 
 // fit returns the index of the first record from from to to-1 that no longer fits into a
 // batch with the given number of bytes, or to, and the bytes with the records before it. An empty
-// batch takes any record, so a record larger than [BatchBytes] travels in a batch of its own.
+// batch takes any record, so a record larger than a batch travels in a batch of its own.
 func (p *pool) fit(bytes int, src *UntypedRecords, from, to int) (end, total int) {
 	for i := from; i < to; i++ {
 		var key unsafe.Pointer
@@ -80,7 +99,7 @@ func (p *pool) fit(bytes int, src *UntypedRecords, from, to int) (end, total int
 			key = p.Key.At(keyedOf(src).Keys, i)
 		}
 		size := p.sizeAt(key, p.Value.At(src.Values, i))
-		if bytes > 0 && bytes+size > BatchBytes {
+		if bytes > 0 && bytes+size > p.fullBytes {
 			return i, bytes
 		}
 		bytes += size
@@ -94,18 +113,18 @@ type scatterFunc func(p *pool, src Batch, from int, route []uint16, dst []Batch)
 func scatter[K comparable, T any](p *pool, src Batch, from int, route []uint16, dst []Batch) (next, full int) {
 	s := src.(*Keyed[K, T])
 	groups := uint64(len(route))
-	if s.borrowed {
-		for _, d := range dst {
-			d.(*Keyed[K, T]).borrowed = true
-		}
-	}
-
 	for i := from; i < len(s.Values); i++ {
 		to := route[state.GroupOf(s.Hashes[i], groups)]
+		if dst[to] == nil {
+			dst[to] = p.get().self
+		}
 		d := dst[to].(*Keyed[K, T])
+		if s.borrowed {
+			d.borrowed = true
+		}
 		if p.hasPointers {
 			size := p.sizeAt(unsafe.Pointer(&s.Keys[i]), unsafe.Pointer(&s.Values[i]))
-			if d.bytes > 0 && d.bytes+size > BatchBytes {
+			if d.bytes > 0 && d.bytes+size > p.fullBytes {
 				return i, int(to)
 			}
 			d.bytes, d.measured = d.bytes+size, d.measured+1
@@ -121,7 +140,7 @@ func scatter[K comparable, T any](p *pool, src Batch, from int, route []uint16, 
 		d.Values[n] = s.Values[i] // append would copy it twice
 		d.Times = append(d.Times, s.Times[i])
 
-		if len(d.Values) >= p.limit || d.bytes >= BatchBytes {
+		if len(d.Values) >= p.limit || d.bytes >= p.fullBytes {
 			return i + 1, int(to)
 		}
 	}

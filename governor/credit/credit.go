@@ -77,12 +77,3 @@ func IsWorthReport(a *Account, sent, reported Count) bool {
 	return sent.Batches <= a.processed.Batches ||
 		2*more.Batches >= int64(a.window.Batches) || 2*more.Bytes >= int64(a.window.Bytes)
 }
-
-// sharedWindows is the number of whole windows that the inputs of one task have together.
-const sharedWindows = 8
-
-// Share returns the bytes of each window of a task with some input channels. They share
-// one budget, but each keeps the bytes of a batch, so that none waits for another one.
-func Share(w governor.Window, inputs, batchBytes int) int {
-	return min(w.Bytes, max(batchBytes, sharedWindows*w.Bytes/max(1, inputs)))
-}

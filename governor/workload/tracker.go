@@ -36,6 +36,7 @@ type Tracker struct {
 	unsettled int            // rounds until the loads have recovered from a stall
 
 	random  *rand.PCG
+	wanted  int // samples in a round
 	stride  int // mean number of records from one sampled record to the next
 	skip    int // records before the next sampled one
 	samples int // since the stride was set
@@ -56,7 +57,18 @@ const coarseShare = 0.15
 
 // NewTracker returns a tracker for a task without key groups. GroupOf returns the key group for the hash of a key.
 func NewTracker(grid Grid, groupOf func(hash uint64) int) *Tracker {
-	return &Tracker{grid: grid, groupOf: groupOf, costs: newCosts(), random: rand.NewPCG(1, 2), stride: 1}
+	return &Tracker{
+		grid: grid, groupOf: groupOf, costs: newCosts(), random: rand.NewPCG(1, 2), wanted: roundSamples, stride: 1,
+	}
+}
+
+// SetTasks sets the number of tasks that divide the key groups. With many, each has few groups to tell apart, and takes
+// fewer samples. Tiles need all samples.
+func (t *Tracker) SetTasks(n int) {
+	const few = 8
+	if t.grid.Tiles() == 0 {
+		t.wanted = max(roundSamples/few, roundSamples*few/max(few, n))
+	}
 }
 
 // SetGroups sets the key groups of the task, in ascending order, and resets all counts. The tracker keeps the
@@ -97,8 +109,8 @@ func (t *Tracker) sample(b Batch, record int, hash uint64) {
 	}
 
 	t.samples++
-	if t.samples >= 2*roundSamples { // the rate has risen
-		t.stride, t.samples = 2*t.stride, roundSamples
+	if t.samples >= 2*t.wanted { // the rate has risen
+		t.stride, t.samples = 2*t.stride, t.wanted
 	}
 }
 
@@ -169,7 +181,7 @@ func (t *Tracker) EndRound(r Round) *Estimate {
 		p.queries.scale(0)
 	}
 
-	t.stride = max(1, t.records/roundSamples)
+	t.stride = max(1, t.records/t.wanted)
 	t.skip, t.samples, t.records = min(t.skip, t.stride), 0, 0
 	return e
 }

@@ -23,6 +23,18 @@ func TestMain(m *testing.M) {
 
 func TestRuns(t *testing.T) { Search(t, Sinks, 20, func(string) bool { return true }) }
 
+// TestWideRuns has so many subtasks that their channels share a budget, before or after a rescale.
+func TestWideRuns(t *testing.T) {
+	widen := strings.NewReplacer(" parallelism=2", " parallelism=17", " parallelism=3", " parallelism=18")
+	search(t, Sinks, 3, nil, func(seed uint64) *Script {
+		s, err := Parse(widen.Replace(Draw(seed, Sinks).String()))
+		if err != nil {
+			panic(err)
+		}
+		return s
+	})
+}
+
 // TestChanges plays few seeds, because each has many starts. Testdata has scripts with all kinds of change.
 func TestChanges(t *testing.T) {
 	var wanted []string

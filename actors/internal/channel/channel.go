@@ -148,6 +148,9 @@ type In struct {
 	// The highest limit of batches so far. Invariant: 0 <= Processed <= Sent <= granted.
 	granted invariants.Value[int64]
 
+	// Queued counts the batches that have arrived and still have their credit. The inputs of a task share it.
+	Queued *atomic.Int64
+
 	Mailbox Mailbox // of the receiving task
 	Task    int     // number of the sending task
 	Number  int     // of the input in the receiving task
@@ -161,7 +164,7 @@ type In struct {
 // New returns the ends of a channel within a host.
 func New(port int, w governor.Window) (*Out, *In) {
 	c := newCounters(w)
-	in := &In{counters: c, Port: port, Account: credit.NewAccount(w)}
+	in := &In{counters: c, Port: port, Account: credit.NewAccount(w), Queued: new(atomic.Int64)}
 	return &Out{counters: c, to: in}, in
 }
 
@@ -179,6 +182,7 @@ func (o *Out) SendBatch(b operator.Batch, bytes int, arrival operator.Timestamp,
 	}
 	d := o.to.newDelivery()
 	d.batch, d.Bytes, d.Arrival, d.Mark = b, bytes, arrival, behind
+	o.to.Queued.Add(1)
 	o.to.Mailbox.Send(d)
 	return nil
 }
@@ -267,6 +271,7 @@ func (c *counters) MaxRecords() int { return int(c.maxRecords.Load()) }
 
 // ReleaseCredit gives back the credit of a processed batch.
 func (i *In) ReleaseCredit(bytes int) {
+	i.Queued.Add(-1)
 	i.Account.Process(1, int64(bytes))
 	i.Processed.store(i.Account.Processed())
 	i.updateSender(false)
@@ -287,12 +292,17 @@ func (i *In) Grant(g governor.Grant, maxRecords int) {
 	}
 	window, rate := i.Account.Window(), math.Float64bits(g.Rate)
 	i.Account.Resize(g.Window)
-	oldRecords, oldRate := i.maxRecords.Swap(int64(maxRecords)), i.Rate.Swap(rate)
-	i.updateSender(window != i.Account.Window() || oldRecords != int64(maxRecords) || oldRate != rate)
+	if window == i.Account.Window() && i.MaxRecords() == maxRecords && i.Rate.Load() == rate &&
+		i.Limit.Load() == i.Account.Limit() {
+		return
+	}
+	i.maxRecords.Store(int64(maxRecords))
+	i.Rate.Store(rate)
+	i.updateSender(true)
 }
 
-// Report tells a sender on another host all credit, even if it could wait for more.
-func (i *In) Report() { i.updateSender(true) }
+// Report tells a sender on another host all new credit, even if it could wait for more.
+func (i *In) Report() { i.updateSender(i.remote != nil && i.remote.reported != i.Account.Limit()) }
 
 // IsRemote reports whether the sender is on another host.
 func (i *In) IsRemote() bool { return i.remote != nil }

@@ -17,26 +17,26 @@ import (
 
 // A sender sends the items of a channel to another host.
 type sender struct {
-	peer     wire.Peer
-	header   wire.Frame // names the attempt and the channel, and counts the items
-	link     operator.Link
-	bodySize int // expected length of an encoded batch
+	peer   wire.Peer
+	header wire.Frame // names the attempt and the channel, and counts the items
+	link   operator.Link
+	ratio  float64 // of the length of the latest encoded batch to its memory
 }
 
 // NewOut returns the sending end of a channel to another host. The header names the attempt and the channel.
 func NewOut(w governor.Window, to wire.Peer, header wire.Frame, s operator.Shape) (*Out, error) {
 	link, err := s.Link()
-	return &Out{counters: newCounters(w), remote: &sender{peer: to, header: header, link: link}}, err
+	return &Out{counters: newCounters(w), remote: &sender{peer: to, header: header, link: link, ratio: 1}}, err
 }
 
 // sendBatch encodes a batch and sends it. Starved says that the channel has been out of credit.
 func (s *sender) sendBatch(b operator.Batch, bytes int, t trailer, starved bool) error {
-	body, err := s.link.Append(wire.Body(s.bodySize), b)
+	body, err := s.link.Append(wire.Body(int(s.ratio*float64(bytes+bytes/8))+markBytes+trailerBytes), b)
 	if err != nil {
 		return err
 	}
+	s.ratio = min(1, float64(len(body))/float64(max(1, bytes)))
 	body = t.append(body)
-	s.bodySize = len(body) + len(body)/8 + markBytes
 	b.Release()
 	s.send(wire.Batch, body, bytes, starved)
 	return nil
@@ -86,7 +86,9 @@ func cutTrailer(body []byte) (batch []byte, t trailer, err error) {
 	return body[:end], t, err
 }
 
-func (s *sender) sendMark(m Mark, starved bool) { s.send(wire.Mark, m.append(nil), 0, starved) }
+func (s *sender) sendMark(m Mark, starved bool) {
+	s.send(wire.Mark, m.append(make([]byte, 0, markBytes)), 0, starved)
+}
 
 func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 	s.header.Sequence++
@@ -157,7 +159,7 @@ type receiver struct {
 func NewIn(port int, w governor.Window, channel uint32, d *CreditUpdates, s operator.Shape) (*In, error) {
 	link, err := s.Link()
 	i := &In{
-		counters: newCounters(w), Port: port, Account: credit.NewAccount(w),
+		counters: newCounters(w), Port: port, Account: credit.NewAccount(w), Queued: new(atomic.Int64),
 		remote: &receiver{channel: channel, link: link, updates: d},
 	}
 	i.remote.promised.store(i.Limit.Load())
@@ -205,6 +207,7 @@ func (i *In) acceptBatch(f *wire.Frame, d *Delivery) error {
 	d.frame, d.Bytes, d.Arrival, d.Mark = batch, int(f.Charge), t.arrival, t.mark
 	i.KeepsUp.Store(t.keepsUp)
 	i.Sent.store(sent.Plus(1, int64(f.Charge)))
+	i.Queued.Add(1)
 	return nil
 }
 

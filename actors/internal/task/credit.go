@@ -145,8 +145,8 @@ func (o *outputBuffer) sendWithCredit(i, least int) error {
 		if from == 0 && n <= c.MaxRecords() {
 			return o.flushChannel(i)
 		}
-		part := o.edge.Shape.New()
-		from = o.edge.Shape.Copy(part, b, from, c.MaxRecords())
+		part := o.shape.New()
+		from = o.shape.Copy(part, b, from, c.MaxRecords())
 		if err := o.send(i, part, part.Bytes(), false); err != nil {
 			return err
 		}
@@ -155,8 +155,8 @@ func (o *outputBuffer) sendWithCredit(i, least int) error {
 		return nil
 	}
 
-	o.buffers[i] = o.edge.Shape.New()
-	if o.edge.Shape.Copy(o.buffers[i], b, from, n) < n { // the records have grown since they were measured
+	o.buffers[i] = o.shape.New()
+	if o.shape.Copy(o.buffers[i], b, from, n) < n { // the records have grown since they were measured
 		o.buffers[i].Release()
 		o.buffers[i] = nil
 		return o.sendBuffer(i, b, from)

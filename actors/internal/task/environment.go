@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -29,6 +30,7 @@ type Settings struct {
 	SendsWhenIdle bool            // a task without input does not wait for the linger time; see flush.go
 	MicroBatches  bool            // sources read one micro-batch at a time
 	Bound         memory.Bound
+	Buffers       map[string]int64 // of connectors, by step
 	Log           *slog.Logger
 	Fault         func(point string)                // called at each fault point
 	Tracer        func(step string) operator.Tracer // may be nil
@@ -62,7 +64,8 @@ type Environment struct {
 	Drops        *probe.Drops
 	Conditions   *meter.Conditions
 	Loaded       *Loaded
-	Channels     int             // of the latest assignment, on all hosts
+	Channels     int             // of the latest assignment, with an end on this host
+	IsCrowded    atomic.Bool     // the host has many tasks for each CPU
 	Ctx          context.Context // ends with the attempt
 	Start        chan struct{}   // closed when the tasks may start
 

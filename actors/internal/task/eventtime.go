@@ -32,18 +32,24 @@ func (i *inputTime) rebase(watermark operator.Timestamp) {
 // A merger merges the watermarks of inputs into the watermark of their task.
 type merger struct {
 	watermark operator.Timestamp // merged; it never falls
+	last      int                // index of the input that has last held it back, and most likely still does
 }
 
 // merge sets the watermark to the lowest one of the inputs, and reports whether it has risen. Event time ends only with
 // the last input, even if that is reference data.
 func (m *merger) merge(inputs []*input) (risen bool) {
 	low := operator.MaxTimestamp
-	for _, in := range inputs {
-		if !in.joins && !in.time.isReference {
+	for n := range inputs {
+		i := (m.last + n) % len(inputs)
+		if in := inputs[i]; !in.joins && !in.time.isReference {
 			low = min(low, in.time.watermark)
 		}
+		if low <= m.watermark {
+			m.last = i
+			return false
+		}
 	}
-	if low <= m.watermark || low == operator.MaxTimestamp {
+	if low == operator.MaxTimestamp {
 		return false
 	}
 	m.watermark = low

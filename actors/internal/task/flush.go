@@ -22,15 +22,15 @@ const (
 
 // isShort reports whether a batch has fewer records than a full one, and not because they are large. A single record
 // always counts as short: a task takes no more at first, and stays there for long if input is rare.
-func isShort(records, full, bytes int) bool {
-	return records < max(full, 2) && bytes < operator.BatchBytes/2
+func isShort(records, full, bytes, fullBytes int) bool {
+	return records < max(full, 2) && bytes < fullBytes/2
 }
 
 // isShort is the same for a batch of a reader. It does not measure one that is full by the number of its records.
 func (f *fetched) isShort() bool {
 	n := f.Batch.Len()
 	b, ok := f.Batch.(interface{ Full() bool })
-	return n < max(f.Most, 2) && !(ok && b.Full()) && isShort(n, f.Most, f.Batch.Bytes())
+	return n < max(f.Most, 2) && !(ok && b.Full()) && isShort(n, f.Most, f.Batch.Bytes(), operator.BatchBytes)
 }
 
 // sendsAtOnce reports whether the task should not wait for its batches to fill.

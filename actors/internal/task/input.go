@@ -26,7 +26,7 @@ type input struct {
 
 // AddInput adds an input channel. The task must not have started.
 func (t *Task) AddInput(in *channel.In) {
-	in.Number = len(t.inputs)
+	in.Number, in.Queued = len(t.inputs), &t.queued
 	added := &input{In: in, time: inputTime{watermark: operator.MinTimestamp, own: operator.MinTimestamp}}
 	added.isTable = t.isTable(in.Port)
 	added.time.isReference = t.env.Plan.Graph.IsReference(t.Vertex.In[in.Port].Step)
@@ -112,7 +112,7 @@ func (t *Task) processBatch(in *input, d channel.Delivery) error {
 	t.Meter.RecordsIn.Add(n)
 	t.Meter.BytesIn.Add(int64(d.Bytes))
 	t.countKeys(b)
-	t.isDrained = isShort(int(n), in.MaxRecords()/2, d.Bytes)
+	t.isDrained = isShort(int(n), in.MaxRecords()/2, d.Bytes, t.batchBytes(t.Vertex.In[in.Port]))
 
 	t.Meter.Calls.Batch.Store(n)
 	in.Records += n
@@ -140,7 +140,11 @@ func (t *Task) processRecords(port int, b operator.Batch, arrived operator.Times
 		return err
 	}
 	took := time.Duration(t.env.Clock.Mono() - began)
-	t.intake.Observe(n, took, time.Duration(t.Meter.Blocked.Read(began)-blocked))
+	waited := time.Duration(t.Meter.Blocked.Read(began) - blocked)
+	if t.hasWideInput() {
+		took = waited + t.pauses.remove(n, took-waited)
+	}
+	t.intake.Observe(n, took, waited)
 	if !t.isTable(port) {
 		t.limitIntake(n)
 	}

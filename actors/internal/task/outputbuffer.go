@@ -15,6 +15,8 @@ import (
 type outputBuffer struct {
 	task     *Task
 	edge     *plan.Edge
+	shape    operator.Shape   // of the batches that it sends
+	isWide   bool             // see wide.go
 	channels []*channel.Out   // in the order of the receiving subtasks; only one for a forward edge
 	buffers  []operator.Batch // records to be sent, by channel; nil if there are none
 	pending  []channel.Mark   // watermark to be sent behind the buffer, by channel
@@ -30,6 +32,7 @@ type outputBuffer struct {
 	hasUnsent      bool               // a record or a watermark waits for a flush
 	isSlow         bool               // the latest wait for credit was long
 	starved        []*channel.Out     // buffer of sendUntil
+	flushedAt      int64              // latest flush of a wide edge, monotonic
 	emitted        int64              // records in the current control period
 	received       int64              // records in all
 	sent           atomic.Int64       // records in all, for other goroutines
@@ -46,6 +49,8 @@ func newOutputBuffer(t *Task, e *plan.Edge, channels []*channel.Out) *outputBuff
 // setChannels sets the channels and, for an edge with keys, the routes of the current assignment. No records may wait.
 func (o *outputBuffer) setChannels(channels []*channel.Out) {
 	o.channels, o.lastChannel = channels, 0
+	bytes := o.task.batchBytes(o.edge)
+	o.shape, o.isWide = operator.Smaller(o.edge.Shape, bytes), bytes < operator.BatchBytes
 	if o.task.wake == nil {
 		o.task.wake = make(chan struct{}, 1)
 	}
@@ -108,9 +113,9 @@ func (o *outputBuffer) deal(b operator.Batch) error {
 		if from == 0 && b.Len() <= most {
 			return o.add(o.lastChannel, b)
 		}
-		part, left := o.edge.Shape.New(), b.Len()-from
+		part, left := o.shape.New(), b.Len()-from
 		parts := (left + most - 1) / most
-		from = o.edge.Shape.Copy(part, b, from, (left+parts-1)/parts)
+		from = o.shape.Copy(part, b, from, (left+parts-1)/parts)
 		if err := o.add(o.lastChannel, part); err != nil {
 			return err
 		}
@@ -123,7 +128,7 @@ func (o *outputBuffer) deal(b operator.Batch) error {
 // and it has at least half as many records as the channel takes at once, but not more.
 func (o *outputBuffer) add(i int, b operator.Batch) error {
 	maxRecords := o.channels[i].MaxRecords()
-	if n := b.Len(); o.buffers[i] == nil && n >= maxRecords/2 && n <= maxRecords {
+	if n := b.Len(); o.buffers[i] == nil && !o.isWide && n >= maxRecords/2 && n <= maxRecords {
 		if bytes := b.Bytes(); bytes <= operator.BatchBytes {
 			if err := o.flushJoined(i); err != nil {
 				return err
@@ -135,10 +140,10 @@ func (o *outputBuffer) add(i int, b operator.Batch) error {
 	o.hasUnsent = true
 	for from := 0; from < b.Len(); {
 		if o.buffers[i] == nil {
-			o.buffers[i] = o.edge.Shape.New()
+			o.buffers[i] = o.shape.New()
 		}
 		maxRecords = o.channels[i].MaxRecords() // it may change while the task waits for credit
-		next := o.edge.Shape.Copy(o.buffers[i], b, from, maxRecords)
+		next := o.shape.Copy(o.buffers[i], b, from, maxRecords)
 		if next < b.Len() || o.buffers[i].Len() >= maxRecords {
 			if err := o.flushFull(i); err != nil {
 				return err
@@ -154,12 +159,8 @@ func (o *outputBuffer) add(i int, b operator.Batch) error {
 func (o *outputBuffer) addByKey(b operator.Batch) error {
 	o.hasUnsent = true
 	for from := 0; from < b.Len(); {
-		for i := range o.buffers {
-			if o.buffers[i] == nil {
-				o.buffers[i] = o.edge.Shape.New()
-			}
-		}
-		next, full := o.edge.Shape.Scatter(b, from, o.route, o.buffers)
+		o.openBuffers()
+		next, full := o.shape.Scatter(b, from, o.route, o.buffers)
 		if full >= 0 {
 			if err := o.sendFull(full); err != nil {
 				return err
@@ -183,6 +184,19 @@ func (o *outputBuffer) addByKey(b operator.Batch) error {
 	return nil
 }
 
+// openBuffers gives each channel a buffer, behind which watermarks wait for more records. On a wide edge they always
+// wait.
+func (o *outputBuffer) openBuffers() {
+	if o.isWide {
+		return
+	}
+	for i := range o.buffers {
+		if o.buffers[i] == nil {
+			o.buffers[i] = o.shape.New()
+		}
+	}
+}
+
 // advance announces a watermark to the next tasks, unless they have a later one from an idle time. Behind records that
 // wait in a buffer, the announcement also waits. A later one replaces it, so watermarks do not make batches smaller.
 func (o *outputBuffer) advance(watermark operator.Timestamp) error {
@@ -196,7 +210,7 @@ func (o *outputBuffer) advance(watermark operator.Timestamp) error {
 	for i := range o.pending {
 		o.pending[i] = m
 		o.pending[i].Arrival = o.merged[i].add(m.Arrival)
-		if o.buffers[i] == nil && !o.expectsBatch(i) {
+		if o.buffers[i] == nil && !o.isWide && !o.expectsBatch(i) {
 			if err := o.flushChannel(i); err != nil {
 				return err
 			}
@@ -235,6 +249,9 @@ func (o *outputBuffer) sendMark(m channel.Mark) error {
 // have processed earlier ones. The other buffers go on filling. To wait for their credit would keep batches small just
 // when a receiver is too slow for small batches.
 func (o *outputBuffer) flushWithCredit() error {
+	if o.keepsFilling() {
+		return nil
+	}
 	o.hasUnsent = false
 	for i, c := range o.channels {
 		if err := o.sendWithCredit(i, o.leastToFlush(c)); err != nil {
@@ -320,8 +337,8 @@ func (o *outputBuffer) sendBuffer(i int, b operator.Batch, from int) error {
 		return o.send(i, b, b.Bytes(), true)
 	}
 	for from < n {
-		part := o.edge.Shape.New()
-		from = o.edge.Shape.Copy(part, b, from, o.channels[i].MaxRecords()) // a new task soon takes more than one
+		part := o.shape.New()
+		from = o.shape.Copy(part, b, from, o.channels[i].MaxRecords()) // a new task soon takes more than one
 		if err := o.send(i, part, part.Bytes(), from == n); err != nil {
 			return err
 		}

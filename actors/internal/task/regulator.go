@@ -3,13 +3,13 @@ package task
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
-	"github.com/flyball-stream/flyball/governor/credit"
 	"github.com/flyball-stream/flyball/governor/estimate"
 )
 
@@ -201,7 +201,6 @@ func (r *regulator) grant() {
 			busy++
 		}
 	}
-	share := credit.Share(t.env.Window, len(t.inputs), operator.BatchBytes)
 	for i, in := range t.inputs {
 		if in.joins { // the sender's host may not know the channel yet
 			continue
@@ -210,7 +209,7 @@ func (r *regulator) grant() {
 		if i < len(r.decision.Grants) {
 			g = r.decision.Grants[i]
 		}
-		g.Window.Bytes = min(g.Window.Bytes, share)
+		g.Window = t.withinShare(in, g.Window)
 		intake := t.intake
 		if in.isTable { // its records are not for calls
 			intake.SetLimit(0)
@@ -252,6 +251,7 @@ func (r *regulator) publish() {
 	if o.Busy > 0 {
 		g.Service = float64(o.Records) / o.Busy.Seconds()
 	}
+	g.Windows = slices.Grow(g.Windows, len(t.inputs))
 	for _, in := range t.inputs {
 		g.Windows = append(g.Windows, in.Account.Window())
 	}

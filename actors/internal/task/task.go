@@ -46,13 +46,16 @@ type Task struct {
 	mailbox    channel.Mailbox // its own
 	stop       <-chan struct{} // closed to end the task, also while it waits
 
-	inputs      []*input // by channel.In.Number
+	inputs      []*input     // by channel.In.Number
+	queued      atomic.Int64 // see [channel.In.Queued]
 	aligner     aligner
 	merger      merger
 	mayFollow   bool // see [plan.Graph.MayFollow]
 	gathered    gathered
 	owedReplays int // inputs whose rows of a shared table must arrive before any record
 	intake      estimate.Intake
+	pauses      pauseFilter
+	worked      int64         // nanoseconds since yieldIfDue has yielded
 	sinceGrant  time.Duration // for which the task has processed records
 	firing      time.Duration // longest time for the results of one watermark or alarm in the control period
 	isDrained   bool          // the latest batch was not full, so more input is not to be expected at once
@@ -129,6 +132,8 @@ func (t *Task) Receive(msg any) {
 	if timeSlice := t.regulator.decision.TimeSlice; timeSlice > 0 && ended-t.yielded > int64(timeSlice) {
 		t.yielded = ended
 		runtime.Gosched()
+	} else if t.env.IsCrowded.Load() {
+		t.yieldIfDue(ended - began)
 	}
 }
 
@@ -348,6 +353,9 @@ func (t *Task) nextAlarm() operator.Timestamp {
 
 // hasWaitingRecords reports whether records wait on an input that is not blocked.
 func (t *Task) hasWaitingRecords() bool {
+	if n := t.queued.Load(); n == 0 || t.aligner.aligning == 0 && t.move.awaited == 0 && t.owedReplays == 0 {
+		return n > 0
+	}
 	for _, in := range t.inputs {
 		if in.Sent.Load().Batches > in.Account.Processed().Batches && !t.isBlocked(in) {
 			return true

@@ -57,6 +57,7 @@ func (t *Task) followAssignment() {
 		e.tracker = workload.NewTracker(TilesOf(t.env.Plan, t.Vertex), groupOf)
 	}
 	e.tracker.SetGroups(t.groups)
+	e.tracker.SetTasks(len(members.Tasks))
 	e.began = t.env.Clock.Mono()
 	e.worked = t.workTime(e.began)
 
