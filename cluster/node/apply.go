@@ -148,7 +148,7 @@ func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.S
 			q.Since = &before.Since
 		}
 	}
-	if _, _, err = actors.BoundOf(f.graph, f.config); err != nil || isOver(before) {
+	if _, _, err = actors.BoundOn(f.graph, f.config, len(n.usableNodes())); err != nil || isOver(before) {
 		return q, err
 	}
 	if q.Since != nil && control.LatestCheckpoint(n.control.State().GetJobs()[a.name]).GetId() > *q.Since {

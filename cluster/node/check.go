@@ -28,11 +28,7 @@ func (n *Node) checkResume(ctx context.Context, j *controlv1.Job, checkpoint uin
 	if err != nil {
 		return err
 	}
-	_, bound, err := actors.BoundOf(f.graph, f.config)
-	if err == nil {
-		err = n.checkMemory(own, bound)
-	}
-	if err != nil {
+	if err := (division{nodes: len(n.usableNodes())}).check(own, f.graph, f.config); err != nil {
 		return err
 	}
 

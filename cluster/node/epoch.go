@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -73,6 +74,7 @@ type epoch struct {
 	stopCopying func(isLast bool) // of the history
 	resumes     bool              // it is not the first epoch after a submission
 	trial       trial
+	reservedFor atomic.Int64 // number of nodes for whose parts all have reserved memory
 
 	mu          sync.Mutex
 	current     *nodev1.Job               // the record with the current nodes; replaced, never changed
@@ -148,6 +150,7 @@ func (j *job) newEpoch(record *nodev1.Job, f builtFlow, resumes bool) *epoch {
 		e.earlier = proto.CloneOf(e.earlier)
 		e.earlier.Restarts++
 	}
+	e.reservedFor.Store(int64(len(record.Nodes)))
 	e.pace, e.trial.epoch = report.NewPace(e.began), e
 	return e
 }
@@ -180,7 +183,7 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 		err = fmt.Errorf("the flow of job %s now has files on each node, and did not when it was submitted; submit it "+
 			"again", record.Name)
 	} else if err = j.checkDamage(e.flow.Store(), cfg); err == nil {
-		err = n.reserveMemory(j, e.flow.Bound())
+		err = division{len(record.Nodes), resumes}.reserve(j, f.graph, f.config)
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.flow.Close())
@@ -477,7 +480,7 @@ func (j *job) finish(record *nodev1.Job) bool {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.record, j.epoch, j.bound = record, nil, actors.Bound{}
+	j.record, j.epoch, j.reserved = record, nil, part{}
 	return true
 }
 
@@ -486,7 +489,7 @@ func (j *job) forgetEpoch() {
 	committed := j.node.control.State().GetJobs()[j.currentRecord().Name].GetJob()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.epoch, j.bound = nil, actors.Bound{}
+	j.epoch, j.reserved = nil, part{}
 	if committed != nil && committed.Run >= j.record.Run {
 		j.record = committed
 	}

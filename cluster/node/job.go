@@ -50,8 +50,8 @@ type job struct {
 	joinedEpoch uint64        // number of that epoch
 	// stopReplication ends the replication of the host's state.
 	stopReplication func()
-	graph           *plan.Graph  // the flow as this node has last run it, or nil
-	bound           actors.Bound // memory that is reserved for the job
+	graph           *plan.Graph // the flow as this node has last run it, or nil
+	reserved        part
 
 	history *history.Store // nil until it is used
 }
@@ -205,7 +205,7 @@ func (j *job) checkReady() error {
 func (j *job) memoryUse() (memory.Use, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	u := memory.Use{Bound: j.bound}
+	u := memory.Use{Bound: j.reserved.bound}
 	switch {
 	case j.epoch != nil:
 		u.State = j.epoch.flow.LocalTotal().StateBytes
@@ -221,7 +221,7 @@ func (j *job) memoryUse() (memory.Use, bool) {
 func (j *job) leaveEpoch() error {
 	j.mu.Lock()
 	h, stopReplication := j.host, j.stopReplication
-	j.host, j.stopReplication, j.joinedEpoch, j.bound = nil, nil, 0, actors.Bound{}
+	j.host, j.stopReplication, j.joinedEpoch, j.reserved = nil, nil, 0, part{}
 	j.mu.Unlock()
 	if h == nil {
 		return nil

@@ -368,42 +368,6 @@ func (n *Node) Uses() (all []memory.Use) {
 	return all
 }
 
-// reserveMemory reserves the memory bound of a job. It refuses the job if that does not fit next to the other jobs.
-func (n *Node) reserveMemory(j *job, b actors.Bound) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if err := n.checkFreeMemory(j, b); err != nil {
-		return err
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.bound = b
-	return nil
-}
-
-// checkMemory returns the error that reserveMemory would return.
-func (n *Node) checkMemory(j *job, b actors.Bound) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.checkFreeMemory(j, b)
-}
-
-// checkFreeMemory is checkMemory for a caller that holds n.mu.
-func (n *Node) checkFreeMemory(j *job, b actors.Bound) error {
-	sum := b.Total
-	for _, other := range n.jobs {
-		if other != j {
-			u, _ := other.memoryUse()
-			sum += u.Bound.Total
-		}
-	}
-	if n.Memory > 0 && sum > n.Memory {
-		return fmt.Errorf("node %s has %s for jobs, and with job %s they may use %s; set a goal (-memory) for each, "+
-			"or stop another job", n.Link.Name, report.Bytes(n.Memory), j.currentRecord().Name, report.Bytes(sum))
-	}
-	return nil
-}
-
 // allJobs returns all jobs that this node knows, whether they run or not.
 func (n *Node) allJobs() []*job {
 	n.mu.Lock()

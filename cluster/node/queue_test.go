@@ -18,15 +18,15 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
-// boundOf returns the memory bound of the flow "count" at a parallelism.
-func (tc *testCluster) boundOf(parallelism int) int64 {
+// boundOf returns the memory bound of the flow "count" at a parallelism, on each of some nodes.
+func (tc *testCluster) boundOf(parallelism, nodes int) int64 {
 	tc.t.Helper()
 	g, cfg, err := tc.buildFlow(tc.request("x", "count", -1).Job, nil)
 	if err != nil {
 		tc.t.Fatal(err)
 	}
 	cfg.Parallelism = parallelism
-	_, bound, err := actors.BoundOf(g, cfg)
+	_, bound, err := actors.BoundOn(g, cfg, nodes)
 	if err != nil {
 		tc.t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func (tc *testCluster) checkParallelism(want int) {
 			tc.t.Fatal(err)
 		}
 		const state = 256 << 10 // less than the bound of one more subtask
-		if more := int64(a.Nodes[0].UsedMemory) - tc.boundOf(want); more < 0 || more > state {
+		if more := int64(a.Nodes[0].UsedMemory) - tc.boundOf(want, len(j.Nodes)); more < 0 || more > state {
 			tc.fatal("node %s has reserved %d bytes more than the bound of parallelism %d", name, more, want)
 		}
 	}
@@ -71,7 +71,7 @@ func testTunerKeepsMemoryOfNodes(t *testing.T, small string) {
 	tc.parallelism = 2
 	limited := func(c *Config) {
 		if c.Link.Name == small {
-			c.Memory = tc.boundOf(3)
+			c.Memory = tc.boundOf(3, 2)
 		}
 	}
 	tc.start("a", limited)

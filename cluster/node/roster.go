@@ -62,7 +62,7 @@ func (e *epoch) needsChange() bool {
 	}
 	nodes, _ := e.job.node.placement()
 	_, isDue := e.nextChange(nodes, true)
-	return isDue || !e.hasRecordedHosts() || !e.isSettled() || e.flow.NeedsSpread()
+	return isDue || !e.hasRecordedHosts() || !e.isSettled() || e.flow.NeedsSpread() || !e.hasReserved()
 }
 
 // setChangeError records why the nodes of the job do not change as they should, and logs each new reason.
@@ -106,6 +106,8 @@ func (e *epoch) changeNodes(ctx context.Context, ch *actors.Changer) error {
 			err = ch.Settle(ctx)
 		case e.flow.NeedsSpread():
 			err = e.spread(ctx, ch)
+		case !e.hasReserved():
+			err = rescaler{e}.Reserve(ctx, e.flow.Parallelism())
 		default:
 			return refusal
 		}

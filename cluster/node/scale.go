@@ -79,18 +79,23 @@ func (e rescaler) Reserve(ctx context.Context, parallelism int) error {
 	if err := e.syncRecord(); err != nil { // another node would open the job again
 		return err
 	}
-	_, bound, err := e.boundAt(parallelism)
+	p, err := e.planAt(parallelism)
 	if err != nil {
 		return err
 	}
-	if err = e.job.node.reserveMemory(e.job, bound); err != nil {
+	n, hosts, cfg := e.job.node, e.flow.Hosts(), e.built.config
+	d := division{len(hosts), true}
+	if cfg.Parallelism = parallelism; parallelism != e.flow.Parallelism() {
+		d = division{nodes: expectedNodes(e.committed(), n.width(p), n.reachableNodes())}
+	}
+	if err = d.reserve(e.job, e.built.graph, cfg); err != nil {
 		err = fmt.Errorf("%w: %w", actors.ErrNoMemory, err)
 	}
 
 	record := proto.CloneOf(e.record())
 	record.Parallelism = uint32(parallelism)
-	for _, name := range e.flow.Hosts()[1:] {
-		switch why := e.askNodeFor(ctx, name, record); {
+	for _, name := range hosts[1:] {
+		switch why := e.askNodeFor(ctx, name, record, d); {
 		case why == nil || err != nil:
 		case connect.CodeOf(why) == connect.CodeFailedPrecondition: // a node that has the job open checks nothing else
 			err = fmt.Errorf("%w: %w", actors.ErrNoMemory, api.Plain(why))
@@ -99,6 +104,9 @@ func (e rescaler) Reserve(ctx context.Context, parallelism int) error {
 		default:
 			err = api.Plain(why)
 		}
+	}
+	if err == nil {
+		e.reservedFor.Store(int64(d.nodes))
 	}
 	return err
 }
@@ -109,7 +117,7 @@ func (e rescaler) Record(ctx context.Context, parallelism int) error {
 	if err := e.syncRecord(); err != nil {
 		return err
 	}
-	p, _, err := e.boundAt(parallelism)
+	p, err := e.planAt(parallelism)
 	if err != nil || e.recordedParallelism() == parallelism && e.record().Width == n.width(p) {
 		return err
 	}
@@ -144,12 +152,13 @@ func (e rescaler) RemoveHosts(ctx context.Context, ch *actors.Changer) error {
 	return nil
 }
 
-// boundAt returns the plan of the job at a parallelism, and the memory that it may use on each node.
-func (e *epoch) boundAt(parallelism int) (*plan.Plan, actors.Bound, error) {
-	cfg := e.built.config
-	cfg.Parallelism, cfg.Others = parallelism, e.flow.Hosts()[1:]
-	return actors.BoundOf(e.built.graph, cfg)
+// planAt returns the plan of the job at a parallelism.
+func (e *epoch) planAt(parallelism int) (*plan.Plan, error) {
+	return plan.Compile(e.built.graph, plan.Config{Parallelism: parallelism})
 }
+
+// hasReserved reports whether the reservations are for the number of nodes that the job has.
+func (e *epoch) hasReserved() bool { return int(e.reservedFor.Load()) == len(e.flow.Hosts()) }
 
 // recordedParallelism returns the parallelism with which the next epoch would start.
 func (e *epoch) recordedParallelism() int {

@@ -397,7 +397,7 @@ func (e *epoch) askNodes(ctx context.Context) error {
 	others := e.record().Nodes[1:]
 	answers := make(chan error, len(others))
 	for _, name := range others {
-		e.job.node.running.Go(func() { answers <- e.askNode(ctx, name) })
+		e.job.node.running.Go(func() { answers <- e.askNodeFor(ctx, name, e.record(), division{nodes: 1 + len(others)}) })
 	}
 	var first error
 	for range others {
@@ -420,14 +420,25 @@ func (e *epoch) askNodes(ctx context.Context) error {
 // askNode asks another node to take part in the epoch. The node must see the same files as this one. They may have
 // grown since the last time.
 func (e *epoch) askNode(ctx context.Context, name string) error {
-	return e.askNodeFor(ctx, name, e.record())
+	r := e.record()
+	d := division{len(r.Nodes), true}
+	if !slices.Contains(r.Nodes, name) {
+		d = division{nodes: max(len(r.Nodes)+1, expectedNodes(e.committed(), r.Width, e.job.node.usableNodes()))}
+		cfg := e.built.config
+		cfg.Parallelism = e.recordedParallelism()
+		d.isAdmitted = d.isShort(e.job, e.built.graph, cfg)
+	}
+	return e.askNodeFor(ctx, name, r, d)
 }
 
-// askNodeFor is askNode with the record that the job is about to get.
-func (e *epoch) askNodeFor(ctx context.Context, name string, record *nodev1.Job) (err error) {
+// askNodeFor is askNode with the record and the division that the job is about to get.
+func (e *epoch) askNodeFor(ctx context.Context, name string, record *nodev1.Job, d division) (err error) {
 	ctx, cancel := e.job.node.opening.WithTimeout(ctx, 3*e.job.node.timeouts.Patience)
 	defer cancel()
-	q := &nodev1.OpenJobRequest{Job: proto.CloneOf(record), Build: e.job.node.build, Fingerprint: e.fingerprint}
+	q := &nodev1.OpenJobRequest{
+		Job: proto.CloneOf(record), Build: e.job.node.build, Fingerprint: e.fingerprint,
+		Shares: uint32(d.nodes), Admitted: d.isAdmitted,
+	}
 	if !slices.Contains(q.Job.Nodes, name) { // it joins, or has refused before
 		q.Job.Nodes = append(q.Job.Nodes, name)
 	}
@@ -502,27 +513,15 @@ func (j *job) joinEpoch(q *nodev1.OpenJobRequest) error {
 		j.setRecord(q.Job)
 	}
 	if j.host != nil && j.host.Job == hostID(q.Job.Name, q.Job.Run) {
-		return j.resizeHost(q.Job)
+		cfg := j.hostConfig
+		cfg.Parallelism = cmp.Or(int(q.Job.Parallelism), cfg.Parallelism)
+		return divisionOf(q).reserve(j, j.host.Graph(), cfg)
 	}
 	if err := j.openHost(q); err != nil {
 		return err
 	}
 	j.log().Info("taking part", "lead", q.Job.Lead)
 	return nil
-}
-
-// resizeHost reserves the memory that the open host needs at the parallelism of a record.
-func (j *job) resizeHost(r *nodev1.Job) error {
-	if r.Parallelism == 0 {
-		return nil
-	}
-	cfg := j.hostConfig
-	cfg.Parallelism = int(r.Parallelism)
-	_, bound, err := actors.BoundOf(j.host.Graph(), cfg)
-	if err != nil {
-		return err
-	}
-	return j.node.reserveMemory(j, bound)
 }
 
 // openHost opens this node's part in an epoch, if the flow and its files are the same here as on the leader.
@@ -545,12 +544,12 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	}
 
 	cfg := n.withCluster(q.Job, f.config)
-	h, bound, err := actors.NewHost(f.graph, cfg)
+	h, _, err := actors.NewHost(f.graph, cfg)
 	if err != nil {
 		return err
 	}
 	if err = j.checkDamage(h.Store, cfg); err == nil {
-		err = n.reserveMemory(j, bound)
+		err = divisionOf(q).reserve(j, f.graph, f.config)
 	}
 	if err != nil {
 		return errors.Join(err, h.Close())

@@ -2041,7 +2041,11 @@ type OpenJobRequest struct {
 	// Fingerprint of the plan.
 	Fingerprint string `protobuf:"bytes,3,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	// Descriptions of the places where sources and sinks read and write on the leader, by step.
-	Connectors    map[string]string `protobuf:"bytes,4,rep,name=connectors,proto3" json:"connectors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Connectors map[string]string `protobuf:"bytes,4,rep,name=connectors,proto3" json:"connectors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Number of nodes that will divide the tasks. The node reserves the memory for its part.
+	Shares uint32 `protobuf:"varint,5,opt,name=shares,proto3" json:"shares,omitempty"`
+	// The job was admitted before, perhaps on more nodes. The node takes its part even if that has outgrown its memory.
+	Admitted      bool `protobuf:"varint,6,opt,name=admitted,proto3" json:"admitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2102,6 +2106,20 @@ func (x *OpenJobRequest) GetConnectors() map[string]string {
 		return x.Connectors
 	}
 	return nil
+}
+
+func (x *OpenJobRequest) GetShares() uint32 {
+	if x != nil {
+		return x.Shares
+	}
+	return 0
+}
+
+func (x *OpenJobRequest) GetAdmitted() bool {
+	if x != nil {
+		return x.Admitted
+	}
+	return false
 }
 
 type OpenJobResponse struct {
@@ -2410,14 +2428,16 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\x10missing_replicas\x18\x13 \x01(\rR\x0fmissingReplicas\"'\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x14\n" +
-	"\x12RemoveNodeResponse\"\xf0\x01\n" +
+	"\x12RemoveNodeResponse\"\xa4\x02\n" +
 	"\x0eOpenJobRequest\x12\x1e\n" +
 	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12 \n" +
 	"\vfingerprint\x18\x03 \x01(\tR\vfingerprint\x12G\n" +
 	"\n" +
 	"connectors\x18\x04 \x03(\v2'.node.v1.OpenJobRequest.ConnectorsEntryR\n" +
-	"connectors\x1a=\n" +
+	"connectors\x12\x16\n" +
+	"\x06shares\x18\x05 \x01(\rR\x06shares\x12\x1a\n" +
+	"\badmitted\x18\x06 \x01(\bR\badmitted\x1a=\n" +
 	"\x0fConnectorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
