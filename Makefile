@@ -275,6 +275,10 @@ measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB a
 measure/failover: ## Kill one of three nodes N (20) times, and measure the time until new output is committed
 	$(E2E) -run 'TestFailover$$' -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
 
+measure/wide: ## Run parallelism 256 on three nodes, and compare the CPU time at 64 with that at 6 and 2 (5 minutes)
+	$(E2E) -run 'TestWide' -long -wide.tasks=256 -wide.rounds=300
+	$(call program,nexmark) -wide 64 -query q5,q18,q20 -n 6000000 $(FLAGS)
+
 measure/transfer: ## Compare moving 2 GB of files through Kafka with OpenMSIStream; needs Java, Maven and Python
 	$(BROKER); python=$$(test/servers/openmsistream.sh "$(SERVERS)/openmsistream"); OPENMSISTREAM="$$python" \
 		go test -C cluster/cmd/flyball-transfer -count=1 -timeout 1h -v -run TestJudge -judge 2048 $(FLAGS)

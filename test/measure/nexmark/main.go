@@ -16,6 +16,7 @@ func main() {
 	s := survey{cores: runtime.NumCPU(), out: os.Stderr}
 	s.flags()
 	only := flag.String("query", "", "queries, separated by commas; empty is all of them")
+	wide := flag.Int("wide", 0, "only compare the CPU time at this parallelism with that at 2")
 	p := measure.Program[trial, result]{Name: "nexmark", Text: tables, Draw: draw}
 	p.Main(func(ctx context.Context) error {
 		if s.events < 1 || s.runs < 1 {
@@ -24,6 +25,9 @@ func main() {
 		chosen, err := measure.Choose("query", *only, query.All(), query.Find)
 		if err != nil {
 			return err
+		}
+		if *wide > 0 {
+			return s.compareWide(ctx, chosen, *wide)
 		}
 		return p.Measure(s.only, func(keep func(result) error) error {
 			for _, q := range chosen {

@@ -61,7 +61,7 @@ func (c child) runCommand() report {
 	signal.Notify(terminations, syscall.SIGTERM)
 
 	o := cluster.Options{
-		Flows: []*dataflow.Flow{flightsFlow, auctionsFlow, skewedFlow, countedFlow, largeFlow, failoverFlow},
+		Flows: []*dataflow.Flow{flightsFlow, auctionsFlow, skewedFlow, countedFlow, largeFlow, failoverFlow, wideFlow},
 		Args:  append([]string{"trial"}, c.Args...), Interrupts: terminations,
 	}
 	if code := cluster.Run(ctx, command.WithFaults(o, c.Trap.pass)); code != 0 {
