@@ -75,7 +75,7 @@ type Config struct {
 	// Balance says whether the job moves key groups from busy tasks to others without a request; see [Job.Balance].
 	Balance Balancing
 	// Linger is the longest time that a record waits for its batch to fill, unless the receiver is full. Up to the
-	// default of 5 ms, a task without further input sends at once.
+	// default of 5 ms, a task without further input sends at once, and a busy one with over 16 receivers waits longer.
 	Linger time.Duration
 	// Tune configures the tuner, which changes some of these settings while the job runs. By default it is off.
 	Tune Tuning
