@@ -229,6 +229,7 @@ func (c Config) fault(point string) {
 
 // host returns the configuration of a host for a flow.
 func (c Config) host(g *plan.Graph) host.Config {
+	b := cmp.Or(c.Bucket, &Bucket{})
 	return host.Config{
 		Settings: c.taskSettings(),
 		Compile:  func(parallelism int) (*plan.Plan, task.Settings, error) { return c.compileTasks(g, parallelism) },
@@ -236,7 +237,7 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
 		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
-		SharesProcess: c.SharesProcess, JobName: c.Epoch.job(),
+		SharesProcess: c.SharesProcess, JobName: c.Epoch.job(), Bucket: b.Store, BucketURL: b.URL,
 	}
 }
 

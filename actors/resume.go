@@ -143,7 +143,7 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	if err := j.deleteUnconfirmed(); err != nil {
 		return false, err
 	}
-	skipped, err = j.bucket.Claim(stop, order.Generation)
+	skipped, err = j.bucket.Claim(stop, order.Generation, placementOf(l, &j.cfg))
 	order.State = store.ID() // it may be the bucket's now
 	if epoch != nil {
 		order.State = epoch.StateID

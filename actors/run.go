@@ -106,7 +106,7 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 		kind := message.KindOf(err, message.State)
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
 		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
-			errors.Is(err, errUnread)
+			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted)
 		return lead.Outcome{Err: err, Kind: kind, Retriable: retriable}
 	}
 	if finished && len(order.Hosts) == 1 { // prepareAttempt has recovered all sinks

@@ -16,7 +16,9 @@ import (
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/remote"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/peek"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -41,6 +43,9 @@ type Config struct {
 	JobName     string        // in a cluster; "" without one
 	IsBalanced  bool          // the job balances itself, so its leader needs summaries of the workload
 
+	// Bucket has the job's checkpoints under BucketURL. It may be nil.
+	Bucket    blob.Store
+	BucketURL string
 	// Memory steers the memory of tables. It may be nil.
 	Memory *memory.Controller
 	// SharesProcess says that the memory of the process is not the job's alone.
@@ -73,6 +78,7 @@ type Host struct {
 	onLeaderPanic actor.PropsOption
 	connectors    *connector.Set // of the attempt whose leader is on this host
 	requests      *requests
+	courier       *remote.Courier
 	warned        sync.Map // messages of warnOnce
 
 	// deploying is a semaphore, held while an attempt is deployed, started or halted.
@@ -102,6 +108,7 @@ func New(g *plan.Graph, cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.courier = &remote.Courier{Blobs: cfg.Bucket, URL: cfg.BucketURL, Store: h.Store, Read: h.readSegment}
 
 	// The actor library keeps each of these strategies as long as the system. A strategy for each attempt would
 	// keep the memory of all attempts.
@@ -231,6 +238,8 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 			return message.Done{}, d.notifySources(ctx, m.Checkpoint)
 		}
 		return message.Done{}, nil
+	case message.PutPack, message.BeginDownload, message.GetRange:
+		return h.courier.Handle(ctx, m)
 	case message.Reread:
 		return h.reread(ctx, m)
 

@@ -93,6 +93,7 @@ var formats = sync.OnceValues(func() (map[string]format, error) {
 		add[Summarize](all), add[Summary](all), add[Propose](all), add[Proposed](all),
 		add[ExpectState](all), add[LoadState](all), add[AssignmentAdopted](all), add[Handover](all), add[Flushed](all),
 		add[SetRoster](all), add[FetchState](all), add[Leadership](all), add[ReadRow](all), add[Row](all),
+		add[PutPack](all), add[BeginDownload](all), add[GetRange](all), add[Carried](all),
 		add[ReadTap](all), add[TapSample](all), add[ListDropped](all), add[DroppedList](all),
 		add[ReadState](all), add[KeyState](all), add[Reread](all), add[Rereading](all),
 		add[ReadSegment](all), add[SaveManifest](all), add[Retain](all), add[NotifySources](all), add[Done](all))
@@ -190,6 +191,8 @@ func isPossible(msg any) bool {
 		return m.Assignment != nil
 	case PrepareAssignment:
 		return m.Assignment != nil
+	case GetRange:
+		return len(m.Refs) > 0 && len(m.Offsets) == len(m.Refs) && (len(m.Data) == 0 || len(m.Data) == len(m.Refs))
 	case Handover:
 		return !slices.ContainsFunc(m.Steps, func(s StepHandover) bool { return len(s.Watermarks) != len(m.Groups) })
 	}

@@ -80,7 +80,7 @@ func messages() []any {
 	}, moveMessages(task, part, manifest)...)
 }
 
-// moveMessages returns the messages that move key groups, tasks and the leader.
+// moveMessages returns the messages that move state, tasks and the leader.
 func moveMessages(task TaskID, part snapshot.TaskSnapshot, manifest func(uint64) *snapshot.Manifest) []any {
 	return []any{
 		PrepareAssignment{3, &plan.Assignment{Version: 2}, map[int]int{7: 1}}, AssignmentPrepared{task, 2},
@@ -88,6 +88,9 @@ func moveMessages(task TaskID, part snapshot.TaskSnapshot, manifest func(uint64)
 		LoadState{3, 5, []StepLoad{{1, "count", []int{65535}, part.States[0].Segments}}},
 		SplitsReturned{task, []Split{{Split: operator.Split{ID: "a"}, Offset: []byte{1}}}},
 		Flushed{2},
+		PutPack{"owner", "pack", part.States[0].Segments}, BeginDownload{3, []uint64{4}},
+		GetRange{"owner", "pack", 3, part.States[0].Segments[:1], []int64{7}, [][]byte{{1}}},
+		Carried{"denied", part.States[0].Segments, Traffic{1, 2, 3, 4}},
 		Handover{2, 5, []int{4, 6}, []StepHandover{{Watermarks: []int64{5, -7}}, {
 			Watermarks: []int64{8, 9},
 			State: &state.Encoded{Groups: []int{4, 6}, Tables: []state.EncodedTable{{
@@ -132,7 +135,7 @@ func TestDecodeRefusesImpossibleMessages(t *testing.T) {
 		Inject{Barrier{Checkpoint: 1, Extent: Nothing + 1}}, Failed{Err: &TaskError{Kind: Hung + 1}},
 		SaveManifest{}, CheckState{}, Deploy{Hosts: []string{"a"}, Leader: "a"},
 		Deploy{Hosts: []string{"a"}, Assignment: &plan.Assignment{}},
-		SetRoster{Leader: "a"}, FetchState{}, Leadership{},
+		SetRoster{Leader: "a"}, FetchState{}, Leadership{}, GetRange{},
 		PrepareAssignment{}, Handover{Groups: []int{1}, Steps: []StepHandover{{}}},
 	} {
 		b, err := Encode(Letter{Body: m})

@@ -22,29 +22,13 @@ const fetching = math.MaxUint64
 // new one.
 func (s *Store) Fetch(
 	ctx context.Context, g Generation, m *Manifest, from []string, read func(Ref) ([]byte, error),
-) error {
+) (err error) {
 	var refs []*Ref
 	for r := range m.Refs() {
 		if slices.Contains(from, r.Store) {
 			refs = append(refs, r)
 		}
 	}
-	// A checkpoint that is taken meanwhile waits for at most one batch to be synced.
-	return s.fetch(ctx, g, m, refs, read, batchBytes)
-}
-
-// FetchRefs is Fetch for a store that takes no checkpoint meanwhile. It reads the given refs of m, in their order. The
-// store need not know the checkpoint.
-func (s *Store) FetchRefs(
-	ctx context.Context, g Generation, m *Manifest, refs []*Ref, read func(Ref) ([]byte, error),
-) error {
-	return s.fetch(ctx, g, m, refs, read, 16*batchBytes)
-}
-
-// fetch is FetchRefs with the given number of bytes between two flushes.
-func (s *Store) fetch(
-	ctx context.Context, g Generation, m *Manifest, refs []*Ref, read func(Ref) ([]byte, error), flushBytes int,
-) (err error) {
 	defer wrap(&err, "fetch segments of checkpoint %d", m.ID)
 	defer func() {
 		s.index.Lock()
@@ -69,7 +53,7 @@ func (s *Store) fetch(
 			return err
 		}
 		unflushed += len(data)
-		if unflushed >= flushBytes {
+		if unflushed >= batchBytes { // a checkpoint that is taken meanwhile waits for at most one batch to be synced
 			if err := w.Flush(); err != nil {
 				return err
 			}

@@ -103,7 +103,7 @@ func (x *index) recount() {
 
 // abandon forgets the segments of unfinished checkpoints up to a number and refuses further ones.
 func (x *index) abandon(upTo uint64) {
-	maps.DeleteFunc(x.inProgress, func(id uint64, _ []*segment) bool { return id <= upTo })
+	maps.DeleteFunc(x.inProgress, func(id uint64, _ []*segment) bool { return id <= upTo || id == staged })
 	x.closedUpTo = max(x.closedUpTo, upTo)
 	x.recount()
 }

@@ -210,14 +210,16 @@ func (t *Tier) localOf(store *snapshot.Store, from uint64) remote.Local {
 	return l
 }
 
-// Claim takes the bucket over for a generation that has begun, and downloads what the store lacks.
-func (t *Tier) Claim(ctx context.Context, g snapshot.Generation) (skipped bool, err error) {
+// Claim takes the bucket over for a generation that has begun, and downloads the missing checkpoints.
+func (t *Tier) Claim(ctx context.Context, g snapshot.Generation, to remote.Placement) (skipped bool, err error) {
 	if t == nil {
 		return false, nil
 	}
 	defer t.wait()()
 	t.reader.setHosts(nil)
-	t.writer, err = t.remote.Claim(ctx, t.writerConfig(g))
+	cfg := t.writerConfig(g)
+	cfg.Hosts.Placement = to
+	t.writer, err = t.remote.Claim(ctx, cfg)
 	if errors.Is(err, remote.ErrContended) && t.job.Confirmed != nil { // it would only fence the rival in turn
 		err = operator.Permanent(err)
 	}
@@ -272,6 +274,7 @@ func (t *Tier) writerConfig(g snapshot.Generation) remote.Config {
 	return remote.Config{
 		Generation: g, Store: j.Host.Store, Identity: snapshot.Identity{Flow: j.Graph.Flow, ID: j.StateID},
 		Retain: j.Retain, Read: t.reader.read,
+		Hosts: remote.Hosts{Self: j.Host.Name, Ask: j.Host.Ask, Holder: t.reader.holder},
 	}
 }
 

@@ -358,25 +358,34 @@ func (r *segmentReader) setHosts(hosts map[string]string) {
 	r.hosts = maps.Clone(hosts)
 }
 
-func (r *segmentReader) read(ctx context.Context, m *snapshot.Manifest, ref snapshot.Ref) ([]byte, error) {
-	own := r.job.Host
-	if ref.Store == own.Store.ID() {
-		return own.Store.Read(ref, nil)
+// holder implements [remote.Hosts.Holder].
+func (r *segmentReader) holder(ctx context.Context, m *snapshot.Manifest, store string) (string, error) {
+	if own := r.job.Host; store == own.Store.ID() {
+		return own.Name, nil
 	}
 	r.mu.Lock()
-	name, ok := r.hosts[ref.Store]
+	name, ok := r.hosts[store]
 	r.mu.Unlock()
-	if !ok { // before the attempt runs, or if only a replica has the segment
-		hosts, err := r.job.Locate(ctx, m)
-		if operator.IsPermanent(err) { // a part of a savepoint may be lost for good
-			err = snapshot.Damage{Checkpoint: m.ID, Path: "store " + ref.Store, Err: err}
-		}
-		if err != nil {
-			return nil, err
-		}
-		name = hosts[ref.Store]
+	if ok {
+		return name, nil
+	}
+
+	// The attempt does not run yet, or only a replica has the directory.
+	hosts, err := r.job.Locate(ctx, m)
+	if operator.IsPermanent(err) { // a part of a savepoint may be lost for good
+		err = snapshot.Damage{Checkpoint: m.ID, Path: "store " + store, Err: err}
+	}
+	if err == nil {
 		r.setHosts(hosts)
 	}
-	s, err := host.As[message.Segment](own.Ask(ctx, name, message.ReadSegment{Ref: ref}))
+	return hosts[store], err
+}
+
+func (r *segmentReader) read(ctx context.Context, m *snapshot.Manifest, ref snapshot.Ref) ([]byte, error) {
+	name, err := r.holder(ctx, m, ref.Store)
+	if err != nil {
+		return nil, err
+	}
+	s, err := host.As[message.Segment](r.job.Host.Ask(ctx, name, message.ReadSegment{Ref: ref}))
 	return s.Data, err
 }

@@ -2,17 +2,20 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -41,22 +44,27 @@ type Bucket struct {
 
 	mu        sync.Mutex
 	isTrusted bool
-	hasOwned  bool      // a claim has succeeded
-	heard     time.Time // when the request under way last made progress, or began
+	hasOwned  bool    // a claim has succeeded
+	calls     []*call // the oldest first
+	failures  int     // without the requests of couriers
 	status    Status
+}
+
+// A call is a request under way, over all its tries.
+type call struct {
+	heard time.Time // when it last made progress, or began
+	err   error     // of its last try
 }
 
 // Status describes the traffic with a bucket.
 type Status struct {
-	// Silent says that the request under way has had no answer for some time. Err is the error of its last try.
+	// Silent says that a request under way has had no answer for some time. Err is why one is repeated.
 	Silent bool
 	Err    error
 
-	Requests, Failed int64
-	Uploaded         int64 // bytes
-	Downloaded       int64
-	Checkpoint       uint64 // number of the head
-	Size             int64  // bytes of the packs that the head keeps
+	message.Traffic        // of all hosts
+	Checkpoint      uint64 // number of the head
+	Size            int64  // bytes of the packs that the head keeps
 }
 
 // New returns a bucket. The URL is for messages, and has no secrets.
@@ -73,8 +81,15 @@ func (b *Bucket) Status() Status {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.status
-	s.Silent = !b.heard.IsZero() && time.Since(b.heard) >= silentTime
+	for _, c := range b.calls {
+		s.Silent, s.Err = s.Silent || time.Since(c.heard) >= silentTime, cmp.Or(s.Err, c.err)
+	}
 	return s
+}
+
+func (b *Bucket) countFailures() (n int) {
+	b.update(func() { n = b.failures })
+	return n
 }
 
 func (b *Bucket) update(f func()) {
@@ -89,11 +104,12 @@ type request func(ctx context.Context, progress func()) error
 // A finalError ends the tries of a request, because it is no failure of the bucket.
 type finalError struct{ error }
 
-// repeat tries a request until it succeeds. Calls do not overlap. What describes the request in errors.
+// repeat tries a request until it succeeds. What describes the request in errors.
 func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
-	heard := func() { b.update(func() { b.heard = time.Now() }) }
-	heard()
-	defer b.update(func() { b.heard, b.status.Err = time.Time{}, nil })
+	c := &call{heard: time.Now()}
+	heard := func() { b.update(func() { c.heard = time.Now() }) }
+	b.update(func() { b.calls = append(b.calls, c) })
+	defer b.update(func() { b.calls = slices.DeleteFunc(b.calls, func(other *call) bool { return other == c }) })
 
 	began, pauses := time.Now(), remote.Backoff{First: firstPause, Max: longestPause}
 	for isFirst := true; ; isFirst = false {
@@ -112,7 +128,10 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 		}
 
 		var isTrusted bool
-		b.update(func() { isTrusted, b.status.Err, b.status.Failed = b.isTrusted, err, b.status.Failed+1 })
+		b.update(func() {
+			isTrusted, c.err = b.isTrusted, err
+			b.failures, b.status.Failed = b.failures+1, b.status.Failed+1
+		})
 		switch {
 		case !isTrusted && operator.IsPermanent(err):
 			return fmt.Errorf("%s in %s: %w", what, b.url, err)

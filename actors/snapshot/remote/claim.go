@@ -31,7 +31,8 @@ type Config struct {
 	Identity snapshot.Identity
 	Retain   int // number of checkpoints to keep, besides savepoints
 	// Read returns a segment of a checkpoint, from whichever host has it. Calls overlap.
-	Read func(context.Context, *snapshot.Manifest, snapshot.Ref) ([]byte, error)
+	Read  func(context.Context, *snapshot.Manifest, snapshot.Ref) ([]byte, error)
+	Hosts Hosts
 }
 
 // Claim makes a generation the owner of the bucket. Earlier writers commit nothing that the returned one does not see.
@@ -105,7 +106,7 @@ func (b *Bucket) newWriter(cfg Config, owner stamp, s *Survey) *Writer {
 	b.update(func() { b.isTrusted, b.hasOwned, b.status.Checkpoint = true, true, s.newest.Number })
 	w := &Writer{
 		bucket: b, cfg: cfg, owner: owner, found: s, index: index{}, known: map[string]bool{}, listed: time.Now(),
-		kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),
+		crew: newCrew(b, cfg.Hosts), kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),
 	}
 	for name := range s.packs {
 		w.known[name] = true

@@ -3,6 +3,7 @@
 //   - [Bucket] makes the requests. It repeats those that fail, and gives up those that stall.
 //   - [Survey] is the content of a bucket at one time. [Survey.Judge] compares a state directory with it.
 //   - [Writer] is the one owner of a bucket. It downloads what the state directory lacks, and uploads checkpoints.
+//   - [Courier] moves the segments of another host for the writer.
 //   - [Bucket.Manifests], [Bucket.Verify], [Bucket.Copy] and [Bucket.DeleteSavepoint] serve commands, without a claim.
 //
 // An attempt of a job does this:
@@ -45,9 +46,16 @@
 // writer's sinks are about to abort them. So the new writer first puts the checkpoint that it resumes from under its
 // own generation, which sorts behind everything that the old one can write.
 //
-// A writer deletes only objects that it has written, or has listed when it claimed the bucket, and only after a head
-// that does not keep them has passed the check of owners. A later writer therefore starts from that head or a later
-// one, and builds on no other.
+// A writer deletes only objects that it has named or has listed when it claimed the bucket, and packs of
+// generations up to its own. It does so only after a head that does not keep them has passed the check of owners. A
+// later writer therefore starts from that head or a later one, and builds on no other.
+//
+// # Several hosts
+//
+// The writer decides everything, and hands out one pack or one range at a time. Couriers need no fence: they write only
+// packs with new names, which count for nothing until a head lists them. A pack that arrives late is garbage, which the
+// next audit or claim finds. If a courier fails, the writer makes the same request itself, and the segments pass
+// between the two hosts. It also moves all segments itself if they are few.
 //
 // # Space
 //

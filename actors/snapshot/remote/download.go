@@ -1,16 +1,12 @@
 package remote
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -38,7 +34,7 @@ func (w *Writer) Download(ctx context.Context, l Local, progress func(Progress))
 		}
 	}
 
-	d := download{w, l, progress}
+	d := download{newFetcher(w, progress), l}
 	if outdated {
 		skipped, err = d.replaceState(ctx)
 	}
@@ -51,11 +47,10 @@ func (w *Writer) Download(ctx context.Context, l Local, progress func(Progress))
 	return skipped, err
 }
 
-// A download brings checkpoints from the bucket into the store.
+// A download chooses the checkpoints to fetch from the bucket and to delete from the store.
 type download struct {
-	*Writer
-	local    Local
-	progress func(Progress)
+	*fetcher
+	local Local
 }
 
 // replaceState makes the head the latest checkpoint of the store.
@@ -153,17 +148,24 @@ func (s *Survey) isEarlierSavepoint(c snapshot.Info) bool {
 
 // has reports whether a store, which may be nil, has a checkpoint whole and in its own directory.
 func has(store *snapshot.Store, c snapshot.Info) bool {
+	m := load(store, c)
+	return m != nil && !slices.ContainsFunc(m.Stores(), func(id string) bool { return id != store.ID() })
+}
+
+// load returns the manifest of a checkpoint if a store, which may be nil, has its part of it. Otherwise it returns nil.
+func load(store *snapshot.Store, c snapshot.Info) *snapshot.Manifest {
 	if store == nil {
-		return false
+		return nil
 	}
 	m, err := store.Load(c.ID)
-	isElsewhere := func(id string) bool { return id != store.ID() }
-	return err == nil && isSame(m.Info, c) && (m.Kind == c.Kind || c.Kind == snapshot.Checkpoint) &&
-		!slices.ContainsFunc(m.Stores(), isElsewhere)
+	if err != nil || !isSame(m.Info, c) || m.Kind != c.Kind && c.Kind != snapshot.Checkpoint {
+		return nil
+	}
+	return m
 }
 
 func (d download) fetchKept(ctx context.Context, k kept) error {
-	if has(d.cfg.Store, k.Info) {
+	if d.has(k.Info) {
 		return nil
 	}
 	r, err := d.bucket.readRecord(ctx, k.Version)
@@ -171,46 +173,6 @@ func (d download) fetchKept(ctx context.Context, k kept) error {
 		return err
 	}
 	return d.fetch(ctx, r)
-}
-
-// fetch copies the checkpoint of a record into the store. It reads each pack with one request.
-func (d download) fetch(ctx context.Context, r *record) error {
-	if r.Manifest == nil || has(d.cfg.Store, r.info()) {
-		return nil
-	}
-	if err := d.bucket.checkPacks(d.found, r.Packs); err != nil {
-		return err
-	}
-	m := cloneSegments(r.Manifest)
-	m.Bucket = d.bucket.url // it may have been taken before the flow had one
-	parts := partsOf(m, r)
-	refs, done := make([]*snapshot.Ref, len(parts)), Progress{Checkpoint: m.ID}
-	for i, p := range parts {
-		refs[i] = p.ref
-		done.Total += p.size
-	}
-	d.progress(done)
-
-	// The bucket is read ahead, so that the network and the disk work at the same time.
-	ctx, cancel := context.WithCancelCause(ctx)
-	segments := make(chan []byte, readAhead)
-	go func() {
-		defer close(segments)
-		if err := d.readPacks(ctx, r.Packs, parts, segments); err != nil {
-			cancel(err)
-		}
-	}()
-	defer func() {
-		cancel(nil)
-		for range segments { // until the goroutine has ended
-		}
-	}()
-	return d.cfg.Store.FetchRefs(ctx, d.cfg.Generation, m, refs, func(snapshot.Ref) ([]byte, error) {
-		data := <-segments
-		done.Done += int64(len(data))
-		d.progress(done)
-		return data, context.Cause(ctx)
-	})
 }
 
 // checkPacks returns the damage of a pack that the survey has not found whole.
@@ -225,9 +187,6 @@ func (b *Bucket) checkPacks(s *Survey, packs []pack) error {
 	return nil
 }
 
-// readAhead is the number of segments that wait between the network and the disk.
-const readAhead = 8
-
 // cloneSegments returns a manifest whose segments can be renamed without a change of m.
 func cloneSegments(m *snapshot.Manifest) *snapshot.Manifest {
 	c := *m
@@ -240,73 +199,4 @@ func cloneSegments(m *snapshot.Manifest) *snapshot.Manifest {
 		}
 	}
 	return &c
-}
-
-// A part is a segment to download.
-type part struct {
-	ref    *snapshot.Ref // the store renames it meanwhile
-	stored *snapshot.Ref
-	pack   uint32
-	offset int64
-	size   int64
-}
-
-// partsOf returns the segments of m, a copy of the record's manifest, in the order in which the packs have them.
-func partsOf(m *snapshot.Manifest, r *record) (parts []part) {
-	stored := refsOf(r.Manifest)
-	for i, ref := range refsOf(m) {
-		parts = append(parts, part{ref, stored[i], r.Places[i].Pack, int64(r.Places[i].Offset), int64(ref.Bytes)})
-	}
-	slices.SortFunc(parts, func(a, b part) int {
-		return cmp.Or(cmp.Compare(a.pack, b.pack), cmp.Compare(a.offset, b.offset), cmp.Compare(a.size, b.size))
-	})
-	return parts
-}
-
-// readPacks sends the bytes of all parts. A request that fails is repeated from the first part that is missing.
-func (d download) readPacks(ctx context.Context, packs []pack, parts []part, to chan<- []byte) error {
-	for len(parts) > 0 {
-		n := 1
-		for n < len(parts) && parts[n].pack == parts[0].pack && parts[n].offset >= parts[n-1].offset+parts[n-1].size {
-			n++
-		}
-		name, left := packs[parts[0].pack].Name, parts[:n]
-		parts = parts[n:]
-
-		end := left[n-1].offset + left[n-1].size
-		span := func() (int64, int64) { return left[0].offset, end - left[0].offset }
-		if err := d.bucket.get(ctx, name, span, func(body io.Reader) error {
-			return d.readParts(ctx, name, bufio.NewReaderSize(body, 256<<10), &left, to)
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readParts sends the parts that a body has, which begins with the first one, and removes them from the list.
-func (d download) readParts(
-	ctx context.Context, name string, body *bufio.Reader, left *[]part, to chan<- []byte,
-) error {
-	for at := (*left)[0].offset; len(*left) > 0; *left = (*left)[1:] {
-		p := (*left)[0]
-		data := make([]byte, p.size)
-		_, err := body.Discard(int(p.offset - at))
-		if err == nil {
-			_, err = io.ReadFull(body, data)
-		}
-		if err != nil {
-			return err
-		}
-		if !p.stored.Matches(data) {
-			return finalError{d.bucket.damage(name, volume.ErrChecksum)}
-		}
-		select {
-		case to <- data:
-			at = p.offset + p.size
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
@@ -46,16 +48,18 @@ func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Mani
 
 // Verify reads a checkpoint and compares its checksums. It calls progress with the bytes of each segment.
 func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress func(bytes int)) error {
-	return b.inspect(ctx, s, number, func(r *record) (err error) {
-		segments := make(chan []byte, readAhead)
-		go func() {
-			defer close(segments)
-			err = download{Writer: &Writer{bucket: b}}.readPacks(ctx, r.Packs, partsOf(r.Manifest, r), segments)
-		}()
-		for data := range segments {
-			progress(len(data))
-		}
-		return err
+	return b.inspect(ctx, s, number, func(r *record) error {
+		var mu sync.Mutex
+		work := map[string][]message.GetRange{"": rangesOf(r.Packs, partsOf(r))}
+		return inParallel(ctx, work, connections, func(ctx context.Context, _ string, q message.GetRange) error {
+			segments, err := b.readRange(ctx, q)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, data := range segments {
+				progress(len(data))
+			}
+			return err
+		})
 	})
 }
 
@@ -68,12 +72,12 @@ func (b *Bucket) Copy(
 		if err != nil {
 			return err
 		}
-		w := &Writer{bucket: b, found: s, cfg: Config{Store: store}}
+		w := &Writer{bucket: b, crew: newCrew(b, Hosts{}), found: s, cfg: Config{Store: store}}
 		if err = store.Adopt(r.Identity.ID); err == nil {
 			w.cfg.Generation, err = store.Begin(ctx, r.Manifest.Generation)
 		}
 		if err == nil {
-			err = download{Writer: w, progress: progress}.fetch(ctx, r)
+			err = newFetcher(w, progress).fetch(ctx, r)
 		}
 		if err != nil {
 			return errors.Join(err, store.Close())

@@ -12,6 +12,7 @@ const (
 	// packBytes limits a pack, unless it has only one segment.
 	packBytes = 64 << 20
 	// Each pack costs a resuming flow a request, so more than manyPacks with less than smallPack live bytes are joined.
+	// They are counted for each state directory, because each host writes separate packs.
 	smallPack, manyPacks = 1 << 20, 32
 )
 
@@ -58,17 +59,19 @@ func (x index) missing(refs []*snapshot.Ref) []*snapshot.Ref {
 // evacuate forgets the packs that are not worth keeping for a checkpoint, so that its segments in them are missing.
 func (x index) evacuate(refs []*snapshot.Ref) {
 	live, needed, waste := map[*pack]int64{}, int64(0), int64(0)
+	stores := map[*pack]string{} // of the first segment
 	for _, r := range refs {
 		needed += int64(r.Bytes)
 		if p := x[idOf(r)].pack; p != nil {
 			live[p] += int64(r.Bytes)
+			stores[p] = cmp.Or(stores[p], r.Store)
 		}
 	}
-	small := 0
+	small := map[string]int{}
 	for p, n := range live {
 		waste += p.Size - n
 		if n < smallPack {
-			small++
+			small[stores[p]]++
 		}
 	}
 
@@ -77,7 +80,7 @@ func (x index) evacuate(refs []*snapshot.Ref) {
 	})
 	chosen := map[*pack]bool{}
 	for _, p := range emptiestFirst {
-		if 2*waste > needed || small > manyPacks && live[p] < smallPack {
+		if 2*waste > needed || small[stores[p]] > manyPacks && live[p] < smallPack {
 			chosen[p] = true
 			waste -= p.Size - live[p]
 		}
@@ -117,4 +120,19 @@ func cut(refs []*snapshot.Ref, limit int64) (first []*snapshot.Ref, size int64) 
 		n++
 	}
 	return refs[:n], size
+}
+
+func sizeOf(refs []*snapshot.Ref) (size int64) {
+	for _, r := range refs {
+		size += int64(r.Bytes)
+	}
+	return size
+}
+
+func valuesOf(refs []*snapshot.Ref) []snapshot.Ref {
+	values := make([]snapshot.Ref, len(refs))
+	for i, r := range refs {
+		values[i] = *r
+	}
+	return values
 }

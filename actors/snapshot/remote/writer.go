@@ -5,13 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
@@ -23,6 +20,7 @@ const auditPeriod = time.Hour
 // A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Collect.
 type Writer struct {
 	bucket *Bucket
+	crew   *crew
 	cfg    Config
 	owner  stamp
 	found  *Survey // at the claim
@@ -80,7 +78,8 @@ func (w *Writer) Prepare(ctx context.Context, m *snapshot.Manifest) error {
 	return w.putSegments(ctx, m)
 }
 
-// Audit forgets the packs that are gone or archived, and the records that need them. It asks the bucket once an hour.
+// Audit forgets the packs that are gone or archived, and the records that need them. It learns of packs that
+// have arrived after their upload was given up. It asks the bucket once an hour.
 func (w *Writer) Audit(ctx context.Context) error {
 	if time.Since(w.listed) < auditPeriod {
 		return nil
@@ -93,6 +92,11 @@ func (w *Writer) Audit(ctx context.Context) error {
 		return err
 	}
 	w.listed = time.Now()
+	for name := range packs {
+		if s, _ := parseStamp(packsDir, name); s.generation <= w.owner.generation {
+			w.known[name] = true
+		}
+	}
 	now, before := Survey{packs: packs}, len(w.kept)
 	maps.DeleteFunc(w.index, func(_ segmentID, at location) bool { return !packs.has(*at.pack) })
 	w.kept = slices.DeleteFunc(w.kept, func(k kept) bool { return !now.hasPacks(k) })
@@ -105,28 +109,6 @@ func (w *Writer) Audit(ctx context.Context) error {
 
 // AuditNext makes the next audit ask the bucket, whenever the last one was.
 func (w *Writer) AuditNext() { w.listed = time.Time{} }
-
-// putSegments uploads the segments of a checkpoint that the bucket lacks.
-func (w *Writer) putSegments(ctx context.Context, m *snapshot.Manifest) error {
-	for missing := w.index.missing(refsOf(m)); len(missing) > 0; {
-		refs, size := cut(missing, packBytes)
-		missing = missing[len(refs):]
-		p := &pack{stamp{w.owner.generation, ulid.Make().String()}.in(packsDir), size}
-		w.known[p.Name] = true // a request that fails may have written it
-		if err := w.bucket.putFrom(ctx, p.Name, size, func(ctx context.Context) io.ReaderAt {
-			return newBody(refs, func(r snapshot.Ref) ([]byte, error) { return w.cfg.Read(ctx, m, r) })
-		}); err != nil {
-			return fmt.Errorf("upload checkpoint %d: %w", m.ID, err)
-		}
-
-		offset := uint32(0)
-		for _, r := range refs {
-			w.index[idOf(r)] = location{p, offset}
-			offset += r.Bytes
-		}
-	}
-	return nil
-}
 
 // Publish makes a durable checkpoint the head, or for nil the beginning of the flow. It uploads what Prepare has not,
 // and gives the bucket the savepoints of the store. If it returns nil, sinks may commit the checkpoint.
