@@ -231,6 +231,7 @@ func (c Config) fault(point string) {
 
 // host returns the configuration of a host for a flow.
 func (c Config) host(g *plan.Graph) host.Config {
+	b := cmp.Or(c.Bucket, &Bucket{})
 	return host.Config{
 		Settings: c.taskSettings(),
 		Compile: func(parallelism int, hosts []string) (*plan.Plan, task.Settings, error) {
@@ -240,7 +241,7 @@ func (c Config) host(g *plan.Graph) host.Config {
 		Interval: max(0, c.CheckpointInterval),
 		Exchange: c.Exchange, Job: c.Job, Replicas: c.Replicas, IsBalanced: c.isBalanced,
 		DiskFailed: c.Epoch.diskFailed(), SpillDir: c.SpillDir, EvictAt: c.EvictAt, Memory: c.Memory,
-		SharesProcess: c.SharesProcess, JobName: c.Epoch.job(),
+		SharesProcess: c.SharesProcess, JobName: c.Epoch.job(), Bucket: b.Store, BucketURL: b.URL,
 	}
 }
 
