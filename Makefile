@@ -275,6 +275,10 @@ measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB a
 measure/failover: ## Kill one of three nodes N (20) times, and measure the time until new output is committed
 	$(E2E) -run 'TestFailover$$' -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
 
+measure/scale: ## Run a job on N (10,30,100) nodes in virtual time, lose a node and a zone, and print what a node pays
+	go test -tags system -count=1 -timeout 0 ./test/system/stack -v -run 'TestScale$$' -nodes=$(or $(N),$(SIZES)) $(FLAGS)
+measure/scale: SIZES = 10,30,100
+
 measure/transfer: ## Compare moving 2 GB of files through Kafka with OpenMSIStream; needs Java, Maven and Python
 	$(BROKER); python=$$(test/servers/openmsistream.sh "$(SERVERS)/openmsistream"); OPENMSISTREAM="$$python" \
 		go test -C cluster/cmd/flyball-transfer -count=1 -timeout 1h -v -run TestJudge -judge 2048 $(FLAGS)

@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -54,7 +55,8 @@ type Flow struct {
 	fed atomic.Int64 // portions
 }
 
-// NewFlow returns the flow of a script whose sinks are in memory or write files. No input has come yet.
+// NewFlow returns the flow of a script whose sinks are in memory or write files. No input has come yet. The
+// setting groups gives it another number of key groups.
 func NewFlow(t *testing.T, s *Script) (*Flow, error) {
 	all := &Script{Sources: s.Sources, Steps: s.Steps}
 	for _, l := range s.Sources {
@@ -63,6 +65,7 @@ func NewFlow(t *testing.T, s *Script) (*Flow, error) {
 	all.Outputs = append(all.Outputs, s.Outputs...)
 
 	f := &Flow{run: &run{releases: all, t: t, inputs: map[string]*input{}}}
+	f.run.keyGroups = cmp.Or(s.Settings.Int("groups"), keyGroups)
 	if err := f.run.prepare([]Sink{Memory, files}); err != nil {
 		return nil, err
 	}
@@ -80,7 +83,8 @@ func NewFlow(t *testing.T, s *Script) (*Flow, error) {
 // Graph builds the flow for one process. Steps with an alias have their other name in odd builds. The process writes
 // to what wrap makes of each sink in memory.
 func (f *Flow) Graph(build int, wrap func(dataflow.Sink[Event]) dataflow.Sink[Event]) (*plan.Graph, error) {
-	r := &run{Script: f.run.Script, models: f.run.models, inputs: f.run.inputs, starts: build, keyGroups: keyGroups}
+	r := &run{Script: f.run.Script, models: f.run.models, inputs: f.run.inputs, starts: build}
+	r.keyGroups = f.run.keyGroups
 	for _, d := range f.run.destinations {
 		if sink := d.memory; sink != nil {
 			d = &Destination{Write: func(s events, name string) { dataflow.Write(s, name, wrap(sink)) }}

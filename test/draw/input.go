@@ -103,7 +103,7 @@ func (in *input) drawPhase(r *rand.Rand, phase int) [][]record {
 	}
 	for i, records := range splits {
 		splits[i] = nil
-		if active>>i&1 == 1 {
+		if active>>(i%3)&1 == 1 { // further splits share the three bits
 			splits[i] = append([]record{{Event{Key: beatKey, At: first}, begins, ""}}, in.arrange(records, begins)...)
 		}
 	}

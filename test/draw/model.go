@@ -151,7 +151,7 @@ func (m *model) rowsAt(at int64) map[int64]int64 {
 	return rows
 }
 
-// maxResults limits the work of a run.
+// maxResults limits the work of a run, except for steps with the word "large".
 const maxResults = 2000
 
 // apply returns the model of a step, or nil if the step is not allowed or its results are not determined.
@@ -174,7 +174,7 @@ func (s *Step) apply(models map[string]*model) *model {
 		return nil
 	}
 	m := v.model(s.Words, in)
-	if m == nil || len(m.events)+len(m.changes) > maxResults {
+	if m == nil || len(m.events)+len(m.changes) > maxResults && !s.Has("large") {
 		return nil
 	}
 	m.waits = m.waits || sorts(s.Words)

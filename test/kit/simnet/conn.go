@@ -156,6 +156,7 @@ func (c *conn) Write(b []byte) (n int, err error) {
 			err = syscall.EPIPE
 		}
 		if err == nil && len(b) > 0 {
+			countMessage(s.from, s.to, b)
 			s.send(b)
 		}
 	})

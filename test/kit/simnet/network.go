@@ -146,6 +146,8 @@ type Host struct {
 	life   context.Context
 	end    context.CancelFunc
 	silent bool // it has stopped, and the other hosts notice nothing
+
+	traffic traffic
 }
 
 // Host starts a host. It is the successor of an earlier one with the same name.
@@ -331,6 +333,7 @@ func (s *socket) WriteTo(b []byte, address net.Addr) (int, error) {
 	if to == nil || lost || s.open.Err() != nil {
 		return len(b), nil
 	}
+	countMessage(s.host, to.host, b)
 	p := packet{s.addr, slices.Clone(b)}
 	due, atOnce := n.send(s.host, to.host)
 	deliver := func() {

@@ -97,7 +97,7 @@ func (w *world) flowBuilder(p *process) func(*nodev1.Job, *slog.Logger) (*plan.G
 			if isKiller(j.name) {
 				s = deadlySink{s, func() { w.dieOf(j, p) }}
 			}
-			return sink{s, w.judge, p, j.name}
+			return sink{s, w.judge, &w.owners, p, j.name}
 		})
 		cfg := w.configure(j, p)
 		cfg.Logger = log
@@ -159,9 +159,10 @@ func (b bucket) Delete(ctx context.Context, names []string) error {
 // checkpoint.
 type sink struct {
 	dataflow.Sink[draw.Event]
-	judge *judge
-	p     *process
-	job   string
+	judge  *judge
+	owners *owners
+	p      *process
+	job    string
 }
 
 func (s sink) Recover(ctx context.Context, r operator.Recovery) error {
@@ -174,7 +175,7 @@ func (s sink) Recover(ctx context.Context, r operator.Recovery) error {
 
 func (s sink) Open(ctx context.Context, at operator.Place) (dataflow.Writer[draw.Event], error) {
 	w, err := s.Sink.Open(ctx, at)
-	return writer{w, at.Generation}, err
+	return writer{w, s, at}, err
 }
 
 func (s sink) Commit(ctx context.Context, token []byte) error {
@@ -189,7 +190,15 @@ func (s sink) Commit(ctx context.Context, token []byte) error {
 
 type writer struct {
 	dataflow.Writer[draw.Event]
-	generation uint64
+	sink sink
+	at   operator.Place
+}
+
+func (w writer) Write(ctx context.Context, b *operator.Records[draw.Event]) error {
+	if p := w.sink.p; w.at.Step == keyedSink && !p.isDead() {
+		w.sink.owners.add(p.machine, b.Values)
+	}
+	return w.Writer.Write(ctx, b)
 }
 
 func (w writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
@@ -197,7 +206,7 @@ func (w writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
 	if p == nil {
 		return nil, err
 	}
-	head := binary.BigEndian.AppendUint64(nil, w.generation)
+	head := binary.BigEndian.AppendUint64(nil, w.at.Generation)
 	return transaction{p, binary.BigEndian.AppendUint64(head, checkpoint)}, err
 }
 

@@ -114,6 +114,9 @@ func (w *world) keepDown(m *machine, d time.Duration) {
 
 func (w *world) start(m *machine) {
 	w.say("start %s", m.name)
+	if w.cluster.has("scale") { // no disk outlives its process, and a copy of it would count as the node's memory
+		m.disk.freeze()
+	}
 	p := &process{machine: m, host: w.network.Host(m.ip), disk: m.disk, build: m.build, epochs: w.judge.epochs()}
 	w.mu.Lock()
 	m.process, w.processes = p, append(w.processes, p)

@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 type verdict struct {
 	Rule, Why string // that was broken; both are "" if none was
 	Hits      map[string]int64
+	Figures   []figure
 
 	history string
 	cpu     time.Duration
@@ -58,6 +59,9 @@ func playWith(t *testing.T, program string, s story) (v verdict) {
 	player.Stdin = strings.NewReader(s.String())
 	// With one thread, goroutines mostly run in the order in which they become ready.
 	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400", "GODEBUG=tracebacklabels=1")
+	if s.cluster.has("scale") {
+		player.Env = append(player.Env, "GOGC=100")
+	}
 	out, err := player.CombinedOutput()
 	if player.ProcessState == nil {
 		t.Fatal(err)
@@ -106,8 +110,9 @@ type report struct {
 	began time.Time
 	steps atomic.Int64 // of the world
 
-	mu   sync.Mutex
-	hits map[string]int64
+	mu      sync.Mutex
+	hits    map[string]int64
+	figures []figure
 }
 
 // say adds a line to the history.
@@ -124,6 +129,14 @@ func (r *report) count(what string) {
 	r.hits[what]++
 }
 
+// note adds a figure to the verdict.
+func (r *report) note(f figure) {
+	r.say("%s: %.1f", f.Name, f.Value)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.figures = append(r.figures, f)
+}
+
 // countSetting counts a word of a line, if a search wants it.
 func (r *report) countSetting(line, word string) {
 	if hit := settingOf(line, word); hit != "" {
@@ -138,7 +151,7 @@ func (r *report) fail(rule, format string, args ...any) { r.finish(rule, fmt.Spr
 func (r *report) finish(rule, why string) {
 	r.mu.Lock()
 	maps.Copy(r.hits, failpoint.Hits())
-	text, _ := json.Marshal(verdict{Rule: rule, Why: why, Hits: r.hits}) // strings and numbers
+	text, _ := json.Marshal(verdict{Rule: rule, Why: why, Hits: r.hits, Figures: r.figures}) // strings and numbers
 	pprof.StopCPUProfile()
 	fmt.Printf("%s%s\n", verdictMark, text)
 	os.Exit(0)

@@ -43,17 +43,8 @@ func (x *search) play(t *testing.T, s story) {
 	}
 	x.mu.Unlock()
 
-	keep := func(suffix, text string) {
-		if *logDir == "" {
-			return
-		}
-		path := filepath.Join(*logDir, filepath.Base(t.Name())+suffix)
-		if err := os.WriteFile(path, []byte(text), 0o666); err != nil {
-			t.Error(err)
-		}
-	}
-	keep(".txt", s.String())
-	keep(".log", v.history+"\n"+v.Why+"\n")
+	keepHistory(t, ".txt", s.String())
+	keepHistory(t, ".log", v.history+"\n"+v.Why+"\n")
 	if !v.failed() {
 		return
 	}
@@ -68,10 +59,21 @@ func (x *search) play(t *testing.T, s story) {
 	})
 	if plays > 0 {
 		t.Logf("after %d more plays, this story breaks the same rule: %s\n\n%v", plays, v.Why, short)
-		keep(".short.txt", short.String())
+		keepHistory(t, ".short.txt", short.String())
 	}
 	if *logDir == "" {
 		t.Logf("the history ends with:\n%s", lastLines(v.history, 300))
+	}
+}
+
+// keepHistory writes a file of a test into the directory that -histories names.
+func keepHistory(t *testing.T, suffix, text string) {
+	t.Helper()
+	if *logDir == "" {
+		return
+	}
+	if err := os.WriteFile(filepath.Join(*logDir, filepath.Base(t.Name())+suffix), []byte(text), 0o666); err != nil {
+		t.Error(err)
 	}
 }
 

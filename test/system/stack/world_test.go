@@ -29,6 +29,7 @@ type world struct {
 	network *simnet.Network
 	client  *http.Client // of the user
 	judge   *judge
+	owners  owners
 	jobs    []*job // replaced under mu
 	killers []*job // likewise; they have no output
 
@@ -67,8 +68,9 @@ func play(t *testing.T, s story, r *report) {
 	w := &world{
 		story: s, report: r, t: t, dir: t.TempDir(), network: newNetwork(newStream(noise, networkStream)),
 		judge: newJudge(r), random: newStream(noise, diskStream), release: func() {},
+		owners: owners{byKey: map[int64]*machine{}},
 	}
-	w.client = &http.Client{Transport: &http.Transport{DialContext: w.network.Host("127.0.0.99").Dial}}
+	w.client = &http.Client{Transport: &http.Transport{DialContext: w.network.Host("127.0.1.1").Dial}}
 	failpoint.Handle(w.passPoint)
 	for _, word := range s.cluster {
 		w.countSetting("cluster", word)
@@ -85,7 +87,18 @@ func play(t *testing.T, s story, r *report) {
 	}
 	w.awaitRequests()
 
-	for _, f := range s.faults {
+	if s.cluster.has("scale") {
+		w.playScale()
+	} else {
+		w.playFaults()
+	}
+	w.finishJobs()
+	w.finish("", "")
+}
+
+// playFaults plays the faults and the end of the story, and leaves the world calm.
+func (w *world) playFaults() {
+	for _, f := range w.faults {
 		w.feed(f.after + 2*time.Second)
 		w.sleep(f.after)
 		w.say("%v", f)
@@ -101,8 +114,6 @@ func play(t *testing.T, s story, r *report) {
 	w.sleep(time.Second)
 	w.healQuorum()
 	w.calm()
-	w.finishJobs()
-	w.finish("", "")
 }
 
 // wait lets time pass. It returns early with a process that a trap has caught, if caught is not nil.
