@@ -276,14 +276,22 @@ func (n *Network) OpenNamed(ctx context.Context, service, name, address string) 
 
 // Peers returns the states of the links to all peers, sorted by name.
 func (n *Network) Peers() []State {
-	var all []State
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	all := slices.Grow([]State(nil), len(n.peers))
 	for _, p := range n.peers {
 		all = append(all, p.state())
 	}
 	slices.SortFunc(all, func(a, b State) int { return strings.Compare(a.Name, b.Name) })
 	return all
+}
+
+// State returns the state of the link to one peer, and reports whether there is such a peer.
+func (n *Network) State(name string) (State, bool) {
+	if p := n.peer(name); p != nil {
+		return p.state(), true
+	}
+	return State{}, false
 }
 
 // Session returns a context that ends when a node is lost, with the reason as its cause. It returns nil if the node is

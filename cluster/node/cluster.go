@@ -108,10 +108,9 @@ func (n *Node) dialer(service string) func(context.Context, string) (net.Conn, e
 
 // reachableAddress returns where this node reaches another one, given the address under which the cluster knows it.
 func (n *Node) reachableAddress(address string) string {
-	for _, p := range n.network.Peers() {
-		if addressOfName(p.Name) == address {
-			return p.Address
-		}
+	name, _ := url.PathUnescape(address) // no peer has the name ""
+	if p, ok := n.network.State(name); ok && addressOfName(name) == address {
+		return p.Address
 	}
 	return address
 }
@@ -148,16 +147,28 @@ func (n *Node) meetNodes() {
 	}
 }
 
+// meet begins to meet the node at an address. After a failure the next round tries again. Each new link begins a round,
+// so an attempt that is under way gets a second: otherwise nodes that start together would flood each other.
+func (n *Node) meet(address string) {
+	now := n.clock.Mono()
+	if began, ok := n.meeting.Load(address); ok && time.Duration(now-began.(int64)) < time.Second {
+		return
+	}
+	n.meeting.Store(address, now)
+	n.running.Go(func() {
+		_, _ = n.network.Meet(n.ctx, address)
+		n.meeting.CompareAndDelete(address, now)
+	})
+}
+
 // meetMembers connects this node with members that have come, or have come back at another address. It tells control
 // which nodes are there.
 func (n *Node) meetMembers() {
-	connected, nodes := map[string]string{}, n.members.Nodes()
-	for _, p := range n.network.Peers() {
-		connected[p.Name] = p.Address
-	}
+	nodes := n.members.Nodes()
 	for _, m := range nodes {
-		if address := n.reachableAddress(m.Address); m.Name != n.Link.Name && connected[m.Name] != address {
-			n.running.Go(func() { _, _ = n.network.Meet(n.ctx, address) }) // the next round tries again
+		p, _ := n.network.State(m.Name)
+		if address := n.reachableAddress(m.Address); m.Name != n.Link.Name && p.Address != address {
+			n.meet(address)
 		}
 		if n.hasEnded(m.Name) {
 			n.control.ReportLost(m.Name)

@@ -92,6 +92,7 @@ type Node struct {
 	stores   *stores.Manager
 	server   *api.Server
 	peers    peerPools
+	meeting  sync.Map // when the latest attempt of meet has begun, by address, while it is under way
 
 	follow   followState
 	disk     *disk

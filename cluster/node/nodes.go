@@ -148,12 +148,8 @@ func (n *Node) peerNames() (names []string) {
 
 // hasEnded reports whether the process of another node is known to have ended.
 func (n *Node) hasEnded(name string) bool {
-	for _, p := range n.network.Peers() {
-		if p.Name == name {
-			return p.HasEnded()
-		}
-	}
-	return false
+	p, ok := n.network.State(name)
+	return ok && p.HasEnded()
 }
 
 // load is a measurement of the node's CPUs.

@@ -91,8 +91,9 @@ func (w *world) playScale() {
 	w.measureMemory()
 
 	workers := w.machines[w.cluster.number("servers"):]
-	w.lose("a node", workers[slices.IndexFunc(workers, func(m *machine) bool { return m.zone != w.leader().zone })])
-	w.lose("the leader's zone", w.choose("zone", nil, nil)...)
+	i := slices.IndexFunc(workers, func(m *machine) bool { return m.zone != w.leader().zone })
+	w.lose("a node", crash{wipes: true}, workers[i])
+	w.lose("the leader's zone", crash{wipes: true, isDark: true}, w.choose("zone", nil, nil)...)
 
 	began := time.Now()
 	w.calm()
@@ -111,8 +112,8 @@ func (w *world) running() []*machine {
 	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.process == nil })
 }
 
-// lose cuts the power of some machines. The job must go on, with the keys of the others where they were.
-func (w *world) lose(what string, lost ...*machine) {
+// lose destroys some machines. The job must go on, with the keys of the others where they were.
+func (w *world) lose(what string, c crash, lost ...*machine) {
 	w.await("scale", "all state has its replicas", func() error {
 		for _, m := range w.running() {
 			a, err := m.node().ListNodes(context.Background(), &nodev1.ListNodesRequest{Own: true})
@@ -123,7 +124,7 @@ func (w *world) lose(what string, lost ...*machine) {
 		return nil
 	})
 	before, began := w.owners.take(), time.Now()
-	w.restart(crash{isDark: true, wipes: true}, forever, lost...)
+	w.restart(c, forever, lost...)
 	w.measureTraffic("loss of "+what, 1, func() { w.demandProgress("scale", w.recoveryTime(), lost, never) })
 	w.note(figure{Name: "loss of " + what + ": seconds until new output", Value: time.Since(began).Seconds()})
 	w.feedWindow()
