@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
@@ -135,7 +136,7 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 		}
 	})
 
-	answers, err := a.askHosts(ctx, a.order.Hosts, a.order)
+	answers, err := a.askEach(ctx, a.order.Hosts, func(name string) any { return restore.OrderFor(name, a.order, a.plan) })
 	if err != nil {
 		return start, 0, err
 	}
@@ -165,15 +166,16 @@ func (a *attempt) lead(stop context.Context, start message.Start, next uint64) l
 	if a.stopLeader, err = a.job.host.StartLeader(&a.order, leader.Receive); err != nil {
 		return lead.Outcome{Err: fmt.Errorf("lead flow %q: %w", a.job.graph.Flow, err)}
 	}
-	if _, err := a.askHosts(a.ctx, a.order.Hosts, start); err != nil {
+	startOf := func(name string) any { return a.job.located.startOf(name, slices.Index(a.order.Hosts, name), start) }
+	if _, err := a.askEach(a.ctx, a.order.Hosts, startOf); err != nil {
 		return lead.Outcome{Err: err, Kind: message.KindOf(err, message.Network), Retriable: true}
 	}
 	close(a.started)
 	return a.awaitOutcome(stop)
 }
 
-// leaderConfig returns the configuration of the leader. The first checkpoint has the given number. It captures all
-// state if some of that is only in replicas, so that later checkpoints do not need these.
+// leaderConfig returns the configuration of the leader. The first checkpoint has the given number. If some state is
+// only in replicas, the tasks that have read it capture all of theirs, so that later checkpoints do not need these.
 func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 	j, cfg := a.job, &a.job.cfg
 	l := lead.Config{
@@ -275,12 +277,17 @@ func (a *attempt) savepoint(ctx context.Context, label string) (uint64, error) {
 // askHosts sends a request to hosts at the same time and returns their answers in order. It returns at the first
 // error.
 func (a *attempt) askHosts(ctx context.Context, hosts []string, request any) ([]any, error) {
+	return a.askEach(ctx, hosts, func(string) any { return request })
+}
+
+// askEach is askHosts with a request of its own for each host.
+func (a *attempt) askEach(ctx context.Context, hosts []string, request func(host string) any) ([]any, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	answers := make([]any, len(hosts))
 	env.ForEach(hosts, func(i int, name string) {
 		var err error
-		if answers[i], err = a.job.host.Ask(ctx, name, request); err != nil {
+		if answers[i], err = a.job.host.Ask(ctx, name, request(name)); err != nil {
 			cancel(err)
 		}
 	})
@@ -289,7 +296,12 @@ func (a *attempt) askHosts(ctx context.Context, hosts []string, request any) ([]
 
 // askAll sends a request to all hosts of the attempt and waits for their answers.
 func (a *attempt) askAll(ctx context.Context, request any) error {
-	_, err := a.askHosts(ctx, a.currentHosts(), request)
+	_, err := a.askEach(ctx, a.currentHosts(), func(name string) any {
+		if load, ok := request.(message.LoadState); ok {
+			return load.For(slices.Index(a.hosts(), name))
+		}
+		return request
+	})
 	return err
 }
 

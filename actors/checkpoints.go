@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/host"
@@ -14,8 +15,8 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
-// checkpoints keeps the checkpoints of a job on all hosts of an attempt. Every host has all manifests, which list
-// the segments that its state directory must keep. It is the [lead.Store] of the leader.
+// checkpoints keeps the checkpoints of a job on all hosts of an attempt. Every host has all manifests or excerpts of
+// them, which list the segments that its state directory must keep. It is the [lead.Store] of the leader.
 type checkpoints struct {
 	*attempt
 	ownStores map[string]string // the hosts by the identities of their own state directories
@@ -25,6 +26,7 @@ type checkpoints struct {
 	scattered        []uint64 // savepoints of which only replicas have a part
 	// copying is a semaphore, held while the missing parts of savepoints are copied.
 	copying chan struct{}
+	keepers atomic.Pointer[keepers] // of the latest save
 }
 
 // Save makes a checkpoint durable. First the other hosts save its manifest, then this host, and then the cluster
@@ -47,7 +49,7 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
 		return err
 	}
-	if _, err := c.askHosts(c.ctx, c.otherHosts(), message.SaveManifest{Manifest: m}); err != nil {
+	if err := c.saveOnOthers(m); err != nil {
 		return err
 	}
 	c.job.host.CountHeap(m)
@@ -81,7 +83,9 @@ func (c *checkpoints) settleOnHosts(ctx context.Context) error {
 		return err
 	}
 	m.CommittedOn = store.ID()
-	return errors.Join(c.replaceManifest(ctx, m), store.Replace(c.order.Generation, m))
+	hosts := c.keepers.Load().among(c.otherHosts(), id) // excerpts have no tokens
+	_, err = c.askHosts(ctx, hosts, message.SaveManifest{Manifest: m, Replace: c.order.Generation})
+	return errors.Join(err, store.Replace(c.order.Generation, m))
 }
 
 // lastWords returns the context for the requests that follow the end of an attempt. A stop has some seconds beyond its

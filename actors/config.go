@@ -102,6 +102,8 @@ type Config struct {
 	Faults func(point string)
 	// EvictAt is for tests of state on a disk; see [host.Config.EvictAt].
 	EvictAt int64
+	// ExcerptBytes is for tests: the size of a manifest from which most hosts store only an excerpt. Default 16 KiB.
+	ExcerptBytes int
 
 	// Hosts above 1 spreads the tasks over several hosts within this process. They exchange bytes over Fabric as
 	// the nodes of a cluster do over a network. It is for tests.

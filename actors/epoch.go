@@ -133,7 +133,8 @@ func (j *Job) awaitCluster(ctx context.Context, err error) bool {
 		return true
 	}
 	is := func(target error) bool { return errors.Is(err, target) }
-	if !is(snapshot.ErrDamaged) && !is(errDamagedPart) && !is(errBehind) && !is(errScattered) {
+	if !is(snapshot.ErrDamaged) && !is(errDamagedPart) && !is(errBehind) && !is(errScattered) &&
+		!is(snapshot.ErrExcerpt) {
 		return false
 	}
 

@@ -14,6 +14,8 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -22,6 +24,8 @@ import (
 type copies map[string]string
 
 func (c copies) Stores() []string { return slices.Sorted(maps.Keys(c)) }
+
+func (c copies) IsShared() bool { return true }
 
 func (c copies) Open(store string) (*snapshot.Store, error) {
 	return snapshot.View(snapshot.Config{Dir: c[store], Flow: "test"})
@@ -190,6 +194,49 @@ func TestUndecidedCheckpoint(t *testing.T) {
 		}
 		if n := len(out.all()); n != 900 {
 			t.Errorf("got %d counts, want 900", n)
+		}
+	})
+}
+
+// TestSurvivorsWriteNothing loses one of three hosts while no state changes. Only its state is written again.
+func TestSurvivorsWriteNothing(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		cues := make([]cue, 101)
+		for i := range cues {
+			cues[i] = cue{time.Duration(i/100) * time.Hour, ev{Key: i}}
+		}
+		cfg := Config{Dir: t.TempDir(), Hosts: 3, Parallelism: 6, CheckpointInterval: 100 * time.Millisecond}
+		segments := func() (all []*snapshot.Ref) {
+			src := &scripted{order: []string{"0"}, splits: map[string][]cue{"0": cues}}
+			r := runJob(t, cfg, func(g *dataflow.Graph) {
+				byKey := dataflow.KeyBy(dataflow.Read(g, "in", src), "by-key", func(e ev) int { return e.Key })
+				counts := dataflow.Rolling(byKey, "count", agg.Count[ev]())
+				dataflow.Write(counts, "out", newLedger[operator.Entry[int, int64]]())
+			})
+			time.Sleep(time.Second)
+			r.end(true)
+			_, manifests, err := snapshot.ReadManifests(cfg.Dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return slices.Collect(manifests[len(manifests)-1].Refs())
+		}
+
+		before, lost := segments(), copiesOf(t, filepath.Join(cfg.Dir, "host-3"))
+		cfg.Hosts, cfg.Replicas = 2, lost
+		after, entries := segments(), uint32(0)
+		for _, ref := range before {
+			stays := slices.ContainsFunc(after, func(r *snapshot.Ref) bool { return *r == *ref })
+			if isLost := lost[ref.Store] != ""; stays == isLost {
+				t.Errorf("%+v: lost %v, and still in use %v", *ref, isLost, stays)
+			}
+		}
+		for _, ref := range after {
+			entries += ref.Entries
+		}
+		if entries != 100 {
+			t.Errorf("got %d entries, want 100", entries)
 		}
 	})
 }

@@ -97,6 +97,9 @@ func (h *hold) handOver(to Successor, restarted string) error {
 	if err := h.vacate(self, to.Name); err != nil { // there may be a new savepoint
 		return err
 	}
+	if err := h.giveManifest(to.Name, newestOf(numbersOf(j.host.Store))); err != nil {
+		return err
+	}
 	h.checkpoints.uploads.Pause()
 	state, err := h.resign()
 	if err != nil {

@@ -3,8 +3,10 @@ package actors
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -14,16 +16,30 @@ import (
 
 // A location says where the state of a checkpoint is. Its keys are the identities of state directories.
 type location struct {
-	hosts     map[string]string
-	isReplica map[string]bool
+	hosts    map[string]string   // the owner, or the first of replicas
+	replicas map[string][]string // the hosts with a whole replica, if the owner does not take part
+}
+
+// startOf returns the start for a host with an index. It reads the replicas that it has itself, and the hosts without
+// one take turns among those that have.
+func (at location) startOf(name string, index int, start message.Start) message.Start {
+	start.Stores = maps.Clone(start.Stores)
+	for store, names := range at.replicas {
+		if start.Stores[store] = names[index%len(names)]; slices.Contains(names, name) {
+			start.Stores[store] = name
+		}
+	}
+	return start
 }
 
 // holdings returns the state of a checkpoint for [plan.Resume]. It omits vertices that had another number of tasks.
 func (at location) holdings(m *snapshot.Manifest, p *plan.Plan, hosts []string) (all []plan.Holding) {
-	index := map[string]int{}
+	index := map[string][]int{}
 	for store, name := range at.hosts {
-		if i := slices.Index(hosts, name); i >= 0 {
-			index[store] = i
+		for i, host := range hosts {
+			if host == name || slices.Contains(at.replicas[store], host) {
+				index[store] = append(index[store], i)
+			}
 		}
 	}
 	for _, v := range p.Vertices {
@@ -35,10 +51,10 @@ func (at location) holdings(m *snapshot.Manifest, p *plan.Plan, hosts []string) 
 		}
 		for task := range parts {
 			for ref := range (&snapshot.Manifest{Tasks: parts[task : task+1]}).Refs() {
-				if host, ok := index[ref.Store]; ok {
+				for _, host := range index[ref.Store] {
 					all = append(all, plan.Holding{
 						Vertex: v.ID, Group: int(ref.KeyGroup), Task: task, Host: host,
-						IsReplica: at.isReplica[ref.Store], Bytes: int64(ref.Bytes),
+						IsReplica: at.replicas[ref.Store] != nil, Bytes: int64(ref.Bytes),
 					})
 				}
 			}
@@ -67,49 +83,76 @@ func (j *Job) locateState(ctx context.Context, m *snapshot.Manifest) (map[string
 	return at.hosts, err
 }
 
-// locate asks the hosts where the state of a checkpoint is.
-func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (at location, err error) {
-	hosts, replicas, isReplica := map[string]string{}, map[string][]string{}, map[string]bool{}
-	for _, name := range j.Hosts() {
-		d, err := j.checkState(ctx, name, message.CheckState{Manifest: m})
-		if err != nil {
-			return at, err
+// locate asks the hosts where the state of a checkpoint is. Each hears only of the segments that it should have.
+func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (location, error) {
+	names, parts := j.Hosts(), m.ByStore()
+	answers, errs := make([]message.Deployed, len(names)), make([]error, len(names))
+	env.ForEach(names, func(i int, name string) {
+		answers[i], errs[i] = j.checkState(ctx, name, message.CheckState{Manifest: &snapshot.Manifest{Info: m.Info}})
+		if own := parts[answers[i].Store]; errs[i] == nil && own != nil {
+			_, errs[i] = j.checkState(ctx, name, message.CheckState{Manifest: own})
 		}
-		hosts[d.Store] = name
+	})
+	at, keepers, isShared := location{map[string]string{}, map[string][]string{}}, map[string][]string{}, false
+	for i, d := range answers {
+		if errs[i] != nil {
+			return location{}, errs[i]
+		}
+		at.hosts[d.Store], isShared = names[i], isShared || d.IsShared
 		for _, store := range d.Replicas {
-			replicas[store] = append(replicas[store], name)
+			keepers[store] = append(keepers[store], names[i])
 		}
 	}
 
-	for ref := range m.Refs() {
-		if _, ok := hosts[ref.Store]; ok {
+	var lost []string
+	for _, store := range m.Stores() {
+		if _, ok := at.hosts[store]; ok {
 			continue
 		}
-		if replicas[ref.Store] == nil {
-			return at, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q is in "+
+		if lost = append(lost, store); keepers[store] == nil {
+			return location{}, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q is in "+
 				"the state directory %s, which none of the flow's %d hosts has; %w",
-				m.ID, ref.Step, ref.Store, len(j.Hosts()), errScattered))
-		}
-		fromReplicaPoint.Hit()
-		isReplica[ref.Store] = true
-		if hosts[ref.Store], err = j.findReplica(ctx, m, ref.Store, replicas[ref.Store]); err != nil {
-			return at, err
+				m.ID, slices.Collect(parts[store].Refs())[0].Step, store, len(names), errScattered))
 		}
 	}
-	return location{hosts, isReplica}, nil
+	found, errs := make([][]string, len(lost)), make([]error, len(lost))
+	env.ForEach(lost, func(i int, store string) {
+		fromReplicaPoint.Hit()
+		request := message.CheckState{Manifest: parts[store], Replica: store}
+		found[i], errs[i] = j.findReplicas(ctx, request, keepers[store], isShared)
+	})
+	for i, store := range lost {
+		if errs[i] != nil {
+			return location{}, errs[i]
+		}
+		at.hosts[store], at.replicas[store] = found[i][0], found[i]
+	}
+	return at, nil
 }
 
-// findReplica returns the first host whose replica of a state directory has its part of a checkpoint. Others may be
-// outdated, because the cluster has replaced them.
-func (j *Job) findReplica(
-	ctx context.Context, m *snapshot.Manifest, store string, names []string,
-) (name string, err error) {
-	for _, name = range names {
-		if _, err = j.checkState(ctx, name, message.CheckState{Manifest: m, Replica: store}); err == nil {
-			return name, nil
+// findReplicas returns those of some hosts whose replica of a state directory has its part of a checkpoint. Others may
+// be outdated, because the cluster has replaced them. With a shared directory it stops at the first, because a host
+// repairs the replica that it opens.
+func (j *Job) findReplicas(
+	ctx context.Context, request message.CheckState, names []string, isShared bool,
+) (found []string, err error) {
+	atOnce := len(names)
+	if isShared {
+		atOnce = 1
+	}
+	for some := range slices.Chunk(names, atOnce) {
+		errs := make([]error, len(some))
+		env.ForEach(some, func(i int, name string) { _, errs[i] = j.checkState(ctx, name, request) })
+		for i, name := range some {
+			if err = errs[i]; err == nil {
+				found = append(found, name)
+			}
+		}
+		if found != nil {
+			return found, nil
 		}
 	}
-	return "", err
+	return nil, err
 }
 
 // checkState asks a host whether it has its part of a checkpoint. If the part is damaged, the error is a

@@ -126,6 +126,9 @@ func stateInUse(g *plan.Graph, cfg Config) (p prospect, err error) {
 	if cfg.From != 0 && !slices.Contains(p.kept, cfg.From) {
 		return p, fmt.Errorf("load checkpoint %d: %w", cfg.From, snapshot.ErrNotFound)
 	}
+	if m := p.manifest; m != nil && m.Excerpt != nil {
+		return p, snapshot.Damage{Checkpoint: m.ID, Path: cfg.Dir, Err: snapshot.ErrExcerpt}
+	}
 	p.goesBack = cfg.From != 0 && cfg.From < newestOf(p.kept)
 	return p, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -173,7 +174,7 @@ func (h *hold) addHost(name string, admit func(context.Context) error) error {
 	order, own := h.order, h.job.host
 	order.Hosts, order.Assignment, order.Kept = h.hosts(), h.assignment, numbersOf(own.Store)
 	order.Joins, order.NextChannel = true, own.NextChannel()
-	answers, err := h.ask([]string{name}, order)
+	answers, err := h.ask([]string{name}, restore.OrderFor(name, order, h.plan))
 	if err != nil {
 		return err
 	}

@@ -43,8 +43,7 @@ func (h *Host) loadState(ctx context.Context, m message.LoadState) error {
 	defer cancel()
 	defer context.AfterFunc(d.env.Ctx, cancel)()
 
-	own := slices.DeleteFunc(slices.Clone(m.Steps), func(s message.StepLoad) bool { return s.Host != host })
-	return d.env.LoadState(ctx, m.Checkpoint, own)
+	return d.env.LoadState(ctx, m.Checkpoint, m.For(host).Steps)
 }
 
 // running returns the running deployment of an attempt. The caller must hold Host.deploying.

@@ -55,6 +55,8 @@ type Config struct {
 type Replicas interface {
 	// Stores returns the identities of the directories.
 	Stores() []string
+	// IsShared reports whether some replicas may be in a directory that other hosts open, too.
+	IsShared() bool
 	// Open opens a replica for reading. From then on the replica no longer follows the original.
 	Open(store string) (*snapshot.Store, error)
 }

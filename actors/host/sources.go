@@ -98,9 +98,9 @@ func (d *deployment) notifySources(ctx context.Context, checkpoint uint64) error
 	}
 
 	m := d.order().Restored // it has the current names of the steps
-	if m == nil || m.ID != checkpoint {
+	if m == nil || m.ID != checkpoint || m.Excerpt != nil && d.hasLeader() {
 		var err error
-		if m, err = d.host.Store.Load(checkpoint); err != nil {
+		if m, err = d.host.Store.LoadOwn(checkpoint); err != nil {
 			return err
 		}
 	}

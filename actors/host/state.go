@@ -14,7 +14,7 @@ import (
 func (h *Host) checkState(m message.CheckState) (any, error) {
 	answer := message.Deployed{Store: h.Store.ID()}
 	if h.Replicas != nil {
-		answer.Replicas = h.Replicas.Stores()
+		answer.Replicas, answer.IsShared = h.Replicas.Stores(), h.Replicas.IsShared()
 	}
 
 	s, err := h.openStore(cmp.Or(m.Replica, answer.Store))

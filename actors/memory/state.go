@@ -54,9 +54,10 @@ func (s *State) SetManifest(latest *snapshot.Manifest, hosts int) {
 	if !s.IsLimited() {
 		return
 	}
-	// Each host has the whole manifest, but most of the memory is for the segments in its own store.
 	bytes := latest.HeapBytes()
-	bytes = bytes/4 + bytes*3/4/int64(hosts)
+	if latest != nil && latest.Excerpt == nil { // most of the memory is for the segments in the host's own store
+		bytes = bytes/4 + bytes*3/4/int64(hosts)
+	}
 	s.manifest.Store(bytes)
 	if s.budget != nil {
 		s.budget.reserve(bytes)

@@ -1,6 +1,8 @@
 package message
 
 import (
+	"slices"
+
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -22,7 +24,7 @@ type (
 	LoadState struct {
 		Generation snapshot.Generation
 		Checkpoint uint64
-		Steps      []StepLoad // of all hosts
+		Steps      []StepLoad
 	}
 	// PrepareAssignment prepares the next assignment: the host makes the tasks and channels that it adds. The barrier
 	// of the next checkpoint puts it in force. Each task first sends an AssignmentPrepared.
@@ -39,6 +41,12 @@ type (
 		Tasks      []int // numbers
 	}
 )
+
+// For returns the part of the request that concerns the host with an index.
+func (m LoadState) For(host int) LoadState {
+	m.Steps = slices.DeleteFunc(slices.Clone(m.Steps), func(s StepLoad) bool { return s.Host != host })
+	return m
+}
 
 // A StepLoad has the key groups of a step that one host loads.
 type StepLoad struct {

@@ -19,7 +19,7 @@ type Deploy struct {
 	Apart       bool     // each host is on a separate machine
 	Parallelism int      // of the steps that do not set their own; 0 for the host's configured one
 	Assignment  *plan.Assignment
-	Restored    *snapshot.Manifest  // nil to start from the beginning
+	Restored    *snapshot.Manifest  // nil to start from the beginning; see restore.OrderFor
 	Declared    map[string][]string // the states of each step
 	Kept        []uint64            // checkpoints and savepoints that the leader's store has; the host deletes others
 	Rereads     map[string]string   // see [operator.Site]

@@ -73,6 +73,7 @@ type (
 		Store    string   // identity of the host's state directory
 		Next     uint64   // the lowest number that a checkpoint may have
 		Replicas []string // identities of the state directories of which the host keeps a replica
+		IsShared bool     // some replicas may be in a directory that other hosts open, too
 	}
 	// Start lets the tasks of a host start. By then every host has made its tasks.
 	Start struct {
@@ -85,8 +86,8 @@ type (
 	// CheckState asks whether the host has all segments of a checkpoint that belong to a state directory: its own,
 	// or one of which it keeps a replica. The answer is Deployed, or a permanent error that describes the damage.
 	CheckState struct {
-		Manifest *snapshot.Manifest
-		Replica  string // identity of the replicated directory; "" for the host's own
+		Manifest *snapshot.Manifest // needs only those segments
+		Replica  string             // identity of the replicated directory; "" for the host's own
 	}
 	// ReadSegment asks for a segment of state. The answer is Segment.
 	ReadSegment struct{ Ref snapshot.Ref }

@@ -70,6 +70,7 @@ type Extent uint8
 const (
 	Changed Extent = iota // state that has changed since the checkpoint before
 	All                   // all state, because a savepoint must not depend on earlier checkpoints
+	Fetched               // as All in steps that have restored state from other stores, and else as Changed
 	Nothing               // no state, because the input has ended and no attempt will need it
 )
 

@@ -72,7 +72,7 @@ func messages() []any {
 			Declared: map[string][]string{"count": {"n", "m"}},
 			Restored: manifest(5),
 		},
-		Deployed{"store", 6, []string{"copy"}}, Start{3, map[string]string{"x": "a", "y": "b"}},
+		Deployed{"store", 6, []string{"copy"}, true}, Start{3, map[string]string{"x": "a", "y": "b"}},
 		CheckState{manifest(7), "copy"},
 		Halt{time.Second}, Retain{[]uint64{1}}, NotifySources{7},
 		SaveManifest{manifest(5), 9},

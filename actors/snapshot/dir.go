@@ -10,7 +10,7 @@ import (
 
 // ReadManifests returns the checkpoints of a state directory, oldest first. It opens and locks nothing, so a flow may
 // write to the directory at the same time. It omits damaged checkpoints and does not look for missing segments;
-// [Checkpoints] reports both.
+// [Checkpoints] reports both. Some manifests may be excerpts.
 func ReadManifests(dir string) (owner Identity, all []*Manifest, err error) {
 	defer wrap(&err, "read state directory %s", dir)
 	d := volume.Disk{}

@@ -37,7 +37,7 @@
 //
 // If the tasks of a flow run on several hosts, each host has a store with the segments of its tasks. The leader's store
 // decides which checkpoints exist. A manifest is published to the other stores first, so that they know which segments
-// to keep, and to the leader's store last.
+// to keep, and to the leader's store last. Most stores get only an [Excerpt] of a large one.
 //
 // An attempt begins the same generation in every store, and takes the highest of their next numbers for its first
 // checkpoint. The leader's store retires checkpoints with [Store.Collect]. The others follow with [Store.Retain], which

@@ -177,6 +177,8 @@ type Manifest struct {
 	Steps []StepRecord
 	// LoweredTo is the time to which a user has last had the watermarks lowered, as in RFC 3339, or "".
 	LoweredTo string
+	// Excerpt is nil unless the manifest has only what one host needs; see excerpt.go.
+	Excerpt *Excerpt
 }
 
 // Progress says how far a sink has come in the commit of its tokens.
@@ -218,10 +220,15 @@ func (m *Manifest) Refs(stores ...string) iter.Seq[*Ref] {
 
 // Stores returns the identities of the state directories that have the segments.
 func (m *Manifest) Stores() (all []string) {
+	if m.Excerpt != nil {
+		return slices.Clone(m.Excerpt.Stores)
+	}
+	last := ""
 	for r := range m.Refs() {
-		if !slices.Contains(all, r.Store) {
+		if (all == nil || r.Store != last) && !slices.Contains(all, r.Store) {
 			all = append(all, r.Store)
 		}
+		last = r.Store
 	}
 	return all
 }
@@ -268,6 +275,9 @@ func (m *Manifest) SplitsOf(step string) []SplitOffset {
 
 // RestoredBytes returns the number of bytes that a restore reads.
 func (m *Manifest) RestoredBytes() (sum uint64) {
+	if m.Excerpt != nil {
+		return m.Excerpt.Bytes
+	}
 	for ref := range m.Refs() {
 		sum += uint64(ref.Bytes)
 	}

@@ -12,7 +12,7 @@ import (
 // or with [ErrFenced]. The store keeps no reference to m.
 func (s *Store) Publish(m *Manifest) (err error) {
 	defer wrap(&err, "publish checkpoint %d", m.ID)
-	if m.Flow != s.cfg.Flow {
+	if !m.isOf(s.cfg.Flow) {
 		return fmt.Errorf("it is of flow %q and the directory is of %q", m.Flow, s.cfg.Flow)
 	}
 	s.mu.Lock()
@@ -69,7 +69,7 @@ func (s *Store) MakeSavepoint(id uint64, label string) (err error) {
 		return ErrNotFound
 	}
 
-	m, err := s.loadManifest(id)
+	m, err := s.refuseExcerpt(s.loadManifest(id))
 	if err != nil {
 		return err
 	}

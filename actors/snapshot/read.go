@@ -28,7 +28,7 @@ func (s *Store) Latest(checkOthers func(*Manifest) error) (*Manifest, []Damage, 
 	s.index.Unlock()
 
 	for _, e := range slices.Backward(entries) {
-		m, err := s.loadWhole(e.ID)
+		m, err := s.refuseExcerpt(s.loadWhole(e.ID))
 		if err == nil && checkOthers != nil {
 			err = checkOthers(m)
 		}
@@ -48,7 +48,10 @@ func (s *Store) Latest(checkOthers func(*Manifest) error) (*Manifest, []Damage, 
 }
 
 // Load returns a retained checkpoint, or a [Damage] if it is not whole; see [Store.Latest].
-func (s *Store) Load(id uint64) (m *Manifest, err error) {
+func (s *Store) Load(id uint64) (*Manifest, error) { return s.refuseExcerpt(s.LoadOwn(id)) }
+
+// LoadOwn is Load for a caller that needs only this store's part of a checkpoint. It may return an excerpt.
+func (s *Store) LoadOwn(id uint64) (m *Manifest, err error) {
 	defer wrap(&err, "load checkpoint %d", id)
 	if c := s.catalogue(); c.find(id) < 0 {
 		return nil, ErrNotFound
@@ -62,9 +65,10 @@ func (s *Store) Load(id uint64) (m *Manifest, err error) {
 }
 
 // Manifests returns the retained checkpoints, oldest first. It omits checkpoints that are retired while it reads.
+// Some may be excerpts.
 func (s *Store) Manifests() (all []*Manifest, err error) {
 	for _, e := range s.List() {
-		m, err := s.Load(e.ID)
+		m, err := s.LoadOwn(e.ID)
 		if errors.Is(err, ErrNotFound) {
 			continue
 		}
@@ -84,7 +88,7 @@ func (s *Store) Check(m *Manifest) (damage, err error) {
 		return nil, nil
 	}
 
-	_, err = s.Load(m.ID)
+	_, err = s.LoadOwn(m.ID)
 	if err == nil {
 		s.index.Lock()
 		_, err = s.findSegments(m)
@@ -148,7 +152,7 @@ func (s *Store) segmentDamage(id uint64, r Ref, path string, err error) Damage {
 func (s *Store) loadManifest(id uint64) (*Manifest, error) {
 	path, m := s.manifestPath(id), &Manifest{}
 	err := readRecord(s.cfg.disk, path, (*plain)(m))
-	if err == nil && (m.ID != id || m.Flow != s.cfg.Flow) {
+	if err == nil && (m.ID != id || !m.isOf(s.cfg.Flow)) {
 		err = fmt.Errorf("it is checkpoint %d of flow %q", m.ID, m.Flow)
 	}
 	if err != nil {

@@ -20,7 +20,7 @@ func (s *Store) Scrub(ctx context.Context, ids ...uint64) error {
 }
 
 func (s *Store) scrub(ctx context.Context, id uint64, done map[segmentKey]bool) error {
-	m, err := s.Load(id)
+	m, err := s.LoadOwn(id)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func Checkpoints(dir string, log *slog.Logger) (all []*Manifest, err error) {
 
 	var damage []error
 	for _, e := range v.List() {
-		m, err := v.Load(e.ID)
+		m, err := v.LoadOwn(e.ID)
 		if err != nil {
 			damage = append(damage, err)
 			continue

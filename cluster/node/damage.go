@@ -23,7 +23,7 @@ func (n *Node) damageOf(job string, s *snapshot.Store) *snapshot.Damage {
 	if latest == 0 || s == nil {
 		return nil
 	}
-	_, err := s.Load(latest)
+	_, err := s.LoadOwn(latest)
 	if d, ok := errors.AsType[snapshot.Damage](err); ok && !volume.FailedIO(err) {
 		return &d
 	}

@@ -157,6 +157,8 @@ func (r *Recovery) readState(own, identity string) (s localState, err error) {
 		r.closes, s.stores = append(r.closes, store.Close), append(s.stores, store)
 		s.manifests, s.latest = append(s.manifests, all...), max(s.latest, store.Generation())
 	}
+	whole := slices.DeleteFunc(slices.Clone(s.manifests), func(m *snapshot.Manifest) bool { return m.Excerpt != nil })
+	s.manifests = append(whole, s.manifests...) // an excerpt stays only if there is nothing better
 	slices.SortStableFunc(s.manifests, func(a, b *snapshot.Manifest) int { return cmp.Compare(b.ID, a.ID) })
 	s.manifests = slices.CompactFunc(s.manifests, func(a, b *snapshot.Manifest) bool { return a.ID == b.ID })
 	return s, nil
@@ -173,7 +175,7 @@ func (s localState) storeOf(m *snapshot.Manifest, id string) *snapshot.Store {
 }
 
 func (s localState) isWhole(m *snapshot.Manifest) bool {
-	return !slices.ContainsFunc(m.Stores(), func(id string) bool { return s.storeOf(m, id) == nil })
+	return m.Excerpt == nil && !slices.ContainsFunc(m.Stores(), func(id string) bool { return s.storeOf(m, id) == nil })
 }
 
 // resumePoint returns the checkpoint from which a job goes on, and its manifest if it is whole here.

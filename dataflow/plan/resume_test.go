@@ -62,3 +62,33 @@ func TestResumeFromOneHost(t *testing.T) {
 		t.Errorf("got the hosts %v, want %v", got, want)
 	}
 }
+
+// TestResumeNarrow loses a host of a job whose steps have fewer tasks than it has hosts.
+func TestResumeNarrow(t *testing.T) {
+	const groups, keyed = 64, 1
+	for seed := range uint64(500) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		left := 2 + r.IntN(30)
+		p := counting(t, 1+r.IntN(left-1), groups)
+		before, index, keeper := Assign(p, left+1).Vertices[keyed], r.Perm(left+1), r.IntN(left)
+		var held []Holding
+		isKeeperBusy := false
+		for g, task := range before.Owners {
+			h := Holding{keyed, g, int(task), index[before.Tasks[task].Host], false, 1 + r.Int64N(1000)}
+			if isKeeperBusy = isKeeperBusy || h.Host == keeper; h.Host == left {
+				h.Host, h.IsReplica = keeper, true
+			}
+			held = append(held, h)
+		}
+		a := Resume(p, left, held)
+		if err := a.Validate(p, left); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		for _, h := range held {
+			m := a.Vertices[keyed]
+			if got := m.Tasks[m.Owners[h.Group]].Host; (got != h.Host) != (h.IsReplica && isKeeperBusy) {
+				t.Fatalf("seed %d: %+v is on host %d", seed, h, got)
+			}
+		}
+	}
+}

@@ -18,7 +18,7 @@ type Config struct {
 	Plan   *plan.Plan
 	Deploy message.Deploy // the order to the hosts of the attempt
 	Began  time.Time      // start of the attempt
-	// CaptureAll makes the first checkpoint contain all state, changed or not.
+	// CaptureAll makes the first checkpoint contain all state that tasks have read from other stores, changed or not.
 	CaptureAll bool
 
 	Checkpoints CheckpointConfig

@@ -387,6 +387,8 @@ func (l *Leader) injectBarriers(c inject) {
 	case c.Savepoint != nil:
 		l.pending.reply = c.Savepoint.Reply
 		extent = message.All
+	case l.cfg.CaptureAll && l.durable == 0: // the first of the attempt, so no key group has moved
+		extent = message.Fetched
 	case l.cfg.CaptureAll:
 		extent = message.All
 	case c.Final && len(l.active) == 0:

@@ -130,7 +130,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
 	p.hasRead = t.source != nil && t.source.hasRead
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
-	if b.Extent == message.All {
+	if slices.ContainsFunc(t.chain.stages, func(s *stage) bool { return s.capturesAll(b) }) {
 		p.cost.Dirty = p.cost.State
 	}
 	if !t.env.Memory.IsLimited() {
@@ -168,7 +168,7 @@ func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
 	for _, s := range c.task.chain.stages {
 		p.watermarks = append(p.watermarks, int64(s.watermark))
 		if s.state != nil && !p.isStateless {
-			if err := s.state.Capture(c.blockSink(s.step.Name), b.Extent == message.All); err != nil {
+			if err := s.state.Capture(c.blockSink(s.step.Name), s.capturesAll(b)); err != nil {
 				return message.AtStep(err, s.step.Name, message.State)
 			}
 		}
@@ -177,6 +177,11 @@ func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
 		}
 	}
 	return nil
+}
+
+// capturesAll reports whether the step captures its unchanged state, too, at a barrier.
+func (s *stage) capturesAll(b message.Barrier) bool {
+	return b.Extent == message.All || b.Extent == message.Fetched && s.env.Restored.IsElsewhere(s.step.Name, s.task.groups)
 }
 
 // groupTimes lists key groups of the task with their watermarks, for a restore that assigns the groups to other tasks.

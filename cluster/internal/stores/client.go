@@ -57,8 +57,8 @@ func cause(err error) error {
 	return err
 }
 
-// Manifest returns the manifest of a checkpoint from a node.
-func (m *Manager) Manifest(ctx context.Context, node, job string, id uint64) (*snapshot.Manifest, error) {
+// askManifest returns the manifest of a checkpoint that a node has, which may be an excerpt.
+func (m *Manager) askManifest(ctx context.Context, node, job string, id uint64) (*snapshot.Manifest, error) {
 	a, err := call(ctx, m, node, api.GetManifest, &storesv1.GetManifestRequest{Job: job, Checkpoint: id})
 	if err != nil {
 		return nil, err

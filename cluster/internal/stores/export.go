@@ -30,13 +30,13 @@ func (m *Manager) Export(ctx context.Context, j *controlv1.Job, id uint64, to io
 	if err != nil {
 		return err
 	}
-	encoded, err := manifest.MarshalBinary()
-	if err != nil {
-		return err
-	}
 
 	parts := map[string]*exportedPart{}
-	for _, store := range manifest.Stores() {
+	for store, own := range manifest.ByStore() {
+		encoded, err := own.MarshalBinary()
+		if err != nil {
+			return err
+		}
 		p := &exportedPart{m: m, next: &storesv1.ReadSegmentsRequest{Job: j.Job.Name, Store: store, Manifest: encoded}}
 		for _, d := range dirs {
 			if d.Store == store && d.Has(id) && d.Own {

@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,16 +12,56 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
-// findManifest returns the manifest of a checkpoint from any directory of this node.
+// Manifest returns the whole manifest of a checkpoint from a node or, if that has only an excerpt, from a keeper.
+func (m *Manager) Manifest(ctx context.Context, node, job string, id uint64) (*snapshot.Manifest, error) {
+	manifest, err := m.askManifest(ctx, node, job, id)
+	if err != nil || manifest.Excerpt == nil {
+		return manifest, err
+	}
+	all, _ := m.StateDirs(ctx, job) // a replica may stand in for a silent node
+	return m.askKeepers(ctx, job, manifest, all)
+}
+
+var fromKeeperPoint = failpoint.New("stores.manifest-from-keeper")
+
+// askKeepers returns the manifest of an excerpt from one of some directories. It returns a whole manifest as it is.
+func (m *Manager) askKeepers(
+	ctx context.Context, job string, of *snapshot.Manifest, all []place.StateDir,
+) (*snapshot.Manifest, error) {
+	if of.Excerpt == nil {
+		return of, nil
+	}
+	errs := []error{fmt.Errorf("checkpoint %d of job %s is %w; start the nodes that have its manifest, in one of the "+
+		"state directories %v", of.ID, job, ErrAbsent, of.Excerpt.Keepers)}
+	for _, d := range all {
+		if !d.Has(of.ID) || !slices.Contains(of.Excerpt.Keepers, d.Store) {
+			continue
+		}
+		whole, err := m.askManifest(ctx, d.Node, job, of.ID)
+		if err == nil && whole.Excerpt == nil {
+			fromKeeperPoint.Hit()
+			return whole, nil
+		}
+		errs = append(errs, err)
+	}
+	return nil, errors.Join(errs...)
+}
+
+// findManifest returns the manifest of a checkpoint from any directory of this node, or else an excerpt.
 func (m *Manager) findManifest(j *controlv1.Job, id uint64) (found *snapshot.Manifest, err error) {
 	newest := uint64(0) // the directory with the latest checkpoint has the current manifest of a savepoint
 	m.eachStateDir(j, func(_ place.StateDir, dir string) {
 		_, all, _ := snapshot.ReadManifests(dir) // another directory may have it
 		ids := checkpointIDs(all)
-		if i := slices.Index(ids, id); i >= 0 && slices.Max(ids) > newest {
+		switch i := slices.Index(ids, id); {
+		case i < 0:
+		case all[i].Excerpt != nil:
+			found = cmp.Or(found, all[i])
+		case slices.Max(ids) > newest:
 			found, newest = all[i], slices.Max(ids)
 		}
 	})
@@ -39,7 +80,7 @@ func checkpointIDs(all []*snapshot.Manifest) (ids []uint64) {
 
 // FetchManifests copies the manifests that only other nodes have to the state directory of this node, without the state
 // that they refer to. The leader of an epoch needs the manifest of the latest checkpoint, and this node may have been
-// unreachable when it was taken. The caller holds the job's lock.
+// unreachable when it was taken, or have got an excerpt. The caller holds the job's lock.
 func (m *Manager) FetchManifests(ctx context.Context, job string) error {
 	j := m.job(job)
 	latest := control.LatestCheckpoint(j).GetId()
@@ -48,11 +89,18 @@ func (m *Manager) FetchManifests(ctx context.Context, job string) error {
 	}
 	dir := m.dir(j)
 	of, own, err := snapshot.ReadManifests(dir)
-	if err == nil && slices.Contains(checkpointIDs(own), latest) {
+	hasLatest := err == nil && slices.Contains(checkpointIDs(own), latest)
+	excerpts := slices.DeleteFunc(slices.Clone(own), func(c *snapshot.Manifest) bool {
+		return c.Excerpt == nil || c.ID > latest
+	})
+	if hasLatest && len(excerpts) == 0 {
 		return nil
 	}
 
 	all, silent := m.StateDirs(ctx, j.Job.Name)
+	if hasLatest {
+		return m.keepManifests(ctx, j, excerpts, all)
+	}
 	for {
 		listing := place.NewestStateDir(latest, all)
 		if listing == nil {
@@ -71,14 +119,31 @@ func (m *Manager) FetchManifests(ctx context.Context, job string) error {
 				return fmt.Errorf("%s lacks a part of checkpoint %d that it had once", dir, other.ID)
 			}
 		}
-		m.StopIdle(j.Job.Name)
-		to := snapshot.Config{Dir: dir, Flow: j.Job.Flow, Logger: m.config.Log}
-		if err := addManifests(ctx, to, latest, more); err != nil {
+		if err := m.keepManifests(ctx, j, append(excerpts, more...), all); err != nil {
 			return err
 		}
 		m.config.Log.Info("the list of checkpoints comes from another node", "job", j.Job.Name, "node", listing.Node)
 		return nil
 	}
+}
+
+// keepManifests adds manifests to the state directory of this node, and for excerpts what their keepers have. It goes
+// on without those that it cannot get, because the job may need only one of the checkpoints.
+func (m *Manager) keepManifests(
+	ctx context.Context, j *controlv1.Job, some []*snapshot.Manifest, all []place.StateDir,
+) (missing error) {
+	latest := control.LatestCheckpoint(j).GetId()
+	var more []*snapshot.Manifest
+	for _, c := range some {
+		if whole, err := m.askKeepers(ctx, j.Job.Name, c, all); err == nil {
+			more = append(more, whole)
+		} else if c.ID == latest {
+			missing = err
+		}
+	}
+	m.StopIdle(j.Job.Name)
+	to := snapshot.Config{Dir: m.dir(j), Flow: j.Job.Flow, Logger: m.config.Log}
+	return errors.Join(missing, addManifests(ctx, to, latest, more))
 }
 
 // readManifests reads the manifests of a state directory on any node, unless this node has them. Its own manifest
@@ -94,7 +159,7 @@ func (m *Manager) readManifests(
 		if c.ID > latest || isKnown {
 			continue
 		}
-		manifest, err := m.Manifest(ctx, listing.Node, j.Job.Name, c.ID)
+		manifest, err := m.askManifest(ctx, listing.Node, j.Job.Name, c.ID)
 		if err != nil {
 			return nil, err
 		}

@@ -48,6 +48,9 @@ func (r Reader) Stores() (all []string) {
 	return all
 }
 
+// IsShared reports whether the node has a shared directory.
+func (r Reader) IsShared() bool { return len(r.receivers) > 1 }
+
 // Open opens the replica of a state directory. Of two replicas it opens the newer one, because an old one may be left
 // over after its replacement.
 //

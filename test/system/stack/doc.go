@@ -6,6 +6,7 @@
 //	go test -tags system ./test/system/stack    # a short search, and the stories in testdata
 //	make stress NAME=stack N=1000               # a long search
 //	make stress NAME=planted                    # the first seed that finds each planted bug
+//	make measure NAME=scale                     # what a node pays among 10, 30 and 100
 //	go test -tags system ./test/system/stack -run Seeds -from 7 -seeds 1 -histories /tmp    # writes /tmp/7.log
 //
 // # Stories

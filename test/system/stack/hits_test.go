@@ -23,6 +23,7 @@ var unreached = map[string]string{
 	"replica.timeout":               "a node whose disk hangs ends before that; see TestSlowReceiver",
 	"replica.torn-write":            "the power must go within one write of a replica; see TestTorn",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
+	"stores.manifest-from-keeper":   "few seeds lose the first three nodes of a job; see testdata/excerpt.txt",
 	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
 }
 

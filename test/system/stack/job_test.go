@@ -109,7 +109,7 @@ func (w *world) flowBuilder(p *process) func(*nodev1.Job, *slog.Logger) (*plan.G
 func (w *world) configure(j *job, p *process) actors.Config {
 	cfg := actors.Config{
 		CheckpointInterval: cmp.Or(j.duration("interval"), time.Second), ControlPeriod: 500 * time.Millisecond,
-		Linger: 50 * time.Millisecond, StoreBytes: 16 << 20,
+		Linger: 50 * time.Millisecond, StoreBytes: 16 << 20, ExcerptBytes: 1,
 		Restart: actors.RestartPolicy{Attempts: 1000, UserAttempts: -1}, // however long a disk is full
 		Events: actors.Events{Restarting: func(_ int, _ time.Duration, err error) {
 			if !p.isDead() {

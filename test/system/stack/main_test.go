@@ -98,7 +98,11 @@ func runPlayer(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &report{hits: map[string]int64{}}
-	go r.watch()
+	if s.cluster.has("scale") { // a step of a hundred nodes may take minutes
+		go r.watch(900)
+	} else {
+		go r.watch(60)
+	}
 	virtual.Test(t, func(t *testing.T) {
 		r.began = time.Now()
 		play(t, s, r)
@@ -159,8 +163,8 @@ func (r *report) finish(rule, why string) {
 
 // watch fails the story if virtual time stands still. It runs in real time, and counts that in parts, so that a machine
 // that has been suspended fails nothing.
-func (r *report) watch() {
-	for idle, last := 0, int64(-1); idle < 60; idle++ {
+func (r *report) watch(seconds int) {
+	for idle, last := 0, int64(-1); idle < seconds; idle++ {
 		time.Sleep(time.Second)
 		if steps := r.steps.Load(); steps != last {
 			idle, last = 0, steps
