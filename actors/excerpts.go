@@ -18,7 +18,7 @@ const (
 
 // saveOnOthers saves the manifest of a new checkpoint, or excerpts of it, on all hosts but this one.
 //
-// All hosts get that of a savepoint whole. Its segments move when hosts leave, so no keeper is sure to stay.
+// All hosts get the whole manifest of a savepoint. Its segments move when hosts leave, so no keeper is sure to stay.
 func (c *checkpoints) saveOnOthers(m *snapshot.Manifest) error {
 	others := c.otherHosts()
 	var excerpts map[string]*snapshot.Manifest
@@ -39,7 +39,7 @@ type keepers struct {
 	hosts      []string
 }
 
-// among returns those of some hosts that may have the whole manifest of a checkpoint. K may be nil.
+// among returns the given hosts that may have the whole manifest of a checkpoint. K may be nil.
 func (k *keepers) among(hosts []string, checkpoint uint64) []string {
 	if k == nil || k.checkpoint != checkpoint {
 		return hosts

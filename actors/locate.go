@@ -21,7 +21,7 @@ type location struct {
 }
 
 // startOf returns the start for a host with an index. It reads the replicas that it has itself, and the hosts without
-// one take turns among those that have.
+// one take turns among the keepers.
 func (at location) startOf(name string, index int, start message.Start) message.Start {
 	start.Stores = maps.Clone(start.Stores)
 	for store, names := range at.replicas {
@@ -110,8 +110,8 @@ func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (location, error
 			continue
 		}
 		if lost = append(lost, store); keepers[store] == nil {
-			return location{}, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q is in "+
-				"the state directory %s, which none of the flow's %d hosts has; %w",
+			return location{}, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q "+
+				"is in the state directory %s, which none of the flow's %d hosts has; %w",
 				m.ID, slices.Collect(parts[store].Refs())[0].Step, store, len(names), errScattered))
 		}
 	}
@@ -130,7 +130,7 @@ func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (location, error
 	return at, nil
 }
 
-// findReplicas returns those of some hosts whose replica of a state directory has its part of a checkpoint. Others may
+// findReplicas returns the given hosts whose replica of a state directory has its part of a checkpoint. Others may
 // be outdated, because the cluster has replaced them. With a shared directory it stops at the first, because a host
 // repairs the replica that it opens.
 func (j *Job) findReplicas(

@@ -7,15 +7,15 @@ import (
 
 // Excerpts
 //
-// A manifest grows with the state of the whole job, and a store needs only the list of its own segments. So of a large
-// manifest most stores get an excerpt, and a few, its keepers, all of it.
+// A manifest grows with the state of the whole job, and a store needs only the list of its own segments. So most
+// stores get an excerpt of a large manifest. A few stores, its keepers, get all of it.
 //
 // Invariant: one of the keepers has segments of the checkpoint. A restore needs that store or a replica of it anyway,
 // and finds the manifest there. So excerpts add no loss that a checkpoint does not survive, whatever the zones and the
 // number of replicas. Further keepers only spare the next leader a request.
 //
-// Nothing may resume from an excerpt, because state would be missing in silence. [Store.Load] and [Store.Latest] report
-// one as a [Damage]. So do earlier releases, to which it looks like the manifest of another flow.
+// Nothing may resume from an excerpt, because state would be missing in silence. [Store.Load] and [Store.Latest] fail
+// with a [Damage] that wraps ErrExcerpt. Earlier releases take it for the manifest of another flow, and so for damage.
 
 // ErrExcerpt reports that a store has only an excerpt of a manifest.
 var ErrExcerpt = errors.New("this directory has only an excerpt of the manifest; ask the cluster for the checkpoint")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestExcerptsSurviveEveryLoss checks that whoever has all segments of a checkpoint has its manifest, too.
+// TestExcerptsSurviveEveryLoss checks that the stores with the segments of a checkpoint have its manifest, too.
 func TestExcerptsSurviveEveryLoss(t *testing.T) {
 	for seed := range uint64(300) {
 		r, m := rand.New(rand.NewPCG(seed, 0)), &Manifest{Flow: "f"}
@@ -59,7 +59,7 @@ func TestNothingResumesFromExcerpt(t *testing.T) {
 	if _, err := s.Load(1); !errors.Is(err, ErrExcerpt) {
 		t.Errorf("Load: got %v", err)
 	}
-	if _, _, err := s.Latest(nil); !errors.Is(err, ErrDamaged) {
+	if _, _, err := s.Latest(nil); !errors.Is(err, ErrExcerpt) {
 		t.Errorf("Latest: got %v", err)
 	}
 	if err := s.MakeSavepoint(1, ""); !errors.Is(err, ErrExcerpt) {

@@ -177,7 +177,7 @@ type Manifest struct {
 	Steps []StepRecord
 	// LoweredTo is the time to which a user has last had the watermarks lowered, as in RFC 3339, or "".
 	LoweredTo string
-	// Excerpt is nil unless the manifest has only what one host needs; see excerpt.go.
+	// Excerpt is nil unless the manifest has only the part of one host; see excerpt.go.
 	Excerpt *Excerpt
 }
 

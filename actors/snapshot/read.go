@@ -36,7 +36,7 @@ func (s *Store) Latest(checkOthers func(*Manifest) error) (*Manifest, []Damage, 
 			return m, damage, nil
 		}
 		d, damaged := errors.AsType[Damage](err)
-		if volume.FailedIO(err) || !damaged {
+		if volume.FailedIO(err) || !damaged || errors.Is(err, ErrExcerpt) {
 			return nil, damage, fmt.Errorf("find the latest checkpoint: %w", err)
 		}
 		damage = append(damage, d)

@@ -12,7 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 )
 
-// runWithExcerpts runs job x on five nodes. It returns those that get excerpts of its manifests, and the configuration.
+// runWithExcerpts runs job x on five nodes. It returns the nodes that get excerpts, and the configuration.
 func runWithExcerpts(t *testing.T, copies int) (tc *testCluster, others []string, change func(*Config)) {
 	tc = newCluster(t, "a", "b", "c", "d", "e")
 	t.Cleanup(tc.cables.Heal)
@@ -71,8 +71,8 @@ func TestHandOverToExcerpt(t *testing.T) { simulateOnly(t, testHandOverToExcerpt
 func testHandOverToExcerpt(t *testing.T) {
 	tc, others, _ := runWithExcerpts(t, 1)
 	e := tc.nodes[tc.jobX("a").Lead].job("x").ledEpoch()
-	err := e.flow.ChangeHosts(t.Context(), func(ch *actors.Changer) error { return e.handOver(t.Context(), ch, others[0]) })
-	if err != nil {
+	handOver := func(ch *actors.Changer) error { return e.handOver(t.Context(), ch, others[0]) }
+	if err := e.flow.ChangeHosts(t.Context(), handOver); err != nil {
 		t.Fatal(err)
 	}
 	tc.awaitOutput("x")

@@ -127,8 +127,8 @@ func (m *Manager) FetchManifests(ctx context.Context, job string) error {
 	}
 }
 
-// keepManifests adds manifests to the state directory of this node, and for excerpts what their keepers have. It goes
-// on without those that it cannot get, because the job may need only one of the checkpoints.
+// keepManifests adds manifests to the state directory of this node, with whole ones in place of excerpts. It goes
+// on without a manifest that it cannot get, because the job may need only one of the checkpoints.
 func (m *Manager) keepManifests(
 	ctx context.Context, j *controlv1.Job, some []*snapshot.Manifest, all []place.StateDir,
 ) (missing error) {
