@@ -33,6 +33,7 @@ var clusters = []struct {
 	{"peers-stop", "windows", cluster{flows, "cluster", 7801, 2, true}, true},
 	{"cluster-stop", "kinds", cluster{flows, "cluster", 7801, 3, false}, false},
 	{"cluster-kill", "joins", cluster{flows, "cluster", 7801, 3, false}, false},
+	{"excerpts-kill", "kinds", cluster{flows, "cluster", 7801, 5, false}, false},
 }
 
 // TestClusters starts the nodes of clusters that an earlier release has left behind with a job in

@@ -165,7 +165,7 @@ func storeCluster(t *testing.T, c cluster, job string, signal syscall.Signal) {
 	prepare(t, job)
 	nodes := c.start(t)
 	nodes[0].await(t, "the cluster is ready", func() bool { return succeeds(c.address(0), "/readyz") })
-	c.submit(job, append([]string{"-interval", "300ms", "-parallelism", "3"}, pace[job]...)...).run(t)
+	c.submit(job, append([]string{"-interval", "300ms", "-parallelism", fmt.Sprint(max(3, c.size))}, pace[job]...)...).run(t)
 	nodes[0].awaitCheckpoints(t, 8, c.dir)
 	signalAll(t, nodes, signal)
 }
