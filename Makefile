@@ -279,6 +279,10 @@ measure/wide: ## Run parallelism 256 on three nodes, and compare the CPU time at
 	$(E2E) -run 'TestWide' -long -wide.tasks=256 -wide.rounds=300
 	$(call program,nexmark) -wide 64 -query q5,q18,q20 -n 6000000 $(FLAGS)
 
+measure/scale: ## Run a job on N (10,30,100) nodes in virtual time, lose a node and a zone, and print what a node pays
+	go test -tags system -count=1 -timeout 0 ./test/system/stack -v -run 'TestScale$$' -nodes=$(or $(N),$(SIZES)) $(FLAGS)
+measure/scale: SIZES = 10,30,100
+
 measure/transfer: ## Compare moving 2 GB of files through Kafka with OpenMSIStream; needs Java, Maven and Python
 	$(BROKER); python=$$(test/servers/openmsistream.sh "$(SERVERS)/openmsistream"); OPENMSISTREAM="$$python" \
 		go test -C cluster/cmd/flyball-transfer -count=1 -timeout 1h -v -run TestJudge -judge 2048 $(FLAGS)
