@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"weak"
 )
 
 // A Goroutine is the stack of one goroutine.
@@ -101,26 +102,27 @@ var mainModule = sync.OnceValue(func() string {
 })
 
 // Stacks reads the stacks of all goroutines. That stops the process for some microseconds for each, so callers share a
-// reading for two seconds. The zero value is ready to use, by any goroutine.
+// reading for up to two seconds. The zero value is ready to use, by any goroutine.
 type Stacks struct {
 	mu   sync.Mutex
 	read time.Time
-	all  []Goroutine
+	all  weak.Pointer[[]Goroutine] // or each job would keep the stacks of all jobs
 }
 
 // Find returns the first goroutine that is wanted, or the zero value.
 func (s *Stacks) Find(isWanted func(Goroutine) bool) Goroutine {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.read) > 2*time.Second {
+	all := s.all.Value()
+	if all == nil || time.Since(s.read) > 2*time.Second {
 		b := make([]byte, min(runtime.NumGoroutine()<<12+1<<16, 16<<20)) // further stacks are cut off
-		s.all = nil
+		all = new([]Goroutine)
 		for text := range strings.SplitSeq(string(b[:runtime.Stack(b, true)]), "\n\n") {
-			s.all = append(s.all, ParseStack(text))
+			*all = append(*all, ParseStack(strings.Clone(text)))
 		}
-		s.read = time.Now()
+		s.read, s.all = time.Now(), weak.Make(all)
 	}
-	for _, g := range s.all {
+	for _, g := range *all {
 		if isWanted(g) {
 			return g
 		}

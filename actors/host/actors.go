@@ -18,6 +18,10 @@ import (
 func (h *Host) newActorSystem() *actor.ActorSystem {
 	quiet := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 	s := actor.NewActorSystem(actor.WithLoggerFactory(quiet))
+	// The registry has 1024 maps of 32 shards, which take 2.4 MB. One is enough for the actors of a host. Its only entry
+	// so far is the address of the event stream, to which nothing is sent.
+	pids := s.ProcessRegistry.LocalPIDs
+	pids.LocalPIDs = slices.Clone(pids.LocalPIDs[:1])
 	s.ProcessRegistry.Address = addressOf(h.Name)
 	s.ProcessRegistry.RegisterAddressResolver(func(*actor.PID) (actor.Process, bool) { return remoteActor{h}, true })
 	return s

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
@@ -33,6 +34,9 @@ type trackedVolume struct {
 	dir      string
 	live     int64 // bytes of needed segments and their keys
 	segments int   // number of needed segments
+
+	created time.Time // zero if another process has written it
+	isSmall bool      // it has a smallMemtable
 }
 
 // count adds a segment to the needed ones of the volume if n is 1, and removes it if n is -1.

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
@@ -17,6 +18,12 @@ const (
 
 	minMemtable   = 1 << 20 // bytes; Badger refuses batches whose keys take more than 15 % of the memtable
 	volumesOfLive = 4       // the live segments fill about this many volumes
+
+	// The memtable is most of the memory of an idle job. So it is small, for batches of up to smallBatch segments,
+	// unless the volume before was filled within slowFill.
+	smallMemtable = minMemtable / 4
+	smallBatch    = batchRecords / 4
+	slowFill      = 10 * time.Minute
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -188,7 +195,7 @@ func (s *Store) appendRecords(recs []volume.Record) (v *trackedVolume, position 
 		return nil, 0, ErrClosed
 	}
 	v = s.index.active
-	if v == nil || !v.Fits(recs) {
+	if v == nil || !v.Fits(recs) || v.isSmall && len(recs) > smallBatch {
 		if v, err = s.rotate(recs); err != nil {
 			return nil, 0, fmt.Errorf("write to state directory %s: %w", s.cfg.Dir, err)
 		}
@@ -214,9 +221,14 @@ func (s *Store) rotate(recs []volume.Record) (*trackedVolume, error) {
 	size = max(size, needed)
 
 	s.lastVolume++
-	v := &trackedVolume{dir: volumeDir(s.cfg.Dir, s.lastVolume)}
+	v := &trackedVolume{dir: volumeDir(s.cfg.Dir, s.lastVolume), created: time.Now()}
+	memtable := s.memtableSize(size)
+	isSlow := previous == nil || time.Since(previous.created) > slowFill
+	if isSlow && size == s.cfg.volumeBytes && len(recs) <= smallBatch {
+		v.isSmall, memtable = true, smallMemtable
+	}
 	var err error
-	v.Volume, err = volume.Create(s.cfg.disk, v.dir, size, s.memtableSize(size), s.cfg.Logger)
+	v.Volume, err = volume.Create(s.cfg.disk, v.dir, size, memtable, s.cfg.Logger)
 	if err != nil {
 		return nil, err
 	}

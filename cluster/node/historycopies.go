@@ -1,6 +1,7 @@
 package node
 
 import (
+	"compress/gzip"
 	"context"
 	"errors"
 	"net/http"
@@ -38,9 +39,13 @@ func withCopyService(n *Node, others http.Handler) http.Handler {
 	return mux
 }
 
+// sharedGzip gives all clients one pool of compressors, which take a megabyte each.
+var sharedGzip = connect.WithAcceptCompression("gzip",
+	func() connect.Decompressor { return &gzip.Reader{} }, func() connect.Compressor { return gzip.NewWriter(nil) })
+
 func copyClient(n *Node, peer string) historyv1alphaconnect.CopyServiceClient {
 	return historyv1alphaconnect.NewCopyServiceClient(&http.Client{Transport: peerTransport{n, peer}},
-		"http://node"+copiesRoot, connect.WithSendGzip(), connect.WithCompressMinBytes(1<<10))
+		"http://node"+copiesRoot, sharedGzip, connect.WithSendGzip(), connect.WithCompressMinBytes(1<<10))
 }
 
 // copyService is a node as a [historyv1alphaconnect.CopyServiceHandler].

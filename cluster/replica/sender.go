@@ -36,8 +36,11 @@ type Config struct {
 	Timeout time.Duration
 }
 
-// idleTime is how long a sender without work keeps its buffer. The replica of an idle job may exist for months.
-const idleTime = 10 * time.Second
+// frames are the buffers of senders. A sender has one only while it sends, because most belong to idle jobs.
+var frames = sync.Pool{New: func() any { return new([headerBytes + maxBlock]byte) }}
+
+// smallBlock is the number of bytes up to which a frame is not worth one of them.
+const smallBlock = 32 << 10
 
 // A Sender sends the changes of a state directory to a receiver. It implements [snapshot.Replica]. After its first
 // error it fails every call.
@@ -142,8 +145,6 @@ func (s *Sender) clearQueue() {
 
 // run connects and sends queued items until an error occurs or the sender is closed.
 func (s *Sender) run() error {
-	defer func() { s.buf = nil }() // callers may keep a failed sender for its error
-	s.buf = make([]byte, headerBytes+maxBlock)
 	if err := s.connect(); err != nil {
 		return fmt.Errorf("connect to the node that keeps the replica: %w", err)
 	}
@@ -152,7 +153,12 @@ func (s *Sender) run() error {
 	stopWatching := context.AfterFunc(s.ctx, func() { _ = s.conn.Close() })
 	defer stopWatching()
 
-	for s.waitForItems() {
+	for s.ctx.Err() == nil {
+		select {
+		case <-s.queued:
+		case <-s.ctx.Done():
+			continue
+		}
 		for i, ok := s.dequeue(); ok; i, ok = s.dequeue() {
 			if err := s.send(i); err != nil {
 				return fmt.Errorf("send to the node that keeps the replica: %w", err)
@@ -162,23 +168,18 @@ func (s *Sender) run() error {
 	return context.Cause(s.ctx)
 }
 
-// waitForItems returns true when the queue may have items, and false when the sender has ended. It releases the
-// buffer during a long wait.
-func (s *Sender) waitForItems() bool {
-	idle := time.NewTimer(idleTime)
-	defer idle.Stop()
-	select {
-	case <-s.queued:
-	case <-s.ctx.Done():
-	case <-idle.C:
-		s.buf = nil
-		select {
-		case <-s.queued:
-			s.buf = make([]byte, headerBytes+maxBlock)
-		case <-s.ctx.Done():
-		}
+// borrowBuffer gives the sender a buffer for a header and n bytes, up to maxBlock, until release is called.
+func (s *Sender) borrowBuffer(n int64) (release func()) {
+	if n <= smallBlock {
+		s.buf = make([]byte, headerBytes+n)
+		return func() { s.buf = nil }
 	}
-	return s.ctx.Err() == nil
+	b := frames.Get().(*[headerBytes + maxBlock]byte)
+	s.buf = b[:]
+	return func() {
+		s.buf = nil
+		frames.Put(b)
+	}
 }
 
 // connect opens the connection and names the job and the store.
@@ -189,7 +190,9 @@ func (s *Sender) connect() (err error) {
 		return err
 	}
 	s.answers = json.NewDecoder(s.conn)
-	n := copy(s.buf[headerBytes:], s.config.Job+"\n"+s.config.Store)
+	hello := s.config.Job + "\n" + s.config.Store
+	defer s.borrowBuffer(int64(len(hello)))()
+	n := copy(s.buf[headerBytes:], hello)
 	if _, err = s.request(header{op: opHello}, n); err != nil {
 		return errors.Join(err, s.conn.Close())
 	}
@@ -267,6 +270,7 @@ func (s *Sender) readAnswer(timeout time.Duration) (bool, error) {
 
 // send sends a queued item.
 func (s *Sender) send(i item) error {
+	defer s.borrowBuffer(max(i.Length, int64(len(i.Path))))()
 	if i.synced != nil {
 		_, err := s.request(header{op: opSync}, 0)
 		if err == nil {
