@@ -72,7 +72,7 @@ func (n *Node) setPlacement(reached []place.Node) {
 // It is level-triggered. Each round compares the current state of Raft with what runs here, and starts whatever closes
 // the gap. No round depends on having seen an earlier state. Acting on each log entry would need a second way for a
 // node that gets a snapshot instead of entries, and a third for an action that has failed. Here all three are the next
-// round, which comes within about a second.
+// round, which comes within about a second. A round looks at all jobs, so a routine checkpoint does not begin one.
 //
 // Invariant: this node opens an epoch as its leader only if the epoch was the job's current one at some moment after
 // this process started, and no epoch is opened twice. Opening an epoch restores a checkpoint and discards the output
@@ -101,7 +101,7 @@ func (n *Node) setPlacement(reached []place.Node) {
 func (n *Node) followCluster() {
 	defer env.AfterFunc(n.timeouts.Loss, func() { n.follow.isSettled.Store(true) })()
 	for announced := (member.Node{}); n.ctx.Err() == nil; {
-		committed, members := n.control.Changed(), n.members.Changed()
+		committed, members := n.control.News(), n.members.Changed()
 
 		// Tell the others how this node is, and find out about them.
 		n.checkDisk()

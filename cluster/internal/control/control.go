@@ -82,6 +82,7 @@ type Control struct {
 	state     *controlv1.State
 	stuckErr  error         // why the state cannot follow the log
 	changed   chan struct{} // closed when the state or the leader changes
+	news      chan struct{} // the same, except for routine checkpoints; nil until News is called
 	nodes     []Node        // others that are there, nil before the first SetNodes
 	announced Node          // has the zone of this node, and whether it drains, as the others know it
 	leader    string
@@ -180,6 +181,17 @@ func (c *Control) Changed() <-chan struct{} {
 	return c.changed
 }
 
+// News is like Changed, but leaves out checkpoints that differ from the one before only in their number and stats.
+// These are nearly all entries of the log, and no node has to act on them.
+func (c *Control) News() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.news == nil {
+		c.news = make(chan struct{})
+	}
+	return c.news
+}
+
 // Leader returns the node that leads the cluster, "" if none is known. This node is reported as the leader only when
 // its state is up to date.
 func (c *Control) Leader() (name string, self bool) {
@@ -190,6 +202,15 @@ func (c *Control) Leader() (name string, self bool) {
 
 // notify wakes all goroutines that wait for a change. The caller holds mu.
 func (c *Control) notify() {
+	if c.news != nil {
+		close(c.news)
+		c.news = nil
+	}
+	c.notifyRoutine()
+}
+
+// notifyRoutine is notify for a change that is no news.
+func (c *Control) notifyRoutine() {
 	close(c.changed)
 	c.changed = make(chan struct{})
 }

@@ -3,6 +3,7 @@ package control
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -28,12 +29,23 @@ func (m *stateMachine) Apply(l *raft.Log) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next, err := NextState(m.state, l.Index, &c)
+	if isRoutine(m.state, &c) {
+		m.notifyRoutine()
+	} else {
+		m.notify()
+	}
 	m.state = next
-	m.notify()
 	if c.GetRemoveNode() != nil {
 		env.Notify(m.nodesChanged) // the leader takes the vote from the node
 	}
 	return err
+}
+
+// isRoutine reports whether a command completes a checkpoint with the epoch and the holders of the one before.
+func isRoutine(before *controlv1.State, c *controlv1.Command) bool {
+	next := c.GetCompleteCheckpoint()
+	last := LatestCheckpoint(before.Jobs[next.GetName()])
+	return last != nil && c.SetTrial == nil && last.Run == next.GetRun() && slices.Equal(last.Holders, next.GetHolders())
 }
 
 // setStuck stops the state from following the log, and returns the reason.

@@ -110,6 +110,9 @@ func (m *Manager) deleteOldReplicas(state *controlv1.State) {
 // deleteUnreferenced deletes the replicas that are left over, unless a checkpoint of the store refers to them. Only the
 // leader of a job does this in the shared directory.
 func (m *Manager) deleteUnreferenced(j *controlv1.Job, s *snapshot.Store) error {
+	if !m.hasLeftOver(j) { // which is usual, and manifests are slow to read
+		return nil
+	}
 	manifests, err := s.Manifests()
 	if err != nil {
 		return err
@@ -126,9 +129,7 @@ func (m *Manager) deleteUnreferenced(j *controlv1.Job, s *snapshot.Store) error 
 			continue
 		}
 		for _, r := range receiver.Replicas(j.Identity) {
-			// In the current epoch, a replica is left over if its owner has left or has chosen another node.
-			isLeftOver := r.Epoch < j.Job.Run || receiver == m.local && !receiver.IsInUse(j.Identity, r.Store)
-			if !isLeftOver || needed[r.Store] {
+			if !m.isLeftOver(j, receiver, r.Store, r.Epoch) || needed[r.Store] {
 				continue
 			}
 			if err := receiver.Remove(j.Identity, r.Store); err != nil {
@@ -137,6 +138,22 @@ func (m *Manager) deleteUnreferenced(j *controlv1.Job, s *snapshot.Store) error 
 		}
 	}
 	return nil
+}
+
+// isLeftOver reports whether a replica is of an earlier epoch, or its owner has left or has chosen another node.
+func (m *Manager) isLeftOver(j *controlv1.Job, receiver *replica.Receiver, store string, epoch uint64) bool {
+	return epoch < j.Job.Run || receiver == m.local && !receiver.IsInUse(j.Identity, store)
+}
+
+func (m *Manager) hasLeftOver(j *controlv1.Job) bool {
+	for _, receiver := range m.receivers() {
+		for _, r := range receiver.Replicas(j.Identity) {
+			if m.isLeftOver(j, receiver, r.Store, r.Epoch) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Forget deletes all replicas of a job's state that this node can reach, and refuses further ones of its epoch. The
