@@ -195,6 +195,9 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 	case cfg.Relax && cfg.CheckpointInterval > 0:
 		l.Schedule = governor.NewSchedule(governor.ScheduleConfig{Fixed: cfg.CheckpointInterval, Expiry: cfg.expiry})
 	}
+	if cfg.SkipUnchanged {
+		l.Verify = a.checkpoints.verify
+	}
 	if cfg.Epoch != nil {
 		l.Defers = cfg.Epoch.Defers
 	}

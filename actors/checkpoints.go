@@ -20,6 +20,7 @@ type checkpoints struct {
 	*attempt
 	ownStores map[string]string // the hosts by the identities of their own state directories
 	uploads   *bucket.Uploader  // nil without a bucket
+	saved     setting           // of the latest save
 
 	savepointsShared bool     // all hosts have the manifests of the savepoints
 	scattered        []uint64 // savepoints of which only replicas have a part
@@ -30,6 +31,7 @@ type checkpoints struct {
 // Save makes a checkpoint durable. First the other hosts save its manifest, then this host, and then the cluster
 // confirms the checkpoint. A bucket gets the segments before all that, and the manifest after it.
 func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint64, err error) {
+	c.saved = c.setting()
 	err = c.save(m, isAwaited)
 	return c.uploads.Uncopied(), err
 }

@@ -69,6 +69,9 @@ type Config struct {
 	// Relax delays the next checkpoint if records are queuing and the last checkpoint took over half of
 	// CheckpointInterval, so that records get at least half of the time. Adaptive implies it.
 	Relax bool
+	// SkipUnchanged does not save periodic checkpoints in which nothing has changed. Stats and events then report the
+	// latest saved checkpoint again, with the new time.
+	SkipUnchanged bool
 	// MicroBatch makes the job work in micro-batches if it is not nil. The policies of the tasks should then be
 	// fixed, because the sizes of the batches control the flow.
 	MicroBatch *MicroBatch

@@ -23,6 +23,9 @@ type Epoch struct {
 	// ConfirmDurable lets the cluster confirm that a checkpoint is durable: all hosts have their part of it, and the
 	// holders have its manifest. Sinks commit after that.
 	ConfirmDurable func(ctx context.Context, checkpoint uint64, holders []string) error
+	// IsCurrent reports whether the cluster has a leader and, as far as this host knows, needs no further checkpoint of
+	// this epoch and has no later epoch. Only then is an unchanged checkpoint skipped. It may be nil, for never.
+	IsCurrent func() bool
 	// ConfirmFill is called before each checkpoint of a fill is saved, if it is not nil.
 	ConfirmFill func(ctx context.Context, checkpoint uint64) error
 	// Defers reports whether periodic checkpoints outside a fill must wait, if it is not nil. It must not block.

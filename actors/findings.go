@@ -18,7 +18,7 @@ func (j *Job) startJudging(ctx context.Context) (stop func()) {
 	go func() {
 		defer close(done)
 		var news stats.News
-		for env.Wait(ctx, time.Second); ctx.Err() == nil; env.Wait(ctx, time.Second) {
+		for env.Wait(ctx, time.Second); ctx.Err() == nil; env.WaitRound(ctx, time.Second) {
 			came, gone := news.Update(j.Stats())
 			for _, n := range gone {
 				j.logFinding("finding is gone", n, "lasted", n.Lasted.Round(time.Second))

@@ -231,6 +231,12 @@ func (j *Job) Store() *snapshot.Store { return j.host.Store }
 // LocalTotal returns the sum of the stats of the job's tasks in this process.
 func (j *Job) LocalTotal() stats.Total { return j.host.Total() }
 
+// LocalStateBytes returns that field of LocalTotal, for much less.
+func (j *Job) LocalStateBytes() int64 { return j.host.StateBytes() }
+
+// IsResting reports whether the job's tasks in this process have had nothing to do for a while.
+func (j *Job) IsResting() bool { return j.host.IsResting() }
+
 // Stats returns the current stats of the job. Any goroutine may call it.
 func (j *Job) Stats() stats.Job {
 	if r, ok := j.host.Report(); ok {

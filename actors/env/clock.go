@@ -42,6 +42,12 @@ func Wait(ctx context.Context, d time.Duration) {
 	}
 }
 
+// WaitRound waits for the next multiple of d on the wall clock, or until ctx ends. Loops that wait so wake the process
+// once for all of them.
+func WaitRound(ctx context.Context, d time.Duration) {
+	Wait(ctx, time.Until(time.Now().Truncate(d).Add(d)))
+}
+
 // Within calls f and returns its error, or returns with ended == false after d and leaves f running. It counts only
 // time in which the process runs; see [AfterFunc].
 func Within(d time.Duration, f func() error) (err error, ended bool) {

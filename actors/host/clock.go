@@ -19,12 +19,14 @@ const maxBeat = 5 * time.Millisecond
 
 // runClock sends ticks until ctx ends: to tasks that have a batch to flush, an alarm that is due, or stats to
 // update, and to the leader if it is on this host. The leader also receives the host's report in each control
-// period. The clock of an idle attempt beats only then; see doze.go.
+// period. The clock of an idle attempt beats only then; see doze.go and rest.go.
 func (d *deployment) runClock(ctx context.Context) {
 	linger, period := d.linger()
 	beats := newMetronome(period)
+	defer d.isResting.Store(false)
 
-	var controlled, flushed time.Time
+	var flushed time.Time
+	times := controlTimes{period: d.env.ControlPeriod}
 	used := meter.CPUTime()
 	sampler, sampled := newSampler(), (*topology)(nil)
 	workloads := sentWorkloads{}
@@ -41,7 +43,9 @@ func (d *deployment) runClock(ctx context.Context) {
 		}
 		sampler.observeSteps()
 
-		control := now.Sub(controlled) >= d.env.ControlPeriod
+		times.observe(now, idle > 0 && !d.needsTicks())
+		d.isResting.Store(times.isResting)
+		control := !now.Before(times.next())
 		flush := now.Sub(flushed) >= linger-period/2 // at the beat nearest to Linger
 		if flush {
 			flushed = now
@@ -51,11 +55,11 @@ func (d *deployment) runClock(ctx context.Context) {
 		if control {
 			before := used
 			used = meter.CPUTime()
-			available := now.Sub(controlled).Seconds() * float64(runtime.GOMAXPROCS(0))
+			length, periods := times.end(now)
+			available := length.Seconds() * float64(runtime.GOMAXPROCS(0))
 			d.env.Conditions.CPUShare.Store(math.Float64bits((used - before).Seconds() / available))
 			d.env.Conditions.Memory.Store(d.memoryInUse())
-			controlled = now
-			if sampler.isDue() {
+			if sampler.isDue(periods) {
 				s := sampler.read(d.env.Clock.MonoAt(now), used, d.env.Conditions.Memory.Load())
 				s.setSystem(meter.ReadSystem(now, samplePeriods*d.env.ControlPeriod), now)
 				d.addSample(s)
@@ -67,7 +71,8 @@ func (d *deployment) runClock(ctx context.Context) {
 		}
 
 		until, wake = now, nil
-		if idle = min(idle, d.env.ControlPeriod-now.Sub(controlled)); idle > period {
+		if idle = min(idle, times.next().Sub(now)); idle > period {
+			d.pulse.plan(idle)
 			until, wake = now.Add(idle), d.pulse.wake
 		}
 	}

@@ -31,6 +31,7 @@ type deployment struct {
 	topology       atomic.Pointer[topology]
 	toLeader       gate
 	pulse          *pulse
+	isResting      atomic.Bool
 	connectors     *connector.Set
 	ownsConnectors bool // the deployment has started them, and not the job
 

@@ -18,9 +18,6 @@ import (
 // The clock clears the mark of a stir before it looks at the tasks. It therefore either sees what a task has left, or
 // the task finds the mark clear and wakes it.
 
-// maxDoze is the longest time without a beat. [task.Uptime] takes a second for a pause of the process.
-const maxDoze = 100 * time.Millisecond
-
 // A pulse keeps the time for the tasks of an attempt, and ends the dozes of its clock.
 type pulse struct {
 	clock      env.Clock
@@ -49,6 +46,13 @@ func (p *pulse) updateTime() time.Time {
 	p.conditions.Up.Store(int64(up))
 	p.conditions.Resumed.Store(int64(resumed))
 	return now
+}
+
+// plan says that the clock dozes for up to d, which is no pause of the process.
+func (p *pulse) plan(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.uptime.Plan(d)
 }
 
 // stir says that something may be due sooner than the clock knows. Any goroutine may call it.
@@ -105,7 +109,7 @@ func (d *deployment) idleFor(now time.Time) time.Duration {
 	if !d.pulse.settle() || d.env.MicroBatches || c.Knobs.AreSet() || d.env.Linger > maxBeat {
 		return 0
 	}
-	until := now.Add(maxDoze).UnixNano()
+	until := now.Add(task.MaxRest).UnixNano()
 	for _, t := range d.topology.Load().tasks {
 		m := t.Meter
 		if _, isBusy := m.Busy.Began.Since(); isBusy || m.Partial.Load() {

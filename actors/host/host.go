@@ -159,6 +159,16 @@ func (h *Host) Total() stats.Total {
 	return j.Total()
 }
 
+// StateBytes returns that field of Total, for much less.
+func (h *Host) StateBytes() (sum int64) {
+	if d := h.deployment(); d != nil {
+		for _, t := range d.topology.Load().tasks {
+			sum += t.Meter.State.Load()
+		}
+	}
+	return sum
+}
+
 // SendLeader sends a message to the leader of an attempt.
 func (h *Host) SendLeader(order *message.Deploy, msg any) {
 	h.system.Root.Send(pidOf(order.Leader, leaderName(order.Generation)), msg)
@@ -224,6 +234,8 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 		}
 		h.CountHeap(m.Manifest)
 		return message.Done{}, h.Store.Publish(m.Manifest)
+	case message.Probe:
+		return message.Done{}, h.Store.Probe(m.Generation, m.Checkpoint)
 	case message.Retain:
 		return message.Done{}, h.Store.Retain(ctx, m.Checkpoints)
 	case message.NotifySources:

@@ -13,7 +13,7 @@ import (
 
 // watchDisks measures the free space on the disks of the state until ctx ends. A report must not wait for a disk.
 func (d *deployment) watchDisks(ctx context.Context) {
-	for h := d.host; ctx.Err() == nil; env.Wait(ctx, 2*time.Second) {
+	for h := d.host; ctx.Err() == nil; env.WaitRound(ctx, 2*time.Second) {
 		free := min(spill.FreeBytes(h.Dir), spill.FreeBytes(cmp.Or(h.SpillDir, h.Dir)))
 		d.freeDisk.Store(&free)
 	}

@@ -151,10 +151,12 @@ func (s *sampler) observeSteps() {
 	}
 }
 
-// isDue reports whether to take a sample in the control period that has just ended. It must be called once in each.
-func (s *sampler) isDue() bool {
-	s.periods++
-	return s.periods%samplePeriods == 0
+// isDue reports whether to take a sample now that some more control periods have ended.
+func (s *sampler) isDue(periods int) bool {
+	s.periods += periods
+	isDue := s.periods >= samplePeriods
+	s.periods %= samplePeriods
+	return isDue
 }
 
 // read takes a sample.

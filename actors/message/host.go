@@ -102,6 +102,11 @@ type (
 	}
 	// Retain deletes all checkpoints except the listed ones.
 	Retain struct{ Checkpoints []uint64 }
+	// Probe asks whether the host still has a checkpoint, and reaches its replicas.
+	Probe struct {
+		Generation snapshot.Generation
+		Checkpoint uint64
+	}
 	// NotifySources makes the host notify its sources that a checkpoint is durable.
 	NotifySources struct{ Checkpoint uint64 }
 

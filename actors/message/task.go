@@ -42,7 +42,7 @@ type (
 		Checkpoint uint64
 		Uncopied   uint64 // the first checkpoint that the bucket lacks; 0 unless it is behind
 	}
-	// Aborted says that a checkpoint has failed.
+	// Aborted says that a checkpoint has failed, or is skipped because nothing has changed.
 	Aborted struct{ Checkpoint uint64 }
 	// Release lets a source read a micro-batch.
 	Release struct {
@@ -121,6 +121,7 @@ type (
 		Unsent       []Unsent
 		IsAwaited    bool // one of these readers cannot wait for a bucket that is behind
 		HasRead      bool // the task has read input before the barrier, and moved past it
+		HasNewInput  bool // it has emitted records since the barrier before, or owes a reader an acknowledgement
 	}
 	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
 	Unsent struct {

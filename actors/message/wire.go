@@ -94,7 +94,7 @@ var formats = sync.OnceValues(func() (map[string]format, error) {
 		add[ExpectState](all), add[LoadState](all), add[AssignmentAdopted](all), add[Handover](all), add[Flushed](all),
 		add[SetRoster](all), add[FetchState](all), add[Leadership](all), add[ReadRow](all), add[Row](all),
 		add[ReadTap](all), add[TapSample](all), add[ListDropped](all), add[DroppedList](all),
-		add[ReadState](all), add[KeyState](all), add[Reread](all), add[Rereading](all),
+		add[ReadState](all), add[KeyState](all), add[Reread](all), add[Rereading](all), add[Probe](all),
 		add[ReadSegment](all), add[SaveManifest](all), add[Retain](all), add[NotifySources](all), add[Done](all))
 })
 

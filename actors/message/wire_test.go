@@ -74,7 +74,7 @@ func messages() []any {
 		},
 		Deployed{"store", 6, []string{"copy"}}, Start{3, map[string]string{"x": "a", "y": "b"}},
 		CheckState{manifest(7), "copy"},
-		Halt{time.Second}, Retain{[]uint64{1}}, NotifySources{7},
+		Halt{time.Second}, Retain{[]uint64{1}}, NotifySources{7}, Probe{3, 7},
 		SaveManifest{manifest(5), 9},
 		ReadSegment{part.States[0].Segments[0]}, Segment{[]byte("data")}, Done{},
 	}, moveMessages(task, part, manifest)...)

@@ -52,6 +52,8 @@ type Meter struct {
 
 	Partial atomic.Bool  // records wait for a full batch, so the task needs a tick within the linger time
 	Alarm   atomic.Int64 // processing time at which the task needs a tick
+	// NeedsTicks says that a source needs one in each control period, to time the silence of a split.
+	NeedsTicks atomic.Bool
 
 	// The clock sets these, and the task clears them.
 	Ticked atomic.Bool // a tick is in the mailbox, which never has two

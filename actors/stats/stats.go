@@ -215,7 +215,7 @@ const leastLate = 20 * time.Second
 // Checkpoint describes a complete checkpoint.
 type Checkpoint struct {
 	ID        uint64
-	At        time.Time     // time of its publication
+	At        time.Time     // time of its publication, or of the latest unchanged one for which it stands
 	Duration  time.Duration // from its trigger to its publication
 	Alignment time.Duration // longest time between the first and the last barrier at a task
 	Bytes     int64         // bytes written

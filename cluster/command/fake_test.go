@@ -37,6 +37,8 @@ func (f *fakeJob) Run(ctx context.Context) error {
 	return f.run(ctx)
 }
 
+func (f *fakeJob) IsResting() bool { return false }
+
 func (f *fakeJob) Stats() stats.Job {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -317,7 +317,7 @@ var flows = map[string]*dataflow.Flow{
 		file.WriteLines(file.ReadLines(g, "lines", input), "copies", "out/copies")
 		file.WriteJSON(gen.Sequence(g, "numbers", p.Limit, gen.Rate[int64](rate)), "others", "out/others")
 	}),
-	"count": counting("count"), "tally": counting("tally"), "serve": serving, "padded": padded,
+	"count": counting("count"), "tally": counting("tally"), "serve": serving, "padded": padded, "rare": rare,
 	"panic": dataflow.Define("panic", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{ Limit int64 }) {
 		numbers := dataflow.Map(gen.Sequence(g, "numbers", 10), "fail", func(int64) string { panic("no") })
 		file.WriteLines(numbers, "lines", "out/lines")

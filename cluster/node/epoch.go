@@ -207,6 +207,7 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	cfg.Others = place.Without(r.Nodes, []string{cfg.Name})
 	cfg.Gossip, cfg.RereadLabel = n.members.Summary, rereadLabel(r)
 	cfg.Replicas = n.stores.Reader(j.GetIdentity())
+	cfg.SkipUnchanged = true
 	cfg.Epoch = &actors.Epoch{
 		Job: r.Name, StateID: j.GetIdentity(), Number: uint32(r.Run), Durable: control.LatestCheckpoint(j).GetId(),
 		ConfirmDurable: func(ctx context.Context, checkpoint uint64, holders []string) error {
@@ -214,6 +215,11 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 				Name: r.Name, Run: r.Run, Checkpoint: checkpoint, Holders: holders,
 				Figures: n.job(r.Name).figuresAt(checkpoint),
 			})
+		},
+		IsCurrent: func() bool {
+			leader, _ := n.control.Leader()
+			now := n.control.State().GetJobs()[r.Name]
+			return leader != "" && now.GetJob().GetRun() == r.Run && !isOver(now.Job) && place.IsSaved(now)
 		},
 		ChangeLeader: func() error { return n.changeLeader(r, from) },
 		DiskFailed:   n.disk.observe,

@@ -111,7 +111,7 @@ func (e *epoch) startRecording() {
 	n, r := e.job.node, e.record()
 	l := history.Lead{
 		Status: func() *nodev1.Status { return e.status(false) }, Build: n.build, Run: r.Run,
-		TakesOver: r.HandedOver == r.Run,
+		TakesOver: r.HandedOver == r.Run, IsResting: e.flow.IsResting,
 	}
 	l.Others, _ = n.otherHistories()
 	if e.resumes && !l.TakesOver {

@@ -208,9 +208,9 @@ func (j *job) memoryUse() (memory.Use, bool) {
 	u := memory.Use{Bound: j.bound}
 	switch {
 	case j.epoch != nil:
-		u.State = j.epoch.flow.LocalTotal().StateBytes
+		u.State = j.epoch.flow.LocalStateBytes()
 	case j.host != nil:
-		u.State = j.host.Total().StateBytes
+		u.State = j.host.StateBytes()
 	default:
 		return u, false
 	}

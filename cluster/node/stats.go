@@ -90,9 +90,15 @@ func (j *job) figuresAt(checkpoint uint64) *nodev1.Figures {
 // watchPeriod is the time between two measurements for the page and for the size of checkpoints.
 const watchPeriod = time.Second
 
+// restingPeriods is the number of these periods between two measurements of a job that rests.
+const restingPeriods = 5
+
 // watch measures the epoch until ctx ends.
 func (e *epoch) watch(ctx context.Context) {
-	for ; ctx.Err() == nil; env.Wait(ctx, watchPeriod) {
+	for periods := 0; ctx.Err() == nil; env.WaitRound(ctx, watchPeriod) {
+		if periods++; periods%restingPeriods != 0 && e.flow.IsResting() {
+			continue
+		}
 		m := e.measure()
 		if id := m.stats.Checkpoints.Last.ID; id > 0 && id != e.latest.id {
 			e.measureCheckpoint(id)

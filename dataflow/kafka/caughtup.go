@@ -30,7 +30,7 @@ type goal struct {
 	ends    kadm.ListedOffsets // nil until the brokers have answered
 	reached func()             // nil after its call
 	// by is the first checkpoint that has reached the ends, or 0. The sinks have committed it when a
-	// later one is durable.
+	// later one is durable, or when the call for it is repeated.
 	by uint64
 }
 
@@ -65,7 +65,7 @@ func (s *source[T]) checkGoal(ctx context.Context, checkpoint uint64, positions 
 	})
 	if isReached && g.by == 0 {
 		g.by = checkpoint
-	} else if isReached && checkpoint > g.by {
+	} else if isReached && checkpoint >= g.by {
 		g.reached()
 		g.reached = nil
 	}

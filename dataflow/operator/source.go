@@ -173,6 +173,8 @@ type Committer interface {
 	// before it has started. An error is logged and has no other effect, because
 	// the next call covers the same records. An attempt repeats the call for the
 	// checkpoint that it resumes from, in case a failure prevented the first call.
+	// It also repeats the latest call in place of a checkpoint in which nothing has
+	// changed. Sinks have committed a checkpoint whose call is repeated.
 	//
 	// A [Located] source is called on each host, with the splits that the host reads.
 	// At the end of the flow, only the leader's host is certain to be told about the
@@ -220,7 +222,8 @@ type Reader interface {
 type Acknowledger interface {
 	// Acknowledge is called when a checkpoint is durable, with the offset that the
 	// checkpoint has of the split. The offset is one that this reader has returned, and may
-	// be the same as in the last call. An error is logged and has no other effect.
+	// be the same as in the last call. An error is logged, and the next checkpoint calls
+	// again. Otherwise an idle flow may make only one call in an hour.
 	//
 	// If a bucket is written behind, the call comes when the bucket has the checkpoint, and
 	// is skipped if the bucket has a later one by then.

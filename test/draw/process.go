@@ -81,7 +81,7 @@ func (r *run) config(p *process) actors.Config {
 	cfg := actors.Config{
 		Dir: r.dir, Parallelism: r.parallelism, CheckpointInterval: interval, ControlPeriod: interval / 2,
 		StoreBytes: 16 << 20, Hosts: r.Settings.Int("hosts"), Fabric: fabric.Connect, Logger: r.log,
-		From: r.from.Load(), DropState: r.dropsState.Load(),
+		From: r.from.Load(), DropState: r.dropsState.Load(), SkipUnchanged: true,
 		Events: actors.Events{Checkpoint: func(stats.Checkpoint) {
 			r.from.Store(0)
 			r.dropsState.Store(false)

@@ -290,7 +290,6 @@ func TestConnectorMetrics(t *testing.T) {
 	sender := r.up(t, examined(), "-http", up).start(t)
 	receiver := r.downToBucket(t, examined(), objectStore(t), bucket, "-http", down).start(t)
 	receiver.await(t, "the object", func() bool { return client(t, "objects", objectStore(t), bucket) != "" })
-	receiver.awaitCheckpoints(t, 2, receiverState(t, r))
 
 	m, want := metrics{}, added(t, "connectors.txt")
 	// A measure appears some time after the start of its step.

@@ -40,6 +40,9 @@ type Config struct {
 	Stopping func()
 
 	Store Store
+	// Verify reports whether the latest durable checkpoint can stand for one in which the tasks have changed nothing. It
+	// may wait for other hosts, and does not overlap a save. If it is nil, all checkpoints are saved.
+	Verify func(latest uint64) bool
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.
 	AskHosts func(ctx context.Context, request any) error
 	Observer Observer
@@ -82,7 +85,7 @@ const NotifyTimeout = 10 * time.Second
 type Observer interface {
 	// Pending reports the checkpoint under way, 0 for none, when it started, and the tasks that it waits for.
 	Pending(checkpoint uint64, started time.Time, missing []message.TaskID)
-	// Durable reports a durable checkpoint.
+	// Durable reports a durable checkpoint, and again each time that it stands for an unchanged one.
 	Durable(c stats.Checkpoint)
 	// Committed reports that all sinks have committed the latest durable checkpoint, and the longest commit.
 	Committed(longest stats.PartTime)

@@ -295,6 +295,12 @@ func (c *coordinator) handleSaved(checkpoint uint64, err error) []command {
 	return append(cmds, c.complete()...)
 }
 
+// handleSkipped says that the checkpoint that was to be saved need not be.
+func (c *coordinator) handleSkipped() []command {
+	c.stage = idle
+	return c.start()
+}
+
 // handleCommitted says that a task has committed its output of a checkpoint.
 func (c *coordinator) handleCommitted(task message.TaskID, checkpoint uint64) []command {
 	if c.stage != committing || checkpoint != c.id || !c.uncommitted[task] {

@@ -16,7 +16,7 @@
 // it. The Leader then saves the manifest, which lists all parts, in its [Store]. Now the checkpoint is durable. The
 // Leader tells the tasks, whose sinks commit the output that they prepared, and the sources. When all sinks have
 // committed, the checkpoint is committed, and the next one may start. If a part fails or a timeout passes, the
-// checkpoint is aborted.
+// checkpoint is aborted. One in which nothing has changed may be skipped; see unchanged.go.
 //
 //	l := lead.New(cfg)
 //	l.Receive(message.SplitsFound{Step: "in", Splits: splits}) // from a host; now the source can read

@@ -25,6 +25,7 @@ type Leader struct {
 	reports map[int]message.Report  // the latest, by host
 
 	coordinator *coordinator
+	ticked      time.Duration // when its time was last set, monotonic
 	planner     planner
 	batcher     *batcher // nil unless the job works in micro-batches
 	splits      *Splits
@@ -42,6 +43,7 @@ type Leader struct {
 	schedule      message.Schedule // the latest that the hosts have received
 	knobs         message.Knobs    // of the latest [Tune]
 
+	baseline baseline
 	groups   groupCommits
 	filling  filling
 	outgrown *message.StateOverLimit // see [Outcome]
@@ -78,7 +80,9 @@ type checkpoint struct {
 	hasRead     bool   // the same
 	uncopied    uint64 // see [message.Durable]
 
-	timeline timeline
+	isChanged bool // see unchanged.go
+	outline   outline
+	timeline  timeline
 }
 
 // answer answers the request for the savepoint, if the checkpoint is one.
@@ -159,6 +163,7 @@ func (l *Leader) Receive(msg any) {
 	if l.phase == ended {
 		return
 	}
+	l.catchUp()
 
 	switch m := msg.(type) {
 	case Tick:
@@ -193,6 +198,8 @@ func (l *Leader) Receive(msg any) {
 		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, m.Err))
 	case saved:
 		l.handleSaved(m)
+	case verified:
+		l.handleVerified(m)
 	case message.Committed:
 		l.handleCommitted(m)
 	case groupCommitted:
@@ -253,8 +260,19 @@ func (l *Leader) handleReport(r message.Report) {
 
 func (l *Leader) mono() time.Duration { return time.Duration(l.cfg.Clock.Mono()) }
 
+// catchUp advances the time of the coordinator between ticks, which are rare while the host rests. A checkpoint that a
+// message starts would otherwise lose up to a second of its timeout.
+func (l *Leader) catchUp() {
+	if c, passed := l.coordinator, l.mono()-l.ticked; !c.now.IsZero() && passed > maxTickAge {
+		c.now, l.ticked = c.now.Add(passed), l.ticked+passed
+	}
+}
+
+const maxTickAge = 100 * time.Millisecond
+
 // tick lets the deciders see the time.
 func (l *Leader) tick(now time.Time) {
+	l.ticked = l.mono()
 	load := loadOf(l.reports)
 	l.planner.recordRestore(load, len(l.tasks))
 	l.adaptInterval(now, load)
@@ -304,10 +322,9 @@ func (l *Leader) carryOut(cmds []command) {
 		case inject:
 			l.injectBarriers(c)
 		case save:
-			m, isAwaited := l.manifest(), l.pending.isAwaited
-			l.noteSizes(m)
-			l.pending.manifest = m
-			l.cfg.Go(func() { l.save(m, isAwaited) })
+			l.pending.manifest = l.manifest()
+			l.noteSizes(l.pending.manifest)
+			l.saveOrSkip()
 		case commit:
 			l.slowestCommit = stats.PartTime{}
 			l.commitGroups(l.pending.manifest, l.pending.uncopied)
@@ -317,6 +334,7 @@ func (l *Leader) carryOut(cmds []command) {
 			l.cfg.Observer.Failed(c.Checkpoint, c.Err)
 			l.reportCourse(c.Err)
 			l.pending.answer(c.Err)
+			l.baseline = baseline{}
 			l.sendTasks(message.Aborted{Checkpoint: c.Checkpoint})
 		case finish:
 			l.phase, l.notifyDeadline = closing, l.cfg.Clock.Mono()+int64(NotifyTimeout)
@@ -412,6 +430,7 @@ func (l *Leader) handleAcked(m message.Acked) {
 		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
 		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
 		p.disk, p.hasRead = stats.Slower(p.disk, m.Disk), p.hasRead || m.HasRead
+		p.isChanged = p.isChanged || hasChanges(&m)
 		for _, u := range m.Unsent {
 			p.unsent[u.Step] = append(p.unsent[u.Step], u.Groups...)
 		}
@@ -503,6 +522,7 @@ func (l *Leader) handleSaved(m saved) {
 		c.Duration, c.IsProgress = c.At.Sub(p.started), l.isProgress(p)
 		l.cfg.Observer.Durable(c)
 		p.timeline.durable, p.uncopied = c, m.uncopied
+		l.baseline = baseline{c, p.outline, !p.isChanged && m.uncopied == 0}
 		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
 			// To save the manifest is to wait for the other hosts, the bucket and the quorum.
 			l.planner.recordCheckpoint(c.Duration, p.paused+m.checkpoint.Disk.Took)

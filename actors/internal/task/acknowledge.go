@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -17,8 +18,9 @@ const acknowledgeTimeout = 10 * time.Second
 // batch that the task has emitted. So it may outlive its split by one checkpoint.
 type acknowledger struct {
 	// turn holds the reader between calls. Acknowledge and Close take it out, so they do not overlap.
-	turn    chan operator.Acknowledger
-	release context.CancelFunc // lets the reader close once it has stopped reading
+	turn      chan operator.Acknowledger
+	release   context.CancelFunc // lets the reader close once it has stopped reading
+	hasFailed atomic.Bool        // the latest call of Acknowledge
 
 	// Only the task uses these.
 	offset   []byte // behind the latest emitted batch
@@ -37,6 +39,9 @@ type acknowledgement struct {
 
 // isAwaited reports whether senders wait for the acknowledgement, or the reader does so to close.
 func (x acknowledgement) isAwaited() bool { return x.to.urgent > x.to.told || x.to.hasEnded }
+
+// isOwed reports whether the reader has yet to be told of a batch.
+func (x acknowledgement) isOwed() bool { return x.batches > x.to.told || x.to.hasFailed.Load() }
 
 // withheld has the acknowledgements of the durable checkpoints that a bucket lacks, oldest first. A service may discard
 // acknowledged input, and a run from the bucket would need it.
@@ -133,7 +138,9 @@ func (s *source) acknowledge(all []acknowledgement) func() {
 		ctx, cancel := context.WithTimeout(s.lifetime, acknowledgeTimeout)
 		defer cancel()
 		for _, x := range all {
-			if err := x.send(ctx); err != nil && s.lifetime.Err() == nil {
+			err := x.send(ctx)
+			x.to.hasFailed.Store(err != nil)
+			if err != nil && s.lifetime.Err() == nil {
 				s.env.Log.Warn("reader could not acknowledge a durable checkpoint", "step", s.step.Name, "err", err)
 			}
 			if last[x.to] {

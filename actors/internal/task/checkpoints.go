@@ -34,6 +34,7 @@ type checkpoints struct {
 	captured uint64 // latest checkpoint whose barrier has passed
 	durable  uint64 // latest durable checkpoint, as far as the task knows
 	aborted  uint64 // this and all earlier checkpoints have ended without success, or are durable
+	records  int64  // that a source had emitted at the latest barrier
 	isFilled bool   // a writer has asked for a checkpoint since the latest barrier
 	isUrgent bool   // a reader has
 
@@ -63,11 +64,12 @@ type part struct {
 	result      *persisted // nil until the part is durable
 	// early gets the persister's answer besides the mailbox, where it would wait behind records for a slow service. It
 	// is nil once the task has the answer.
-	early      chan *persisted
-	capturedAt int64 // monotonic
-	copyTime   int64 // the task's total copyTime at the capture
-	cost       estimate.Checkpoint
-	hasRead    bool // see [message.Acked]
+	early       chan *persisted
+	capturedAt  int64 // monotonic
+	copyTime    int64 // the task's total copyTime at the capture
+	cost        estimate.Checkpoint
+	hasRead     bool // see [message.Acked]
+	hasNewInput bool // the same
 }
 
 // A transaction is the output that a sink has prepared for a checkpoint.
@@ -129,6 +131,8 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	}
 	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
 	p.hasRead = t.source != nil && t.source.hasRead
+	p.hasNewInput = t.source != nil && update(&c.records, t.Meter.RecordsIn.Load()) > 0 ||
+		slices.ContainsFunc(p.readers, acknowledgement.isOwed)
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if b.Extent == message.All {
 		p.cost.Dirty = p.cost.State
@@ -268,7 +272,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 	t.env.SendToLeader(message.Acked{
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
 		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused + result.sinkTime,
-		Disk: disk, HasRead: p.hasRead,
+		Disk: disk, HasRead: p.hasRead, HasNewInput: p.hasNewInput,
 		Acknowledges: len(p.readers) > 0 || t.fill.isOn, Unsent: p.unsent,
 		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})
@@ -374,7 +378,11 @@ func (c *checkpoints) abort(checkpoint uint64) {
 	c.part = nil
 	p.queue.abort()
 	for _, s := range c.task.chain.stages {
-		if s.state != nil && !p.isStateless {
+		switch {
+		case s.state == nil || p.isStateless:
+		case p.result != nil && len(p.result.segments) == 0:
+			s.state.Complete() // this state is durable already, and Abort would mark evicted entries as changed
+		default:
 			s.state.Abort()
 		}
 	}

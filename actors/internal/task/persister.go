@@ -28,6 +28,7 @@ type persister struct {
 	checkpoint uint64
 	queue      *blockQueue
 	buffers    *buffers
+	writer     *snapshot.Writer // nil while the part is empty
 
 	transactions []*transaction
 	successors   map[message.TaskID]int // key groups for which each task awaits the transactions
@@ -71,18 +72,17 @@ func (p *persister) run() {
 	p.mailbox.Send(r)
 }
 
-func (p *persister) persist(r *persisted) error {
+func (p *persister) persist(r *persisted) (err error) {
 	if err := p.flushForSuccessors(r); err != nil {
 		return err
 	}
 
-	began := p.env.Clock.Mono()
-	w, err := p.env.Store.NewWriter(p.env.Generation, p.checkpoint, p.taskName, p.buffers.put)
-	if err != nil {
-		return err
+	if len(p.transactions) > 0 { // their output may be named after the checkpoint, so its number must be taken
+		if err := p.openWriter(r); err != nil {
+			return err
+		}
 	}
-	r.storeTime = p.env.Clock.Mono() - began
-	if err := p.writeBlocks(w, r); err != nil {
+	if err := p.writeBlocks(r); err != nil {
 		return err
 	}
 	if err := p.persistTransactions(r); err != nil {
@@ -96,11 +96,23 @@ func (p *persister) persist(r *persisted) error {
 		r.commits = append(r.commits, c)
 	}
 
-	began = p.beginStore()
+	began := p.beginStore()
 	defer func() { r.storeTime += p.endStore(began) }()
 	p.env.Fault(env.BeforeFlush)
-	err = w.Flush()
+	if p.writer != nil {
+		err = p.writer.Flush()
+	}
 	p.env.Fault(env.AfterFlush)
+	return err
+}
+
+// openWriter opens the writer, unless it is open. That takes a sync, which an empty part does without.
+func (p *persister) openWriter(r *persisted) (err error) {
+	if p.writer == nil {
+		began := p.env.Clock.Mono()
+		p.writer, err = p.env.Store.NewWriter(p.env.Generation, p.checkpoint, p.taskName, p.buffers.put)
+		r.storeTime += p.env.Clock.Mono() - began
+	}
 	return err
 }
 
@@ -119,7 +131,7 @@ func (p *persister) flushForSuccessors(r *persisted) error {
 }
 
 // writeBlocks writes the blocks as the task encodes them.
-func (p *persister) writeBlocks(w *snapshot.Writer, r *persisted) error {
+func (p *persister) writeBlocks(r *persisted) error {
 	for {
 		b, resume, ok, err := p.queue.remove()
 		if err != nil || !ok {
@@ -129,8 +141,11 @@ func (p *persister) writeBlocks(w *snapshot.Writer, r *persisted) error {
 			p.mailbox.Send(encode{p.checkpoint})
 		}
 
+		if err := p.openWriter(r); err != nil {
+			return err
+		}
 		began := p.beginStore()
-		ref, err := p.writeBlock(w, b)
+		ref, err := p.writeBlock(b)
 		r.storeTime += p.endStore(began)
 		if err != nil {
 			return err
@@ -162,13 +177,13 @@ func (p *persister) pause(began int64, bytes int) time.Duration {
 	return time.Duration(p.env.Clock.Mono() - now)
 }
 
-func (p *persister) writeBlock(w *snapshot.Writer, q queuedBlock) (snapshot.Ref, error) {
+func (p *persister) writeBlock(q queuedBlock) (snapshot.Ref, error) {
 	b, kind, replaces := q.block, snapshot.Delta, q.block.Replaces
 	if replaces == state.All {
 		kind, replaces = snapshot.Base, 0
 	}
 	p.env.Fault(env.BeforePut)
-	return w.Put(snapshot.Segment{
+	return p.writer.Put(snapshot.Segment{
 		Step: q.step, State: b.State, KeyGroup: uint16(b.Group), Kind: kind, Entries: uint32(b.Entries),
 		Replaces: uint16(replaces),
 	}, b.Data)

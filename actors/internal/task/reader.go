@@ -255,6 +255,7 @@ const stallTime = time.Second
 // updateSilence finds splits that have become stalled or idle. It reports whether a split has become idle, so
 // that it no longer holds the watermark back.
 func (s *source) updateSilence() (becameIdle bool) {
+	needsTicks := false
 	for _, split := range s.splits {
 		silence, wasStalled := s.silence(split), split.isStalled
 		split.isStalled = silence >= stallTime
@@ -265,7 +266,10 @@ func (s *source) updateSilence() (becameIdle bool) {
 		if becomesIdle || split.isStalled != wasStalled {
 			s.rank(split)
 		}
+		isIdleSoon := !split.isIdle && s.spec.Idle > 0 && s.spec.Idle-silence <= 3*MaxRest
+		needsTicks = needsTicks || split.reader != nil && (!split.isStalled || isIdleSoon)
 	}
+	s.meter.NeedsTicks.Store(needsTicks)
 	return becameIdle
 }
 

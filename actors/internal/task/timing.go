@@ -88,10 +88,14 @@ func (i *idleTime) pause(now int64, hasRecords bool) {
 	}
 }
 
+// MaxRest is the longest time between two ticks of an idle task, unless the control period is longer.
+const MaxRest = time.Second
+
 // An Uptime measures for how long a process has run, without the pauses in which the process was stopped or
 // its machine slept. Silence of a split is measured in uptime, because no record can arrive in a pause.
 type Uptime struct {
 	maxGap    time.Duration // a longer gap between two beats is a pause
+	planned   time.Duration // for which the clock may sleep after the latest beat
 	hasBegun  bool
 	mono      time.Duration // at the latest beat
 	wall      time.Duration // at the latest beat
@@ -104,6 +108,9 @@ func NewUptime(interval time.Duration) *Uptime {
 	return &Uptime{maxGap: max(time.Second, 10*interval)}
 }
 
+// Plan says that the next beat may be later by d without a pause.
+func (u *Uptime) Plan(d time.Duration) { u.planned = d }
+
 // Beat records a beat by a monotonic clock and by the wall clock, which goes on while the machine sleeps. It
 // returns the uptime, and the uptime at the end of the latest pause.
 func (u *Uptime) Beat(mono, wall time.Duration) (up, resumedAt time.Duration) {
@@ -111,11 +118,11 @@ func (u *Uptime) Beat(mono, wall time.Duration) (up, resumedAt time.Duration) {
 	switch {
 	case !u.hasBegun:
 		u.hasBegun = true
-	case max(gap, wall-u.wall) > u.maxGap:
+	case max(gap, wall-u.wall) > u.maxGap+u.planned:
 		u.resumedAt = u.up
 	default:
 		u.up += max(0, gap)
 	}
-	u.mono, u.wall = mono, wall
+	u.mono, u.wall, u.planned = mono, wall, 0
 	return u.up, u.resumedAt
 }

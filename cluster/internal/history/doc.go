@@ -6,7 +6,7 @@
 //	s := history.Open(history.Config{Dir: dir})
 //	defer s.Close()
 //	r := history.NewRecorder(s, &cfg.Events)
-//	r.Start(history.Lead{Status: status})
+//	r.Start(history.Lead{Status: status, IsResting: job.IsResting})
 //	r.Stop("ended", job.Run(ctx))
 //
 // # Files

@@ -34,6 +34,8 @@ type Recorder struct {
 type Lead struct {
 	// Status returns the status of the job. The recorder calls it once a second, and in Start and Stop.
 	Status func() *nodev1.Status
+	// IsResting reports whether the job has had nothing to do for a while. Status is called less often then.
+	IsResting func() bool
 	// Build identifies the executable.
 	Build string
 	// Run is the epoch, 0 for a program that runs alone.
@@ -164,10 +166,31 @@ func (r *Recorder) keepSampling(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if at := nextPeriod(r.end, r.store.clock.Wall()); !at.isEmpty() {
+		switch at := nextPeriod(r.end, r.store.clock.Wall()); {
+		case at.isEmpty():
+		case r.mayRepeat(at):
+			r.before.repeated += time.Duration(at.length())
+			r.repeatSample(at)
+		default:
 			r.takeSample(at)
 		}
 	}
+}
+
+// maxRepeated is for how long the sample of a job that rests is repeated. A new one costs more than such a job.
+const maxRepeated = 4 * time.Second
+
+// mayRepeat reports whether the latest sample can stand for the period that follows it.
+func (r *Recorder) mayRepeat(at period) bool {
+	return r.latest != nil && at.from == r.end && r.before.repeated+time.Duration(at.length()) <= maxRepeated &&
+		r.before.overview.Verdict == nodev1.Verdict_VERDICT_KEEPS_UP && !r.latest.hasTraffic() && r.lead.IsResting()
+}
+
+func (r *Recorder) repeatSample(at period) {
+	p, s := *r.latest, r.latest.stretches[0]
+	s.period = at
+	p.stretches = []stretch{s}
+	r.add(&p)
 }
 
 // settleTime is how long a new leader of a running job may wait for the counts of the other nodes.
@@ -227,10 +250,7 @@ func (r *Recorder) finishSampling() {
 		r.takeSample(rest)
 	default:
 		r.look()
-		p, s := *r.latest, r.latest.stretches[0]
-		s.period = rest
-		p.stretches = []stretch{s}
-		r.add(&p)
+		r.repeatSample(rest)
 	}
 	for i := range r.rollups {
 		r.store.add(r.rollups[i].stream, r.rollups[i].flush()...)

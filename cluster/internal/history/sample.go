@@ -2,6 +2,7 @@ package history
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -17,6 +18,7 @@ const maxKeys = 1000
 type observation struct {
 	status   *nodev1.Status
 	overview *nodev1.Overview
+	repeated time.Duration // for which its sample has been repeated, with rates of 0
 }
 
 func observe(m *nodev1.Status) observation {
@@ -27,7 +29,7 @@ func observe(m *nodev1.Status) observation {
 			f.Evidence = "" // an event has the error
 		}
 	}
-	return observation{m, o}
+	return observation{status: m, overview: o}
 }
 
 // hasRates reports whether rates and shares are known. They are 0 while no attempt runs, and unknown in the first
@@ -46,7 +48,7 @@ func sample(at period, before, now observation) *point {
 	}
 	p := &point{stretches: []stretch{{at, l, marshal(o)}}}
 
-	elapsed := now.status.GetTime().AsTime().Sub(before.status.GetTime().AsTime()).Seconds()
+	elapsed := now.status.GetTime().AsTime().Sub(before.status.GetTime().AsTime().Add(before.repeated)).Seconds()
 	hasCounts := before.status != nil && elapsed > 0
 	p.addJob(now)
 	if hasCounts {
@@ -67,6 +69,16 @@ func sample(at period, before, now observation) *point {
 	}
 	p.min, p.max = p.mean, p.mean
 	return p
+}
+
+// hasTraffic reports whether a sample has a rate that is not 0.
+func (p *point) hasTraffic() bool {
+	for i, k := range p.keys {
+		if p.mean[i] != 0 && (k.name == "read" || k.name == "written" || strings.HasPrefix(k.name, "counter:")) {
+			return true
+		}
+	}
+	return false
 }
 
 // set adds a figure to a sample, unless it is no finite number.

@@ -70,13 +70,18 @@ func listSegments(dir string, of stream) (all []segment, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	return segmentsOf(files, of), err
+}
+
+// segmentsOf is listSegments for the entries of a directory.
+func segmentsOf(files []fs.DirEntry, of stream) (all []segment) {
 	for _, f := range files {
 		if s, ok := parseSegment(f.Name(), of); ok {
 			all = append(all, s)
 		}
 	}
 	slices.SortFunc(all, func(a, b segment) int { return cmp.Compare(a.number, b.number) })
-	return all, err
+	return all
 }
 
 // parseSegment returns the segment of a stream that has the name of a file, if there is one.

@@ -154,12 +154,12 @@ func (c *sentCopy) next(dir string, files []*historyv1alpha.File) (*historyv1alp
 // listFiles returns the names and sizes of the segments in a directory: programs and events first, and those of a
 // stream in the order in which they were written.
 func listFiles(dir string) (files []*historyv1alpha.File, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
 	for of := streams - 1; of >= 0; of-- {
-		all, err := listSegments(dir, of)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range all {
+		for _, s := range segmentsOf(entries, of) {
 			if info, err := os.Stat(s.path(dir)); err == nil {
 				files = append(files, &historyv1alpha.File{Name: s.path(""), Size: info.Size()})
 			} else if !errors.Is(err, fs.ErrNotExist) {

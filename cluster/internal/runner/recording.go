@@ -31,7 +31,9 @@ func (r *Runner) startRecording() (stop func(error)) {
 		return func(error) {}
 	}
 	s := service{r}
-	r.recorder.Start(history.Lead{Status: func() *nodev1.Status { return s.LedJobs()[0] }, Build: node.QuickBuild()})
+	r.recorder.Start(history.Lead{
+		Status: func() *nodev1.Status { return s.LedJobs()[0] }, Build: node.QuickBuild(), IsResting: r.job.IsResting,
+	})
 	return func(err error) {
 		r.recorder.Stop(r.outcome(err), err)
 		r.history.Close()

@@ -41,6 +41,7 @@ type Job interface {
 	Drain()
 	Close() error
 	Stats() stats.Job
+	IsResting() bool
 	Bound() actors.Bound
 	Savepoint(ctx context.Context, label string) (uint64, error)
 	Rescale(ctx context.Context, parallelism int) (actors.Rescaled, error)
@@ -107,6 +108,7 @@ func New(ctx context.Context, c Config) (_ *Runner, err error) {
 		cfg.Logger = slog.New(slog.NewMultiHandler(cfg.Logger.Handler(), r.journal.Handler()))
 	}
 	cfg.Events.Downloading, cfg.Events.Restored = r.sayDownloading, r.noteRestored
+	cfg.SkipUnchanged = true
 	r.prepareHistory(&cfg)
 
 	_, err = snapshot.Owner(cfg.Dir) // before the job creates the directory

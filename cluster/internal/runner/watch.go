@@ -12,6 +12,9 @@ import (
 // WatchPeriod is the time between two looks at the stats of a running job.
 const WatchPeriod = 100 * time.Millisecond
 
+// restingPeriods is the number of these periods between two looks at a job that rests.
+const restingPeriods = 10
+
 // watch looks at the job periodically, and once more when stop is called.
 func (r *Runner) watch() (stop func()) {
 	stopController := func() {}
@@ -26,7 +29,12 @@ func (r *Runner) watch() (stop func()) {
 	}
 
 	r.look()
-	stopLooking := Every(WatchPeriod, r.look)
+	periods := 0
+	stopLooking := Every(WatchPeriod, func() {
+		if periods++; periods%restingPeriods == 0 || !r.job.IsResting() {
+			r.look()
+		}
+	})
 	return func() {
 		stopLooking()
 		stopController()

@@ -55,7 +55,9 @@ func simulate(t *testing.T, f func(w *world)) {
 		f(&world{
 			t: t, bucket: blobtest.NewMemory(), out: dataflowtest.NewCollected[count](),
 			flow: "count", total: 2000, keys: 500, rate: 100,
-			config: actors.Config{Parallelism: 2, CheckpointInterval: time.Second, ControlPeriod: time.Second},
+			config: actors.Config{
+				Parallelism: 2, CheckpointInterval: time.Second, ControlPeriod: time.Second, SkipUnchanged: true,
+			},
 		})
 	})
 }
