@@ -253,6 +253,9 @@ measure/bench: ## Run the benchmarks, in out/bench.txt; with FLAGS='-count 6' OL
 measure/compile: ## Time the compiler on flows
 	go run -C test/measure ./compile $(FLAGS)
 
+measure/idle: ## Measure the CPU time and memory of 200 idle jobs on three nodes, in out/idle (5 minutes)
+	$(call program,idle) $(FLAGS)
+
 measure/nexmark: ## Measure the queries of Nexmark, in out/nexmark (half an hour)
 	$(call program,nexmark) -n 3000000 -long 20000000 $(FLAGS)
 
