@@ -45,6 +45,7 @@ func (d *deployment) runClock(ctx context.Context) {
 
 		times.observe(now, idle > 0 && !d.needsTicks())
 		d.isResting.Store(times.isResting)
+		times.stretch = d.stretch()
 		control := !now.Before(times.next())
 		flush := now.Sub(flushed) >= linger-period/2 // at the beat nearest to Linger
 		if flush {

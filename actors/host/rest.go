@@ -17,6 +17,7 @@ const restAfter = 5
 // controlTimes decides when control periods end.
 type controlTimes struct {
 	period    time.Duration
+	stretch   int       // further periods for which one lasts; see [deployment.stretch]
 	ended     time.Time // the latest period
 	worked    time.Time // when the attempt last had something to do
 	isResting bool
@@ -35,7 +36,7 @@ func (c *controlTimes) observe(now time.Time, isIdle bool) {
 // next returns the end of the current period.
 func (c *controlTimes) next() time.Time {
 	if !c.isResting {
-		return c.ended.Add(c.period)
+		return c.ended.Add(time.Duration(1+c.stretch) * c.period)
 	}
 	length := min(samplePeriods*c.period, task.MaxRest)
 	return c.ended.Add(length - c.ended.Sub(c.ended.Truncate(length))) // keeps the monotonic reading
@@ -44,11 +45,25 @@ func (c *controlTimes) next() time.Time {
 // end ends the current period. It returns its length, and for how many ordinary periods it stands.
 func (c *controlTimes) end(now time.Time) (length time.Duration, periods int) {
 	length, periods = now.Sub(c.ended), 1
-	if c.hasRested {
+	if c.hasRested || c.stretch > 0 {
 		periods = int(length.Round(c.period) / c.period)
 	}
 	c.ended, c.hasRested = now, c.isResting
 	return length, periods
+}
+
+// stretch returns by how many periods a control period is longer at a high parallelism. Decisions and reports cover each
+// channel, and the leader gets the reports of all hosts. A latency goal and the tuner need each period.
+func (d *deployment) stretch() int {
+	const tasksPerPeriod = 16
+	e, widest := d.env, 1
+	if e.Goals.Latency > 0 || e.MicroBatches || e.Conditions.Knobs.AreSet() {
+		return 0
+	}
+	for _, m := range d.topology.Load().assignment.Vertices {
+		widest = max(widest, len(m.Tasks))
+	}
+	return max(0, min(widest/tasksPerPeriod, samplePeriods, int(task.MaxRest/e.ControlPeriod))-1)
 }
 
 // needsTicks reports whether a task waits for something that only the ticks of control periods bring.

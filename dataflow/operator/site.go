@@ -28,8 +28,8 @@ type Site struct {
 	// Interval is the requested time between checkpoints, or 0 if the flow takes
 	// none before its end.
 	Interval time.Duration
-	// Buffers is the number of bytes that a [Buffered] connector may hold on this
-	// host. It is within the connector's own limits, or 0 without an engine.
+	// Buffers is the number of bytes that a [Buffered] connector may hold on a host
+	// with all its subtasks. It is within the connector's own limits, or 0 without an engine.
 	Buffers int64
 	// Dir creates a directory for the step's own files on this host and returns its
 	// path. It is in the state directory and just as durable, but it is not
