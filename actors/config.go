@@ -145,7 +145,7 @@ type Config struct {
 
 	// apart makes hosts in this process count as machines of their own.
 	apart bool
-	// shares is the number of processes that divide the tasks, if it is not that of Others and this one.
+	// shares is the number of processes that divide the tasks, or 0 for this one and Others.
 	shares int
 	// isBalanced says that the job balances without a request.
 	isBalanced bool

@@ -20,7 +20,7 @@ type topology struct {
 	senders map[link]*channel.Out   // the sending ends
 	outputs map[uint32]*channel.Out // to other hosts, by number of the channel
 	inputs  map[uint32]*input       // from other hosts, by number of the channel
-	wired   map[int]bool            // all tasks of the attempt, by number; those of an edge have all their channels
+	wired   map[int]bool            // all tasks of the attempt, by number; the channels between them exist
 	links   map[link]bool           // all channels of forward edges, which connect only some of them
 	next    uint32                  // number of the next channel
 

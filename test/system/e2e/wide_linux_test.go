@@ -102,7 +102,7 @@ func wideWork(tasks int, rounds int64, more ...string) work {
 func (c *testCluster) checkWide(name string, rounds int64) {
 	c.awaitJob(name, "has finished", func(j *nodev1.Job) bool {
 		<-time.After(200 * time.Millisecond) // answers cost the nodes CPU time
-		return j.State == nodev1.Job_STATE_FINISHED
+		return j.State == nodev1.Job_STATE_ENDED
 	})
 	var got, want []string
 	paths, _ := filepath.Glob(filepath.Join(c.outputDir(name), "sums-*")) // the pattern is valid

@@ -173,7 +173,7 @@ func (w *world) measureTraffic(name string, per float64, f func()) {
 // measureMemory notes what nodes hold. They share a heap, so only the mean of that is known.
 func (w *world) measureMemory() {
 	w.measure("connections", true, func(m *machine) float64 { return float64(m.process.host.Connections()) })
-	w.measure("memory bound in MiB", false, func(m *machine) float64 {
+	w.measure("memory bound in MiB", true, func(m *machine) float64 {
 		return float64(m.node().Uses()[0].Bound.Total >> 20)
 	})
 	var s runtime.MemStats
