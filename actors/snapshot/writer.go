@@ -20,7 +20,7 @@ const (
 	volumesOfLive = 4       // the live segments fill about this many volumes
 
 	// The memtable is most of the memory of an idle job. So it is small, for batches of up to smallBatch segments,
-	// unless the volume before was filled within slowFill.
+	// unless the volume begins with much data, or the one before was filled within slowFill.
 	smallMemtable = minMemtable / 4
 	smallBatch    = batchRecords / 4
 	slowFill      = 10 * time.Minute
@@ -224,7 +224,7 @@ func (s *Store) rotate(recs []volume.Record) (*trackedVolume, error) {
 	v := &trackedVolume{dir: volumeDir(s.cfg.Dir, s.lastVolume), created: time.Now()}
 	memtable := s.memtableSize(size)
 	isSlow := previous == nil || time.Since(previous.created) > slowFill
-	if isSlow && size == s.cfg.volumeBytes && len(recs) <= smallBatch {
+	if isSlow && size == s.cfg.volumeBytes && len(recs) <= smallBatch && needed <= smallMemtable/4 {
 		v.isSmall, memtable = true, smallMemtable
 	}
 	var err error
