@@ -148,13 +148,21 @@ func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.S
 			q.Since = &before.Since
 		}
 	}
-	if _, _, err = actors.BoundOn(f.graph, f.config, len(n.usableNodes())); err != nil || isOver(before) {
+	d, cfg := divisionAmong(n.usableNodes()), f.config
+	cfg.Parallelism = cmp.Or(int(q.Parallelism), cfg.Parallelism)
+	if _, _, err = actors.BoundOn(f.graph, cfg, d.nodes); err != nil || isOver(before) {
 		return q, err
 	}
 	if q.Since != nil && control.LatestCheckpoint(n.control.State().GetJobs()[a.name]).GetId() > *q.Since {
 		f.config.From = 0
 	}
-	if err := n.checkSubmission(ctx, a.name, f); err != nil {
+	if slices.Contains(before.Nodes, n.Link.Name) { // with too few nodes, the old arguments would be refused, too
+		err = d.check(a.job, f.graph, cfg)
+	}
+	if err == nil {
+		err = n.checkSubmission(ctx, a.name, f)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w; job %s goes on with its old arguments", err, a.name)
 	}
 	return q, nil

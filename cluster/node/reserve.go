@@ -3,6 +3,8 @@ package node
 import (
 	"fmt"
 	"slices"
+	"sort"
+	"strings"
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
@@ -46,7 +48,8 @@ func (d division) part(g *plan.Graph, cfg actors.Config) (part, error) {
 	return part{bound, least.Total}, leastErr
 }
 
-// reserve reserves a node's part of a flow for a job, unless it does not fit next to the other jobs.
+// reserve reserves a node's part of a flow for a job, unless it does not fit next to the other jobs. A job may keep the
+// memory that it has.
 func (d division) reserve(j *job, g *plan.Graph, cfg actors.Config) error {
 	p, err := d.part(g, cfg)
 	if err != nil {
@@ -55,9 +58,9 @@ func (d division) reserve(j *job, g *plan.Graph, cfg actors.Config) error {
 	n := j.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	sum, err := d.fit(j, p)
-	if err != nil {
-		return err
+	sum, fits := d.fit(j, p)
+	if !fits && p.bound.Total > j.reservedPart().bound.Total {
+		return d.refusal(j, g, cfg, p, sum)
 	}
 	if n.Memory > 0 && sum > n.Memory {
 		j.log().Warn(overcommitted, "nodes", d.nodes, "reserved", report.Bytes(sum), "memory", report.Bytes(n.Memory))
@@ -70,7 +73,7 @@ func (d division) reserve(j *job, g *plan.Graph, cfg actors.Config) error {
 
 const overcommitted = "the job has too few nodes, and may use more memory than this one has; start another node"
 
-// check returns the error that reserve would return.
+// check returns the error that reserve would return after the job has stopped.
 func (d division) check(j *job, g *plan.Graph, cfg actors.Config) error {
 	p, err := d.part(g, cfg)
 	if err != nil {
@@ -78,41 +81,44 @@ func (d division) check(j *job, g *plan.Graph, cfg actors.Config) error {
 	}
 	j.node.mu.Lock()
 	defer j.node.mu.Unlock()
-	_, err = d.fit(j, p)
-	return err
+	if sum, fits := d.fit(j, p); !fits {
+		return d.refusal(j, g, cfg, p, sum)
+	}
+	return nil
 }
 
-// isShort reports whether the parts would be too large for this node. The job then needs each node that would join,
-// even one for which they are too large as well.
-func (d division) isShort(j *job, g *plan.Graph, cfg actors.Config) bool {
-	p, err := d.part(g, cfg)
-	j.node.mu.Lock()
-	defer j.node.mu.Unlock()
-	sum, _ := d.fit(j, p)
-	return err != nil || j.node.Memory > 0 && sum > j.node.Memory
-}
-
-// fit returns the bytes that all jobs on the node would have reserved with a part of one, and an error if the node
-// refuses that. A job may keep what it has. The caller holds Node.mu.
-func (d division) fit(j *job, p part) (sum int64, err error) {
-	n, sum, needed := j.node, p.bound.Total, p.least
+// fit returns the bytes that all jobs on the node would have reserved with a part of one, and whether the node accepts
+// that. The caller holds Node.mu.
+func (d division) fit(j *job, p part) (sum int64, fits bool) {
+	n, sum, least := j.node, p.bound.Total, p.least
 	for _, other := range n.jobs {
 		if other != j {
 			r := other.reservedPart()
-			sum, needed = sum+r.bound.Total, needed+r.least
+			sum, least = sum+r.bound.Total, least+r.least
 		}
 	}
-	if !d.isAdmitted {
-		needed = sum
+	return sum, n.Memory <= 0 || sum <= n.Memory || d.isAdmitted && least <= n.Memory
+}
+
+// refusal returns the error for a part with which the node would have reserved a sum. It has only remedies that apply.
+func (d division) refusal(j *job, g *plan.Graph, cfg actors.Config, p part, sum int64) error {
+	n, others := j.node, sum-p.bound.Total
+	var remedies []string
+	if free := n.Memory - others; p.least <= free {
+		remedies = append(remedies, fmt.Sprintf("run %d such nodes", sort.Search(g.Groups, func(nodes int) bool {
+			_, b, err := actors.BoundOn(g, cfg, nodes)
+			return err == nil && b.Total <= free
+		})))
 	}
-	if n.Memory > 0 && needed > n.Memory && p.bound.Total > j.reservedPart().bound.Total {
-		err = fmt.Errorf("node %s has %s for jobs, and with job %s they may use %s; set a goal (-memory) for each, "+
-			"or stop another job", n.Link.Name, report.Bytes(n.Memory), j.currentRecord().Name, report.Bytes(sum))
-		if p.least < p.bound.Total && !d.isAdmitted {
-			err = fmt.Errorf("%w, or start more nodes than %d", err, d.nodes)
-		}
+	if p.bound.Goal == 0 && cfg.Parallelism > 1 {
+		remedies = append(remedies, "lower the parallelism")
 	}
-	return sum, err
+	if others > 0 {
+		remedies = append(remedies, "stop another job")
+	}
+	return fmt.Errorf("node %s has %s for jobs, and with job %s they may use %s; %s, or raise node -memory",
+		n.Link.Name, report.Bytes(n.Memory), j.currentRecord().Name, report.Bytes(sum),
+		strings.Join(append(remedies, "set a lower goal for the job (submit -memory)"), ", "))
 }
 
 func (j *job) reservedPart() part {
@@ -134,4 +140,9 @@ func expectedNodes(j *controlv1.Job, width uint32, all []place.Node) int {
 		return len(has)
 	}
 	return min(nodes, int(width))
+}
+
+// divisionAmong returns the division of a job that is submitted to some nodes. A job that uses fewer has the same parts.
+func divisionAmong(all []place.Node) division {
+	return division{nodes: len(slices.DeleteFunc(slices.Clone(all), func(n place.Node) bool { return n.Draining }))}
 }

@@ -44,7 +44,7 @@ func TestNodesReserveTheirParts(t *testing.T) {
 		tc.drain("a", "d")
 		awaitUsable(3)
 		_, err := tc.trySubmit("a", "x", "count", -1)
-		checkRefused(t, err, connect.CodeFailedPrecondition, "start more nodes than 3")
+		checkRefused(t, err, connect.CodeFailedPrecondition, "run 4 such nodes")
 		tc.undrain("d")
 		awaitUsable(4)
 		tc.run("a", "x")
@@ -58,6 +58,8 @@ func TestNodesReserveTheirParts(t *testing.T) {
 		tc.awaitNodes("a", "a", "b", "c")
 		tc.awaitLog("b", overcommitted, 1)
 		tc.awaitReserved(12, "a", "b", "c")
+		_, err = tc.tryApply("b", "-2")
+		checkRefused(t, err, connect.CodeFailedPrecondition, "run 4 such nodes", "goes on with its old arguments")
 
 		tc.start("d", small)
 		tc.awaitNodes("a", tc.names...)

@@ -426,7 +426,8 @@ func (e *epoch) askNode(ctx context.Context, name string) error {
 		d = division{nodes: max(len(r.Nodes)+1, expectedNodes(e.committed(), r.Width, e.job.node.usableNodes()))}
 		cfg := e.built.config
 		cfg.Parallelism = e.recordedParallelism()
-		d.isAdmitted = d.isShort(e.job, e.built.graph, cfg)
+		// If the parts are still too large for this node, the job needs each further one.
+		d.isAdmitted = d.check(e.job, e.built.graph, cfg) != nil
 	}
 	return e.askNodeFor(ctx, name, r, d)
 }
