@@ -24,13 +24,15 @@ import (
 
 type planFlags struct {
 	Format string `default:"text" want:"text, dot or json"`
+	Nodes  uint16 `help:"print the memory bound for each of this many nodes"`
 }
 
 func (a *app) planCommand() *cli.Command {
+	own := paramsIn(&a.planFlags)
 	return &cli.Command{
 		Name: "plan", Usage: "print how the flow would run and, with -state, what a start would do",
-		Flags: slices.Concat(a.invocation.flags(), flags(paramsIn(&a.planFlags), "Plan"),
-			a.yieldingFlags(selectParams(a.clusterFlags, "o"), "Plan")),
+		Flags: slices.Concat(a.invocation.flags(), flags(selectParams(own, "format"), "Plan"),
+			a.yieldingFlags(append(selectParams(own, "nodes"), selectParams(a.clusterFlags, "o")...), "Plan")),
 		Action: a.plan,
 	}
 }
@@ -78,14 +80,15 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 	return err
 }
 
-// describeBound checks the flags against the flow, and writes the memory bound if there is a memory goal.
+// describeBound checks the flags against the flow, and writes the memory bound if they ask for it.
 func (a *app) describeBound(w io.Writer, p *plan.Plan) error {
 	cfg := a.config()
-	if cfg.Goals.Memory == 0 && len(cfg.Reread) == 0 {
+	isWanted := cfg.Goals.Memory > 0 || a.planFlags.Nodes > 0 || a.settings.Verbose
+	if !isWanted && len(cfg.Reread) == 0 {
 		return nil
 	}
-	_, bound, err := actors.BoundOf(p.Graph, cfg)
-	if err == nil && cfg.Goals.Memory > 0 {
+	_, bound, err := actors.BoundOn(p.Graph, cfg, int(a.planFlags.Nodes))
+	if err == nil && isWanted {
 		fmt.Fprintf(w, "\n%v\n", bound)
 	}
 	return err

@@ -25,6 +25,9 @@ func TestPlanWithMemoryGoal(t *testing.T) {
 	if got.code == ExitOK || !strings.Contains(got.stderr, "cannot be met") {
 		t.Errorf("too low: exit code %d, stderr %q", got.code, got.stderr)
 	}
+	if got := plan("-nodes 8 -parallelism 8"); !strings.Contains(got.stdout, "over 15 channels") { // a row and a column
+		t.Errorf("on 8 nodes: stdout %q, stderr %q", got.stdout, got.stderr)
+	}
 }
 
 // TestSecondRun checks that the remedy for the output of another run comes first.
