@@ -209,13 +209,17 @@ func TestSurvivorsWriteNothing(t *testing.T) {
 		cfg := Config{Dir: t.TempDir(), Hosts: 3, Parallelism: 6, CheckpointInterval: 100 * time.Millisecond}
 		segments := func() (all []*snapshot.Ref) {
 			src := &scripted{order: []string{"0"}, splits: map[string][]cue{"0": cues}}
-			r := runJob(t, cfg, func(g *dataflow.Graph) {
+			j := newJob(t, cfg, func(g *dataflow.Graph) {
 				byKey := dataflow.KeyBy(dataflow.Read(g, "in", src), "by-key", func(e ev) int { return e.Key })
 				counts := dataflow.Rolling(byKey, "count", agg.Count[ev]())
 				dataflow.Write(counts, "out", newLedger[operator.Entry[int, int64]]())
 			})
-			time.Sleep(time.Second)
-			r.end(true)
+			j.cfg.Assign = nil // with -scatter, no task would stay with its state
+			ctx, stop := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second, stop)
+			if err := errors.Join(j.Run(ctx), j.Close()); err != nil {
+				t.Fatal(err)
+			}
 			_, manifests, err := snapshot.ReadManifests(cfg.Dir)
 			if err != nil {
 				t.Fatal(err)

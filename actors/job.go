@@ -113,6 +113,7 @@ func (j *Job) compile(cfg Config) error {
 	j.cfg = cfg
 	j.layout.Store(&layout{
 		hosts: append([]string{cfg.Name}, cfg.Others...), parallelism: cfg.Parallelism, plan: p, bound: bound,
+		shares: cfg.processes(),
 	})
 	return nil
 }

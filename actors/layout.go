@@ -17,6 +17,7 @@ type layout struct {
 	parallelism int
 	plan        *plan.Plan // at that parallelism
 	bound       Bound
+	shares      int              // the number of processes that bound is for
 	assignment  *plan.Assignment // nil before the first attempt
 	isMoved     bool             // a change has made the assignment, and not [Config.Assign]
 	needsSpread bool             // a host has joined since the tasks were last spread
@@ -147,14 +148,17 @@ func (l *layout) setParallelism(n int, cfg Config) (notLive, err error) {
 	if bound.Goal > 0 && n > l.parallelism {
 		notLive = errOtherWindows
 	}
-	l.parallelism, l.plan, l.bound = n, p, bound
+	l.parallelism, l.plan, l.bound, l.shares = n, p, bound, cfg.processes()
 	return notLive, nil
 }
 
 // fitBound lets the bound follow the number of hosts. If there is none, the next deployment says why.
 func (l *layout) fitBound(cfg Config) {
+	if cfg.processes() == l.shares {
+		return
+	}
 	if _, bound, err := fitWindows(l.plan, cfg); err == nil {
-		l.bound = bound
+		l.bound, l.shares = bound, cfg.processes()
 	}
 }
 

@@ -47,6 +47,7 @@ var excuses = []excuse{
 	{Package: "test/system/why", Test: "TestComputing", Why: "another command of make system runs it, with -long"},
 	{Package: "test/system/e2e", Test: "TestChaos", Why: "make stress NAME=chaos runs it"},
 	{Package: "test/system/e2e", Test: "TestSpillMoves", Why: "make stress NAME=spill runs it"},
+	{Package: "test/system/e2e", Test: "TestWideCost", Why: "make measure NAME=wide runs it"},
 	{Package: "dataflow/http", Test: "TestShipper*", Why: "make stress NAME=shippers runs it"},
 	{Package: "test/system/install", Test: "TestRelease", Why: "it is a step of each release; see CONTRIBUTING.md"},
 	{Package: "test/released", Test: "TestStore", Why: "it stores the state of a release"},
