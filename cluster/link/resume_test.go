@@ -111,10 +111,14 @@ func expectHits(t *testing.T, points ...string) {
 // TestPauses silences the network for less than the tolerance, again and again, while frames are on their way.
 func TestPauses(t *testing.T) {
 	for name, fault := range map[string]func(*simnet.Network){
-		"both ways":    func(n *simnet.Network) { n.Cut("a", "b"); n.Cut("b", "a") },
-		"from a":       func(n *simnet.Network) { n.Cut("a", "b") },
-		"from b":       func(n *simnet.Network) { n.Cut("b", "a") },
-		"with a reset": func(n *simnet.Network) { n.Cut("a", "b"); n.Cut("b", "a"); n.Reset("a", "b") },
+		"both ways": func(n *simnet.Network) { n.Cut("a", "b"); n.Cut("b", "a") },
+		"from a":    func(n *simnet.Network) { n.Cut("a", "b") },
+		"from b":    func(n *simnet.Network) { n.Cut("b", "a") },
+		"with a reset": func(n *simnet.Network) {
+			n.Cut("a", "b")
+			n.Cut("b", "a")
+			time.AfterFunc(time.Millisecond, func() { n.Reset("a", "b") }) // when the frames are on their way
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
