@@ -20,6 +20,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
@@ -300,7 +301,13 @@ func testHangingBuildGoesBack(t *testing.T) {
 	}}
 	tc.rollOut(hangs, "a")
 	_ = tc.replace("b", hangs)
-	tc.await("c knows b", func() (bool, any) { return len(tc.nodes["c"].reachableNodes()) == 3, nil })
+	for name, n := range tc.nodes { // any may lead the cluster, and would take the old b for a loss in the trial
+		tc.await(name+" knows the new b", func() (bool, any) {
+			all := n.reachableNodes()
+			isNew := func(n place.Node) bool { return n.Name == "b" && n.Build == hangs.name && !n.Draining }
+			return len(place.Connected(tc.stateOf("x"), all)) == 3 && slices.ContainsFunc(all, isNew), all
+		})
+	}
 	checkRefused(t, errOf(tc.tryDrain("c", "c")), connect.CodeFailedPrecondition, `"apply"`, "has not returned")
 	tc.awaitBuild("x", "old")
 	end()
