@@ -11,11 +11,12 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/stats"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // TestRestingJob checks that a job that rests is seldom looked at, and that its points still add up to its counts.
 func TestRestingJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		var looks, count int64
 		r := NewRecorder(Open(Config{}), &actors.Events{})
 		began := time.Now()
