@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20261231084741-3d7a3c3008e3
+	github.com/flyball-stream/flyball v0.0.0-20261231090025-c4136087e8fa
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
