@@ -23,6 +23,7 @@ type Graph struct {
 	errs   []error                  // mistakes in them
 	byName map[string]plan.Position // line of each step, by name
 	dir    string                   // see Flow.In
+	at     plan.Position            // see process.Builder.At
 	built  bool                     // no more steps can be added
 
 	processors map[int]*process.Config // the steps of Process and Connect, by index
@@ -62,7 +63,7 @@ func (e *BuildError) Unwrap() error { return e.Err }
 // all others. Connectors use it for their own checks.
 func (g *Graph) Fail(step string, err error) {
 	g.mustBeOpen(step)
-	g.errs = append(g.errs, &BuildError{step, caller(), err})
+	g.errs = append(g.errs, &BuildError{step, g.position(), err})
 }
 
 // failIf records err as a mistake, unless it is nil.
@@ -118,7 +119,7 @@ var (
 
 // Warn adds a warning about the step being defined. The user sees it before the flow
 // runs.
-func (g *Graph) Warn(step, text string) { g.warn(step, caller(), text) }
+func (g *Graph) Warn(step, text string) { g.warn(step, g.position(), text) }
 
 func (g *Graph) warn(step string, at plan.Position, text string) {
 	g.plan.Warnings = append(g.plan.Warnings, plan.Warning{Step: step, At: at, Text: text})
@@ -129,7 +130,7 @@ func (g *Graph) warn(step string, at plan.Position, text string) {
 // together.
 func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 	g.mustBeOpen(s.Name)
-	s.At = caller()
+	s.At = g.position()
 	for _, in := range ins {
 		switch {
 		case in.g == nil:
@@ -164,6 +165,14 @@ func (g *Graph) add(s *plan.Step, ins []port, opts []Option) int {
 	g.byName[s.Name] = s.At
 	g.plan.Steps = append(g.plan.Steps, s)
 	return len(g.plan.Steps) - 1
+}
+
+// position returns the place at which the flow's author has written the step being defined.
+func (g *Graph) position() plan.Position {
+	if g.at.Line > 0 {
+		return g.at
+	}
+	return caller()
 }
 
 const module = "github.com/flyball-stream/flyball/dataflow"
@@ -234,6 +243,10 @@ type hiddenBuilder = process.HiddenBuilder
 type builder struct{ g *Graph }
 
 func (b builder) Groups() int { return b.g.plan.Groups }
+
+func (b builder) At(p plan.Position) { b.g.at = p }
+
+func (b builder) Steps() []*plan.Step { return b.g.plan.Steps }
 
 func (builder) Parallelism(stream any) int {
 	return parallelismOf(stream.(interface{ output() port }).output())

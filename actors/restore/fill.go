@@ -316,6 +316,9 @@ func (f *filler) changeOf(s *plan.Step, x course) string {
 
 func (f *filler) newVersion(s *plan.Step) string {
 	if before := f.manifest.Step(s.Name).Version; before != s.Version {
+		if s.VersionOf != "" {
+			return fmt.Sprintf("its %s has changed", s.VersionOf)
+		}
 		return fmt.Sprintf("its version has changed from %d to %d", before, s.Version)
 	}
 	return ""

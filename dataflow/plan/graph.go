@@ -41,12 +41,18 @@ type Input struct {
 
 // Position is a line of the user's code.
 type Position struct {
-	File string
-	Line int
+	File   string
+	Line   int
+	Column int // in characters, from 1; 0 in Go
 }
 
-// String returns "file:line".
-func (p Position) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
+// String returns "file:line", or "file:line:column".
+func (p Position) String() string {
+	if p.Column > 0 {
+		return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
+	}
+	return fmt.Sprintf("%s:%d", p.File, p.Line)
+}
 
 // OnError is a policy for input that cannot be parsed, and for output that a service refuses.
 type OnError int
@@ -168,6 +174,11 @@ type Step struct {
 	PassesRows bool
 	// Version numbers the functions of the step; see dataflow.Version.
 	Version int
+	// VersionOf names what Version is a hash of, such as "query". It is empty if the author has chosen the number.
+	VersionOf string
+	// FillsAtOnce says that the step would show or check a part of its rows at a barrier. A fill of it, or through it,
+	// has no checkpoint but the last.
+	FillsAtOnce bool
 	// Served is nil unless the operator is an [operator.Server].
 	Served operator.RowText
 	// Settings has the options that only some verbs take, by the names of their functions, such as "InOrder". Takes

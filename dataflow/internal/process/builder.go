@@ -12,6 +12,10 @@ type Builder interface {
 	Parallelism(stream any) int
 	// Groups returns the number of key groups.
 	Groups() int
+	// At sets the position of the next steps, mistakes and warnings. The zero value stands for the caller's line in Go.
+	At(p plan.Position)
+	// Steps returns the steps that have been added.
+	Steps() []*plan.Step
 }
 
 // A Step is a step with the streams that it reads and makes.
