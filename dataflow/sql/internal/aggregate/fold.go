@@ -1,0 +1,138 @@
+package aggregate
+
+import (
+	"iter"
+	"math"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+func arrayAgg(c call) {
+	if c.kind == row.Array {
+		fault.Refuse(c.site.At, "array_agg of arrays", "use jsonb_agg")
+	}
+	c.Type = c.argType().Array()
+	c.Fold = func(rows iter.Seq[[]row.Value]) (v row.Value) {
+		var b []byte
+		for r := range rows {
+			b, v.Kind = row.Append(b, r[0]), row.Array
+			c.site.Limit(int64(len(b)))
+		}
+		v.S = string(b)
+		return v
+	}
+}
+
+func stringAgg(c call) {
+	if c.Type.Kind = row.Text; c.kind == row.Bytea {
+		c.Type.Kind = row.Bytea
+	}
+	c.cast(0, c.Type.Kind)
+	c.cast(1, c.Type.Kind)
+	c.Fold = func(rows iter.Seq[[]row.Value]) (v row.Value) {
+		var b []byte
+		for r := range rows {
+			if r[0].IsNull() {
+				continue
+			}
+			if !v.IsNull() {
+				b = append(b, r[1].S...)
+			}
+			b, v.Kind = append(b, r[0].S...), c.Type.Kind
+			c.site.Limit(int64(len(b)))
+		}
+		v.S = string(b)
+		return v
+	}
+}
+
+// jsonAgg binds jsonb_agg and jsonb_object_agg.
+func jsonAgg(c call) {
+	for i, e := range c.Args {
+		c.Args[i] = c.binder.InZone(e)
+	}
+	last := len(c.Args) - 1
+	c.Type.Kind = row.JSONB
+	c.Fold = func(rows iter.Seq[[]row.Value]) row.Value {
+		var members []row.Member
+		key, size := row.TextOf(""), 0
+		for r := range rows {
+			if last > 0 {
+				key = r[0]
+			}
+			m := c.site.Member(key, r[last])
+			members, size = append(members, m), size+len(m.Key)+len(m.Value)+len(", ")
+			c.site.Limit(int64(size))
+		}
+		if members == nil {
+			return row.Value{}
+		}
+		return row.JSONOf("[{"[last], members).Value()
+	}
+}
+
+func mode(c call) {
+	c.Type = c.argType()
+	c.Fold = func(rows iter.Seq[[]row.Value]) (best row.Value) {
+		var current row.Value
+		run, longest := 0, 0
+		for r := range rows {
+			if !builtin.Same(r[0], current) {
+				current, run = r[0], 0
+			}
+			if run++; run > longest && !current.IsNull() {
+				best, longest = current, run
+			}
+		}
+		return best
+	}
+}
+
+func percentile(c call) {
+	if c.Name == "percentile_cont" && c.kind != row.Interval {
+		c.cast(0, row.Float8)
+	}
+	if c.Args[1].Type.Kind == row.Array {
+		fault.Refuse(c.site.At, "an array of fractions", "call "+c.Name+" for each")
+	}
+	c.cast(1, row.Float8)
+	fraction := c.Args[1].Value
+	if c.Args[1].Op != expr.OpConst {
+		fault.Refuse(c.Args[1].At, "a fraction that is not a constant", "write a number such as 0.5")
+	}
+	if f := fraction.Float(); !(0 <= f && f <= 1) {
+		fault.Throw(c.Args[1].At, "percentile value %v is not between 0 and 1", f)
+	}
+	c.Type = c.argType()
+	c.Fold = func(rows iter.Seq[[]row.Value]) row.Value {
+		var all []row.Value
+		for r := range rows {
+			if !r[0].IsNull() {
+				all = append(all, r[0])
+			}
+		}
+		switch {
+		case all == nil || fraction.IsNull():
+			return row.Value{}
+		case c.Name == "percentile_disc":
+			return all[max(int(math.Ceil(fraction.Float()*float64(len(all))))-1, 0)]
+		}
+		i, part := math.Modf(float64(fraction.Float() * float64(len(all)-1)))
+		return c.interpolate(all[int(i):], part)
+	}
+}
+
+// interpolate returns the value that is a part of the way from the first one to the second.
+func (c call) interpolate(v []row.Value, part float64) row.Value {
+	switch {
+	case part == 0:
+		return v[0]
+	case c.kind == row.Interval:
+		way := builtin.AddIntervals(c.site, v[1], v[0], -1)
+		return builtin.AddIntervals(c.site, v[0], builtin.MultiplyInterval(c.site, way, row.FloatOf(part)), 1)
+	}
+	return row.Canonical(row.FloatOf(v[0].Float() + float64(part*(v[1].Float()-v[0].Float()))))
+}

@@ -1,0 +1,149 @@
+package expr
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// maxArgs is the most arguments of a function, as in PostgreSQL.
+const maxArgs = 100
+
+func isOperator(name string) bool { return strings.Trim(name, "+-*/<>=~!@#%^&|`?") == "" }
+
+// resolve chooses a signature. It returns the arguments with their casts, and the type of the result.
+func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Signature, []*Expr, row.Type) {
+	if builtin.All()[name] == nil {
+		b.refuseName(name, at)
+	}
+	if len(args) > maxArgs {
+		fault.Throw(at, "cannot pass more than %d arguments to a function", maxArgs)
+	}
+	types := make([]row.Type, len(args))
+	for i, a := range args {
+		types[i] = a.Type.Bare()
+	}
+	found := candidates(name, slices.Clone(types))
+	if len(found) != 1 {
+		throwMismatch(name, at, types, found)
+	}
+	s := found[0]
+	elem, _ := accepts(s, types)
+	if elem.Kind == row.Null && !s.TakesNulls && (name == "to_jsonb" && types[0] == elem ||
+		slices.Contains(s.Args, row.Type{Kind: row.Array, Elem: builtin.Elem})) {
+		fault.Throw(at, "%s cannot determine the type of a literal; cast it", name)
+	}
+	actual := func(t, given row.Type) row.Type {
+		switch {
+		case t.Kind == builtin.Elem:
+			return cmp.Or(elem, textType)
+		case t.Elem == builtin.Elem:
+			return cmp.Or(elem, textType).Array()
+		case t.Kind >= builtin.Any:
+			return cmp.Or(given, textType)
+		}
+		return t
+	}
+	cast := make([]*Expr, len(args))
+	for i, a := range args {
+		cast[i] = b.Cast(a, actual(s.Arg(i), a.Type), Implicit)
+	}
+	return s, cast, actual(s.Result, row.Type{})
+}
+
+// accepts reports whether a signature takes some types, and returns what [builtin.Elem] stands for.
+func accepts(s *builtin.Signature, types []row.Type) (elem row.Type, ok bool) {
+	ok = len(types) == len(s.Args) || s.IsVariadic && len(types) > len(s.Args)
+	for i := 0; ok && i < len(types); i++ {
+		switch t, want := types[i], s.Arg(i); {
+		case want.Kind == builtin.Any, want.Kind == builtin.Scalar && t.Kind != row.Array:
+		case want.Kind == builtin.Elem && t.Kind != row.Array:
+			elem, ok = wider(elem, t)
+		case want.Elem == builtin.Elem && t.Kind == row.Array:
+			elem, ok = wider(elem, t.Element())
+		default:
+			ok = canCast(t, want, Implicit)
+		}
+	}
+	return elem, ok
+}
+
+// candidates returns the best signatures for some types, by the rules of the chapter "Type Conversion" in PostgreSQL's
+// manual. It changes types.
+func candidates(name string, types []row.Type) (found []*builtin.Signature) {
+	isInfix := isOperator(name) && len(types) == 2
+	if i := slices.Index(types, row.Type{Kind: row.Float4}); isInfix && i >= 0 && name != "||" {
+		// PostgreSQL has operators for mixed types. Only those of real differ from a cast to the wider type.
+		if other := types[1-i].Kind; other != row.Null && other != row.Float4 {
+			types[i].Kind = row.Float8
+		}
+	}
+	alike := slices.Repeat([]row.Type{cmp.Or(types...)}, len(types)) // if literals are like the other arguments
+	canBeAlike := !slices.ContainsFunc(types, func(t row.Type) bool { return t.Kind != row.Null && t != alike[0] })
+	for _, s := range builtin.All()[name] {
+		if slices.Equal(s.Args, types) || isInfix && canBeAlike && slices.Equal(s.Args, alike) {
+			return []*builtin.Signature{s}
+		}
+		if _, ok := accepts(s, types); ok {
+			found = append(found, s)
+		}
+	}
+	found = best(found, len(types), func(s *builtin.Signature, i int) bool { return s.Arg(i) == types[i] })
+	found = best(found, len(types), func(s *builtin.Signature, i int) bool {
+		preferred, _ := family(types[i].Kind)
+		return s.Arg(i) == types[i] || s.Arg(i) == row.Type{Kind: preferred}
+	})
+	if wanted, ok := forLiterals(found, types); ok {
+		found = best(found, len(types), func(s *builtin.Signature, i int) bool { return s.Arg(i).Kind == wanted[i] })
+	}
+	return best(found, 1, func(s *builtin.Signature, _ int) bool {
+		_, ok := accepts(s, alike)
+		return ok && canBeAlike
+	})
+}
+
+// best returns the signatures for which most of n arguments are good.
+func best(all []*builtin.Signature, n int, isGood func(s *builtin.Signature, i int) bool) (kept []*builtin.Signature) {
+	most := 0
+	for _, s := range all {
+		score := 0
+		for i := range n {
+			if isGood(s, i) {
+				score++
+			}
+		}
+		if score > most {
+			most, kept = score, nil
+		}
+		if score == most {
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+// forLiterals returns the preferred kind of each argument without a type: text if a signature takes it, and else that
+// of the family on which all agree.
+func forLiterals(all []*builtin.Signature, types []row.Type) (wanted []row.Kind, ok bool) {
+	wanted = make([]row.Kind, len(types))
+	for i, t := range types {
+		if t.Kind != row.Null {
+			continue
+		}
+		families := map[row.Kind]bool{}
+		for _, s := range all {
+			wanted[i], _ = family(s.Arg(i).Kind)
+			families[wanted[i]] = true
+		}
+		if families[row.Text] {
+			wanted[i] = row.Text
+		} else if len(families) > 1 {
+			return nil, false
+		}
+	}
+	return wanted, true
+}
