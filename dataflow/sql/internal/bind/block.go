@@ -1,0 +1,266 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// A block binds one SELECT.
+type block struct {
+	*Catalog
+	parent *block
+	ctes   map[string]*rel.View
+	scope
+	node    *rel.Node          // the rows so far
+	targets []connector.Column // of INSERT, which give VALUES its types
+
+	// The expression that is being bound.
+	clause string
+	allows parts
+
+	aggregates []*rel.Call
+	results    []*expr.Expr // their columns
+	deferred   []*deferred
+	windows    map[string]*ast.WindowDef
+	isTest     map[*ast.SubLink]bool // subqueries for which NULL is as good as false
+}
+
+// A scope has the names that expressions see.
+type scope struct {
+	aliases []alias
+	columns []named // those without a table's name
+}
+
+type alias struct {
+	name    string
+	columns []named
+	key     []*expr.Expr // the primary key of a table
+	value   *expr.Expr   // the only column of a function, for which its name stands
+}
+
+type named struct {
+	name string
+	*expr.Expr
+}
+
+// parts is a set of the parts of expressions that need operators of their own.
+type parts int
+
+const (
+	subqueries parts = 1 << iota
+	aggregates
+	windowCalls
+	setCalls
+)
+
+// A deferred is a subquery, a window function or a set-returning function. An expression has its column, and its
+// operators are added when that is needed.
+type deferred struct {
+	part   parts
+	column *expr.Expr
+	args   []*expr.Expr // grouping rewrites them
+	add    func(args []*expr.Expr)
+}
+
+func (c *Catalog) block(parent *block) *block {
+	return &block{
+		Catalog: c, parent: parent, ctes: map[string]*rel.View{}, windows: map[string]*ast.WindowDef{},
+		isTest: map[*ast.SubLink]bool{},
+	}
+}
+
+// bind binds an expression of a clause.
+func (b *block) bind(n *ast.Node, clause string, allows parts) *expr.Expr {
+	defer func(clause string, allows parts) { b.clause, b.allows = clause, allows }(b.clause, b.allows)
+	b.clause, b.allows = clause, allows
+	return (&expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook}).Bind(n)
+}
+
+func (b *block) bindAll(nodes []*ast.Node, clause string, allows parts) []*expr.Expr {
+	return apply(nodes, func(n *ast.Node) *expr.Expr { return b.bind(n, clause, allows) })
+}
+
+// condition binds a clause, which may be missing, and returns its conjuncts.
+func (b *block) condition(n *ast.Node, clause string, allows parts) []*expr.Expr {
+	if n == nil {
+		return nil
+	}
+	b.markTests(n)
+	e := b.bind(n, clause, allows)
+	if k := e.Type.Kind; k != row.Bool && k != row.Null {
+		fault.Throw(b.at(n), "the condition of %s is %v, not boolean; compare it with a value", clause, e.Type)
+	}
+	return rel.Conjuncts(b.x.Cast(e, boolType, expr.Implicit))
+}
+
+func (b *block) markTests(n *ast.Node) {
+	if link := n.GetSubLink(); link != nil {
+		b.isTest[link] = true
+	}
+	if e := n.GetBoolExpr(); e != nil && e.Boolop != ast.BoolExprType_NOT_EXPR {
+		for _, a := range e.Args {
+			b.markTests(a)
+		}
+	}
+}
+
+// constant returns the value of an expression that reads no column.
+func (b *block) constant(n *ast.Node, what string, t row.Type) row.Value {
+	e := b.x.Cast(b.bind(n, what, 0), t, expr.Assignment)
+	if len(rel.ColumnsOf(e)) > 0 {
+		fault.Refuse(b.at(n), what+" with a column", "use a constant")
+	}
+	return e.Compile(nil)(nil)
+}
+
+// hook binds the nodes that package expr leaves to the query.
+func (b *block) hook(n *ast.Node) *expr.Expr {
+	allow := func(p parts, what string) {
+		if b.allows&p == 0 {
+			fault.Throw(b.at(n), "%s cannot be in %s; compute it in a subquery in FROM", what, b.clause)
+		}
+	}
+	switch f := n.GetFuncCall(); {
+	case n.GetColumnRef() != nil:
+		return b.resolve(n.GetColumnRef())
+	case n.GetSubLink() != nil:
+		allow(subqueries, "a subquery")
+		return b.subquery(n.GetSubLink())
+	case n.GetGroupingSet() != nil || n.GetGroupingFunc() != nil:
+		fault.Refuse(b.at(n), "GROUPING SETS, ROLLUP or CUBE", "combine a query for each grouping with UNION ALL")
+	case f == nil:
+	case f.Over != nil:
+		allow(windowCalls, "a window function")
+		return b.over(f)
+	case b.Funcs[funcName(f)].Call != nil:
+	case isAggregate(funcName(f)):
+		allow(aggregates, "an aggregate")
+		return b.aggregate(f)
+	case expr.IsSet(funcName(f)):
+		allow(setCalls, "a set-returning function")
+		return b.setCall(f)
+	case timeFuncs[funcName(f)] != "":
+		fault.Throw(b.at(n), "%s belongs in FROM; write %s", funcName(f), timeFuncs[funcName(f)])
+	case isRank(funcName(f)) || isOffset(funcName(f)):
+		fault.Throw(b.at(n), "%s is a window function; add OVER (ORDER BY ...)", funcName(f))
+	}
+	return nil
+}
+
+func funcName(f *ast.FuncCall) string {
+	return strings.TrimPrefix(strings.Join(names(f.Funcname), "."), "pg_catalog.")
+}
+
+// later returns the column of a deferred part.
+func (b *block) later(p parts, column *expr.Expr, args []*expr.Expr, add func(args []*expr.Expr)) *expr.Expr {
+	if b.deferred = append(b.deferred, &deferred{p, column, args, add}); len(b.deferred) > maxDepth {
+		fault.Throw(column.At, "the query has more than %d subqueries and window functions; use joins", maxDepth)
+	}
+	return column
+}
+
+// attach adds the operators of the deferred parts of expressions.
+func (b *block) attach(all ...*expr.Expr) {
+	needed := rel.ColumnsOf(all...)
+	for _, d := range b.deferred {
+		if add := d.add; add != nil && needed[d.column.Column] {
+			d.add = nil
+			b.attach(d.args...)
+			add(d.args)
+		}
+	}
+}
+
+// where keeps the rows for which conditions are true.
+func (b *block) where(cond []*expr.Expr) {
+	b.attach(cond...)
+	b.node = b.node.Where(cond...)
+}
+
+// add adds an operator.
+func (b *block) add(n *rel.Node) {
+	b.attach(n.Uses()...)
+	b.node = n.On(b.node)
+}
+
+// table returns the innermost table with a name.
+func (b *block) table(name string, at fault.Pos) alias {
+	var seen []string
+	for o := b; o != nil; o = o.parent {
+		for _, a := range o.aliases {
+			if seen = append(seen, a.name); a.name == name {
+				return a
+			}
+		}
+		if slices.ContainsFunc(o.columns, func(c named) bool { return c.name == name && c.Type.Kind == row.JSONB }) {
+			fault.Throw(at, "%s is a column; read its fields as %[1]s->>'field'", name)
+		}
+	}
+	if seen == nil {
+		fault.Throw(at, "no table %q is visible here; add it to FROM, or make the subquery LATERAL", name)
+	}
+	fault.Throw(at, "no table %q is visible here; %s", name, choices(seen))
+	return alias{}
+}
+
+// pick returns the column with a name, or nil.
+func pick(columns []named, name string, at fault.Pos) (found *expr.Expr) {
+	for _, c := range columns {
+		if c.name != name {
+			continue
+		}
+		if found != nil {
+			fault.Throw(at, "column %q is ambiguous; write it with its table, or give the columns different names", name)
+		}
+		found = expr.Column(c.Column, c.Type, at)
+	}
+	return found
+}
+
+func (b *block) resolve(r *ast.ColumnRef) *expr.Expr {
+	at, path, candidates := b.at(r), names(r.Fields), b.columns
+	name := path[len(path)-1]
+	switch {
+	case len(path) > 2:
+		fault.Refuse(at, "a name of three parts", "write table.column, and column->>'field' for a field of jsonb")
+	case name == "":
+		fault.Refuse(at, "a whole row as a value", "list its columns")
+	case len(path) == 2:
+		candidates = b.table(path[0], at).columns
+	}
+	found := pick(candidates, name, at)
+	for o := b.parent; found == nil && o != nil && len(path) == 1; o = o.parent {
+		found = pick(o.columns, name, at)
+	}
+	if found != nil {
+		return found
+	}
+	for o := b; o != nil && len(path) == 1; o = o.parent {
+		for _, a := range o.aliases {
+			if a.name == name && a.value != nil {
+				return expr.Column(a.value.Column, a.value.Type, at)
+			} else if a.name == name {
+				fault.Refuse(at, "a whole row as a value", "list its columns")
+			}
+		}
+	}
+	if candidates == nil {
+		fault.Throw(at, "there is no column %q; a text needs single quotes", name)
+	}
+	fault.Throw(at, "there is no column %q; %s", name, choices(apply(candidates, func(c named) string {
+		if c.name != strings.ToLower(c.name) {
+			return strconv.Quote(c.name)
+		}
+		return c.name
+	})))
+	return nil
+}

@@ -1,0 +1,229 @@
+// Package bind turns the statements of a script into queries of package rel. It resolves names, checks types, and
+// rewrites subqueries as joins. Its functions throw their errors; see package fault.
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// A Catalog has what the statements of one flow have declared.
+type Catalog struct {
+	Connectors map[string]connector.Connector
+	Funcs      map[string]expr.Func
+	Warn       func(at fault.Pos, text string)
+	// IsWhole says that the flow has one script and no other queries, so sources may skip columns.
+	IsWhole bool
+
+	// The settings of SET.
+	Zone             *time.Location
+	Drops, IsBounded bool
+
+	tables   map[string]*table
+	views    map[string]*rel.View
+	lastID   expr.ID
+	selects  int
+	hasBegun bool // there has been a statement other than SET
+
+	// The script and the statement that are being bound.
+	x     *expr.Binder // without a hook
+	start fault.Pos
+	sinks []*rel.Sink
+}
+
+// NewCatalog returns an empty catalog.
+func NewCatalog() *Catalog {
+	return &Catalog{
+		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
+	}
+}
+
+func (c *Catalog) enter(s *fault.Script, raw *ast.RawStmt) {
+	c.x, c.start = &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs}, s.At(raw.StmtLocation)
+	c.hasBegun = c.hasBegun || raw.Stmt.GetVariableSetStmt() == nil
+}
+
+// at returns the position of a node, or else that of its statement.
+func (c *Catalog) at(n proto.Message) fault.Pos {
+	return cmp.Or(c.x.Script.At(offsetOf(n.ProtoReflect())), c.start)
+}
+
+// column returns a new column.
+func (c *Catalog) column(t row.Type, at fault.Pos) *expr.Expr {
+	if c.lastID++; c.lastID > maxIDs {
+		fault.Throw(at, "the queries use more than %d columns in all; divide the script into jobs", maxIDs)
+	}
+	return expr.Column(c.lastID, t, at)
+}
+
+// columnsLike returns a new column for each expression.
+func (c *Catalog) columnsLike(all []*expr.Expr) (columns []*expr.Expr) {
+	for _, e := range all {
+		columns = append(columns, c.column(e.Type, e.At))
+	}
+	return columns
+}
+
+// Script binds the statements of a script, and returns what they write.
+func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
+	c.sinks = nil
+	for _, raw := range parse(s) {
+		c.enter(s, raw)
+		switch n := raw.Stmt.Node.(type) {
+		case *ast.Node_VariableSetStmt:
+			c.set(n.VariableSetStmt)
+		case *ast.Node_CreateStmt:
+			c.createTable(n.CreateStmt)
+		case *ast.Node_ViewStmt:
+			if n.ViewStmt.Options != nil {
+				fault.Refuse(c.start, "a view with options", "to write or serve its rows, use CREATE MATERIALIZED VIEW")
+			}
+			c.createView(n.ViewStmt.View, n.ViewStmt.Aliases, n.ViewStmt.Query)
+		case *ast.Node_CreateTableAsStmt:
+			c.createAs(n.CreateTableAsStmt)
+		case *ast.Node_InsertStmt:
+			c.insert(n.InsertStmt)
+		case *ast.Node_SelectStmt:
+			c.print(n.SelectStmt)
+		default:
+			words := append(strings.Fields(strings.ToUpper(s.Text[raw.StmtLocation:])), "")
+			if words[0] == "CREATE" {
+				words[0] += " " + words[1]
+			}
+			fault.Refuse(c.start, strings.TrimSuffix(words[0], ";"),
+				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, INSERT and SELECT")
+		}
+	}
+	return c.sinks
+}
+
+// Query binds a script that is one query, as a view.
+func (c *Catalog) Query(name string, s *fault.Script) rel.Query {
+	all := parse(s)
+	if len(all) != 1 || all[0].Stmt.GetSelectStmt() == nil {
+		fault.Throw(s.At(0), "the text is not one query; pass other statements to Exec")
+	}
+	c.enter(s, all[0])
+	return c.refer(c.createView(&ast.RangeVar{Relname: name}, nil, all[0].Stmt), c.start)
+}
+
+func (c *Catalog) set(s *ast.VariableSetStmt) {
+	if c.hasBegun {
+		fault.Throw(c.start, "a setting applies to the whole script; put SET before all other statements")
+	}
+	if len(s.Args) != 1 || s.Args[0].GetAConst() == nil {
+		fault.Refuse(c.start, "this form of SET", "write SET name = 'value'")
+	}
+	at, value := c.at(s.Args[0]), row.Format(c.x.Bind(s.Args[0]).Value, time.UTC)
+	oneOf := func(values ...string) string {
+		if !slices.Contains(values, strings.ToLower(value)) {
+			fault.Throw(at, "%s cannot be %q; %s", s.Name, value, choices(values))
+		}
+		return strings.ToLower(value)
+	}
+	switch strings.ToLower(s.Name) {
+	case "timezone":
+		zone, err := time.LoadLocation(value)
+		if err != nil || value == "" || strings.HasPrefix(strings.ToLower(value), "local") {
+			fault.Throw(at, "time zone %q is unknown; use a name such as 'Europe/Berlin' or 'UTC'", value)
+		}
+		c.Zone = zone
+	case "on_error":
+		c.Drops = oneOf("fail", "drop") == "drop"
+	case "state":
+		c.IsBounded = oneOf("bounded", "unbounded") == "bounded"
+	case "planner":
+		oneOf("1")
+	default:
+		fault.Throw(c.start, "there is no setting %q; use one of: on_error, planner, state, timezone", s.Name)
+	}
+}
+
+// nameOf returns the name of a table or view.
+func (c *Catalog) nameOf(r *ast.RangeVar) string {
+	if r.Schemaname != "" {
+		fault.Refuse(c.at(r), "a name with a schema", "leave it out; a table of PostgreSQL takes the option table")
+	}
+	return r.Relname
+}
+
+// unused returns a name that no table or view has.
+func (c *Catalog) unused(name string, at fault.Pos) string {
+	if c.tables[name] != nil || c.views[name] != nil {
+		fault.Throw(at, "%q exists already; choose another name", name)
+	}
+	return name
+}
+
+func (c *Catalog) createView(r *ast.RangeVar, columns []*ast.Node, query *ast.Node) *rel.View {
+	if query.GetSelectStmt() == nil {
+		fault.Refuse(c.start, "a table from another statement than SELECT", "write the query")
+	}
+	v := &rel.View{Name: c.unused(c.nameOf(r), c.at(r)), Query: c.typed(c.query(nil, query.GetSelectStmt()))}
+	v.Names = rename(v.Names, columns, c.at(r))
+	for i, name := range v.Names {
+		if slices.Index(v.Names, name) < i {
+			fault.Throw(c.at(r), "%s has two columns %q; give each its own name with AS", v.Name, name)
+		}
+	}
+	c.views[v.Name] = v
+	return v
+}
+
+// refer returns a query that reads a view.
+func (c *Catalog) refer(v *rel.View, at fault.Pos) rel.Query {
+	v.Refs++
+	n := &rel.Node{Kind: rel.Ref, At: at, View: v, New: c.columnsLike(v.Exprs)}
+	return rel.Query{Node: n, Exprs: slices.Clone(n.New), Names: v.Names, Key: v.Key}
+}
+
+// rename returns names of which the first are replaced by aliases.
+func rename(old []string, aliases []*ast.Node, at fault.Pos) []string {
+	if len(aliases) > len(old) {
+		fault.Throw(at, "there are %d names for %d columns; remove the others", len(aliases), len(old))
+	}
+	return append(names(aliases), old[len(aliases):]...)
+}
+
+var (
+	boolType     = row.Type{Kind: row.Bool}
+	bigintType   = row.Type{Kind: row.Int8}
+	textType     = row.Type{Kind: row.Text}
+	intervalType = row.Type{Kind: row.Interval}
+)
+
+func integer(n int64) *expr.Expr { return expr.Const(row.IntOf(n), bigintType, fault.Pos{}) }
+
+func null(t row.Type) *expr.Expr { return expr.Const(row.Value{}, t, fault.Pos{}) }
+
+// known makes text of a literal whose type nothing has decided.
+func (c *Catalog) known(e *expr.Expr) *expr.Expr {
+	if e.Type.Kind == row.Null {
+		return c.x.Cast(e, textType, expr.Implicit)
+	}
+	return e
+}
+
+// typed applies known to the output of a query.
+func (c *Catalog) typed(q rel.Query) rel.Query {
+	q.Exprs = apply(q.Exprs, c.known)
+	return q
+}
+
+func apply[T, U any](all []T, f func(T) U) (results []U) {
+	for _, x := range all {
+		results = append(results, f(x))
+	}
+	return results
+}

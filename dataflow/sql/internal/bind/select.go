@@ -1,0 +1,314 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+)
+
+const anyPart = subqueries | aggregates | windowCalls | setCalls
+
+// query binds a query within a block, which may be nil.
+func (c *Catalog) query(parent *block, s *ast.SelectStmt) rel.Query { return c.block(parent).query(s) }
+
+func (b *block) query(s *ast.SelectStmt) (q rel.Query) {
+	if s.IntoClause != nil {
+		fault.Refuse(b.at(s.IntoClause), "SELECT INTO", "use CREATE TABLE name WITH (...) AS SELECT")
+	}
+	if s.LockingClause != nil {
+		fault.Refuse(b.at(s), "FOR UPDATE or FOR SHARE", "leave it out")
+	}
+	b.with(s.WithClause)
+	switch {
+	case s.Larg != nil:
+		q = b.setOperation(s)
+	case s.ValuesLists != nil:
+		q = b.values(s.ValuesLists)
+	default:
+		return b.plain(s)
+	}
+	b.node = q.Node
+	b.limit(s, b.order(s.SortClause, func(n *ast.Node) *expr.Expr { return b.output(n, q, "ORDER BY") }))
+	q.Node = b.node
+	return q
+}
+
+func (b *block) with(w *ast.WithClause) {
+	if w.GetRecursive() {
+		fault.Refuse(b.at(w), "WITH RECURSIVE", "write a join for each level")
+	}
+	for _, n := range w.GetCtes() {
+		cte, at := n.GetCommonTableExpr(), b.at(n)
+		if cte.Ctequery.GetSelectStmt() == nil {
+			fault.Refuse(at, "a statement in WITH that changes data", "use SELECT")
+		}
+		if b.ctes[cte.Ctename] != nil {
+			fault.Throw(at, "WITH has two queries %q; rename one", cte.Ctename)
+		}
+		q := b.computed(b.Catalog.query(b, cte.Ctequery.GetSelectStmt()))
+		refuseFree(q.Node)
+		q.Names = rename(q.Names, cte.Aliascolnames, at)
+		b.ctes[cte.Ctename] = &rel.View{Query: q}
+	}
+}
+
+// computed returns a query whose output has only columns of its node.
+func (c *Catalog) computed(q rel.Query) rel.Query {
+	var columns, values []*expr.Expr
+	own := q.Node.Columns()
+	q.Exprs = apply(c.typed(q).Exprs, func(e *expr.Expr) *expr.Expr {
+		if e.Op == expr.OpColumn && own[e.Column] {
+			return e
+		}
+		columns, values = append(columns, c.column(e.Type, e.At)), append(values, e)
+		return columns[len(columns)-1]
+	})
+	q.Node = q.Node.With(columns, values...)
+	return q
+}
+
+// plain binds a SELECT with a list of expressions.
+func (b *block) plain(s *ast.SelectStmt) rel.Query {
+	b.from(s.FromClause)
+	b.where(b.condition(s.WhereClause, "WHERE", subqueries))
+	for _, n := range s.WindowClause {
+		b.windows[n.GetWindowDef().Name] = b.inherit(n.GetWindowDef())
+	}
+	q := b.selectList(s.TargetList)
+	having := b.condition(s.HavingClause, "HAVING", subqueries|aggregates)
+	order := b.order(s.SortClause, func(n *ast.Node) *expr.Expr { return b.output(n, q, "ORDER BY") })
+	isDistinct := len(s.DistinctClause) == 1 && s.DistinctClause[0].GetNode() == nil
+	var on []*expr.Expr
+	if !isDistinct {
+		on = apply(s.DistinctClause, func(n *ast.Node) *expr.Expr { return b.output(n, q, "DISTINCT ON") })
+	}
+
+	if s.GroupClause != nil || s.HavingClause != nil || b.aggregates != nil {
+		keys := b.groupKeys(s.GroupClause, q)
+		q.Key = positions(keys, q.Exprs)
+		sorted := rel.Sorted(order)
+		b.group(keys, q.Exprs, having, sorted, on)
+		order = resort(order, sorted)
+	}
+	b.where(having)
+	for _, part := range []parts{windowCalls, setCalls} {
+		for _, d := range b.deferred {
+			if d.part == part {
+				b.attach(d.column)
+			}
+		}
+	}
+	b.attach(slices.Concat(q.Exprs, rel.Sorted(order))...)
+
+	if isDistinct {
+		q, order = b.distinct(b.typed(q), order)
+	} else if on != nil {
+		b.distinctOn(on, order)
+		q.Key = positions(on, q.Exprs)
+	}
+	b.limit(s, order)
+	q.Node = b.node
+	return q
+}
+
+// positions returns the indexes of some expressions among others, or nil if one is missing.
+func positions(some, all []*expr.Expr) []int {
+	found := apply(some, func(e *expr.Expr) int { return slices.IndexFunc(all, e.Equal) })
+	if slices.Contains(found, -1) {
+		return nil
+	}
+	return found
+}
+
+func (b *block) selectList(targets []*ast.Node) (q rel.Query) {
+	for _, n := range targets {
+		t := n.GetResTarget()
+		var columns []named
+		switch path := names(t.Val.GetColumnRef().GetFields()); {
+		case len(path) == 1 && path[0] == "" && b.columns != nil:
+			columns = b.columns
+		case len(path) == 2 && path[1] == "":
+			columns = b.table(path[0], b.at(t)).columns
+		default:
+			name, _ := title(t.Val)
+			q.Names, q.Exprs = append(q.Names, cmp.Or(t.Name, name)), append(q.Exprs, b.bind(t.Val, "SELECT", anyPart))
+		}
+		for _, c := range columns {
+			q.Names, q.Exprs = append(q.Names, c.name), append(q.Exprs, expr.Column(c.Column, c.Type, b.at(t)))
+		}
+		if len(q.Exprs) > maxColumns {
+			fault.Throw(b.at(t), "the query has more than %d columns; select fewer", maxColumns)
+		}
+	}
+	return q
+}
+
+// title returns the name of a column without AS, and whether a cast or CASE around it keeps that name.
+func title(n *ast.Node) (name string, isKept bool) {
+	last := func(nodes []*ast.Node) (name string) {
+		for _, s := range names(nodes) {
+			name = cmp.Or(s, name)
+		}
+		return name
+	}
+	or := func(inner *ast.Node, otherwise string) (string, bool) {
+		if name, isKept := title(inner); isKept {
+			return name, true
+		}
+		return otherwise, false
+	}
+	switch n := n.GetNode().(type) {
+	case *ast.Node_ColumnRef:
+		name = last(n.ColumnRef.Fields)
+	case *ast.Node_FuncCall:
+		name = last(n.FuncCall.Funcname)
+	case *ast.Node_AIndirection:
+		return title(n.AIndirection.Arg)
+	case *ast.Node_CollateClause:
+		return title(n.CollateClause.Arg)
+	case *ast.Node_TypeCast:
+		return or(n.TypeCast.Arg, last(n.TypeCast.TypeName.Names))
+	case *ast.Node_CaseExpr:
+		return or(n.CaseExpr.Defresult, "case")
+	case *ast.Node_CoalesceExpr:
+		name = "coalesce"
+	case *ast.Node_AArrayExpr:
+		name = "array"
+	case *ast.Node_MinMaxExpr:
+		name = strings.ToLower(strings.TrimPrefix(n.MinMaxExpr.Op.String(), "IS_"))
+	case *ast.Node_AExpr:
+		if n.AExpr.Kind == ast.A_Expr_Kind_AEXPR_NULLIF {
+			name = "nullif"
+		}
+	case *ast.Node_SubLink:
+		list := n.SubLink.Subselect.GetSelectStmt().TargetList
+		if n.SubLink.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK {
+			name = "exists"
+		} else if n.SubLink.SubLinkType == ast.SubLinkType_EXPR_SUBLINK && list != nil {
+			name, _ = title(list[0].GetResTarget().Val)
+			name = cmp.Or(list[0].GetResTarget().Name, name)
+		}
+	}
+	return cmp.Or(name, "?column?"), name != ""
+}
+
+// output binds an element of a clause that may name a column of the output, or give its number.
+func (b *block) output(n *ast.Node, q rel.Query, clause string) (found *expr.Expr) {
+	if c := n.GetAConst(); c != nil {
+		i := int(c.GetIval().GetIval())
+		if i < 1 || i > len(q.Exprs) {
+			fault.Throw(b.at(n), "a constant in %s is the number of a column; use one from 1 to %d", clause, len(q.Exprs))
+		}
+		return b.known(q.Exprs[i-1])
+	}
+	path := names(n.GetColumnRef().GetFields())
+	if len(path) == 1 && (clause != "GROUP BY" || pick(b.columns, path[0], b.at(n)) == nil) {
+		for i, name := range q.Names {
+			if name != path[0] {
+				continue
+			}
+			if found != nil && !found.Equal(q.Exprs[i]) {
+				fault.Throw(b.at(n), "%s %s is ambiguous; give the columns different names", clause, name)
+			}
+			found = q.Exprs[i]
+		}
+	}
+	if found == nil {
+		found = b.bind(n, clause, anyPart&^setCalls)
+	}
+	return b.known(found)
+}
+
+func (b *block) order(nodes []*ast.Node, bind func(*ast.Node) *expr.Expr) []rel.Sort {
+	return apply(nodes, func(n *ast.Node) rel.Sort {
+		s := n.GetSortBy()
+		if s.UseOp != nil {
+			fault.Refuse(b.at(s), "ORDER BY with USING", "use ASC or DESC")
+		}
+		descending := s.SortbyDir == ast.SortByDir_SORTBY_DESC
+		nullsFirst := s.SortbyNulls == ast.SortByNulls_SORTBY_NULLS_FIRST ||
+			descending && s.SortbyNulls != ast.SortByNulls_SORTBY_NULLS_LAST
+		return rel.Sort{Expr: b.known(bind(s.Node)), Descending: descending, NullsFirst: nullsFirst}
+	})
+}
+
+// resort returns an order with other expressions.
+func resort(order []rel.Sort, exprs []*expr.Expr) []rel.Sort {
+	order = slices.Clone(order)
+	for i := range order {
+		order[i].Expr = exprs[i]
+	}
+	return order
+}
+
+func (b *block) distinct(q rel.Query, order []rel.Sort) (rel.Query, []rel.Sort) {
+	if q.Exprs == nil {
+		fault.Throw(b.node.At, "DISTINCT needs a column; select one")
+	}
+	g := b.grouping(q.Exprs, cmp.Or(q.Exprs[0].At, b.node.At))
+	b.add(g)
+	keyOf := func(e *expr.Expr) *expr.Expr {
+		i := slices.IndexFunc(g.Exprs, e.Equal)
+		if i < 0 {
+			fault.Throw(e.At, "with DISTINCT, ORDER BY takes only columns of the output; select this one, too")
+		}
+		return g.New[i]
+	}
+	q.Exprs = apply(q.Exprs, keyOf)
+	return q, resort(order, apply(rel.Sorted(order), keyOf))
+}
+
+func (b *block) distinctOn(on []*expr.Expr, order []rel.Sort) {
+	first := 0
+	for first < len(order) && slices.ContainsFunc(on, order[first].Expr.Equal) {
+		first++
+	}
+	if first < len(order) && positions(on, rel.Sorted(order[:first])) == nil {
+		fault.Throw(order[first].At, "ORDER BY must begin with the expressions of DISTINCT ON; put them first")
+	}
+	b.add(b.top(on, order[first:], 1, on[0].At))
+}
+
+func (b *block) top(partition []*expr.Expr, order []rel.Sort, limit int64, at fault.Pos) *rel.Node {
+	return &rel.Node{
+		Kind: rel.Top, At: at, Exprs: partition, Order: order, Rank: "row_number", Limit: limit,
+		New: []*expr.Expr{b.column(bigintType, at)},
+	}
+}
+
+func (b *block) limit(s *ast.SelectStmt, order []rel.Sort) {
+	count := func(n *ast.Node, clause string, none int64) int64 {
+		if n == nil {
+			return none
+		}
+		v := b.constant(n, clause, bigintType)
+		if v.N < 0 {
+			fault.Throw(b.at(n), "%s is negative; use 0 or more", clause)
+		}
+		if v.IsNull() {
+			return none
+		}
+		return min(v.N, rel.NoLimit/4)
+	}
+	limit, offset := count(s.LimitCount, "LIMIT", rel.NoLimit), count(s.LimitOffset, "OFFSET", 0)
+	hasTies := s.LimitOption == ast.LimitOption_LIMIT_OPTION_WITH_TIES
+	switch {
+	case offset > 0 && (limit == rel.NoLimit || hasTies):
+		fault.Refuse(b.at(s.LimitOffset), "OFFSET without LIMIT or with TIES", "give a plain LIMIT")
+	case limit != rel.NoLimit:
+		n := b.top(nil, order, offset+limit, b.at(s.LimitCount))
+		if n.Offset = offset; hasTies {
+			n.Rank = "rank"
+		}
+		b.add(n)
+	case order != nil && (s.DistinctClause == nil || s.DistinctClause[0].GetNode() == nil):
+		b.Warn(b.at(s.SortClause[0]), "ORDER BY without LIMIT has no effect, because results have no order; "+
+			"sort them where they are read")
+	}
+}

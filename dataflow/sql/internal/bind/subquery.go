@@ -1,0 +1,155 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// subquery returns the column of a subquery in an expression.
+func (b *block) subquery(link *ast.SubLink) *expr.Expr {
+	at, kind := b.at(link), link.SubLinkType
+	tested := []*ast.Node{link.Testexpr}
+	if list := link.Testexpr.GetRowExpr(); list != nil {
+		tested = list.Args
+	}
+	q := b.typed(b.Catalog.query(b, link.Subselect.GetSelectStmt()))
+	if kind == ast.SubLinkType_EXISTS_SUBLINK {
+		q.Exprs = nil
+	} else if len(q.Exprs) != len(tested) {
+		fault.Throw(at, "the subquery has %d columns; select %d", len(q.Exprs), len(tested))
+	}
+	column, free := b.column(boolType, at), b.computed(q).Node.Free()
+	define := func(e *expr.Expr) { b.node = b.node.With([]*expr.Expr{column}, e) }
+
+	switch kind {
+	case ast.SubLinkType_EXISTS_SUBLINK:
+		return b.later(subqueries, column, free, func([]*expr.Expr) { define(b.any(q.Node, rel.True, true, at)) })
+	case ast.SubLinkType_EXPR_SUBLINK:
+		column = b.column(q.Exprs[0].Type, at)
+		return b.scalar(q, column, free)
+	case ast.SubLinkType_ARRAY_SUBLINK:
+		fault.Refuse(at, "ARRAY of a subquery", "use array_agg")
+	}
+
+	op, isAll := cmp.Or(strings.Join(names(link.OperName), "."), "="), kind == ast.SubLinkType_ALL_SUBLINK
+	negates := isAll // x op ALL is NOT (NOT x op ANY)
+	if isAll && op == "<>" {
+		op, negates = "=", false
+	}
+	if len(tested) > 1 && op != "=" {
+		fault.Refuse(at, "this comparison of a row with a subquery", "use IN, NOT IN or EXISTS")
+	}
+	b.later(subqueries, column, append(b.bindAll(tested, b.clause, b.allows), free...), func(args []*expr.Expr) {
+		var all []*expr.Expr
+		for i, e := range q.Exprs {
+			all = append(all, b.x.Cast(b.x.Call(op, at, args[i], e), boolType, expr.Implicit))
+		}
+		test := rel.And(all...)
+		if negates {
+			test = b.x.Call(expr.OpNot, at, test)
+		}
+		define(b.any(q.Node, test, b.isTest[link] && !isAll, at))
+	})
+	if isAll {
+		return b.x.Call(expr.OpNot, at, column)
+	}
+	return column
+}
+
+// scalar returns the value of a subquery that must have at most one row.
+func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.Expr {
+	at, value := column.At, q.Exprs[0]
+	if isSingle(q.Node) {
+		return b.later(subqueries, column, free, func([]*expr.Expr) {
+			n, cond := b.single(b.node, q.Node)
+			b.node = n.With([]*expr.Expr{column}, b.when(cond, value))
+		})
+	}
+
+	least, count := builtin("min", value, at), b.column(bigintType, at)
+	least.Extreme = -1
+	g := &rel.Node{Kind: rel.Group, At: at, Calls: []*rel.Call{least, b.count(at)}, New: []*expr.Expr{column, count}}
+	b.later(subqueries, column, free, func([]*expr.Expr) { b.node, _ = b.single(b.node, g.On(q.Node)) })
+	return expr.Custom("only", value.Type, at, func(args []expr.Eval) expr.Eval {
+		return func(values []row.Value) row.Value {
+			if n := args[1](values).N; n > 1 {
+				fault.Throw(at, "the subquery has %d rows in place of one; add an aggregate, or ORDER BY with LIMIT 1", n)
+			}
+			return args[0](values)
+		}
+	}, column, count)
+}
+
+// when returns a value that is NULL unless all conditions are true.
+func (c *Catalog) when(cond []*expr.Expr, value *expr.Expr) *expr.Expr {
+	if cond == nil {
+		return value
+	}
+	return c.x.Call(expr.OpCase, value.At, rel.And(cond...), value, null(value.Type))
+}
+
+// any returns whether a test is true for a row of a subquery. If it is not, but NULL for a row, the result is NULL,
+// unless isTwoValued is set.
+func (b *block) any(n *rel.Node, test *expr.Expr, isTwoValued bool, at fault.Pos) *expr.Expr {
+	no := expr.Const(row.BoolOf(false), boolType, at)
+	var cond []*expr.Expr
+	if isSingle(n) {
+		b.node, cond = b.single(b.node, n)
+		return b.x.Call(expr.OpCase, at, rel.And(cond...), test, no)
+	}
+	n, cond = b.decorrelate(n)
+	if isTwoValued {
+		return b.mark(n, append(cond, rel.Conjuncts(test)...), at)
+	}
+
+	// A comparison is NULL if a side is. So for that question the subquery has two different rows at most.
+	isNull := func(e *expr.Expr) *expr.Expr { return b.x.Call(expr.OpIsNull, at, e) }
+	unknown, compared := isNull(test), test
+	if test.Op == expr.OpNot {
+		compared = test.Args[0]
+	}
+	if inner, op, outer := rel.Comparison(compared, n.Columns()); op != "" {
+		column := b.column(boolType, at)
+		n, unknown = n.With([]*expr.Expr{column}, isNull(inner)), b.x.Call(expr.OpOr, at, column, isNull(outer))
+	}
+	v := &rel.View{Query: rel.Query{Node: n, Exprs: within(n, append(slices.Clip(cond), test, unknown))}}
+	use := func(last ...*expr.Expr) (*rel.Node, []*expr.Expr) {
+		q := b.refer(v, at)
+		return q.Node, apply(slices.Concat(cond, last), func(e *expr.Expr) *expr.Expr { return rel.Substitute(e, v.Exprs, q.Exprs) })
+	}
+	rows, all := use(rel.Conjuncts(test)...)
+	found := b.mark(rows, all, at)
+	rows, all = use(unknown)
+	if keys := within(rows, all); keys != nil {
+		rows = b.grouping(keys, at).On(rows)
+	}
+	return b.x.Call(expr.OpCase, at, found, rel.True, b.mark(rows, all, at), null(boolType), no)
+}
+
+// within returns the columns of a node that expressions read.
+func within(n *rel.Node, all []*expr.Expr) (columns []*expr.Expr) {
+	own := n.Columns()
+	for _, e := range all {
+		e.Walk(func(e *expr.Expr) {
+			if e.Op == expr.OpColumn && own[e.Column] {
+				columns, own[e.Column] = append(columns, e), false
+			}
+		})
+	}
+	return columns
+}
+
+// mark returns a column that says whether a row of n meets some conditions.
+func (b *block) mark(n *rel.Node, cond []*expr.Expr, at fault.Pos) *expr.Expr {
+	columns := []*expr.Expr{b.column(boolType, at)}
+	b.node = &rel.Node{Kind: rel.Join, Join: rel.Mark, At: at, In: []*rel.Node{b.node, n}, Cond: cond, New: columns}
+	return columns[0]
+}

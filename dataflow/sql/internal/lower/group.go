@@ -1,0 +1,165 @@
+package lower
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/aggregate"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
+)
+
+func (f *Flow) group(n *rel.Node) stream {
+	var in stream
+	if w := n.In[0]; w.Kind != rel.Window {
+		in = f.lower(w)
+	} else if in = f.lower(w.In[0]); canMerge(n, w, in) {
+		return f.mergedWindows(n, w, in)
+	} else {
+		in = f.window(w, in)
+	}
+
+	g, closer := f.grouping(n, in, nil), in.closerOf(n.Exprs)
+	s := f.step(n.At, "group", g.query+in.mode()+closer.String(), in)
+	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: n.Exprs == nil, Closing: closer.closing()}
+	option := s.timed()
+	if closer == nil {
+		option = s.stores(true)
+		if g.aggregates.KeepsValues() {
+			s.unbounded(in.grows, "values of %[1]s for ever; group by a window, or read recent(%[1]s, interval)")
+		} else if !d.IsGlobal {
+			s.unbounded(in.grows, "each group of %[1]s for ever; if new keys keep coming, group by a window, or read "+
+				"recent(%[1]s, interval)")
+		}
+	}
+	if d.IsGlobal {
+		s.grows = ""
+	}
+	out := g.output(s, d.Add(s.keyed(in, "in", g.keys, g.aggregates.Inputs), s.name, option))
+	for i, key := range n.Exprs {
+		closer.apply(&out, n.New[i], in, key)
+	}
+	return out
+}
+
+// A grouping has the keys and aggregates of a step, and the columns that it makes of them.
+type grouping struct {
+	query      string
+	keys       []*expr.Expr
+	aggregates *steps.Aggregates
+	columns    []*expr.Expr
+	texts      []string
+}
+
+// grouping describes a Group without the keys that read some columns.
+func (f *Flow) grouping(n *rel.Node, in stream, without rel.Columns) (g grouping) {
+	calls, results := slices.Clone(n.Calls), slices.Clone(n.New[len(n.Exprs):])
+	for i, key := range n.Exprs {
+		if without.Touch(key) {
+			continue
+		}
+		column := n.New[i]
+		if !key.Type.HasOneForm() {
+			calls = append(calls, &rel.Call{Func: aggregate.Func{Name: steps.Sample, Args: []*expr.Expr{key}}})
+			results, column = append(results, column), f.column(key.Type.Kind)
+		}
+		g.keys, g.columns, g.texts = append(g.keys, key), append(g.columns, column), append(g.texts, in.text(key))
+	}
+	for i, c := range calls {
+		g.columns, g.texts = append(g.columns, results[i]), append(g.texts, in.call(c))
+	}
+	g.query, g.aggregates = in.calls(n.Calls)+in.list("by", g.keys), steps.NewAggregates(calls, in.updates)
+	return g
+}
+
+func (g grouping) output(s *step, from steps.Stream) stream {
+	out := s.output(from)
+	for i, column := range g.columns {
+		out.add(column, g.texts[i])
+	}
+	s.checked(&out)
+	return out
+}
+
+func (f *Flow) top(n *rel.Node, in stream) stream {
+	closer, showsRank := in.closerOf(n.Exprs), n.Needed[n.New[0].Column]
+	if n.Limit == rel.NoLimit && !showsRank {
+		return in
+	}
+	if n.Limit == rel.NoLimit && closer == nil {
+		if !isByTime(n, in) {
+			fault.Refuse(n.At, n.Rank+"() without a limit", "select it in a subquery, and add a condition such as "+
+				"WHERE rank <= 10; or partition by a window, or order by event time")
+		}
+		o := n.On(n.In...)
+		o.Calls, o.Frame = []*rel.Call{{Func: aggregate.Func{Name: n.Rank}}}, rel.Frame{IsRows: true, Before: rel.NoLimit}
+		return f.over(o, in)
+	}
+
+	columns := in.needed(n.Needed)
+	query := fmt.Sprintf("%s from %d to %d", n.Rank, n.Offset+1, n.Limit) +
+		in.list("with", columns) + in.list("by", n.Exprs) + in.order(n.Order) + in.mode() + closer.String()
+	s := f.step(n.At, "top", query, in)
+	d := &steps.Top{
+		Query: s.query, Order: n.Order, Rank: n.Rank, Offset: n.Offset, Limit: n.Limit,
+		ShowsRank: showsRank, Appends: !in.updates, Closing: closer.closing(),
+	}
+	option := s.timed()
+	if closer == nil {
+		if option = s.stores(true); in.updates || n.Exprs != nil {
+			s.unbounded(in.grows, "rows for each key of %[1]s for ever; if new keys keep coming, partition by a window, "+
+				"or read recent(%[1]s, interval)")
+		}
+	}
+	if n.Exprs == nil {
+		s.grows = ""
+	}
+	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, append(rel.Sorted(n.Order), columns...)), s.name, option))
+	if out.pass(in, columns); showsRank {
+		out.add(n.New[0], n.Rank+"()")
+	}
+	for _, c := range columns {
+		closer.apply(&out, c, in, c)
+	}
+	return out
+}
+
+// isByTime reports whether the order of a node begins with event time.
+func isByTime(n *rel.Node, in stream) bool {
+	if len(n.Order) == 0 || n.Order[0].Descending {
+		return false
+	}
+	_, ok := in.timing(n.Order[0].Expr)
+	return ok
+}
+
+func (f *Flow) over(n *rel.Node, in stream) stream {
+	if n.Calls == nil {
+		return in
+	}
+	if len(n.Order) == 0 || n.Order[0].Descending {
+		fault.Refuse(n.At, "OVER without an ascending order by event time", "add that, or join with a GROUP BY")
+	}
+	in = f.retime(n, in, n.Order[0].Expr, "OVER")
+	columns, frame := in.needed(n.Needed), fmt.Sprintf(" %d microseconds", n.Frame.Before)
+	if n.Frame.IsRows {
+		frame = fmt.Sprintf(" %d rows", n.Frame.Before)
+	}
+	window := " over" + frame + in.list("by", n.Exprs) + in.order(n.Order)
+	s := f.step(n.At, "over", in.calls(n.Calls)+window+in.list("with", columns), in)
+	isEndless := n.Frame.Before == rel.NoLimit
+	d := &steps.Over{Query: s.query, Order: n.Order, Frame: n.Frame, Aggregates: steps.NewAggregates(n.Calls, !isEndless)}
+	if n.Exprs != nil && (n.Frame.IsRows || isEndless) || isEndless && d.Aggregates.KeepsValues() {
+		s.unbounded(in.grows, "a frame for each key of %[1]s for ever; if new keys keep coming, use RANGE interval PRECEDING")
+	}
+	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)
+	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, values), s.name, s.timed()))
+	out.carry(in, columns, 0, 0)
+	for i, c := range n.Calls {
+		out.add(n.New[i], in.call(c)+window)
+	}
+	s.checked(&out)
+	return out
+}

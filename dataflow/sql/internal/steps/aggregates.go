@@ -1,0 +1,259 @@
+package steps
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/aggregate"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// Sample is the name of the aggregate that keeps its first value. It gives a key the form in which it has come.
+const Sample = "sample"
+
+// Aggregates has the aggregates of a step.
+type Aggregates struct {
+	// Inputs are the values that the step must get for a row.
+	Inputs   []*expr.Expr
+	calls    []call
+	retracts bool
+}
+
+// A call is an aggregate with the indexes of its inputs.
+type call struct {
+	*rel.Call
+	args, order []int
+	filter      int    // or -1
+	prefix      string // of its entries in maps
+	isSorted    bool   // it keeps its values
+}
+
+// NewAggregates describes aggregates. Retracts says that rows may leave them.
+func NewAggregates(calls []*rel.Call, retracts bool) *Aggregates {
+	a := &Aggregates{retracts: retracts}
+	for i, c := range calls {
+		var slots []int
+		for _, e := range c.Inputs() {
+			if !slices.ContainsFunc(a.Inputs, e.Equal) {
+				a.Inputs = append(a.Inputs, e)
+			}
+			slots = append(slots, slices.IndexFunc(a.Inputs, e.Equal))
+		}
+		slots = append(slots, -1)
+		n := len(c.Args) + len(c.Order)
+		a.calls = append(a.calls, call{
+			Call: c, args: slots[:len(c.Args)], order: slots[len(c.Args):n], filter: slots[n],
+			prefix: string([]byte{byte(i >> 8), byte(i)}), isSorted: c.Fold != nil || c.Extreme != 0 && retracts,
+		})
+	}
+	return a
+}
+
+// KeepsValues reports whether the state of a group grows with its rows.
+func (a *Aggregates) KeepsValues() bool {
+	return slices.ContainsFunc(a.calls, func(c call) bool { return c.isSorted || c.Distinct })
+}
+
+// argument returns the first argument of a call, or NULL if the call ignores the row.
+func (c *call) argument(values []row.Value) row.Value {
+	switch {
+	case c.filter >= 0 && !values[c.filter].IsTrue():
+		return row.Value{}
+	case len(c.args) == 0 || c.Fold != nil:
+		return row.BoolOf(true)
+	}
+	return values[c.args[0]]
+}
+
+// add adds a value that is not NULL to the accumulator of a call that is not sorted.
+func (c *call) add(acc *aggregate.Acc, v row.Value, weight int64) {
+	if c.Add != nil {
+		c.Add(acc, v, weight)
+	} else if acc.Count == 0 || c.Extreme != 0 && row.Compare(v, kept(*acc))*c.Extreme > 0 {
+		*acc = aggregate.Acc{Count: int64(v.Kind) | int64(v.Scale)<<8, N: v.N, S: strings.Clone(v.S)}
+	}
+}
+
+// kept returns the value in the accumulator of an extreme or a sample.
+func kept(acc aggregate.Acc) row.Value {
+	return row.Value{Kind: row.Kind(acc.Count), Scale: uint8(acc.Count >> 8), N: acc.N, S: acc.S}
+}
+
+func (c *call) result(acc aggregate.Acc) row.Value {
+	if c.Add != nil {
+		return c.Result(acc)
+	}
+	return kept(acc)
+}
+
+// appendResults appends the result of each call, and a problem; see [Check].
+func (a *Aggregates) appendResults(b []byte, result func(i int) row.Value) []byte {
+	i := 0
+	problem := fault.Try(func() {
+		for ; i < len(a.calls); i++ {
+			b = row.Append(b, result(i))
+		}
+	})
+	return row.Append(append(b, make([]byte, len(a.calls)-i)...), problemOf(problem))
+}
+
+// An accumulator updates the aggregates of a subtask's keys.
+type accumulator struct {
+	*Aggregates
+	seen   *dataflow.MapState[string, int64] // the weights of values under DISTINCT; nil if no call needs it
+	sorted *sorted                           // the arguments of sorted calls; the same
+	values []row.Value
+	buf    []byte
+}
+
+func (a *Aggregates) newAccumulator() accumulator {
+	x := accumulator{Aggregates: a, values: make([]row.Value, len(a.Inputs))}
+	for _, c := range a.calls {
+		if c.isSorted {
+			x.sorted = new(newSorted("values"))
+		} else if c.Distinct {
+			x.seen = new(dataflow.NewMapState[string, int64]("distinct"))
+		}
+	}
+	return x
+}
+
+// accumulate adds the inputs with which a row begins, and returns the rest of it.
+func (a *accumulator) accumulate(c *context, accs []aggregate.Acc, r row.Row, weight int64) (rest row.Row) {
+	rest = r.Decode(a.values)
+	for i := range a.calls {
+		call := &a.calls[i]
+		switch v := call.argument(a.values); {
+		case v.IsNull():
+		case call.isSorted:
+			a.addSorted(c, call, weight)
+		case call.Distinct:
+			a.addDistinct(c, call, &accs[i], row.Canonical(v), weight)
+		default:
+			call.add(&accs[i], v, weight)
+		}
+	}
+	return rest
+}
+
+func (a *accumulator) addDistinct(c *context, call *call, acc *aggregate.Acc, v row.Value, weight int64) {
+	a.buf = row.Append(append(a.buf[:0], call.prefix...), v)
+	switch before := get(c, *a.seen, text(a.buf)); {
+	case before == -weight:
+		call.add(acc, v, -1)
+		check(a.seen.Delete(c, text(a.buf)))
+	case before == 0:
+		call.add(acc, v, 1)
+		fallthrough
+	case a.retracts:
+		check(a.seen.Put(c, text(a.buf), before+weight))
+	}
+}
+
+// addSorted stores the arguments of a call in its order. Ties are in the order of the arguments, so results do not
+// depend on that of the rows.
+func (a *accumulator) addSorted(c *context, call *call, weight int64) {
+	b := append(a.buf[:0], call.prefix...)
+	for i, s := range call.Order {
+		b = row.AppendOrder(b, a.values[call.order[i]], s.Descending, s.NullsFirst)
+	}
+	for _, i := range call.args {
+		b = row.AppendOrder(b, a.values[i], call.Extreme > 0, false)
+	}
+	cut := len(b)
+	for _, i := range call.args {
+		b = row.Append(b, a.values[i])
+	}
+	a.buf = b
+	a.sorted.add(c, text(b), placed{weight, cut})
+}
+
+func (a *accumulator) result(c *context, call *call, acc aggregate.Acc) row.Value {
+	if !call.isSorted {
+		return call.result(acc)
+	}
+	if call.Fold != nil {
+		return call.Fold(a.arguments(c, call))
+	}
+	for args := range a.arguments(c, call) {
+		return args[0]
+	}
+	return row.Value{}
+}
+
+// arguments returns the rows of a sorted call.
+func (a *accumulator) arguments(c *context, call *call) iter.Seq[[]row.Value] {
+	return func(yield func([]row.Value) bool) {
+		args, previous := make([]row.Value, len(call.args)), ""
+		var thrown *fault.Error // must not cut a loop over state short
+		for key, p := range a.sorted.From(c, call.prefix) {
+			if !strings.HasPrefix(key, call.prefix) {
+				break
+			}
+			if call.Distinct && key[:p.Cut] == previous {
+				continue
+			} else if call.Distinct {
+				p.Weight, previous = 1, key[:p.Cut]
+			}
+			row.Row(key[p.Cut:]).Decode(args)
+			thrown = fault.Try(func() {
+				for p.Weight > 0 && yield(args) {
+					p.Weight--
+				}
+			})
+			if p.Weight > 0 {
+				break
+			}
+		}
+		if thrown != nil {
+			panic(thrown)
+		}
+	}
+}
+
+// forget removes the values of a key.
+func (a *accumulator) forget(c *context) {
+	if a.seen != nil {
+		check(a.seen.Clear(c))
+	}
+	if a.sorted != nil {
+		check(a.sorted.Clear(c))
+	}
+}
+
+// Mergeable returns the aggregates for the windows of package dataflow. They must not keep values.
+func (a *Aggregates) Mergeable(name string) agg.Aggregate[Change, []aggregate.Acc, row.Row] {
+	return agg.Aggregate[Change, []aggregate.Acc, row.Row]{
+		Name: name, Commutative: true,
+		New: func() []aggregate.Acc { return make([]aggregate.Acc, len(a.calls)) },
+		Add: func(accs []aggregate.Acc, in Change) []aggregate.Acc {
+			values := append(make([]row.Value, 0, 4), make([]row.Value, len(a.Inputs))...)
+			in.Row.Decode(values)
+			for i := range a.calls {
+				if v := a.calls[i].argument(values); !v.IsNull() {
+					a.calls[i].add(&accs[i], v, 1)
+				}
+			}
+			return accs
+		},
+		Merge: func(accs, others []aggregate.Acc) []aggregate.Acc {
+			for i, other := range others {
+				if c := &a.calls[i]; c.Merge != nil {
+					c.Merge(&accs[i], other)
+				} else if other.Count != 0 {
+					c.add(&accs[i], kept(other), 1)
+				}
+			}
+			return accs
+		},
+		Result: func(accs []aggregate.Acc) row.Row {
+			return row.Row(a.appendResults(make([]byte, 0, 64), func(i int) row.Value { return a.calls[i].result(accs[i]) }))
+		},
+	}
+}

@@ -1,0 +1,101 @@
+package steps
+
+import (
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/aggregate"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// A Group describes the step that aggregates. Its rows have the key, the results, and a problem; see [Check].
+type Group struct {
+	Query      string
+	Aggregates *Aggregates
+	IsGlobal   bool    // it has no keys, and so one row even without input
+	Closing    Closing // may be nil
+}
+
+// Add adds the step.
+func (d *Group) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
+	return dataflow.Process(in, name, func() *group {
+		return &group{
+			Group: d, visitor: visitor{hasRoot: d.IsGlobal}, accumulator: d.Aggregates.newAccumulator(),
+			groups: dataflow.NewValue[*totals]("groups", query(d.Query)),
+		}
+	}, visited(opts)...)
+}
+
+type group struct {
+	*Group
+	visitor
+	accumulator
+	groups dataflow.Value[*totals]
+	rows   row.Builder
+}
+
+type totals struct {
+	Weight    int64
+	Accs      []aggregate.Acc
+	Shown     row.Row // the results at the last barrier, or ""
+	IsChanged bool    // since then
+}
+
+// Process implements [dataflow.Processor].
+func (g *group) Process(c *context, in Change) error {
+	t := must(g.groups.Get(c))
+	if t == nil {
+		if g.Closing != nil && !g.Closing.open(c) {
+			return nil
+		}
+		t = &totals{Accs: make([]aggregate.Acc, len(g.calls))}
+	}
+	switch g.reason {
+	case listing:
+		g.emit(c, t.Shown, 1)
+		return nil
+	case settling:
+		return g.settle(c, t)
+	}
+	if !t.IsChanged && g.Closing == nil {
+		t.IsChanged = true
+		g.touch(c.Key())
+	}
+	t.Weight += in.Weight
+	g.accumulate(c, t.Accs, in.Row, in.Weight)
+	return g.groups.Set(c, t)
+}
+
+func (g *group) settle(c *context, t *totals) error {
+	if t.Weight < 0 {
+		return errNegative
+	}
+	if t.Weight == 0 && !g.IsGlobal {
+		g.emit(c, t.Shown, -1)
+		return g.groups.Clear(c)
+	}
+	if now := g.results(c, t); now != t.Shown {
+		g.emit(c, t.Shown, -1)
+		g.emit(c, now, 1)
+		t.Shown = own(now)
+	}
+	t.IsChanged = false
+	return g.groups.Set(c, t)
+}
+
+func (g *group) results(c *context, t *totals) row.Row {
+	return g.rows.End(g.appendResults(g.rows.Begin(), func(i int) row.Value { return g.result(c, &g.calls[i], t.Accs[i]) }))
+}
+
+func (g *group) emit(c *context, results row.Row, weight int64) {
+	if results != "" {
+		c.Emit(Change{g.rows.Concat(c.Key(), results), weight})
+	}
+}
+
+// OnTimer closes a key.
+func (g *group) OnTimer(c *context, at time.Time) error {
+	c.EmitAt(Change{g.rows.Concat(c.Key(), g.results(c, must(g.groups.Get(c)))), 1}, at.Add(-1))
+	g.forget(c)
+	return g.groups.Clear(c)
+}

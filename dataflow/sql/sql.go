@@ -1,0 +1,96 @@
+// Package sql runs queries in PostgreSQL's dialect as steps of a flow. At each checkpoint, the result of a query is
+// what PostgreSQL would answer for the input that has been read so far.
+//
+// A [Stage] takes streams and tables of a Go flow, and returns others:
+//
+//	s := sql.New(g)
+//	sql.Input(s, "bids", bids, sql.Time("at"))
+//	totals := sql.Table[string, Total](s, "totals", `SELECT category, sum(price) AS total FROM bids GROUP BY 1`)
+//
+// The program flyball-sql runs scripts without Go. The dialect is in docs/sql-dialect.md.
+//
+// # Types
+//
+// The columns of a struct are its exported fields. Their names are in snake case, or those of the tags sql:"name".
+// Pointers and the Null types of database/sql can be NULL. A time.Time is a timestamptz, which has microseconds, a
+// time.Duration an interval, a []byte a bytea, and another slice an array. Nested structs and maps are jsonb. Results
+// are converted to the types of their fields as by an INSERT.
+package sql
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/bind"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/lower"
+)
+
+// MaxScript is the limit of a script's size in bytes.
+const MaxScript = bind.MaxScript
+
+// A Stage has the tables, views, functions and settings that queries share. Mistakes go to its graph, as those of verbs
+// do.
+type Stage struct {
+	g         *dataflow.Graph
+	catalog   *bind.Catalog
+	flow      *lower.Flow
+	hasFailed bool
+}
+
+// New returns a stage that adds steps to g.
+func New(g *dataflow.Graph) *Stage {
+	c := bind.NewCatalog()
+	c.Warn = func(at fault.Pos, text string) {
+		process.BuilderOf(g).At(at.Position())
+		g.Warn("", text)
+	}
+	return &Stage{g: g, catalog: c, flow: lower.New(g, c)}
+}
+
+// Exec applies the statements SET and CREATE VIEW of a script. Messages call it by the name file.
+func (s *Stage) Exec(file, text string) {
+	s.try(func() { s.catalog.Script(&fault.Script{File: file, Text: text}) })
+}
+
+// Run adds a whole script to g. The option connector of its tables names one of the connectors. Materialized views use
+// "serve", and bare queries "print".
+func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.Connector) {
+	s, script := New(g), &fault.Script{File: file, Text: text}
+	s.catalog.Connectors, s.catalog.IsWhole = connectors, true
+	s.try(func() {
+		sinks := s.catalog.Script(script)
+		if sinks == nil {
+			fault.Throw(script.At(0), "the script has no output; add INSERT, CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT")
+		}
+		s.flow.Write(sinks...)
+	})
+}
+
+// mayBeSecret matches the lines of a script that messages leave out.
+var mayBeSecret = regexp.MustCompile(`(?i)(password|secret|token|_key)\w*'?\s*=|://[^'\s]*@`)
+
+// try calls f, and records the error that it throws. After one it does nothing, because others would follow from it.
+func (s *Stage) try(f func()) {
+	if s.hasFailed {
+		return
+	}
+	b := process.BuilderOf(s.g)
+	defer b.At(plan.Position{})
+	err := fault.Try(f)
+	if err == nil {
+		return
+	}
+	excerpt := err.At.Excerpt()
+	if err.IsSecret || mayBeSecret.MatchString(excerpt) {
+		excerpt = ""
+	}
+	if s.hasFailed = true; err.At.Script != nil {
+		b.At(err.At.Position())
+	}
+	s.g.Fail("", fmt.Errorf("%w%s", err.Err, excerpt))
+}
