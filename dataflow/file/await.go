@@ -9,10 +9,13 @@ import (
 )
 
 // Start stores the site of an attempt.
-func (s *source) Start(_ context.Context, site operator.Site) error {
+func (s *source) Start(ctx context.Context, site operator.Site) error {
 	s.awaited = awaited{site: site}
 	if s.cfg.watch != nil {
 		s.cfg.watch.Start(site)
+	}
+	if s.startCodec != nil {
+		return s.startCodec(ctx, site)
 	}
 	return nil
 }

@@ -27,7 +27,8 @@ type source struct {
 	stdin      *pump
 	watch      follow.Watch
 	awaited    awaited
-	followed   func() *follow.Files // creates the Files at the first call, after the options were applied
+	startCodec func(context.Context, operator.Site) error // may be nil
+	followed   func() *follow.Files                       // creates the Files at the first call, after the options were applied
 }
 
 // standard is the path of standard input and output.
@@ -47,6 +48,15 @@ func newSource(path string, newDecoder func(*config) decoder, add lines.Adder) *
 		})
 	})
 	return s
+}
+
+// UseCodec implements [lines.CodecUser].
+func (s *source) UseCodec(c lines.Codec) {
+	s.startCodec = c.Start
+	if c.NewCSV != nil {
+		s.cfg.csv, c.NewDecoder = c.NewCSV().Options(), func() decoder { return c.NewCSV() }
+	}
+	s.newDecoder = withEncoding(func(*config) decoder { return c.NewDecoder() })
 }
 
 // Grows reports whether the source follows its files.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
-	"github.com/flyball-stream/flyball/dataflow/kafka/internal/connect"
+	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 )
 
 // ReadChanges reads a database table from the topic to which Debezium writes its changes as JSON,

@@ -9,7 +9,7 @@ import (
 	"reflect"
 
 	"github.com/flyball-stream/flyball/dataflow/format"
-	"github.com/flyball-stream/flyball/dataflow/kafka/internal/connect"
+	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 )
 
 // errTombstone is the error for a value that deletes its key.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
-	"github.com/flyball-stream/flyball/dataflow/kafka/internal/connect"
+	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 

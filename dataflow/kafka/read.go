@@ -104,6 +104,15 @@ func UntilEnd[T any]() dataflow.ReadOption[T] {
 	})
 }
 
+// FixedPartitions stops the flow if the topic gets another partition, as [ReadTable] does. It is for flows that need
+// the records of a key in order.
+func FixedPartitions[T any]() dataflow.ReadOption[T] {
+	return option[T]("FixedPartitions", func(r *reading) error {
+		r.fixedPartitions = true
+		return nil
+	})
+}
+
 // SkipExpired continues at the first available record if earlier ones have expired while the flow
 // was down or too slow. It logs the skipped records and adds them to the step's counter "expired",
 // together with ends of transactions. By default the flow stops.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -151,7 +152,7 @@ func (d *database) change(r *rand.Rand) {
 	default:
 		old.Visit++
 		d.rows[id] = old
-		d.log(id, "u", nil, map[string]any{"name": old.Name, "visit": old.Visit, "notes": unavailable})
+		d.log(id, "u", nil, map[string]any{"name": old.Name, "visit": old.Visit, "notes": "__debezium_unavailable_value"})
 	}
 }
 
@@ -238,7 +239,7 @@ func TestDecodeChange(t *testing.T) {
 		t.Errorf("two columns as a number: got %v, want an error that names them", err)
 	}
 
-	for form := range placeholders {
+	for form := range connect.Placeholders {
 		var to Change[pair, customer]
 		value := fmt.Sprintf(`{"op":"u","after":{"name":"x", "notes": %s}}`, form)
 		err := decode(Record{Key: []byte(`{"a":1,"b":2}`), Value: []byte(value)}, &to)
@@ -253,7 +254,7 @@ func TestUnavailable(t *testing.T) {
 	t.Parallel()
 	c := brokers(t)
 	d := database{topic: topicOf(t, c, 1)}
-	d.log(1, "u", nil, map[string]any{"name": "x", "visit": 2, "notes": unavailable})
+	d.log(1, "u", nil, map[string]any{"name": "x", "visit": 2, "notes": "__debezium_unavailable_value"})
 	produce(t, c, d.records)
 	flow := dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		table := ReadChanges(g, "customers", c.Topic(d.topic), UntilEnd[Change[int, customer]]())

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"reflect"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -45,6 +46,11 @@ type Format struct {
 	Sections func(f *io.SectionReader) (int, error)
 	// ReadBytes is the usual memory of a decoder.
 	ReadBytes int64
+
+	// Dynamic, if not nil, returns the same format for columns that are known only at run time. It writes structs of
+	// a type. It reads some columns into a []any of their number: nil, bool, int64, float32, float64, json.Number,
+	// string, []byte, time.Time, dynamic.Clock, time.Duration, and []any and map[string]any of these.
+	Dynamic func(written reflect.Type, read []string) *Format
 }
 
 // A Buffer collects records in memory.

@@ -34,6 +34,12 @@ type Codec struct {
 	NewDecoder func() Decoder
 }
 
+// A CodecUser is a source of package file, which can follow files of lines.
+type CodecUser interface {
+	// UseCodec replaces the decoders by those of NewCSV or NewDecoder, which must be for the same type of records.
+	UseCodec(Codec)
+}
+
 // maxRecord is the size of the largest record, in bytes. Writers refuse what readers would.
 const maxRecord = 16 << 20
 

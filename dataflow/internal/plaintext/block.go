@@ -53,6 +53,9 @@ func (d *CSVDecoder) DecodeBlock(block []byte, records unsafe.Pointer, room int)
 			}
 			from = int(end) + 1
 		}
+		if d.assemble != nil {
+			d.assemble(record)
+		}
 		stops, used = stops[last+1:], next
 	}
 	return n, used

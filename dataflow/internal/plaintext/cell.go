@@ -38,6 +38,8 @@ func (c *cell) setText(record unsafe.Pointer, text []byte, isQuoted bool) error 
 // checkMissing returns an error unless the field may stay zero for a missing value.
 func (c *cell) checkMissing(text []byte) error {
 	switch {
+	case c.column.dynamic != nil:
+		return c.column.dynamic.SetNull()
 	case c.column.optional || c.column.null != notNull:
 		return nil
 	case len(text) == 0:
@@ -49,7 +51,10 @@ func (c *cell) checkMissing(text []byte) error {
 // explain returns the error of a string that the setter has refused, or nil if the string is as good as an empty one.
 func (c *cell) explain(text []byte, err error) error {
 	if len(trimSpace(text)) == 0 && (c.column.optional || c.column.null != notNull) {
-		return nil
+		return c.checkMissing(text)
+	}
+	if c.column.dynamic != nil {
+		return err
 	}
 	if _, ok := err.(notValue); ok && !bytes.ContainsAny(text, "0123456789") {
 		return fmt.Errorf("column %q: %w; if it stands for a missing value, name it with %s.Null and make the field "+
@@ -76,6 +81,9 @@ func newCell(record reflect.Type, c *Column, n notation) cell {
 	}
 	if n.isUnknown && c.isNumber() {
 		n.shown = new(shownMark)
+	}
+	if c.dynamic != nil {
+		return cell{set: c.dynamic.NewSetter(Notation{n}), column: c, notation: &n, mayLack: true}
 	}
 	return cell{
 		set: c.wrapSetter(newSetter(c.value, c, n)), offset: offset, column: c, notation: &n,

@@ -25,6 +25,7 @@ type Column struct {
 	kind     reflect.Kind // of value, or one of the kinds below
 	layout   layout       // of a time; zero without a layout tag
 	optional bool
+	dynamic  *DynamicColumn // in place of a field; may be nil
 }
 
 // Kinds that package reflect does not have.

@@ -43,6 +43,8 @@ type CSVDecoder struct {
 	columnOf         []int    // see binding
 	mayMistakeHeader bool     // a repeated header would be decoded without an error
 	isLearning       bool     // LearnMarks has seen the header
+
+	assemble func(record unsafe.Pointer) // nil unless the columns are dynamic
 }
 
 // NewCSVDecoder returns a decoder for the lines of one text. The columns are those of the struct
@@ -76,7 +78,7 @@ func (d *CSVDecoder) cellsInOrder(columns []Column, n notation) (cells []cell) {
 // CacheBytes returns the memory of the decoder's caches, without the strings in them.
 func (d *CSVDecoder) CacheBytes() (n int64) {
 	for i := range d.columns {
-		if d.columns[i].kind == reflect.String {
+		if d.columns[i].kind == reflect.String && d.assemble == nil {
 			n += int64(unsafe.Sizeof(stringCache{}))
 		}
 	}
@@ -89,6 +91,14 @@ func (d *CSVDecoder) WantsHeader() bool { return !d.options.NoHeader }
 // Decode sets a record, which is zero, to the columns of a line. It returns false if the line is
 // blank or skipped. After an error, the record may have some of the columns. It does not keep the line.
 func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
+	ok, err := d.setColumns(line, record)
+	if ok && d.assemble != nil {
+		d.assemble(record)
+	}
+	return ok, err
+}
+
+func (d *CSVDecoder) setColumns(line []byte, record unsafe.Pointer) (bool, error) {
 	if d.screens {
 		if ok, err := d.screen(line); !ok {
 			return false, err

@@ -84,7 +84,7 @@ func (e *CSVEncoder) appendColumn(b []byte, c *Column, v reflect.Value) (_ []byt
 		}
 	}
 	if e.options.EscapeFormulas && c.isText() && (c.kind == reflect.String || !isPlainNumber(b[at:])) {
-		b = escapeFormula(b, at)
+		b = EscapeFormula(b, at)
 	}
 
 	// Readers with other types of fields may take a string for a missing value as well.
@@ -100,7 +100,7 @@ func (e *CSVEncoder) appendColumn(b []byte, c *Column, v reflect.Value) (_ []byt
 		return b, operator.Errorf("%q cannot be written without quotes; leave out %s.NoQuotes",
 			operator.Private(b[at:]), e.options.Caller)
 	}
-	return quoteColumn(b, at), nil
+	return QuoteColumn(b, at), nil
 }
 
 // AppendHeader appends the names of the columns without a line end.
@@ -112,10 +112,10 @@ func (e *CSVEncoder) AppendHeader(b []byte) []byte {
 		at := len(b)
 		b = append(b, e.columns[i].name...)
 		if e.options.EscapeFormulas {
-			b = escapeFormula(b, at)
+			b = EscapeFormula(b, at)
 		}
 		if e.needsQuotes(b[at:]) {
-			b = quoteColumn(b, at)
+			b = QuoteColumn(b, at)
 		}
 	}
 	return b
@@ -124,9 +124,9 @@ func (e *CSVEncoder) AppendHeader(b []byte) []byte {
 // formulaStarts are the characters with which spreadsheets begin a formula, and their full-width forms.
 const formulaStarts = "=+-@\uff1d\uff0b\uff0d\uff20"
 
-// escapeFormula puts an apostrophe before the column from an offset to the end of b, if a spreadsheet could take it
+// EscapeFormula puts an apostrophe before the column from an offset to the end of b, if a spreadsheet could take it
 // for a formula. Some skip white space before they decide.
-func escapeFormula(b []byte, at int) []byte {
+func EscapeFormula(b []byte, at int) []byte {
 	first, _ := utf8.DecodeRune(trimSpace(b[at:]))
 	if !strings.ContainsRune(formulaStarts, first) {
 		return b
@@ -143,8 +143,8 @@ func (e *CSVEncoder) needsQuotes(text []byte) bool {
 	return bytes.ContainsAny(text, e.quotedChars) || text[0] == ' ' && e.options.Quotes != NoQuotes
 }
 
-// quoteColumn adds quotes to the column from an offset to the end of b.
-func quoteColumn(b []byte, at int) []byte {
+// QuoteColumn adds quotes to the column from an offset to the end of b.
+func QuoteColumn(b []byte, at int) []byte {
 	text := bytes.Clone(b[at:])
 	b = append(b[:at], '"')
 	for _, c := range text {

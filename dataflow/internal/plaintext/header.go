@@ -187,7 +187,7 @@ func (d *CSVDecoder) checkBinding(b binding) error {
 	if err := d.checkStructs(b); err != nil {
 		return err
 	}
-	if b.found == 0 {
+	if b.found == 0 && d.assemble == nil {
 		return d.unboundError(b)
 	}
 	taken := map[int]*Column{}
@@ -205,6 +205,11 @@ func (d *CSVDecoder) checkBinding(b binding) error {
 		}
 	}
 
+	if len(missing) > 0 && d.assemble != nil {
+		return operator.Errorf("the header has no column %s; its columns are %s; give the table these names, or check "+
+			"its options header, delimiter and encoding", strings.Join(missing, ", "),
+			operator.Private(quoteNames(b.names)))
+	}
 	if len(missing) > 0 {
 		return operator.Errorf("the header has no column %s; its columns are %s; rename the fields with csv tags, "+
 			"mark them optional, or %s", strings.Join(missing, ", "), operator.Private(quoteNames(b.names)),

@@ -50,9 +50,7 @@ var errNull = errors.New("null is not a record, because it has no fields")
 // Decode sets a record, which is zero, to the value in text. There must be no white space around
 // the value.
 func (d *JSON) Decode(text []byte, record unsafe.Pointer) error {
-	if d.Watch != nil && d.Watch.isOn.Load() && json.Valid(text) {
-		d.Watch.see(text)
-	}
+	d.Watch.See(text)
 	if d.simple != nil && d.simple.decode(text, record) {
 		return nil
 	}
@@ -122,13 +120,13 @@ func (d *JSON) DecodeLine(line []byte, record unsafe.Pointer) (bool, error) {
 	}
 
 	if err := d.Decode(text, record); err != nil {
-		return false, d.explainLine(text, err)
+		return false, d.ExplainLine(text, err)
 	}
 	return true, nil
 }
 
-// explainLine adds the cause to an error if the file has another form or encoding.
-func (d *JSON) explainLine(text []byte, err error) error {
+// ExplainLine adds the cause to an error if the file has another form or encoding.
+func (d *JSON) ExplainLine(text []byte, err error) error {
 	if notUTF8 := (*NotUTF8)(nil); errors.As(err, &notUTF8) {
 		return fmt.Errorf("%w; %s", err, d.Caller.Advice().Encoding)
 	}

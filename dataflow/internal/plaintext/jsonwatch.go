@@ -31,7 +31,8 @@ type Watch struct {
 	// the input has a similar key.
 	IsOnlySetter bool
 
-	isOn atomic.Bool
+	hasColumns bool // in place of fields
+	isOn       atomic.Bool
 
 	mu             sync.Mutex
 	root           *object // nil after the end
@@ -97,8 +98,17 @@ func (w *Watch) Start(site operator.Site) {
 	})
 }
 
-// see notes the keys of a valid value.
+// See notes the keys of a value. The watch may be nil.
+func (w *Watch) See(text []byte) {
+	if w != nil && w.isOn.Load() {
+		w.see(text)
+	}
+}
+
 func (w *Watch) see(text []byte) {
+	if !json.Valid(text) {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.root == nil {
@@ -148,7 +158,13 @@ func (w *Watch) report(o *object, isStrict bool) {
 			if f.inner != nil {
 				w.report(f.inner, isStrict && !f.isOptional)
 			}
-		} else if key := similarKey(f.name, o.unknown); key != "" {
+		} else if key := similarKey(f.name, o.unknown); w.hasColumns {
+			if key != "" {
+				key = fmt.Sprintf("; if the key %q is meant, give the column that name", key)
+			}
+			w.log.Warn(fmt.Sprintf("no record so far has the column %q, so it is NULL%s", f.name, key),
+				"records", w.records)
+		} else if key != "" {
 			w.log.Warn(fmt.Sprintf("no record so far has set the field %s, but the input has the key %s; if that is "+
 				"meant, name that key in the field's json tag", f.path, key), "records", w.records)
 		} else if isStrict && !f.isOptional {

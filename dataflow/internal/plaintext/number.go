@@ -27,7 +27,7 @@ type notation struct {
 func newFloatSetter(bits int, n notation) setFunc {
 	pointMayGroup := n.isUnknown || n.decimal == ',' // strconv would take each point for a decimal one
 	return func(p unsafe.Pointer, b []byte) error {
-		if v, ok := parseSmallInt(b); ok && v != 0 && len(b) <= 15 { // exact as a float64; an integer has no -0
+		if v, ok := ParseSmallInt(b); ok && v != 0 && len(b) <= 15 { // exact as a float64; an integer has no -0
 			storeFloat(p, bits, float64(v))
 			return nil
 		}
@@ -55,7 +55,7 @@ func newFloatSetter(bits int, n notation) setFunc {
 //go:noinline
 func newIntSetter(bits int, n notation) setFunc {
 	return func(p unsafe.Pointer, b []byte) error {
-		v, ok := parseSmallInt(b)
+		v, ok := ParseSmallInt(b)
 		if !ok || !fits(v, bits) {
 			var err error
 			if v, err = strconv.ParseInt(string(b), 10, bits); errors.Is(err, strconv.ErrSyntax) {
@@ -138,8 +138,8 @@ func numberError(b []byte, want string, err error) error {
 // accounted matches negative numbers as accountants write them. Elsewhere (5) is a footnote, and 5- a range or a grade.
 var accounted = regexp.MustCompile(`^(\(\d[\d.,]*\)|\d[\d.,]*-)$`)
 
-// parseSmallInt parses an integer of up to 18 decimal digits. It returns false for other text.
-func parseSmallInt(b []byte) (v int64, ok bool) {
+// ParseSmallInt parses an integer of up to 18 decimal digits. It returns false for other text.
+func ParseSmallInt(b []byte) (v int64, ok bool) {
 	digits := b
 	if len(b) > 1 && b[0] == '-' {
 		digits = b[1:]

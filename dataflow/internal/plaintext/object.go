@@ -77,7 +77,7 @@ func (d objectDecoder) decode(text []byte, p unsafe.Pointer) bool {
 		}
 
 		rest = skipSpaces(rest)
-		n := scalarLen(rest)
+		n := ScalarLen(rest)
 		if n == 0 || at >= 0 && !d[at].set(unsafe.Add(p, d[at].offset), rest[:n]) {
 			return false
 		}
@@ -94,7 +94,7 @@ func (d objectDecoder) decode(text []byte, p unsafe.Pointer) bool {
 
 // cutName removes a name and its colon from the start of a string. It returns the index of the member, or -1.
 func (d objectDecoder) cutName(text []byte) (at int, rest []byte, ok bool) {
-	n := scalarLen(text)
+	n := ScalarLen(text)
 	if n == 0 || text[0] != '"' {
 		return 0, nil, false
 	}
@@ -119,9 +119,9 @@ func cutByte(text []byte, c byte) ([]byte, bool) {
 	return text[1:], true
 }
 
-// scalarLen returns the length of the string, number or bool at the start of a string. It returns 0 for other values,
+// ScalarLen returns the length of the string, number or bool at the start of a string. It returns 0 for other values,
 // and for strings with escapes.
-func scalarLen(text []byte) int {
+func ScalarLen(text []byte) int {
 	switch {
 	case len(text) == 0:
 		return 0
@@ -137,7 +137,7 @@ func scalarLen(text []byte) int {
 	return 0
 }
 
-// stringLen is scalarLen for a text that begins with a quote.
+// stringLen is ScalarLen for a text that begins with a quote.
 func stringLen(text []byte) int {
 	var all uint64 // has the bits of all bytes so far
 	for at := 1; at < len(text); at += 8 {
@@ -186,7 +186,7 @@ func skipDigits(text []byte, at int) int {
 // isPlainNumber reports whether a string is a number of JSON without an exponent.
 func isPlainNumber(text []byte) bool { return len(text) > 0 && numberLen(text) == len(text) }
 
-// newMemberSetter returns a function that sets a field to a value of scalarLen, or nil for other types.
+// newMemberSetter returns a function that sets a field to a value of ScalarLen, or nil for other types.
 func newMemberSetter(t reflect.Type) func(unsafe.Pointer, []byte) bool {
 	if t == timeType {
 		return func(p unsafe.Pointer, value []byte) bool { return (*time.Time)(p).UnmarshalJSON(value) == nil }
@@ -212,14 +212,14 @@ func newMemberSetter(t reflect.Type) func(unsafe.Pointer, []byte) bool {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		bits := t.Bits()
 		return func(p unsafe.Pointer, value []byte) bool {
-			v, ok := parseSmallInt(value)
+			v, ok := ParseSmallInt(value)
 			storeInt(p, bits, uint64(v))
 			return ok && fits(v, bits)
 		}
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		bits := t.Bits()
 		return func(p unsafe.Pointer, value []byte) bool {
-			v, ok := parseSmallInt(value)
+			v, ok := ParseSmallInt(value)
 			storeInt(p, bits, uint64(v))
 			return ok && value[0] != '-' && uint64(v)<<(64-bits)>>(64-bits) == uint64(v)
 		}

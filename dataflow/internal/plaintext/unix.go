@@ -17,7 +17,7 @@ const minUnix, maxUnix = -62167219200, 253402300799
 func newUnixSetter(l layout, n notation) setFunc {
 	perSecond := int64(time.Second / l.unit)
 	return func(p unsafe.Pointer, b []byte) error {
-		units, ok := parseSmallInt(b)
+		units, ok := ParseSmallInt(b)
 		var rest time.Duration
 		if !ok {
 			var err error

@@ -1,0 +1,54 @@
+// Package dynamic describes records whose columns are known only at run time, as those of SQL are. The module of SQL
+// and those of the connectors do not import each other, and meet here.
+package dynamic
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// A Table describes rows for a service that has a text for each value. A row is a string, and the concatenation of a
+// cell for each column. Several goroutines may call the functions.
+type Table struct {
+	Columns []Column
+	Key     []int // indexes of columns
+	// Split returns the cells of a row.
+	Split func(row string) []string
+	// KeyOf returns the key whose cells are given.
+	KeyOf func(cells []string) string
+	// Unchanged is the cell for a value that a change leaves out. Complete replaces it by that of the stored row.
+	Unchanged string
+	Complete  func(row, stored string) string
+	// AdjustRows is the option of the step that stores the rows.
+	AdjustRows func(*plan.Step)
+}
+
+// A Column is a column of a [Table].
+type Column struct {
+	Name, Type string
+	// Parse returns the cell of a text, which is nil for NULL. Its errors name the column.
+	Parse func(text []byte) (cell string, err error)
+	// Append appends the text of a cell, or returns false for NULL.
+	Append func(dst []byte, cell string) ([]byte, bool)
+}
+
+// Index returns the index of a name, or else that of the only one which differs from it in case, or else -1.
+func Index(names []string, name string) int {
+	if i := slices.Index(names, name); i >= 0 {
+		return i
+	}
+	isLike := func(other string) bool { return strings.EqualFold(other, name) }
+	if i := slices.IndexFunc(names, isLike); !slices.ContainsFunc(names[i+1:], isLike) {
+		return i
+	}
+	return -1
+}
+
+// A Clock is a date or a time without a zone. It is given in UTC.
+type Clock struct {
+	Time   time.Time
+	IsDate bool
+}
