@@ -74,28 +74,33 @@ type decoder struct {
 }
 
 // open returns a decoder of records with the shape.
-func (s *shape) open(
-	in *io.SectionReader, at container.Position, zone *time.Location,
+func (s *shape) open(in *io.SectionReader, at container.Position, zone *time.Location) (container.Decoder, error) {
+	return open(in, at, func(d *decoder, root *node) (filler, error) {
+		if d.zone = zone; s.hasDuration() {
+			if err := setDurationUnits(root, d.file); err != nil {
+				return nil, err
+			}
+		}
+		return d.bindStruct(s, root)
+	})
+}
+
+func open(
+	in *io.SectionReader, at container.Position, bind func(d *decoder, root *node) (filler, error),
 ) (_ container.Decoder, err error) {
 	defer recoverDamage(&err)
 	f, err := openFooter(in)
 	if err != nil {
 		return nil, err
 	}
-	d := &decoder{file: f, zone: zone, groups: f.RowGroups(), at: at}
+	d := &decoder{file: f, groups: f.RowGroups(), at: at}
 	if at.End > 0 {
 		d.groups = d.groups[:min(at.End, len(d.groups))]
 	}
 	for _, g := range d.groups[:min(at.Section, len(d.groups))] {
 		d.before += g.NumRows()
 	}
-	root := rootOf(f)
-	if s.hasDuration() {
-		if err := setDurationUnits(root, f); err != nil {
-			return nil, err
-		}
-	}
-	if d.fill, err = d.bindStruct(s, root); err != nil {
+	if d.fill, err = bind(d, rootOf(f)); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -139,7 +144,9 @@ func (d *decoder) nextGroup() bool {
 
 // refuse notes why the current row is not a record. The rest of it must still be read.
 func (d *decoder) refuse(s *shape, n *node, err error) {
-	if d.refusal == nil {
+	if d.refusal == nil && s.path == "" { // the column is dynamic
+		d.refusal = fmt.Errorf("column %q: %w", n.path(), err)
+	} else if d.refusal == nil {
 		d.refusal = fmt.Errorf("column %q, field %s: %w", n.path(), s.path, err)
 	}
 }

@@ -63,6 +63,7 @@ const (
 
 func newFormat(record reflect.Type, opts []Option) *container.Format {
 	f := &container.Format{Extension: extension, IsBinary: true, Sections: countRowGroups}
+	f.Dynamic = func(written reflect.Type, read []string) *container.Format { return newDynamic(written, read, opts) }
 	var o options
 	var invalid error
 	for _, set := range opts {

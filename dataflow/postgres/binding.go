@@ -152,7 +152,7 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 			d := b.table.Details[c.Number]
 			all = append(all, position.Column{
 				Name: c.Name, Number: c.Number, Type: c.Type, Version: d.Version,
-				Field: c.field.Name + " " + schemaOf(c.field.Type), IsInteger: isInteger(c.Column),
+				Field: c.field.Name + " " + schemaOf(c.field), IsInteger: isInteger(c.Column),
 				Labels: d.Labels, Stored: c.field.Stored, Form: c.form(d), Default: d.Default,
 			})
 		}
@@ -174,8 +174,12 @@ func (c boundColumn) form(d catalog.Detail) uint32 {
 	return position.FormOf(c.Base)
 }
 
-// schemaOf describes a type as the state of a flow does. Stored rows stay valid if a field becomes a pointer.
-func schemaOf(t reflect.Type) string {
+// schemaOf describes a field as the state of a flow does. Stored rows stay valid if it becomes a pointer.
+func schemaOf(f schema.Field) string {
+	if f.Dynamic != nil {
+		return f.Dynamic.Type
+	}
+	t := f.Type
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}

@@ -34,6 +34,9 @@ func (t *followed) setType(change reflect.Type) (err error) {
 	key, _ := change.FieldByName("Key")
 	row, _ := change.FieldByName("Row")
 	t.change, t.row, t.keyOffset, t.rowOffset = change, row.Type, key.Offset, row.Offset
+	if t.rowFields != nil { // they are dynamic
+		return nil
+	}
 	if t.rowFields, err = schema.Fields(row.Type); err != nil {
 		return err
 	}
@@ -64,6 +67,9 @@ func (t *followed) fieldsOfKey(key []schema.Column) ([]schema.Field, error) {
 	for _, c := range key {
 		names = append(names, c.Name)
 	}
+	if len(t.keyFields) != len(key) && t.keyFields[0].Dynamic != nil {
+		return nil, fmt.Errorf("its key is (%s); declare that as the PRIMARY KEY", strings.Join(names, ", "))
+	}
 	if len(t.keyFields) != len(key) {
 		return nil, fmt.Errorf("its key is (%s); the type of the flow's key must have a field for each of these "+
 			"columns, and no other", strings.Join(names, ", "))
@@ -82,21 +88,22 @@ func (t *followed) fieldsOfKey(key []schema.Column) ([]schema.Field, error) {
 	return fields, nil
 }
 
-// complete copies the large values that a change has left out from the stored row, which may be nil.
-func (t *followed) complete(c *changeHead, row, stored unsafe.Pointer) error {
-	switch {
-	case stored == nil && c.op == seen:
+// missingRow returns the error for a change that leaves out large values of a row that the flow lacks.
+func (t *followed) missingRow(c *changeHead) error {
+	if c.op == seen {
 		return changes.ErrIgnore
-	case stored == nil:
-		return fmt.Errorf("an update of table %s leaves out %s, whose value has not changed, and the flow lacks the "+
-			"row because it was refused earlier; to read the table again, start with -reread %s", t.name,
-			strings.Join(c.unchanged, ", "), t.step)
 	}
+	return fmt.Errorf("an update of table %s leaves out %s, whose value has not changed, and the flow lacks the "+
+		"row because it was refused earlier; to read the table again, start with -reread %s", t.name,
+		strings.Join(c.unchanged, ", "), t.step)
+}
+
+// complete copies the large values that a change has left out from the stored row.
+func (t *followed) complete(unchanged []string, row, stored unsafe.Pointer) {
 	for _, f := range t.rowFields {
-		if slices.ContainsFunc(c.unchanged, f.Matches) {
+		if slices.ContainsFunc(unchanged, f.Matches) {
 			reflect.NewAt(f.Type, unsafe.Add(row, f.Offset)).Elem().
 				Set(reflect.NewAt(f.Type, unsafe.Add(stored, f.Offset)).Elem())
 		}
 	}
-	return nil
 }

@@ -83,8 +83,17 @@ func Alias(old string) TableOption { return func(t *followed) { t.aliases = appe
 //
 // The step that stores the rows has the given name followed by /rows.
 func ReadTable[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Table[K, V] {
-	g, t := f.events.Graph(), &followed{step: name, name: table, keepsRows: true}
-	byKey := dataflow.KeyBy(changesOf[K, V](f, t, opts), name+"/key", func(c Change[K, V]) K { return c.Key },
+	t := &followed{step: name, name: table, keepsRows: true}
+	return tableOf(changesOf[K, V](f, t, opts), t, func(unchanged []string, row, stored *V) {
+		t.complete(unchanged, unsafe.Pointer(row), unsafe.Pointer(stored))
+	})
+}
+
+func tableOf[K comparable, V any](
+	s dataflow.Stream[Change[K, V]], t *followed, complete func(unchanged []string, row, stored *V),
+) dataflow.Table[K, V] {
+	g, name := s.Graph(), t.step
+	byKey := dataflow.KeyBy(s, name+"/key", func(c Change[K, V]) K { return c.Key },
 		dataflow.Parallelism(1), changes.Route(g, markOf))
 	return changes.Table(g, byKey, name, changes.Rules[Change[K, V], V]{
 		Mark: markOf,
@@ -95,7 +104,11 @@ func ReadTable[K comparable, V any](f *Feed, name, table string, opts ...TableOp
 			return &c.Row, len(c.Unchanged) > 0
 		},
 		Complete: func(c *Change[K, V], stored *V, _ func(string, int)) error {
-			return t.complete((*changeHead)(unsafe.Pointer(c)), unsafe.Pointer(&c.Row), unsafe.Pointer(stored))
+			if stored == nil {
+				return t.missingRow((*changeHead)(unsafe.Pointer(c)))
+			}
+			complete(c.Unchanged, &c.Row, stored)
+			return nil
 		},
 	}, t.aliases...)
 }

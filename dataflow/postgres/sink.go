@@ -22,6 +22,7 @@ type sink struct {
 	target Target
 	key    *schema.Key // nil if it appends
 	row    reflect.Type
+	fields []schema.Field // in place of row; see Dynamic
 
 	// Start sets the other fields.
 	site    operator.Site
@@ -86,7 +87,7 @@ func (s *sink) match(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *appl
 	if err != nil {
 		return nil, nil, err
 	}
-	encoder, err := apply.NewEncoder(ctx, conn, table, s.key, s.row)
+	encoder, err := apply.NewEncoder(ctx, conn, table, s.key, s.row, s.fields...)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -2,7 +2,6 @@ package plaintext
 
 import (
 	"reflect"
-	"time"
 	"unsafe"
 )
 
@@ -46,11 +45,6 @@ func (n Notation) Number(text []byte) (string, error) { return n.n.normalize(tex
 
 // Integer is like Number, and also removes an exponent and decimals that are zero.
 func (n Notation) Integer(text []byte) (string, error) { return n.n.integer(text) }
-
-// NewTimeParser returns a function for one goroutine that parses times in the layouts that have one meaning.
-func NewTimeParser(zone *time.Location) func(text []byte) (time.Time, error) {
-	return (&timeParser{notation: notation{zones: []*time.Location{zone}}, layouts: defaultLayouts}).parse
-}
 
 // NewColumnWatch returns a watch for the members of objects that are the columns of a table.
 func NewColumnWatch(names []string) *Watch {

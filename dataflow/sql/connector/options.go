@@ -41,6 +41,44 @@ func (o *Options) Lookup(name string) (value string, ok bool) {
 	return x.Value, ok
 }
 
+// Text returns an option, or "" if the table has none.
+func (o *Options) Text(name string) string {
+	value, _ := o.Lookup(name)
+	return value
+}
+
+// Required returns an option that the table must have.
+func (o *Options) Required(name, example string) string {
+	value := o.Text(name)
+	if value == "" {
+		o.Fail(name, "it is missing; add one such as %s = '%s'", name, example)
+	}
+	return value
+}
+
+// Bool returns an option that is a boolean.
+func (o *Options) Bool(name string, otherwise bool) bool {
+	value, ok := o.Lookup(name)
+	if !ok {
+		return otherwise
+	}
+	v, err := row.Parse(value, row.Type{Kind: row.Bool}, time.UTC)
+	if err != nil {
+		o.Fail(name, "%q is neither true nor false", value)
+	}
+	return v.IsTrue()
+}
+
+// Count returns an option that is a positive integer, or 0 if the table has none.
+func (o *Options) Count(name string) int {
+	value, ok := o.Lookup(name)
+	v, _ := row.Parse(value, row.Type{Kind: row.Int4}, time.UTC)
+	if ok && v.N < 1 {
+		o.Fail(name, "%q is no integer from 1 to %d", value, math.MaxInt32)
+	}
+	return int(v.N)
+}
+
 // OneOf returns an option in lower case, which must be one of some values. It returns "" if there is none.
 func (o *Options) OneOf(name string, values ...string) string {
 	value, ok := o.Lookup(name)

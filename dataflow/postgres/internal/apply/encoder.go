@@ -32,9 +32,10 @@ type Encoder struct {
 	twins    [][2]encode.Cell // fields of the key and of the row for the same column
 }
 
-// NewEncoder matches the type of rows with a table. Key is nil if rows are appended.
+// NewEncoder matches the type of rows with a table. Key is nil if rows are appended. Dynamic rows have fields in
+// place of a type.
 func NewEncoder(
-	ctx context.Context, conn *pgx.Conn, t *schema.Table, key *schema.Key, row reflect.Type,
+	ctx context.Context, conn *pgx.Conn, t *schema.Table, key *schema.Key, row reflect.Type, dynamic ...schema.Field,
 ) (*Encoder, error) {
 	e := &Encoder{Layout: Layout{Table: t.SQL}}
 	if key != nil {
@@ -46,7 +47,7 @@ func NewEncoder(
 			return nil, err
 		}
 	}
-	cells, err := e.rowCells(t, row)
+	cells, err := e.rowCells(t, row, dynamic)
 	if err != nil {
 		return nil, operator.Permanent(err)
 	}
@@ -69,16 +70,17 @@ func (e *Encoder) keyIndex(c schema.Column) int {
 	return slices.IndexFunc(e.key, func(k encode.Cell) bool { return k.Column.Number == c.Number })
 }
 
-func (e *Encoder) rowCells(t *schema.Table, row reflect.Type) ([]encode.Cell, error) {
-	if encode.IsValue(row) {
+func (e *Encoder) rowCells(t *schema.Table, row reflect.Type, fields []schema.Field) (_ []encode.Cell, err error) {
+	switch {
+	case fields != nil:
+	case encode.IsValue(row):
 		return e.valueCell(t, row)
-	}
-	if row.NumField() == 0 && len(e.key) > 0 {
+	case row.NumField() == 0 && len(e.key) > 0:
 		return nil, nil
-	}
-	fields, err := schema.Fields(row)
-	if err != nil {
-		return nil, err
+	default:
+		if fields, err = schema.Fields(row); err != nil {
+			return nil, err
+		}
 	}
 	columns, err := t.Match(fields)
 	if err != nil {

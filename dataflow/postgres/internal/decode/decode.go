@@ -27,6 +27,15 @@ type Func func(text []byte, row unsafe.Pointer) error
 
 // New returns the decoder of a column, or an error if the field's type does not suit it.
 func New(f schema.Field, c schema.Column) (Func, error) {
+	if f.Dynamic != nil {
+		return func(text []byte, row unsafe.Pointer) (err error) {
+			if c.Base == pgtype.BPCharOID { // as a cast to text does
+				text = text[:len(bytes.TrimRight(text, " "))]
+			}
+			*(*string)(unsafe.Add(row, f.Offset)), err = f.Dynamic.Parse(text)
+			return err
+		}, nil
+	}
 	set := setterOf(f.Type, c.Base)
 	if set == nil {
 		return nil, fmt.Errorf("field %s of type %v cannot hold column %s of type %s; a string holds any column",

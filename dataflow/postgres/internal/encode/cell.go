@@ -33,6 +33,14 @@ func Cells(fields []schema.Field, columns []schema.Column) ([]Cell, error) {
 		cells[i] = Cell{Field: f, Column: c, append: appenderOf(f.Type, c.Base)}
 		cells[i].isPlain = f.Type.PkgPath() == "" && f.Type.Kind() <= reflect.Float64 ||
 			f.Type == reflect.TypeFor[time.Time]()
+		if f.Dynamic != nil {
+			cells[i].append = func(dst []byte, p unsafe.Pointer) ([]byte, error) {
+				if grown, ok := f.Dynamic.Append(dst, *(*string)(p)); ok {
+					return grown, nil
+				}
+				return dst, errNull
+			}
+		}
 		if cells[i].append == nil {
 			errs = append(errs, fmt.Errorf("%s of type %v does not suit column %s of type %s; change one of the two; "+
 				"a string suits any column", f.Path, f.Type, c.SQL, c.TypeSQL))

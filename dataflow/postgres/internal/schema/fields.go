@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 )
 
@@ -20,6 +21,8 @@ type Field struct {
 	Type   reflect.Type
 	Offset uintptr // in the outermost struct
 	Stored string  // its name in the state of a flow
+	// Dynamic is set if the field is a cell of a row in SQL.
+	Dynamic *dynamic.Column
 }
 
 // Fields returns the exported fields of a struct and of the structs that it embeds, without those tagged db:"-".
@@ -39,7 +42,7 @@ func Fields(t reflect.Type) ([]Field, error) {
 			if stored == "" || f.Tag.Get("flyball") == "secret" {
 				stored = f.Name
 			}
-			all = append(all, Field{cmp.Or(f.Spec, f.Name), f.Spec != "", path, f.Type, f.Offset, stored})
+			all = append(all, Field{cmp.Or(f.Spec, f.Name), f.Spec != "", path, f.Type, f.Offset, stored, nil})
 		}
 	}
 	if len(all) == 0 {
@@ -65,6 +68,12 @@ func Match(fields []Field, columns []string) ([]int, error) {
 	indexes := make([]int, len(fields))
 	var errs []error
 	for i, f := range fields {
+		if f.Dynamic != nil {
+			if indexes[i] = dynamic.Index(columns, f.Name); indexes[i] < 0 || slices.Contains(indexes[:i], indexes[i]) {
+				errs = append(errs, fmt.Errorf("it has no column %q; declare some of %q", f.Name, columns))
+			}
+			continue
+		}
 		c := slices.IndexFunc(columns, f.Matches)
 		indexes[i] = c
 		if c < 0 {

@@ -15,8 +15,9 @@ import (
 // A Key is the Go type by which a flow identifies the rows of a table.
 type Key struct {
 	Type    reflect.Type
-	IsValue bool   // it takes one column, and is not a struct with a field for each
-	Column  string // of a value; "" for that of the primary key
+	IsValue bool    // it takes one column, and is not a struct with a field for each
+	Column  string  // of a value; "" for that of the primary key
+	Fields  []Field // in place of the others, if they are dynamic
 }
 
 // Match returns the fields of the key and their columns. A value is its own only field.
@@ -24,6 +25,8 @@ func (k Key) Match(ctx context.Context, conn *pgx.Conn, t *Table) ([]Field, []Co
 	fields := []Field{{Name: k.Column, Tagged: true, Path: "the key", Type: k.Type}}
 	var err error
 	switch {
+	case k.Fields != nil:
+		fields = k.Fields
 	case !k.IsValue:
 		fields, err = Fields(k.Type)
 		err = operator.Permanent(err)

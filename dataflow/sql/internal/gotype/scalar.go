@@ -40,9 +40,10 @@ func scalarFor(t reflect.Type) (Converter, bool) {
 
 var byType = map[reflect.Type]Converter{
 	reflect.TypeFor[json.RawMessage](): document(reflect.TypeFor[json.RawMessage]()),
-	reflect.TypeFor[json.Number]():     marshaled(reflect.TypeFor[json.Number](), row.Numeric, json.Marshal, json.Unmarshal),
+	reflect.TypeFor[json.Number](): marshaled(reflect.TypeFor[json.Number](), row.Numeric,
+		json.Marshal, json.Unmarshal),
 	reflect.TypeFor[time.Time](): scalar(row.Timestamptz, Time, func(v row.Value) (time.Time, bool) {
-		return time.UnixMicro(v.N).UTC(), v.N != math.MinInt64 && v.N != math.MaxInt64
+		return time.UnixMicro(v.N).UTC(), v.Infinity() == 0
 	}),
 	reflect.TypeFor[time.Duration](): scalar(row.Interval, func(d time.Duration) (row.Value, error) {
 		return row.IntervalOf(0, 0, d.Microseconds()), nil
@@ -69,8 +70,7 @@ var byKind = map[reflect.Kind]Converter{
 
 // Time returns a time as a timestamptz.
 func Time(t time.Time) (row.Value, error) {
-	const first, last = -210866803200, math.MaxInt64/1_000_000 - 1 // in seconds; the first is in 4714 BC
-	if s := t.Unix(); s < first || s > last {
+	if y := t.Year(); max(y, -y) > 290_000 || !row.Timestamptz.HoldsTime(t.UnixMicro()) {
 		return row.Value{}, fmt.Errorf("the year %d is out of the range of timestamps", t.Year())
 	}
 	return row.Value{Kind: row.Timestamptz, N: t.UnixMicro()}, nil

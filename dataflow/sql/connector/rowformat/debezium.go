@@ -1,0 +1,128 @@
+package rowformat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/connect"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
+	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// Debezium decodes the events of Debezium, with or without schemas. Several goroutines may use it.
+type Debezium struct {
+	table, key    *connector.Table
+	after, before *JSON // of the old row only the key is sure to be there
+}
+
+// NewDebezium returns the decoder for a table.
+func NewDebezium(t *connector.Table) *Debezium {
+	if len(t.Key) == 0 {
+		t.Options.Fail("format", "Debezium's changes are those of a table with a key; declare its PRIMARY KEY")
+	}
+	d := &Debezium{table: t, key: KeyTable(t), after: NewJSON(t), before: NewJSON(KeyTable(t))}
+	for _, j := range []*JSON{d.after, d.before} {
+		j.GuessTypes()
+		j.envelopes = &connect.Unwrapper{
+			Plan: func(s *connect.Schema) connect.Conversion { return j.plan(s.FieldNamed("after")) },
+		}
+	}
+	return d
+}
+
+// GuessTypes makes the decoder take values without a schema for those of Debezium.
+func (j *JSON) GuessTypes() {
+	for i, c := range j.columns {
+		j.columns[i].isDebezium, j.columns[i].convert = true, guessConversion(c.Type)
+	}
+}
+
+// Start is as for [JSON].
+func (d *Debezium) Start(ctx context.Context, site operator.Site) error {
+	return d.after.Start(ctx, site)
+}
+
+var event = membersOf("before", "after", "op", "ts_ms")
+
+// Decode returns the change of an event. It has no key if the event is null, or a deletion without the old row.
+func (d *Debezium) Decode(message []byte) (c Change, err error) {
+	payload, decode := d.after.unwrap(message)
+	if payload == nil || connect.IsNull(payload) {
+		return c, nil
+	}
+	var values [4][]byte
+	if err := event.find(payload, values[:]); err != nil {
+		return c, err
+	}
+	before, after, op := values[0], values[1], values[2]
+	c.Millis, _ = plaintext.ParseSmallInt(values[3])
+	switch string(op) {
+	case `"d"`:
+		c.Key, err = d.oldKey(message, before)
+		return c, err
+	case `"c"`, `"r"`, `"u"`:
+	case `"t"`:
+		return c, errors.New("the table was truncated, and the event does not say which rows are gone; read the " +
+			"events behind it with new state")
+	default:
+		return c, errors.New("the event has no op c, r, u or d; read plain rows with format = 'json'")
+	}
+	switch c.Row, err = d.after.decodeWith(after, decode); {
+	case err != nil:
+		return c, err
+	case c.Row == "":
+		return c, errors.New("the event has no row in after")
+	case d.table.EventTime != nil && isPartial(c.Row):
+		return c, fmt.Errorf("%w, or remove the option event_time", errPartial)
+	}
+	c.Key = d.table.KeyOf(c.Row)
+	if old, err := d.oldKey(message, before); err == nil && old != c.Key { // an update need not have the old key
+		c.OldKey = old
+	}
+	return c, nil
+}
+
+func (d *Debezium) oldKey(message, before []byte) (row.Row, error) {
+	if isNull(before) {
+		return "", nil
+	}
+	_, decode := d.before.unwrap(message)
+	key, err := d.before.decodeWith(before, decode)
+	if err != nil {
+		return "", fmt.Errorf("before: %w", err)
+	}
+	return d.key.KeyOf(key), nil
+}
+
+// DebeziumInput returns the decoder of files with an event in each line.
+func DebeziumInput(t *connector.Table) Lines[Change] {
+	d := debeziumLines{events: NewDebezium(t)}
+	return Lines[Change]{lines.Codec{
+		Extension: ".jsonl", Start: d.events.Start, NewDecoder: func() lines.Decoder { return d },
+	}}
+}
+
+type debeziumLines struct {
+	lines.Headless
+	events *Debezium
+}
+
+func (d debeziumLines) Decode(line []byte, record unsafe.Pointer) (bool, error) {
+	line = skipSpaces(line)
+	if payload, _ := d.events.after.unwrap(line); isNull(payload) { // a tombstone only repeats a deletion
+		return false, nil
+	}
+	c, err := d.events.Decode(line)
+	if err != nil {
+		return false, objects.ExplainLine(line, err)
+	} else if c.Key == "" {
+		return false, errors.New("the deletion has no row in before")
+	}
+	*(*Change)(record) = c
+	return true, nil
+}
