@@ -1,0 +1,110 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/kafka"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/registry/avro"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
+)
+
+func (topics) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
+	k := topicOf(rowformat.KeyedBy(t, "partition_by"))
+	return writeTopic(rows, k, func(r row) (key, value row) { return k.table.KeyOf(r), r }, opts)
+}
+
+func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
+	k := topicOf(t)
+	if len(t.Key) == 0 {
+		t.Options.Fail("key", "the table needs one even for a single row; add a constant column, and name that")
+	}
+	if t.Options.OneOf("others", "keep") == "" {
+		k.parts = append(k.parts, noRefill(k.Name))
+	}
+	opts = append(opts, func(s *plan.Step) {
+		s.NeedsRows, s.VersionOf = true, "query, topic or key_format"
+		s.Version = int(crc32.ChecksumIEEE(fmt.Appendln(nil, s.Version, k.Name, k.keyEncoding())) >> 1)
+	})
+	return writeTopic(rows.Updates(), k, func(u update) (key, value row) { return u.Key, u.After }, opts)
+}
+
+// A noRefill is a topic that must not get all rows a second time. The sink does not know the keys that it has written,
+// so it could not delete those that are gone.
+type noRefill string
+
+func (topic noRefill) Check(_ context.Context, t operator.Trial) error {
+	if !t.IsRefilled {
+		return nil
+	}
+	return operator.Permanent(fmt.Errorf("topic %q must get all rows again, and earlier rows that the result no "+
+		"longer has would get no tombstones; give the table a new name and a new topic, or accept that with "+
+		"others = 'keep'", string(topic)))
+}
+
+// writeTopic adds a sink. Split returns "" for the key or the value of a record that has none.
+func writeTopic[T any](s dataflow.Stream[T], k *topic, split func(T) (key, value row), opts []dataflow.Option) error {
+	t, o := k.table, k.table.Options
+	checkChanges(t, k.format)
+	encodeValue := k.encoder(t, "value", k.encoding)
+	var encodeKey func(row) ([]byte, error)
+	if len(t.Key) > 0 {
+		key := rowformat.KeyTable(t)
+		key.Zone = time.UTC // a key must keep its bytes when the script's zone changes
+		encodeKey = k.encoder(key, "key", k.keyEncoding())
+	}
+	all := append(sinkOptions[kafka.WriteOption](t, opts), kafka.AfterEncode(k))
+	if codec := o.OneOf("compression", "none", "gzip", "snappy", "lz4", "zstd"); codec != "" {
+		all = append(all, kafka.Compression(codec))
+	}
+	if d, ok := o.Duration("timeout"); ok {
+		all = append(all, kafka.Timeout(d))
+	}
+	if err := o.Err(); err != nil {
+		return err
+	}
+	kafka.WriteFunc(s, t.Step, k.Topic, func(v T, r *kafka.Record) (err error) {
+		key, value := split(v)
+		if key != "" {
+			r.Key, err = encodeKey(key)
+		}
+		if value != "" && err == nil {
+			r.Value, err = encodeValue(value)
+		}
+		return err
+	}, all...)
+	return nil
+}
+
+// encoder returns the encoder of the topic's "key" or "value", which has the columns of t.
+func (k *topic) encoder(t *connector.Table, part, encoding string) func(row) ([]byte, error) {
+	switch encoding {
+	case "text":
+		return func(r row) ([]byte, error) { return rowformat.FormatKey(t, r), nil }
+	case "json":
+		encode := rowformat.JSONEncoder(t)
+		return func(r row) ([]byte, error) { return encode(make([]byte, 0, 2*len(r)+16*len(t.Columns)), r), nil }
+	}
+	option := part + "_record"
+	schema, structOf := rowformat.Avro(t, cmp.Or(t.Options.Text(option), part))
+	f := avro.Format[any](k.subject(part), avro.Schema(schema))
+	if f.(format.Checker).CheckAppend() != nil {
+		t.Options.Fail(option, "want the name of a record in Avro, such as 'com.example.Order'")
+	}
+	k.parts = append(k.parts, f)
+	return func(r row) ([]byte, error) {
+		v, err := structOf(r)
+		if err != nil {
+			return nil, err
+		}
+		return f.Append(nil, &v)
+	}
+}

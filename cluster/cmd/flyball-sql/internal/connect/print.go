@@ -1,0 +1,78 @@
+package connect
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"sync"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
+)
+
+// A printer is the connector 'print', and the destination of its sinks.
+type printer struct {
+	writeOnly
+	tables int // with several, each line begins with a name
+
+	mu  sync.Mutex
+	out io.Writer
+}
+
+func (p *printer) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
+	encode := func(b []byte, r *row) ([]byte, error) { return p.appendLine(b, t, "", *r), nil }
+	if t.Options.OneOf("format", "text", "json") == "json" {
+		object := rowformat.JSONEncoder(t)
+		encode = func(b []byte, r *row) ([]byte, error) { return append(object(b, *r), '\n'), nil }
+	}
+	p.tables++
+	dataflow.Write(rows, t.Step, outbox.Sink(p, encode), opts...)
+	return t.Options.Err()
+}
+
+func (p *printer) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
+	p.tables++
+	dataflow.Write(rows.Updates(), t.Step, outbox.Sink(p, func(b []byte, u *update) ([]byte, error) {
+		if u.Kind != dataflow.Inserted {
+			b = p.appendLine(b, t, "- ", u.Before)
+		}
+		if u.Kind != dataflow.Deleted {
+			b = p.appendLine(b, t, "+ ", u.After)
+		}
+		return b, nil
+	}), append(opts, dataflow.Fill())...)
+	return nil
+}
+
+func (p *printer) appendLine(b []byte, t *connector.Table, sign string, r row) []byte {
+	if p.tables > 1 {
+		b = append(b, rowformat.Word(t.Name)+": "...)
+	}
+	return append(rowformat.AppendLine(append(b, sign...), t, r), '\n')
+}
+
+// Send prints the lines of a checkpoint. It notes that, because each start commits the restored checkpoint again.
+func (p *printer) Send(ctx context.Context, _ uint64, batches []outbox.Batch) error {
+	batch := batches[0]
+	if batch.Progress != nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := bufio.NewWriter(p.out)
+	for _, piece := range batch.Pieces {
+		records, err := piece.Load(ctx)
+		if err != nil {
+			return err
+		}
+		for _, line := range records.All() {
+			_, _ = w.Write(line) // Flush returns the error
+		}
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	return batch.SaveProgress([]byte("printed"))
+}
