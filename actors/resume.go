@@ -180,7 +180,7 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 			"flag out or, to lower the watermarks again, give it another time", "to", to)
 	}
 	if step, at := r.HighestWatermark(); at > j.host.Clock.Now().Add(stats.FarAhead) {
-		j.cfg.Logger.Warn(task.AheadWarning, "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)
+		j.cfg.Logger.Warn(task.AheadWarning(), "step", step, "watermark", at.Time().UTC(), "checkpoint", m.ID)
 	}
 	if m != nil && j.cfg.Events.Restored != nil {
 		j.cfg.Events.Restored(m.ID, m.Created)

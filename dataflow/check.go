@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // build checks the complete graph and returns it.
@@ -202,8 +203,8 @@ func (g *Graph) checkReadOptions(s *plan.Step, fail func(format string, args ...
 	}
 	if src.Advance != nil && src.Source != nil && src.Source.Grows() {
 		if p, ok := operator.As[operator.Poller](src.Source); !ok || !p.Polls() {
-			fail("option Advance: the source does not say when a split is at its end; leave the option out, or make " +
-				"the source an operator.Poller")
+			fail("option Advance: the source does not say when a split is at its end; leave the option out" +
+				remedy.Say(", or make the source an operator.Poller"))
 		}
 	}
 	if src.MaxBehind != nil && (!src.EventTime || src.StampedBy != "") {
@@ -212,8 +213,9 @@ func (g *Graph) checkReadOptions(s *plan.Step, fail func(format string, args ...
 	}
 	if src.Preload && src.Source != nil && src.Source.Grows() {
 		if c, ok := operator.As[operator.Catcher](src.Source); !ok || !c.CatchesUp() {
-			fail("option Preload: the source grows and does not say when it has caught up, so the other sources " +
-				"would wait forever; preload a source that ends, or make this one an operator.Catcher")
+			fail(remedy.Say("option Preload: the source grows") + " and does not say when it has caught up, so the " +
+				"other sources would wait forever; " +
+				remedy.Say("preload a source that ends, or make this one an operator.Catcher"))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
 
@@ -14,8 +15,9 @@ import (
 func (g *Graph) WarnIfTiny(step, what string, d time.Duration) {
 	if d != 0 && d.Abs() < time.Millisecond {
 		g.mustBeOpen(step)
-		g.Warn(step, fmt.Sprintf("%s is only %v; a number without a unit counts nanoseconds, so write %d*time.Second "+
-			"if you mean seconds", what, d, d))
+		g.Warn(step, fmt.Sprintf("%s is only %v"+
+			remedy.Say("; a number without a unit counts nanoseconds, so write %d*time.Second if you mean seconds"),
+			what, d, d))
 	}
 }
 

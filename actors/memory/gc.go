@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // This file decides the settings of the garbage collector, and when a process has exceeded its goal. It is pure.
@@ -215,8 +217,9 @@ func goalExceeded(least, goal int64, uses []Use) error {
 			disk = "; state that does not fit can use a disk (-disk)"
 		}
 	}
-	return fmt.Errorf("stopped because the process needs %s so far, of which %s are keyed state, and the memory goal "+
-		"is %s; the rest includes caches of the flow's functions, and strings of which state keeps a substring: "+
-		"limit caches, store strings.Clone of substrings, or set a higher goal (-memory), and run again%s",
+	return fmt.Errorf("stopped because the process needs %s so far, of which %s are keyed state, and the memory "+
+		"goal is %s; "+
+		remedy.Say("the rest includes caches of the flow's functions, and strings of which state keeps a substring: "+
+			"limit caches, store strings.Clone of substrings, or set")+" a higher goal (-memory), and run again%s",
 		size(least), size(state), size(goal), disk)
 }

@@ -18,10 +18,15 @@ func (e *TaskError) Remedy() string {
 		return spillRemedy
 	}
 	if e.Kind == Input {
-		return "Part of the input is not a record. Fix the input or the flow and rerun. " + remedy.DropBad + "."
+		return remedy.Say("Part of the input is not a record. Fix the input or the flow and rerun.") + " " +
+			remedy.DropBad + "."
 	}
 	if errors.As(e.Err, new(*fs.PathError)) || errors.As(e.Err, new(syscall.Errno)) {
 		return remedies[e.Kind].system
+	}
+	if e.Kind == User {
+		return remedy.Say("The step failed. Fix it and rerun; with -state the flow resumes from its last " +
+			"checkpoint. If bad records are the cause, dataflow.TryMap can send them to a stream.")
 	}
 	return remedies[e.Kind].record
 }
@@ -30,10 +35,8 @@ func (e *TaskError) Remedy() string {
 // and one for all other errors, which are mostly about records.
 var remedies = map[Kind]struct{ system, record string }{
 	User: {
-		"The step cannot use a file or service that it needs. Check that it exists and is " +
+		system: "The step cannot use a file or service that it needs. Check that it exists and is " +
 			"accessible, then rerun.",
-		"The step failed. Fix it and rerun; with -state the flow resumes from its last " +
-			"checkpoint. If bad records are the cause, dataflow.TryMap can send them to a stream.",
 	},
 	Source: {
 		"The source cannot be read. Check that it exists and is readable, then rerun. " +

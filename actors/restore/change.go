@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -45,8 +46,9 @@ func (f *filler) losses() (left []Refusal) {
 			if sink == "" || f.newVersion(s) != "" {
 				continue
 			}
-			r.Err = fmt.Errorf("%w; the step can be rebuilt, but step %q would not get its new rows: give that "+
-				"dataflow.Fill, or accept it with another dataflow.Version of this step", r.Err, sink)
+			r.Err = fmt.Errorf("%w; the step can be rebuilt, but step %q would not get its new rows: "+
+				remedy.Say("give that dataflow.Fill, or accept it with another dataflow.Version of this step"),
+				r.Err, sink)
 		}
 		left = append(left, r)
 	}

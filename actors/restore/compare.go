@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
 
@@ -155,14 +156,13 @@ func (c *comparison) refuseOrphans() {
 		contents, s := c.contents[name], c.graph.Step(name)
 		if s == nil {
 			orphans := slices.DeleteFunc(slices.Clone(contents), func(x content) bool { return c.refused[x] })
-			option := "Alias"
+			advice := remedy.Say("if the step has another name now, give it dataflow.Alias(%q)")
 			if slices.Contains(orphans, content{step: name, kind: positions}) {
-				option = "ReadAlias"
+				advice = remedy.Say("if the step has another name now, give it dataflow.ReadAlias(%q)")
 			}
 			if len(orphans) > 0 {
 				c.refuse(Refusal{Step: name, Err: fmt.Errorf("the flow no longer has the step; the "+
-					"checkpoint holds %s; if the step has another name now, give it dataflow.%s(%q)",
-					describe(orphans), option, name)}, orphans...)
+					"checkpoint holds %s; "+advice, describe(orphans), name)}, orphans...)
 			}
 			continue
 		}
@@ -347,6 +347,27 @@ func (e *Error) Unwrap() []error {
 		errs[i] = r
 	}
 	return errs
+}
+
+// firstOfQueries leaves one refusal for the steps of each query of a script, whose names agree up to a slash: the others
+// follow from it. A step that still exists says best what has changed. Refusals of positions and output stay.
+func (c *comparison) firstOfQueries(all []Refusal) (first []Refusal) {
+	if !slices.ContainsFunc(c.graph.Steps, func(s *plan.Step) bool { return s.VersionOf != "" }) {
+		return all
+	}
+	index := map[string]int{}
+	for _, r := range all {
+		query, _, isPart := strings.Cut(r.Step, "/")
+		switch i, isListed := index[query]; {
+		case !isPart, c.refused[content{step: r.Step, kind: positions}], c.refused[content{step: r.Step, kind: output}]:
+			first = append(first, r)
+		case !isListed:
+			index[query], first = len(first), append(first, r)
+		case !first[i].IsFinal && (r.IsFinal || c.graph.Step(first[i].Step) == nil && c.graph.Step(r.Step) != nil):
+			first[i] = r
+		}
+	}
+	return first
 }
 
 // nameReserved adds to the refusal of a source's positions what its service keeps for them.

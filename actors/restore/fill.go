@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Fills
@@ -120,7 +121,7 @@ func (f *filler) inputOf(s *plan.Step) (sum course) {
 	if table := f.lostTable(s); table != "" {
 		sum.origin, sum.why = s.Name, fmt.Sprintf("it has had the updates of step %q, and gets others now", table)
 		if f.graph.Step(table) == nil {
-			sum.why += " (if that has only another name, give it dataflow.Alias)"
+			sum.why += remedy.Say(" (if that has only another name, give it dataflow.Alias)")
 		}
 		sum.isStale, sum.breaks = true, true
 	}
@@ -167,7 +168,8 @@ func (f *filler) courseOfSink(s *plan.Step, x, in course) course {
 		x.why = cmp.Or(f.changeOf(s, x), in.why, f.forced[s.Name])
 		x.isFilled = x.why != ""
 	case x.isNew || in.breaks:
-		x.why = "it gets only the changes from now on; dataflow.Fill with another dataflow.Version gives it all rows"
+		x.why = "it gets only the changes from now on" +
+			remedy.Say("; dataflow.Fill with another dataflow.Version gives it all rows")
 	}
 	return x
 }
@@ -267,17 +269,18 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 
 // unlistedError returns the error for a step that needs rows which another has emitted and cannot emit again.
 func unlistedError(from *plan.Step) error {
-	remedy := "give that step another dataflow.Version, and let -drop-state discard its state"
+	advice := remedy.Say("give that step another dataflow.Version, and let -drop-state discard its state")
 	switch {
 	case from.New == nil:
-		remedy = "run the flow from the beginning with new state"
+		advice = "run the flow from the beginning with new state"
 	case from.PassesRows:
-		remedy = "use the table before it, or " + remedy
+		advice = remedy.Say("use the table before it, or ") + advice
 	default:
-		remedy = "if a Value of its processor has the rows, add the option dataflow.TableRows; otherwise " + remedy
+		advice = remedy.Say("if a Value of its processor has the rows, add the option dataflow.TableRows; otherwise ") +
+			advice
 	}
 	return fmt.Errorf("the step needs all rows of step %q, which cannot list them, and would get only those that "+
-		"change from now on; %s", from.Name, remedy)
+		"change from now on; %s", from.Name, advice)
 }
 
 // isNeeded reports whether the start needs an attempt for the fill.

@@ -62,7 +62,7 @@ func (r *Restored) plan(forced map[string]string) error {
 
 	refusals := slices.DeleteFunc(slices.Clone(r.Left), func(x Refusal) bool { return r.dropState && !x.IsFinal })
 	if len(refusals) > 0 { // another attempt would fail in the same way
-		return operator.Permanent(&Error{c.manifest.ID, refusals, r.Changes})
+		return operator.Permanent(&Error{c.manifest.ID, c.firstOfQueries(refusals), r.Changes})
 	}
 	return nil
 }

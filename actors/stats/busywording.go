@@ -134,7 +134,7 @@ func (v view) moreSubtasks() string {
 	for i := range v.Tasks {
 		t := &v.Tasks[i]
 		if at := slices.Index(t.Steps, v.Step); at >= 0 && at < len(t.Fixed) && t.Fixed[at] {
-			return fmt.Sprintf("more subtasks than the flow sets for %q (dataflow.Parallelism)", v.Step)
+			return fmt.Sprintf(say("more subtasks than the flow sets for %q (dataflow.Parallelism)"), v.Step)
 		}
 	}
 	return "more subtasks (-parallelism)"
@@ -160,8 +160,8 @@ func (k KeyedStep) hotKeyRemedy() string {
 	case k.HotKeys.Split:
 		return fmt.Sprintf("a finer key, because step %q splits hot keys already", k.Name) + futile + "a key"
 	case k.HotKeys.Possible:
-		return fmt.Sprintf("the option dataflow.SplitHotKeys for step %q", k.Name) + futile + "a key"
+		return fmt.Sprintf(say("the option dataflow.SplitHotKeys for step %q"), k.Name) + futile + "a key"
 	}
-	return "a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: " +
-		k.HotKeys.Reason() + ")" + futile + "a key"
+	return fmt.Sprintf(say("a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: %s)"),
+		k.HotKeys.Reason()) + futile + "a key"
 }

@@ -121,13 +121,13 @@ func (v view) dropRemedy() string {
 	const kept = "the console shows the latest under Records, and so does the command tap -dropped"
 	switch {
 	case v.Name == "late":
-		return "a larger disorder in dataflow.EventTime; " + kept
+		return say("a larger disorder in dataflow.EventTime") + "; " + kept
 	case slices.Contains(keptCounters, v.Name):
 		return "a look at the reasons: " + kept
 	case slices.Contains(loggedCounters, v.Name):
 		return "a look at the log, which names this input"
 	}
-	return "a look at the documentation of the step's verb or connector, which explains this count"
+	return "a look at the documentation of " + say("the step's verb or connector") + ", which explains this count"
 }
 
 // minRestarts is the number of restarts within [Span] from which on they recur.

@@ -97,15 +97,15 @@ func hungText(v view) (evidence, remedy string) {
 	switch {
 	case h.In == InTimers:
 		return fmt.Sprintf("Timers of %q in %s have fired for %s without a new watermark.", v.Step, v.task.name(),
-			lasting(h.Lasted)), "an OnTimer that sets no timer which is due already, or fewer timers at a time"
+			lasting(h.Lasted)), say("an OnTimer that sets no timer which is due already, or fewer timers at a time")
 	case h.computes():
-		return evidence, "an end to the loop in this code, which may be a timer that sets itself again" + restart
+		return evidence, say("an end to the loop in this code, which may be a timer that sets itself again") + restart
 	case strings.Contains(h.State, "Mutex"):
 		return evidence, "release the lock on each path of the code that takes it" + restart
 	case v.IsSink:
 		return evidence, "a destination that responds, and a timeout for its requests"
 	}
-	return evidence, "a timeout for what this code waits for; dataflow.Call has one for calls of services"
+	return evidence, say("a timeout for what this code waits for; dataflow.Call has one for calls of services")
 }
 
 func hungCallText(v view) (evidence, remedy string) {

@@ -59,19 +59,17 @@ func (j *judge) findRooms() {
 	}
 }
 
-const lessState = ", or less state: a TTL, or fewer keys"
-
 var limitWords = map[Limit]struct{ title, what, remedy string }{
 	MemoryLimit: {
 		"its state nears its limit in memory (-memory)", "State",
-		"more memory (-memory), a disk for the state (-disk)" + lessState,
+		"more memory (-memory), a disk for the state (-disk)",
 	},
 	PinnedLimit: {
 		"its state nears its limit in memory (-memory)", "State that cannot go to the disk",
-		"more memory (-memory)" + lessState,
+		"more memory (-memory)",
 	},
 	SpillLimit: {
-		"its state nears its limit on the disk (-disk)", "State on the disk", "a higher limit (-disk)" + lessState,
+		"its state nears its limit on the disk (-disk)", "State on the disk", "a higher limit (-disk)",
 	},
 	DiskLimit: {
 		"the disk of its state is nearly full", "",
@@ -92,6 +90,8 @@ func roomText(v view) (evidence, remedy string) {
 		Bytes(r.Used+r.Free), where)
 	if r.Limit == DiskLimit {
 		evidence = fmt.Sprintf("The disk%s has %s left.", where, Bytes(r.Free))
+	} else {
+		words.remedy += ", or less state: " + say("a TTL, or fewer keys")
 	}
 	const year = 365 * 24 * time.Hour
 	if r.left() > year.Seconds() {

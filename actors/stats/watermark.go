@@ -201,23 +201,25 @@ func silentSplitText(v view) (evidence, remedy string) {
 		evidence += fmt.Sprintf(" %d splits are silent.", f.silent)
 	}
 	if idle := v.task.Splits.Idle; idle > 0 {
-		return evidence, fmt.Sprintf("a shorter dataflow.Idle for %q; after its %s the watermark goes on by itself",
+		return evidence, fmt.Sprintf("a shorter "+say("dataflow.Idle")+
+			" for %q; after its %s the watermark goes on by itself",
 			v.Step, lasting(idle))
 	}
-	return evidence, fmt.Sprintf("if the split may be silent, the option dataflow.Idle or dataflow.Advance for %q; "+
-		"otherwise a look at what writes to it", v.Step)
+	return evidence, fmt.Sprintf("if the split may be silent, the option "+
+		say("dataflow.Idle or dataflow.Advance")+" for %q; otherwise a look at what writes to it", v.Step)
 }
 
 func quietInputText(v view) (evidence, remedy string) {
 	return "No records come. " + v.standing(), fmt.Sprintf("nothing if results may wait for the next records; "+
-		"otherwise the option dataflow.Advance for %q", v.Step)
+		"otherwise the option "+say("dataflow.Advance")+" for %q", v.Step)
 }
 
 func frozenTimeText(v view) (evidence, remedy string) {
 	return fmt.Sprintf("%s brings records, but hardly any later event time. %s",
 			v.splitOf(v.frontOf(v.Past.Waiters[v.Other]).lowest), v.standing()),
-		fmt.Sprintf("a look at the field and the unit that dataflow.EventTime or dataflow.Retime reads for %q, and at "+
-			"steps that drop its records before a Retime", v.Step)
+		fmt.Sprintf("a look at "+
+			say("the field and the unit that dataflow.EventTime or dataflow.Retime reads for %q, and at steps that "+
+				"drop its records before a Retime"), v.Step)
 }
 
 func aheadTitle(v view) string {
@@ -235,6 +237,7 @@ func aheadText(v view) (evidence, remedy string) {
 	} else if v.task.Lately.PausedByDrift > notable {
 		evidence += " It is not read until the others have come as far."
 	}
-	return evidence, fmt.Sprintf("the option dataflow.MaxAhead for %q, with an OnError; then one start that "+
-		"lowers the watermarks to the event time that the input has really reached (-lower-watermarks)", v.Step)
+	return evidence, fmt.Sprintf("the option "+say("dataflow.MaxAhead for %q, with an OnError")+
+		"; then one start that lowers the watermarks to the event time that the input has really reached "+
+		"(-lower-watermarks)", v.Step)
 }

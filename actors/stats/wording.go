@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Words is a [Finding] for people.
@@ -75,6 +77,9 @@ func (s Job) view(f Finding) view {
 	return v
 }
 
+// say is [remedy.Say] for functions whose results hide that package.
+var say = remedy.Say
+
 // titled returns a title that has the step as its argument.
 func titled(format string) func(view) string {
 	return func(v view) string { return fmt.Sprintf(format, v.Step) }
@@ -128,7 +133,8 @@ var wordings = [endOfKinds]wording{
 	HungCall:   {CauseCall, titled("the service that %q calls does not answer"), hungCallText},
 	EndOfInput: {CauseInput, noTitle, func(view) (string, string) { return "has reached the end of its input", "" }},
 	AwaitsPreload: {CausePreload, preloadTitle, func(v view) (string, string) {
-		return fmt.Sprintf("waits until the present input of %s is read and in a checkpoint (dataflow.Preload)",
+		return fmt.Sprintf("waits until the present input of %s is read and in a checkpoint ("+
+				say("dataflow.Preload")+")",
 				cmp.Or(strings.Join(v.preloading(), ", "), "other sources")),
 			"nothing if that input is large; otherwise a look at its reading and at the checkpoints"
 	}},
@@ -154,7 +160,8 @@ var wordings = [endOfKinds]wording{
 	SlowSpill: {CauseSpill, titled("%q waits for state on the disk"), spillText},
 	BusyCollector: {CauseCollector, titled("garbage collection slows %q down"), func(v view) (string, string) {
 		return fmt.Sprintf("Garbage collection takes %s of the CPU time of the process. %s", Percent(v.Share),
-			v.describeSteps()), "more memory (-memory, or GOGC), or fewer and smaller allocations in user code"
+				v.describeSteps()), "more memory (-memory, or GOGC)" +
+				say(", or fewer and smaller allocations in user code")
 	}},
 	BusyCPUs: {CauseCPU, titled("%q lacks CPUs"), cpuText},
 	HotKey: {CauseHotKey, hotKeyTitle, func(v view) (string, string) {
@@ -188,7 +195,7 @@ var wordings = [endOfKinds]wording{
 	AheadInTime: {CauseDrift, titled("%q is ahead of other sources in event time"), func(v view) (string, string) {
 		other := v.Tasks[v.Other].name()
 		return v.waits("for %s, which is behind in event time", other),
-			"nothing while " + other + " catches up; if it is silent, dataflow.Idle for its source"
+			"nothing while " + other + " catches up; if it is silent, " + say("dataflow.Idle") + " for its source"
 	}},
 	FullSink: {CauseSink, slowSinkTitle, func(v view) (string, string) {
 		return v.waits("because %s is full until the checkpoint before is committed", v.Step),
@@ -203,7 +210,8 @@ var wordings = [endOfKinds]wording{
 	}},
 	SlowReaders: {CauseReader, titled("the readers of %q are slow"), func(v view) (string, string) {
 		return v.reading() + ": " + v.describeReaders(),
-			"a cheaper parse, or more splits at a time: more files or file.Splits, and " + v.moreSubtasks()
+			"a cheaper parse, or more splits at a time: " + say("more files or file.Splits") + ", and " +
+				v.moreSubtasks()
 	}},
 	UnknownReaders: {CauseInput, noTitle, func(v view) (string, string) {
 		return v.reading(), "nothing if its input brings no more; otherwise a cheaper parse, or more splits"

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Describe returns descriptions of the input and output that the flow has on this machine, by step. They come from the
@@ -37,8 +38,9 @@ func Compare(a string, onA map[string]string, b string, onB map[string]string) e
 	maps.Copy(all, onB)
 	for _, step := range slices.Sorted(maps.Keys(all)) {
 		if onA[step] != onB[step] {
-			return fmt.Errorf("step %q: host %q has %q, and host %q has %q; let all hosts see the same files, or "+
-				"say that each has its own (file.Local, file.ReadLocal)", step, a, onA[step], b, onB[step])
+			return fmt.Errorf("step %q: host %q has %q, and host %q has %q; let all hosts see the same files"+
+				remedy.Say(", or say that each has its own (file.Local, file.ReadLocal)"),
+				step, a, onA[step], b, onB[step])
 		}
 	}
 	return nil

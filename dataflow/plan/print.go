@@ -129,7 +129,8 @@ func (v *Vertex) label() string { return fmt.Sprintf("%s ×%d", v.Name, v.Parall
 
 // short returns the position without its directory, which differs between machines.
 func (p Position) short() string {
-	return fmt.Sprintf("%s:%d", filepath.Base(filepath.ToSlash(p.File)), p.Line)
+	p.File = filepath.Base(filepath.ToSlash(p.File))
+	return p.String()
 }
 
 func count(n int, noun string) string { return plural(n, noun, noun+"s") }

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Row is what a committed checkpoint has for a key of a served table.
@@ -139,5 +140,5 @@ func (x Inspector) describeServed() string {
 	if names := x.job.Graph.ServedTables(); len(names) > 0 {
 		return strings.Join(names, ", ")
 	}
-	return "none; add dataflow.Serve to it"
+	return "none; " + remedy.Say("add dataflow.Serve to it")
 }

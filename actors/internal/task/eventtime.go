@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A watermark W says that no record with an event time before W is expected.
@@ -119,9 +120,11 @@ func (s *source) upToListing(watermark operator.Timestamp) operator.Timestamp {
 	return min(watermark, s.supply.listed.Add(-s.spec.Disorder))
 }
 
-// AheadWarning is the message of the warning about event time that is [stats.FarAhead].
-const AheadWarning = "event time is far ahead of the clock, so records from now on may be late; refuse such records " +
-	"with dataflow.MaxAhead, and start once with -lower-watermarks TIME"
+// AheadWarning returns the message of the warning about event time that is [stats.FarAhead].
+func AheadWarning() string {
+	return "event time is far ahead of the clock, so records from now on may be late; refuse such records with " +
+		remedy.Say("dataflow.MaxAhead") + ", and start once with -lower-watermarks TIME"
+}
 
 // warnIfAhead warns once if a record has moved the event time of a split far ahead of the clock.
 func (s *source) warnIfAhead(split *openSplit) {
@@ -131,6 +134,6 @@ func (s *source) warnIfAhead(split *openSplit) {
 	s.time.plausible = s.env.Clock.Now().Add(stats.FarAhead)
 	if split.time.latest > s.time.plausible {
 		s.time.plausible = operator.MaxTimestamp
-		s.env.WarnOnce(AheadWarning, "step", s.step.Name, "split", split.ID, "time", split.time.latest.Time().UTC())
+		s.env.WarnOnce(AheadWarning(), "step", s.step.Name, "split", split.ID, "time", split.time.latest.Time().UTC())
 	}
 }
