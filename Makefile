@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # CONNECTORS are the modules whose tests use servers, the slowest first. A new connector is entered here alone.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
-	dataflow/parquet test/lake examples/regions dataflow/registry
+	dataflow/sql cluster/cmd/flyball-sql dataflow/parquet test/lake examples/regions dataflow/registry
 
 # MODULES are the directories of all Go modules. The console's sources have a go.mod only to stay out of the root's.
 MODULES = $(patsubst %/go.mod,%,$(shell find . \( -name testdata -o -name web -o -name out \) -prune -o -name go.mod -print))

@@ -202,6 +202,9 @@ func (a *app) root() *cli.Command {
 			if a.rootFlags.Version {
 				return a.version(ctx, cmd)
 			}
+			if a.language != nil {
+				return usagef("want a command, such as: %s run SCRIPT", a.name())
+			}
 			return a.run(ctx, cmd)
 		},
 		EnableShellCompletion: true, ConfigureShellCompletionCommand: a.describeCompletion,
@@ -214,6 +217,9 @@ func (a *app) root() *cli.Command {
 	for _, sub := range c.Commands {
 		needsFlow := slices.Contains([]string{"run", "plan", "forget", "dev", "node", "submit"}, sub.Name)
 		sub.Hidden = needsFlow && len(a.Flows) == 0
+	}
+	if a.language != nil {
+		a.takeScripts(c)
 	}
 	a.checkUsage(c, "")
 	a.setHelp(c)

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/cluster/internal/runner"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A usageError reports a wrong command line.
@@ -55,9 +56,11 @@ func (a *app) describeError(err error) (text string, code int) {
 		text += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
 	}
 	if refused, ok := errors.AsType[*restore.Error](err); ok {
-		text += "\n" + restoreRemedy
+		text += "\nNeither state nor output has changed. " +
+			remedy.Say("Undo the change, or resume with the program that took the checkpoint.")
 		if !slices.ContainsFunc(refused.Refusals, func(r restore.Refusal) bool { return r.IsFinal }) {
-			text += dropRemedy
+			text += " " + remedy.Say("-drop-state discards what is listed: such state starts empty, and output") +
+				" that was prepared but is not visible yet is lost."
 		}
 	}
 	task, isTask := errors.AsType[*message.TaskError](err)
@@ -113,11 +116,3 @@ const modulePath = "github.com/flyball-stream/flyball"
 // position. Other stack traces do not match and are printed whole.
 var flowFrames = regexp.MustCompile(
 	`(?s).*\npanic\([^\n]*\n[^\n]*\n(.*?)\n` + regexp.QuoteMeta(modulePath) + `/actors[./].*`)
-
-// The remedies for a flow that has changed too much to restore its state.
-const (
-	restoreRemedy = "Neither state nor output has changed. Undo the change, or resume with the program that " +
-		"took the checkpoint."
-	dropRemedy = " -drop-state discards what is listed: such state starts empty, and output " +
-		"that was prepared but is not visible yet is lost."
-)

@@ -52,8 +52,7 @@ var firstCommands = [][2]string{
 // notes ends the help text of all flags.
 const notes = `
 Flags may have one dash or two, and each may be set by an environment variable
-instead: -log-level by FLYBALL_LOG_LEVEL. A flag whose name the flow has taken is
-reached as -flyball.NAME. -to, -o, -ca, -cert, -key and -token may stand before a
+instead: -log-level by FLYBALL_LOG_LEVEL.` + takenNote + `-to, -o, -ca, -cert, -key and -token may stand before a
 command.
 
 SIGINT, SIGTERM and SIGHUP stop the flow with a final checkpoint; a second signal,
@@ -63,6 +62,8 @@ Exit codes: 0 if the flow ended or stopped, 1 if it failed, 2 if the command lin
 is wrong, and 130 if it was aborted or its final checkpoint took longer than
 -stop-timeout. After 130 the next run resumes from the previous checkpoint.
 `
+
+const takenNote = " A flag whose name the flow has taken is\nreached as -flyball.NAME. "
 
 // A help writes the help texts of a program. The library calls its methods from templates.
 type help struct {
@@ -87,8 +88,11 @@ func (a *app) setHelp(root *cli.Command) {
 // FirstScreen returns the text of -help, with tabs between its columns.
 func (h help) FirstScreen() string {
 	var b strings.Builder
-	name := h.root.Name
-	fmt.Fprintf(&b, "%s: %s\n\nUsage: %[1]s [flags], or %[1]s COMMAND [flags]\n", name, h.root.Usage)
+	name, run := h.root.Name, ""
+	if h.a.language != nil {
+		run = " run SCRIPT"
+	}
+	fmt.Fprintf(&b, "%s: %s\n\nUsage: %[1]s%[3]s [flags], or %[1]s COMMAND [flags]\n", name, h.root.Usage, run)
 
 	shown := slices.DeleteFunc(h.root.VisibleFlags(), func(f cli.Flag) bool { return !isOfFlow(f) })
 	first := strings.Fields(flagTopics[0].names)
@@ -110,12 +114,20 @@ func (h help) FirstScreen() string {
 	n := 0
 	for _, first := range firstCommands {
 		if c := h.root.Command(first[0]); n < 6 && c != nil && !c.Hidden && !slices.Contains(h.a.custom, c) {
-			fmt.Fprintf(&b, "   %s\t%s\n", first[0], first[1])
+			fmt.Fprintf(&b, "   %s\t%s\n", first[0], h.reword(first[1]))
 			n++
 		}
 	}
 	fmt.Fprintf(&b, "\nMore: %s help flags | help commands | help COMMAND\n", name)
 	return b.String()
+}
+
+// reword returns a text in the words of the program's users.
+func (h help) reword(text string) string {
+	if h.a.language == nil {
+		return text
+	}
+	return forScripts.Replace(strings.Replace(text, takenNote, "\n", 1))
 }
 
 // mostOfStruct is the most flags that the first screen shows for one struct within the parameters.
@@ -202,7 +214,7 @@ func (h help) commands() string {
 // show executes the command help. Its arguments are a topic, or name a command, which may be below another one.
 func (h help) show(ctx context.Context, cmd *cli.Command) error {
 	topics := map[string]func() string{
-		"commands": h.commands, "flags": func() string { return "OPTIONS:" + h.Flags(h.root) + "\n" + notes },
+		"commands": h.commands, "flags": func() string { return "OPTIONS:" + h.Flags(h.root) + "\n" + h.reword(notes) },
 	}
 	if text := topics[cmd.Args().First()]; text != nil && h.root.Command(cmd.Args().First()) == nil {
 		w := tabwriter.NewWriter(h.a.Stdout, 1, 8, 2, ' ', 0)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,6 +36,9 @@ func newInvocation(f *dataflow.Flow, env func(string) string, taken ...string) (
 		if i.params, i.flowFlags, err = flowParams(f); err != nil {
 			return i, err
 		}
+	}
+	if isScript(i.params) {
+		i.setScriptDefaults()
 	}
 	taken = append(namesOf(i.flowFlags), taken...)
 	return i, cmp.Or(fromEnv(i.settingFlags, env, taken...), fromEnv(i.flowFlags, env))
@@ -70,7 +74,11 @@ func (i *invocation) build(dir string) (*plan.Graph, error) {
 	if err := i.settings.check(); err != nil {
 		return nil, &usageError{err}
 	}
-	return i.flow.In(dir).Build(i.params)
+	g, err := i.flow.In(dir).Build(i.params)
+	if isScript(i.params) { // the mistakes name their file, and need no heading
+		err = cmp.Or(errors.Unwrap(err), err)
+	}
+	return g, err
 }
 
 // arguments returns the flags that were set, as "name=value". Another process applies them with

@@ -62,6 +62,7 @@ type Options struct {
 
 	keyboard func() io.Reader // for answers to questions, nil without a terminal
 	faults   func(string)     // see WithFaults
+	language *Language        // see WithLanguage
 }
 
 // WithFaults returns options whose runs and nodes call f as [actors.Config.Faults]. It is for tests of crashes.

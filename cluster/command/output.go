@@ -19,6 +19,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -36,8 +37,8 @@ var outputs = template.Must(template.New("outputs").Funcs(template.FuncMap{
 	"ago":          func(now, t time.Time) string { return report.Duration(now.Sub(t)) },
 	"ubytes":       func(n uint64) string { return report.Bytes(int64(min(n, math.MaxInt64))) },
 	"moving":       func(groups uint32) string { return report.Moving(int(groups)) },
-	"changesFirst": changesFirst,
-	"cell":         firstLine, "lines": func(text string) []string { return strings.FieldsFunc(text, isNewline) },
+	"changesFirst": changesFirst, "split": script.Split, "listing": listing,
+	"cell": firstLine, "lines": func(text string) []string { return strings.FieldsFunc(text, isNewline) },
 }).Parse(outputSource))
 
 func isNewline(r rune) bool { return r == '\n' }

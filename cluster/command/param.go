@@ -284,7 +284,7 @@ func flowParams(f *dataflow.Flow) (any, []*param, error) {
 	for _, p := range params {
 		p.ofFlow = true
 		for _, name := range p.names() {
-			if slices.Contains(runNames, name) || strings.HasPrefix(name, reserved) {
+			if slices.Contains(runNames, name) || strings.HasPrefix(name, reserved) && !isScript(ptr) {
 				return nil, nil, fmt.Errorf("flow %q: field %s: the flag -%s is taken by Flyball; "+
 					"give it another name with the tag `flag:\"…\"`", f.Name(), p.field, name)
 			}

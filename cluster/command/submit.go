@@ -16,13 +16,18 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/runner"
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 	"github.com/flyball-stream/flyball/cluster/node"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // submitCommand returns the command that runs a flow on a cluster. Each flow is a subcommand with the flags of run.
 func (a *app) submitCommand() *cli.Command {
 	how := slices.Concat(a.clusterFlags, paramsIn(&a.submitFlags))
+	if a.language != nil {
+		return a.submitScriptCommand(how)
+	}
 	run := slices.DeleteFunc(slices.Clone(a.settingFlags), func(p *param) bool {
 		return slices.Contains(runOnlyFlags, p.name)
 	})
@@ -82,6 +87,8 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 			return fmt.Errorf("submit %s: identify this program: %w", i.flow.Name(), err)
 		}
 		q.Fingerprint = g.Fingerprint()
+	} else if isScript(i.params) { // the mistake may be a password, which no node should get
+		return err
 	}
 	if a.submitFlags.Apply {
 		return a.apply(ctx, q, i.settings.Quiet)
@@ -90,7 +97,7 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 	r, err := a.trySubmit(ctx, q)
 	stopWatching()
 	if err != nil {
-		return fmt.Errorf("submit %s: %w", i.flow.Name(), err)
+		return fmt.Errorf("submit %s: %w", subjectOf(q.Job), err)
 	}
 	a.warn(r.Warnings...)
 
@@ -112,13 +119,16 @@ func (a *app) submit(ctx context.Context, i *invocation) error {
 	return a.follow(ctx, j.Name, i.settings.Quiet, r.Warnings)
 }
 
+// subjectOf returns the argument of submit: the file of a job's script, or else its flow.
+func subjectOf(j *nodev1.Job) string { return cmp.Or(script.Split(j.Arguments).File, j.Flow) }
+
 // apply makes a job run as a submission asks, whether it exists or not.
 func (a *app) apply(ctx context.Context, q *nodev1.SubmitJobRequest, quiet bool) error {
 	stopWatching := a.warnWithoutLeader(ctx)
 	r, err := ask(ctx, &a.cluster, api.ApplyJob, &nodev1.ApplyJobRequest{Submission: q})
 	stopWatching()
 	if err != nil {
-		return fmt.Errorf("submit %s: %w", q.Job.Flow, err)
+		return fmt.Errorf("submit %s: %w", subjectOf(q.Job), err)
 	}
 	a.warn(r.Warnings...)
 
@@ -136,7 +146,7 @@ func (a *app) apply(ctx context.Context, q *nodev1.SubmitJobRequest, quiet bool)
 	case r.Outcome == nodev1.ApplyJobResponse_OUTCOME_UNCHANGED:
 		a.printf("job %s is unchanged", j.Name)
 	case r.Outcome == nodev1.ApplyJobResponse_OUTCOME_UPDATED:
-		a.printf("job %s runs on %s with the new arguments", j.Name, nodes)
+		a.printf("job %s runs on %s with "+remedy.Say("the new arguments"), j.Name, nodes)
 	default:
 		a.printf("job %s runs on %s", j.Name, nodes)
 	}
@@ -172,9 +182,14 @@ func (a *app) warnWithoutLeader(ctx context.Context) (stop func()) {
 func passwordWarnings(arguments []string) (warnings []string) {
 	for _, argument := range arguments {
 		name, _, _ := strings.Cut(argument, "=")
-		if redact.Argument(argument) != argument {
-			warnings = append(warnings, fmt.Sprintf("-%s has a password, which all nodes store in plain text; make "+
-				"the parameter a secret.Ref, and pass env:NAME or @FILE", name))
+		switch {
+		case redact.Argument(argument) == argument:
+		case name == script.TextFlag:
+			warnings = append(warnings, "the script seems to have a password, which all nodes store in plain text; "+
+				"write env:NAME or @FILE")
+		default:
+			warnings = append(warnings, fmt.Sprintf("-%s has a password, which all nodes store in plain text; "+
+				remedy.Say("make the parameter a secret.Ref, and pass env:NAME or @FILE"), name))
 		}
 	}
 	return warnings

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed" // examples.txt
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,6 +31,9 @@ func (a *app) checkUsage(c *cli.Command, call string) {
 			return nil
 		}
 		a.called = cmd.FullName()
+		if first := cmd.Args().First(); call == "" && a.language != nil && filepath.Ext(first) == "."+a.language.Name {
+			return usagef("want a command, such as: %s run %s", a.name(), first)
+		}
 		return x.check(cmd.Args().Slice())
 	}
 }
@@ -173,12 +177,17 @@ func (a *app) examplesOf(call string) string {
 	}
 	if call == "" && len(a.Flows) == 0 {
 		call = "without a flow"
+	} else if call == "" && a.language != nil {
+		call = withScripts
 	}
 	heading := strings.TrimSpace("PROG " + call)
 
 	for paragraph := range strings.SplitSeq(examples, "\n\n") {
 		first, lines, _ := strings.Cut(strings.TrimSpace(paragraph), "\n")
 		if strings.TrimSuffix(first, ":") == heading {
+			if a.language != nil {
+				lines = a.scriptExamples(call, lines)
+			}
 			return "\n\nExamples:\n" + strings.NewReplacer("PROG", a.name(), "FLOW", a.exampleFlow()).Replace(lines)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -35,7 +36,7 @@ var pagesHTML string
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
 	"number": report.Number[int64], "bytes": report.Bytes, "state": report.StateOf,
-	"quote": report.Quote, "escape": url.PathEscape,
+	"quote": report.Quote, "escape": url.PathEscape, "split": script.Split,
 
 	"amount":  func(n float64) string { return report.Number(math.Round(n)) },
 	"percent": func(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) },

@@ -34,6 +34,7 @@ var rules = map[string]struct {
 	}},
 	"libraries": {checkLibraries, map[string]string{
 		"actors/a.go":         `package a; import _ "github.com/dgraph-io/badger/v4"`,
+		"cluster/a.go":        `package a; import _ "github.com/sqlc-dev/oliphant/ast"`,
 		"dataflow/kafka/a.go": `package a; import _ "` + module + `/dataflow/objects"`,
 	}},
 	"purity": {checkPurity, map[string]string{

@@ -59,7 +59,7 @@ func checkLayers(t *tree) {
 	}
 }
 
-// libraries says who may import the heavy libraries of the root module. A connector's client needs no row, because
+// libraries says who may import the heavy libraries. A connector's client needs no row, because
 // only the connector's module requires it.
 var libraries = []row{
 	{"github.com/dgraph-io/badger/...", "actors/snapshot/volume", "one package knows what Badger does to files"},
@@ -71,8 +71,9 @@ var libraries = []row{
 		"cluster/... examples/service", "metrics, the node API and the command line are at the edge"},
 	{"go.opentelemetry.io/otel/...", "cluster cluster/command cluster/internal/tracing",
 		"steps and connectors get an operator.Tracer, and cost nothing without one"},
+	{"github.com/sqlc-dev/oliphant/...", "dataflow/sql/...", "only users of SQL get its parser"},
 	{"net/http/pprof", "", "importing it adds routes to the DefaultServeMux of a service that embeds a flow"},
-	{"google.golang.org/protobuf/...", "proto/... actors/... cluster/... dataflow/registry/...",
+	{"google.golang.org/protobuf/...", "proto/... actors/... cluster/... dataflow/registry/... dataflow/sql/...",
 		"schemas are for disk and wire; operators and deciders see Go types"},
 }
 

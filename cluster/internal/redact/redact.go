@@ -17,6 +17,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 )
 
 // mask replaces a password, as in [net/url.URL.Redacted].
@@ -54,18 +56,28 @@ func Text(text string) string { return maskAll(text, inText) }
 
 // Argument masks the passwords in one argument of a command line, or in a flag as "name=value".
 func Argument(argument string) string {
+	if isScript(argument) {
+		return inScript.ReplaceAllStringFunc(argument, func(part string) string { return maskAll(part, inArgument) })
+	}
 	if strings.Contains(argument, ";") {
 		argument = maskGroups(argument, inConnectionString)
 	}
 	return maskAll(argument, inArgument)
 }
 
+func isScript(argument string) bool { return strings.HasPrefix(argument, script.TextFlag+"=") }
+
+// inScript matches the strings and comments of a script. Each is masked alone; otherwise all from the port of a URL to
+// the next @ would count as a password.
+var inScript = regexp.MustCompile(`'[^'\n]*'|--.*|\w+://[^\s']*`)
+
 // inConnectionString matches a password among settings that semicolons separate. It may have spaces there.
 var inConnectionString = regexp.MustCompile(`(?i)(?:^|[;=])\s*(?:password|passwd|pwd)\s*=\s*([^;{'][^;]*)`)
 
 // IsMasked reports whether an argument has the mask in place of a password.
 func IsMasked(argument string) bool {
-	return strings.Contains(argument, mask) && Argument(strings.ReplaceAll(argument, mask, "other")) == argument
+	return !isScript(argument) && strings.Contains(argument, mask) &&
+		Argument(strings.ReplaceAll(argument, mask, "other")) == argument
 }
 
 // maxScheme is the length of a long scheme with its quote.

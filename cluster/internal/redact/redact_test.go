@@ -80,3 +80,12 @@ func TestMessage(t *testing.T) {
 		t.Error("nil has become a job")
 	}
 }
+
+func TestScript(t *testing.T) {
+	const script = "flyball.script=WITH (registry = 'http://h:8081',password='@file');\n" +
+		"-- was pg://app:SECRET@db\nSELECT 'pg://app:SECRET@db' WHERE a.password=b.password;"
+	got := Argument(script)
+	if want := strings.ReplaceAll(script, "SECRET", mask); got != want {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+}

@@ -1135,9 +1135,11 @@ func (x *Plan_Warning) GetText() string {
 
 // Position is a line in the source of the flow.
 type Plan_Position struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	File          string                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
-	Line          int64                  `protobuf:"varint,2,opt,name=line,proto3" json:"line,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	File  string                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
+	Line  int64                  `protobuf:"varint,2,opt,name=line,proto3" json:"line,omitempty"`
+	// In characters, from 1; 0 in Go.
+	Column        int64 `protobuf:"varint,3,opt,name=column,proto3" json:"column,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1182,6 +1184,13 @@ func (x *Plan_Position) GetFile() string {
 func (x *Plan_Position) GetLine() int64 {
 	if x != nil {
 		return x.Line
+	}
+	return 0
+}
+
+func (x *Plan_Position) GetColumn() int64 {
+	if x != nil {
+		return x.Column
 	}
 	return 0
 }
@@ -1440,7 +1449,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\vlost_voters\x18\v \x03(\tR\n" +
 	"lostVoters\x12#\n" +
 	"\rstalled_nodes\x18\f \x03(\tR\fstalledNodes\x12!\n" +
-	"\fsilent_nodes\x18\r \x03(\tR\vsilentNodes\"\xcb\x06\n" +
+	"\fsilent_nodes\x18\r \x03(\tR\vsilentNodes\"\xe3\x06\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +
@@ -1472,10 +1481,11 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\aWarning\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12&\n" +
 	"\x02at\x18\x02 \x01(\v2\x16.node.v1.Plan.PositionR\x02at\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\x1a2\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x1aJ\n" +
 	"\bPosition\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x12\n" +
-	"\x04line\x18\x02 \x01(\x03R\x04line\"\xd7\x03\n" +
+	"\x04line\x18\x02 \x01(\x03R\x04line\x12\x16\n" +
+	"\x06column\x18\x03 \x01(\x03R\x06column\"\xd7\x03\n" +
 	"\vMemoryBound\x12\x1a\n" +
 	"\bchannels\x18\x01 \x01(\x03R\bchannels\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\x03R\binFlight\x12\x18\n" +

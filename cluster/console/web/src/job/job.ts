@@ -1,6 +1,7 @@
 import { call } from '../lib/api';
 import { commandLine, quote, type Access } from '../lib/command';
 import { poll, watch } from '../lib/poll.svelte';
+import { flagsOf, scriptOf } from './script';
 
 /** What all tabs know of the job. It must be made while a component is set up. */
 export class Job {
@@ -27,6 +28,15 @@ export class Job {
 		return this.present.data?.job;
 	}
 
+	/** The script that it runs, if it has one and the viewer may see its flags. */
+	get script() {
+		return scriptOf(this.record?.arguments);
+	}
+
+	get flags() {
+		return flagsOf(this.record?.arguments);
+	}
+
 	/** Whether it has tasks at work. */
 	get isRunning(): boolean {
 		return Boolean(this.overview?.planVersion);
@@ -45,8 +55,8 @@ export class Job {
 	/** The line that resumes a job of a cluster that is over and has input left. It needs the flags. */
 	get resubmission(): string | undefined {
 		if (!this.isOver || this.record?.state === 'STATE_ENDED' || this.access.alone || !this.access.inspect) return;
-		const { directory = '.', flow = '', arguments: flags = [] } = this.record ?? {};
-		const submit = commandLine(this.access, ['submit', '-name', this.name], [flow]);
-		return ['cd', quote(directory), '&&', submit, ...flags.map((flag) => quote(`-${flag}`))].join(' ');
+		const { directory = '.', flow = '' } = this.record ?? {};
+		const submit = commandLine(this.access, ['submit', '-name', this.name], [this.script?.file ?? flow]);
+		return ['cd', quote(directory), '&&', submit, ...this.flags.map((flag) => quote(`-${flag}`))].join(' ');
 	}
 }

@@ -34,10 +34,10 @@
 				<dt>Without</dt>
 				<dd>{node}: {reason}</dd>
 			{/each}
-			{#if r.arguments}
+			{#if job.flags.length > 0}
 				<dt>Flags</dt>
 				<dd>
-					{#each r.arguments as flag, i (i)}<code class="flag">{`${quote(`-${flag}`)} `}</code>{/each}
+					{#each job.flags as flag, i (i)}<code class="flag">{`${quote(`-${flag}`)} `}</code>{/each}
 				</dd>
 			{/if}
 			{#if r.directory}

@@ -9,6 +9,7 @@
 	import Events from '../timeline/Events.svelte';
 	import Details from './Details.svelte';
 	import Graph from './Graph.svelte';
+	import Script from './Script.svelte';
 	import StepPanel from './StepPanel.svelte';
 	import Tiles from './Tiles.svelte';
 	import Verdict from './Verdict.svelte';
@@ -23,6 +24,7 @@
 	const overview = $derived(at ? past.data?.overview : job.overview);
 	const isLive = $derived(!at && job.isRunning);
 	const step = $derived(view.get('step'));
+	const script = $derived(at ? undefined : job.script); // it may have been another one then
 	const around = (time: string) => view.to('timeline', { from: iso(unix(time) - 300), to: iso(unix(time) + 300) });
 </script>
 
@@ -59,6 +61,7 @@
 			{:else if job.isRunning}
 				<Problem of={job.plan} />
 			{/if}
+			{#if script}<Script {script} plan={job.plan.data?.plan} />{/if}
 			<div class="columns">
 				<Events {job} period={{ to: at }} brief />
 				<Details {job} />

@@ -1,5 +1,6 @@
 <!-- @component One step of a vertex: its place in the code, and what it counts, measures, keeps and waits for. -->
 <script lang="ts">
+	import type { Script } from '../job/script';
 	import { amount, bytes, count, exact, nanos, num, percent } from '../lib/format';
 	import { view } from '../lib/view';
 	import type { GetVertexResponse_StepJson } from '../schema/node/v1/console_pb';
@@ -9,10 +10,12 @@
 		step: Plan_StepJson;
 		figures: GetVertexResponse_StepJson | undefined;
 		canInspect: boolean;
+		script: Script | undefined;
 	}
-	const { step, figures, canInspect }: Props = $props();
+	const { step, figures, canInspect, script }: Props = $props();
 
 	const types = $derived(step.outputs?.join(', '));
+	const line = $derived(step.at?.file === script?.file ? script?.lines[num(step.at?.line) - 1]?.trim() : undefined);
 </script>
 
 <li>
@@ -31,7 +34,9 @@
 		{#if step.at?.file}
 			<code title="{step.at.file}:{step.at.line}">{step.at.file.split('/').slice(-2).join('/')}:{step.at.line}</code>
 		{/if}
-		{#if types}<code class="cut type" title={types}>→ {types}</code>{/if}
+		{#if line}<code class="cut type" title={line}>{line}</code>{:else if types}<code class="cut type" title={types}>
+				→ {types}
+			</code>{/if}
 		{#if figures}<span class="push">{percent(figures.share)} of the work</span>{/if}
 	</div>
 	{#each figures?.waits ?? [] as wait, i (i)}

@@ -42,6 +42,7 @@
 	<ol>
 		{#each steps as s (s.name)}
 			<StepFacts
+				script={job.script}
 				step={s}
 				figures={details.data?.steps?.find(({ name }) => name === s.name)}
 				canInspect={isLive && Boolean(job.access.records)}
