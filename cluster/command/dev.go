@@ -91,8 +91,12 @@ func (a *app) dev(ctx context.Context) error {
 		nodes = append(nodes, node)
 		a.printf("process %d: %s %s", node.Process.Pid, a.name(), strings.Join(node.Args[1:], " "))
 	}
-	a.printf("%s, with the console at http://%s/; submit flows with\n  %s submit -to %s FLOW",
-		report.Count(len(nodes), "node"), addresses[0], a.name(), strings.Join(addresses, ","))
+	subject := "FLOW"
+	if a.language != nil {
+		subject = "SCRIPT"
+	}
+	a.printf("%s, with the console at http://%s/; submit flows with\n  %s submit -to %s %s",
+		report.Count(len(nodes), "node"), addresses[0], a.name(), strings.Join(addresses, ","), subject)
 
 	select {
 	case <-ctx.Done():

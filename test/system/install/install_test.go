@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
@@ -43,6 +44,7 @@ func TestInstall(t *testing.T) {
 	if len(ways) != len(jobs) {
 		t.Errorf("docs/install.md has %d ways to install, want %d", len(ways), len(jobs))
 	}
+	var pinned sync.Mutex // programs that require the same commit take turns, so that it is compiled once
 	for _, w := range ways {
 		t.Run(strings.TrimPrefix(w[1], path.Dir(module)+"/"), func(t *testing.T) {
 			t.Parallel()
@@ -51,7 +53,13 @@ func TestInstall(t *testing.T) {
 				t.Fatalf("there is no job for %s", w[0])
 			}
 			u := newUser(t, t.TempDir(), env)
-			u.run("sh", "-c", w[0])
+			func() {
+				if strings.Contains(w[1], "/cmd/flyball-") {
+					pinned.Lock()
+					defer pinned.Unlock()
+				}
+				u.run("sh", "-c", w[0])
+			}()
 			job(u)
 		})
 	}
@@ -73,11 +81,13 @@ func testClone(t *testing.T, repository string) {
 	for _, dir := range []string{"examples/orders", "examples/regions", "test/measure"} {
 		run(t, filepath.Join(repository, dir), offline, "go", "mod", "tidy", "-diff")
 	}
-	dirs := run(t, filepath.Join(repository, "cluster/cmd/flyball-transfer"), offline,
-		"go", "list", "-deps", "-test", "-f", "{{.Dir}}")
-	for _, dir := range []string{"cluster", "dataflow/kafka", "dataflow/objects"} {
-		if !strings.Contains(dirs, filepath.Join(repository, dir)+"\n") {
-			t.Errorf("flyball-transfer is not built with the clone's %s", dir)
+	for _, program := range []string{"flyball-sql", "flyball-transfer"} {
+		dirs := run(t, filepath.Join(repository, "cluster/cmd", program), offline,
+			"go", "list", "-deps", "-test", "-f", "{{.Dir}}")
+		for _, dir := range []string{"cluster", "dataflow/kafka", "dataflow/objects"} {
+			if !strings.Contains(dirs, filepath.Join(repository, dir)+"\n") {
+				t.Errorf("%s is not built with the clone's %s", program, dir)
+			}
 		}
 	}
 	if changes := git(t, repository, "status", "--porcelain", "--ignored"); changes != "" {

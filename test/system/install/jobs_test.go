@@ -26,8 +26,10 @@ var jobs = map[string]func(*user){
 	module + "/dataflow/parquet":             throughParquet,
 	module + "/dataflow/postgres":            toTable,
 	module + "/dataflow/registry":            throughRegistry,
+	module + "/dataflow/sql":                 queryInFlow,
 	module + "/examples/flights":             sampleOfFlights,
 	module + "/cluster/cmd/flyball":          listCheckpoints,
+	module + "/cluster/cmd/flyball-sql":      runScript,
 	module + "/cluster/cmd/flyball-transfer": throughBroker,
 }
 
@@ -79,6 +81,18 @@ func toTable(u *user) {
 func throughRegistry(u *user) {
 	// The bytes are a 0, the ID of the schema, and the two fields as Avro's specification encodes them.
 	u.expect(u.run(u.build(read(u.t, "testdata/registry/main.go"))), "00 00 00 00 01 02 61 f4 03\n{a 250}")
+}
+
+func queryInFlow(u *user) {
+	u.run(u.build(read(u.t, "testdata/sql/main.go")), "-state", "state")
+	u.expect(u.run("sh", "-c", "cat out/squares-*.jsonl"), `{"N":49}`)
+}
+
+func runScript(u *user) {
+	u.write("numbers.csv", "n\n6\n7\n")
+	u.write("job.sql", `CREATE TABLE numbers (n int) WITH (connector = 'file', path = 'numbers.csv', format = 'csv');
+		SELECT n * n AS square FROM numbers WHERE n > 6;`)
+	u.contains(u.run("bin/flyball-sql", "run", "job.sql"), "49")
 }
 
 func sampleOfFlights(u *user) {

@@ -1,0 +1,36 @@
+// Flyball-sql runs scripts in PostgreSQL's dialect on streams. The output of each checkpoint is the answer that
+// PostgreSQL would give on the input read so far.
+//
+//	flyball-sql run job.sql                     run a script from the beginning
+//	flyball-sql run job.sql -state ./state      run it, or resume where it stopped
+//	flyball-sql plan job.sql -state ./state     show its steps, and which state a start would keep
+//	flyball-sql node -data ./data               take part in a cluster
+//	flyball-sql submit -apply job.sql           start or update the job "job" on a cluster
+//
+// It has the flags and the other commands of every Flyball program. The tutorial is docs/sql.md.
+package main
+
+import (
+	"os"
+	_ "time/tzdata" // for SET timezone on machines without zones
+
+	"github.com/flyball-stream/flyball/cluster"
+	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
+	"github.com/flyball-stream/flyball/cluster/command"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/kafka/transactions"
+	"github.com/flyball-stream/flyball/dataflow/objects"
+	"github.com/flyball-stream/flyball/dataflow/sql"
+)
+
+func main() {
+	adviseSQL()
+	o := cluster.Options{Blobs: map[string]blob.Opener{"s3": objects.Blobs}, Commands: transactions.Commands()}
+	cluster.MainWith(command.WithLanguage(o, command.Language{
+		Name:  "sql", // stored in each state directory
+		Usage: "run SQL on files, Kafka, PostgreSQL, object stores and HTTP, exactly once",
+		Read:  readScript,
+		Build: func(g *dataflow.Graph, file, text string) { sql.Run(g, file, text, connect.All(os.Stdout)) },
+	}))
+}
