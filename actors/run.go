@@ -48,7 +48,7 @@ func (j *Job) Run(ctx context.Context) error {
 			return o.Err
 		}
 		if o.Err == nil {
-			return j.outgrownError(o.Outgrown)
+			return j.outgrownError(o)
 		}
 		// Without all hosts, or without the results of all calls, there is no final checkpoint.
 		if (o.Kind == message.Lost || o.Kind == message.Hung) && ctx.Err() != nil {
@@ -195,16 +195,19 @@ func (j *Job) unfinishedError() error {
 	return err
 }
 
-// outgrownError returns the error of a run that ended because its keyed state had no more room, nil if over is nil.
-func (j *Job) outgrownError(over *message.StateOverLimit) error {
-	if over == nil {
+// outgrownError returns the error of a run that ended because its keyed state had no more room, or else nil.
+func (j *Job) outgrownError(o lead.Outcome) error {
+	if o.Outgrown == nil {
 		return nil
 	}
 	bound := j.Bound()
-	cause, remedy := bound.Explain(over, j.Stats())
-	if j.temp != "" {
+	cause, remedy := bound.Explain(o.Outgrown, j.Stats())
+	switch {
+	case j.temp != "":
 		remedy += ", and keep the state in a directory (-state) to resume from there"
-	} else {
+	case o.IsAbandoned:
+		remedy = "its state is as before the fill: " + remedy + ", and run again"
+	default:
 		remedy = "its state is saved: " + remedy + ", and run again"
 	}
 	return fmt.Errorf("run flow %q: stopped because %s; %s", j.graph.Flow, cause, remedy)

@@ -60,3 +60,12 @@ func FillOf(m *snapshot.Manifest, step string) operator.Fill {
 	r := m.Step(step)
 	return operator.Fill{ID: r.Fill, IsFirst: r.IsFirst, IsLast: r.IsLast}
 }
+
+// FillsAtOnce reports whether an attempt that resumes from a manifest, which may be nil, fills a step that has
+// [plan.Step.FillsAtOnce], or passes rows through one.
+func FillsAtOnce(g *plan.Graph, m *snapshot.Manifest) bool {
+	return m.IsFilling() && slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
+		r := m.Step(s.Name)
+		return s.FillsAtOnce && (r.IsFilling() || r.Passes)
+	})
+}

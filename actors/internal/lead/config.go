@@ -117,7 +117,7 @@ type (
 
 // An Outcome says how an attempt ended.
 type Outcome struct {
-	Err  error // nil if the final checkpoint is committed
+	Err  error // nil if the final checkpoint is committed, or a fill is abandoned
 	Kind message.Kind
 	// Retriable says that another attempt may succeed although this one was the first.
 	Retriable bool
@@ -128,6 +128,8 @@ type Outcome struct {
 	IsSaved bool
 	// IsFilled says that the attempt has completed a fill.
 	IsFilled bool
+	// IsAbandoned says that the attempt has stopped in a fill without any checkpoint.
+	IsAbandoned bool
 	// Outgrown is not nil if the keyed state has had no more room, and so ended the attempt.
 	Outgrown *message.StateOverLimit
 }

@@ -37,6 +37,7 @@ type coordinator struct {
 	failures       int                     // in a row
 
 	isHeld     bool        // only switchAssignment starts a checkpoint
+	isLastOnly bool        // no checkpoint starts but the final one
 	isDeferred bool        // no periodic checkpoint starts
 	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
 	isSwitch   bool        // the latest checkpoint puts another assignment in force
@@ -126,7 +127,7 @@ func (c *coordinator) missing() (tasks []message.TaskID) {
 // nextDue returns the time at which the next checkpoint is due, or the zero time if none is scheduled. It may be in
 // the past while a checkpoint is under way.
 func (c *coordinator) nextDue() time.Time {
-	if c.cfg.Interval <= 0 || c.started.IsZero() || c.isDeferred || c.life >= finishing {
+	if c.cfg.Interval <= 0 || c.started.IsZero() || c.isDeferred || c.isLastOnly || c.life >= finishing {
 		return time.Time{}
 	}
 	return c.started.Add(c.cfg.Interval)
@@ -225,9 +226,12 @@ func (c *coordinator) switchAssignment(tasks []message.TaskID) []command {
 	return c.begin(inject{Checkpoint: c.cfg.Next, Switch: true})
 }
 
+// isWithheld reports whether no barrier may be sent until the final checkpoint is asked for.
+func (c *coordinator) isWithheld() bool { return c.isLastOnly && c.life == running }
+
 // start starts a checkpoint if one is due and none is under way.
 func (c *coordinator) start() []command {
-	if c.stage != idle || c.isHeld || c.now.IsZero() || c.life == draining || c.life == finished {
+	if c.stage != idle || c.isHeld || c.isWithheld() || c.now.IsZero() || c.life == draining || c.life == finished {
 		return nil
 	}
 

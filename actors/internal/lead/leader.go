@@ -128,6 +128,7 @@ func New(cfg Config) *Leader {
 
 	cfg.Checkpoints.Resumes = cfg.Deploy.Restored != nil
 	l.coordinator = newCoordinator(cfg.Checkpoints, l.tasks)
+	l.coordinator.isLastOnly = restore.FillsAtOnce(cfg.Plan.Graph, cfg.Deploy.Restored)
 	l.mover = newMover(cfg.Plan, cfg.Deploy.Assignment)
 	if cfg.Batches != nil {
 		l.batcher = newBatcher(*cfg.Batches, len(l.tasks))
@@ -190,7 +191,7 @@ func (l *Leader) Receive(msg any) {
 
 	// of a checkpoint
 	case Savepoint:
-		l.carryOut(l.coordinator.requestSavepoint(m))
+		l.handleSavepoint(m)
 	case message.Acked:
 		l.handleAcked(m)
 	case message.Declined:
@@ -378,7 +379,8 @@ func (l *Leader) sendSchedule() {
 	if l.pending != nil {
 		s.Injected = l.pending.Checkpoint
 	}
-	if c := l.coordinator; c.requested && l.batcher == nil { // a sink is full, so sources wait for the next barrier
+	// If a sink is full, sources and fills wait for the next barrier, unless that waits for them.
+	if c := l.coordinator; c.requested && l.batcher == nil && !c.isWithheld() {
 		s.Injected, s.Full = c.cfg.Next, true
 	}
 	if b := l.cfg.Batches; b != nil {
@@ -595,10 +597,10 @@ func (l *Leader) handleEnding(msg any) {
 		}
 	case message.StateOverLimit:
 		l.outgrown = &m
-		l.carryOut(l.coordinator.stop())
+		l.stop()
 	case Stop:
 		if !l.drainsLater { // a drain is final
-			l.carryOut(l.coordinator.stop())
+			l.stop()
 		}
 	case Drain:
 		if l.mover.stage >= preparing { // the sources give splits back, and cannot end before they have others

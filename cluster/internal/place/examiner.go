@@ -26,7 +26,8 @@ type Examiner struct {
 	Timeout time.Duration
 
 	attempt   int
-	completed int64     // checkpoints
+	completed int64 // checkpoints
+	fill      fillProgress
 	began     time.Time // of the first observation
 	well      time.Time // when the job last had nothing to prove
 	// Since when, without a break, the attempt has had records, has had none, and has had a task that is stuck.
@@ -53,12 +54,13 @@ func (x *Examiner) Observe(s *stats.Job, isOpen, isFilling bool, now time.Time) 
 	}
 	if s.Attempt != x.attempt {
 		x.busy, x.idle, x.stuck = time.Time{}, time.Time{}, time.Time{}
+		x.fill.earlier = rowsSent(s)
 	}
 	total, runs := s.Total(), isOpen && s.Phase == stats.Running
 	hasRecords, stuck := total.Read+total.Written > 0, slices.IndexFunc(s.Tasks, isStuck)
 	busy := lasted(&x.busy, runs && !isFilling && hasRecords, now)
 	idle := lasted(&x.idle, runs && !isFilling && !hasRecords && stuck < 0 && len(s.Waits) == 0, now)
-	if idle > 0 || isFilling && s.Checkpoints.Completed > x.completed {
+	if x.fill.advance(s) || idle > 0 || isFilling && s.Checkpoints.Completed > x.completed {
 		x.well = now
 	}
 	x.attempt, x.completed = s.Attempt, s.Checkpoints.Completed
@@ -81,6 +83,30 @@ func (x *Examiner) Observe(s *stats.Job, isOpen, isFilling bool, now time.Time) 
 		return Quiet, ""
 	}
 	return Undecided, ""
+}
+
+// A fillProgress follows a fill, which may have no checkpoint but the last. An attempt that only sends the rows of a
+// failed one again does not get on.
+type fillProgress struct {
+	earlier int64 // rows that were sent before this attempt
+	most    int64 // rows of one attempt
+	fills   int   // that are complete
+}
+
+// advance reports whether a fill has got on since the last call.
+func (p *fillProgress) advance(s *stats.Job) bool {
+	before := *p
+	p.most, p.fills = max(p.most, rowsSent(s)-p.earlier), s.Fills
+	return *p != before
+}
+
+func rowsSent(s *stats.Job) (rows int64) {
+	for k, n := range s.Counters {
+		if k.Name == stats.RowsSent {
+			rows += n
+		}
+	}
+	return rows
 }
 
 // lasted returns how long a condition has held without a break, and keeps its start in since.

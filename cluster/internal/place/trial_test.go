@@ -199,6 +199,12 @@ func TestExaminer(t *testing.T) {
 		"long fill": {edit: func(s *stats.Job, i int) {
 			s.Tasks[0].Written, s.Checkpoints.Completed = 1, int64(i/50)
 		}, fillsFor: 5001, finding: Provable, at: 5004, notBefore: Failing},
+		"fill at once": {edit: func(s *stats.Job, i int) {
+			s.Counters = map[stats.CounterKey]int64{{Name: stats.RowsSent}: int64(min(i, 1000))}
+		}, fillsFor: 5000, finding: Failing, at: 1063, notBefore: Quiet},
+		"repeated fill": {edit: func(s *stats.Job, i int) {
+			s.Attempt, s.Counters = 1+i/10, map[stats.CounterKey]int64{{Name: stats.RowsSent}: int64(i)}
+		}, fillsFor: 5000, finding: Failing, at: 72, notBefore: Quiet},
 		"stalled fill": {edit: func(*stats.Job, int) {}, fillsFor: 5000, finding: Failing, at: 63, notBefore: Quiet},
 	} {
 		x := Examiner{Timeout: time.Minute}
