@@ -142,8 +142,8 @@ func (w *world) start(m *machine) {
 			},
 		},
 	}
-	if slices.Index(w.machines, m) < w.voters() { // the others only join
-		config.Cluster.Expect = w.voters()
+	if slices.Index(w.machines, m) < w.founders() { // the others only join
+		config.Cluster.Expect = w.founders()
 	}
 	for _, server := range w.machines[:w.cluster.number("servers")] {
 		config.Cluster.Join = append(config.Cluster.Join, server.address())

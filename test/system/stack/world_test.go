@@ -253,8 +253,11 @@ func (w *world) tolerance() time.Duration {
 	return map[string]time.Duration{"": 10, "lan": 20, "wan": 40}[w.cluster.text("network")] * time.Second
 }
 
-// voters is how many servers have a vote.
-func (w *world) voters() int { return (w.cluster.number("servers")-1)/2*2 + 1 }
+// founders is how many servers begin the cluster.
+func (w *world) founders() int { return (w.cluster.number("servers")-1)/2*2 + 1 }
 
-// spare is the number of nodes that the cluster can do without.
-func (w *world) spare() int { return min(w.cluster.number("copies"), w.voters()/2) }
+// maxVoters is the greatest number of votes, as the manual has it. Which servers get them depends on their random IDs.
+const maxVoters = 5
+
+// spare is the number of nodes that the cluster can do without, whichever they are.
+func (w *world) spare() int { return min(w.cluster.number("copies"), min(w.founders(), maxVoters)/2) }
