@@ -18,6 +18,7 @@ func (f *Flow) group(n *rel.Node) stream {
 	} else if in = f.lower(w.In[0]); canMerge(n, w, in) {
 		return f.mergedWindows(n, w, in)
 	} else {
+		n = withSessionEnd(n, w)
 		in = f.window(w, in)
 	}
 

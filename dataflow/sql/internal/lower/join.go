@@ -114,7 +114,7 @@ func interval(n *rel.Node, left, right stream) (from, to time.Duration, ok bool)
 			to = min(to, r.hi-l.lo)
 		}
 	}
-	if n.Join == rel.Mark || from == math.MinInt64 || to == math.MaxInt64 {
+	if n.Join == rel.Mark && !n.IsAnti || from == math.MinInt64 || to == math.MaxInt64 {
 		return 0, 0, false
 	}
 	return min(from, to), to, true

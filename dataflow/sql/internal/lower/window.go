@@ -65,6 +65,17 @@ func canMerge(n, w *rel.Node, in stream) bool {
 	return w.Windows.Func != "cumulate" || areAmong(w.New[1:], ofBounds)
 }
 
+// withSessionEnd returns a Group that has the end of a session as a key if its other keys determine that. The start
+// does not say when a session closes.
+func withSessionEnd(n, w *rel.Node) *rel.Node {
+	if w.Windows.Func != "session" || !areAmong(slices.Concat(w.Exprs, w.New[:1]), n.Exprs) || areAmong(w.New, n.Exprs) {
+		return n
+	}
+	n = n.On(w)
+	n.Exprs, n.New = slices.Concat(w.New[1:], n.Exprs), slices.Concat(w.New[1:], n.New)
+	return n
+}
+
 func areAmong(some, all []*expr.Expr) bool {
 	return !slices.ContainsFunc(some, func(e *expr.Expr) bool { return !slices.ContainsFunc(all, e.Equal) })
 }

@@ -127,6 +127,9 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 	case Left, Mark:
 		toLeft, cond = Split(cond, left.Columns().Cover)
 		toRight, j.Cond = Split(j.Cond, right.Columns().Cover)
+		j.IsAnti = n.Join == Mark && slices.ContainsFunc(cond, func(c *expr.Expr) bool {
+			return c.Op == expr.OpNot && c.Args[0].Equal(n.New[0])
+		})
 	}
 	j.In = []*Node{o.push(left, toLeft), o.push(right, toRight)}
 	for i, in := range j.In {

@@ -77,6 +77,8 @@ type Node struct {
 	Time          *expr.Expr
 	Span          time.Duration
 
+	// IsAnti says that the nodes above a Mark take only the rows without a match. Optimize sets it.
+	IsAnti bool
 	// Needed has the columns that the nodes above read. Optimize sets it.
 	Needed Columns
 }

@@ -234,6 +234,7 @@ func (j *join) list(c *context) {
 }
 
 // Within adds the step for rows that only append, and that match only if the right one is from to to after the left.
+// The kind Mark emits a row once for each match.
 func (d *Join) Within(left Keyed, name string, right Keyed, from, to time.Duration, opts ...dataflow.Option) Stream {
 	cond, padding := sharedEvaluator(cmp.Or(d.Cond, rel.True), slices.Concat(d.Columns[:]...)), d.nulls()
 	return dataflow.Within(left, name, right, from, to, func(key row.Row, l, r *Change) (Change, bool) {
@@ -253,6 +254,9 @@ func (d *Join) Within(left Keyed, name string, right Keyed, from, to time.Durati
 		}
 		if !ok {
 			return Change{}, false
+		}
+		if d.Kind == rel.Mark {
+			pair[1] = marks[r != nil]
 		}
 		return Change{row.Row(d.appendRow(make([]byte, 0, 256), pair, problem)), 1}, true
 	}, opts...)
