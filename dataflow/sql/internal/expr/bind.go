@@ -166,6 +166,8 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 	case name == "pg_typeof" && len(n.Args) == 1:
 		long := strings.NewReplacer("timestamptz", "timestamp with time zone", "timestamp", "timestamp without time zone")
 		return Const(row.TextOf(long.Replace(b.Bind(n.Args[0]).Type.Bare().String())), textType, at)
+	case name == "pg_input_is_valid" && len(n.Args) == 2:
+		return b.isValid(at, b.Bind(n.Args[0]), b.Bind(n.Args[1]))
 	case name == "make_interval":
 		return b.Call(name, at, b.named(n.Args, at, "years", "months", "weeks", "days", "hours", "mins", "secs")...)
 	case name == "age" && len(n.Args) == 1:

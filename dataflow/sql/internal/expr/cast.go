@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
+	"github.com/sqlc-dev/oliphant/parser"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -229,4 +230,30 @@ func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 		return e
 	}
 	return b.Call("date_trunc", cmp.Or(at, e.At), Const(row.TextOf(unit), textType, at), e)
+}
+
+// isValid binds pg_input_is_valid, which reports whether a text can be read as a type.
+func (b *Binder) isValid(at fault.Pos, text, name *Expr) *Expr {
+	var t row.Type
+	script := &fault.Script{Text: "SELECT NULL::" + b.Cast(name, textType, Implicit).Value.S}
+	if tree, err := parser.ParseToTree(script.Text); err == nil {
+		for _, target := range tree.Stmts[0].Stmt.GetSelectStmt().GetTargetList() {
+			if cast := target.GetResTarget().GetVal().GetTypeCast(); cast != nil && target.GetResTarget().Name == "" {
+				if err := fault.Try(func() { t = (&Binder{Script: script}).Type(cast.TypeName) }); err != nil {
+					err.At = name.At
+					panic(err)
+				}
+			}
+		}
+	}
+	if t.Kind == row.Null {
+		fault.Throw(name.At, "pg_input_is_valid needs the name of a type as a constant, such as 'integer'")
+	}
+	site := b.site(at, row.Bool)
+	return b.fold(Custom("is valid "+t.String(), boolType, at, func(args []Eval) Eval {
+		return compileOne(site, func(c *builtin.Site, v row.Value) row.Value {
+			_, err := row.Parse(v.S, t, c.Zone)
+			return row.BoolOf(err == nil)
+		}, args[0])
+	}, b.Cast(text, textType, Implicit)))
 }

@@ -65,7 +65,10 @@ var All = sync.OnceValue(func() map[string][]*Signature {
 	all := map[string][]*Signature{}
 	alternatives := regexp.MustCompile(`[\w\[\]]+(\|[\w\[\]]+)+`)
 	groups := strings.NewReplacer("ints", "int2|int4|int8", "floats", "float4|float8", "stamps", "timestamp|timestamptz")
-	for _, t := range []table{comparisons(), integers, floats, numerics, intervals, times, arrays, sets} {
+	for _, t := range []table{
+		comparisons(), integers, floats, numerics, intervals, times, templates, texts, byteas, matchers, jsonbs, arrays,
+		sets,
+	} {
 		for _, declaration := range slices.Sorted(maps.Keys(t)) {
 			names, form, _ := strings.Cut(groups.Replace(declaration), "(")
 			for kind := range strings.SplitSeq(alternatives.FindString(form), "|") {
