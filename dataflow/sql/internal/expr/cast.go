@@ -59,10 +59,10 @@ func canCast(from, to row.Type, c Coercion) bool {
 // would only drop modifiers.
 func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	from := e.Type
-	switch {
+	switch x, y := cmp.Or(from.Elem, from.Kind), cmp.Or(to.Elem, to.Kind); {
 	case from == to || from.Bare() == to && c != Explicit:
 		return e
-	case from.Kind.IsInt() && to.Kind == row.Bytea || from.Kind == row.Bytea && to.Kind.IsInt():
+	case x.IsInt() && y == row.Bytea || x == row.Bytea && y.IsInt():
 		fault.Refuse(e.At, "a cast between an integer and bytea", "use get_byte, or to_hex and decode")
 	case !canCast(from, to, Explicit):
 		fault.Throw(e.At, "cannot cast type %v to %v%s", from, to, castHint(from.Kind, to.Kind))

@@ -169,7 +169,7 @@ func (b *Binder) in(at fault.Pos, x *Expr, fixed, others []*Expr) *Expr {
 	tests, set, missing := []*Expr{Column(1, x.Type, at)}, map[row.Value]bool{}, row.BoolOf(false)
 	if len(fixed) > 0 {
 		tests[0] = b.test("=", at, &x, &fixed[0]).Args[0] // the cast of x alone
-		fixed = b.castAll(fixed, fixed[0].Type, Implicit)
+		fixed = b.castAll(fixed, fixed[0].Type.Bare(), Implicit)
 	}
 	for _, e := range fixed {
 		v := e.Compile(nil)(nil)

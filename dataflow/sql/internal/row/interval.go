@@ -60,8 +60,9 @@ func ParseInterval(text, unit string) (Value, error) {
 }
 
 var (
-	intervalPart = regexp.MustCompile(`^([+-]?) *(?:(\d+):(\d+)(?::(\d+))?(\.\d*)?|(\d+)-(\d+)|(\d+\.?\d*|\.\d+) *([a-z]*))([\s,]*)`)
-	isoInterval  = regexp.MustCompile(strings.ReplaceAll(
+	intervalPart = regexp.MustCompile(`^([+-]?) *(?:(\d+):(\d+)(?::(\d+))?(\.\d*)?|` + // 1:02:03.5
+		`(\d+)-(\d+)|(\d+\.?\d*|\.\d+)(?: *([a-z]+))?)([\s,]*)`) // 1-6, or 1.5 years
+	isoInterval = regexp.MustCompile(strings.ReplaceAll(
 		`^P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?$`, "#", `(-?\d+\.?\d*)`))
 )
 

@@ -66,7 +66,7 @@ var floats = table{
 	"^ power pow(float8, float8) float8": func(c *Site, a, b value) value {
 		x, y := a.Float(), b.Float()
 		c.checkPower(x, y, y == math.Floor(y))
-		return c.float(math.Pow(x, y), isInf(a) || isInf(b), x == 0 || isInf(a) || isInf(b))
+		return c.float(pow(x, y), isInf(a) || isInf(b), x == 0 || isInf(a) || isInf(b))
 	},
 	"exp(float8) float8":     func(c *Site, a value) value { return c.float(math.Exp(a.Float()), isInf(a), isInf(a)) },
 	"pi() float8":            func(*Site, []value) value { return row.FloatOf(math.Pi) },
@@ -139,6 +139,13 @@ func multiplyFloats(c *Site, a, b value) value {
 func divideFloats(c *Site, a, b value) value {
 	c.need(b.Float() != 0 || math.IsNaN(a.Float()), byZero)
 	return c.float(a.Float()/b.Float(), isInf(a), a.Float() == 0 || isInf(b))
+}
+
+func pow(x, y float64) float64 {
+	if 0 < x && x < 0x1p-1022 && math.Abs(y) < 2 { // as in ln
+		return math.Pow(x*0x1p60, y) * math.Pow(0x1p-60, y)
+	}
+	return math.Pow(x, y)
 }
 
 func ln(x float64) float64 {
