@@ -27,7 +27,7 @@ type Acc struct {
 // group and a place (2 bytes each). All are big-endian.
 //
 // A value adds each of its digits in base 2^64, times its weight, to the counter of the digit's place. Nothing carries
-// from one counter to the next, so the terms do not depend on the order of values, and 2^63 values cannot overflow them.
+// from one counter to the next, so the order of values does not matter, and 2^63 values cannot overflow them.
 type terms []byte
 
 const keySize, termSize = 5, 5 + 16
@@ -67,7 +67,9 @@ func (t terms) merge(term []byte) terms {
 	if hi|lo == 0 {
 		return t
 	}
-	i, found := sort.Find(len(t)/termSize, func(i int) int { return bytes.Compare(term[:keySize], t[i*termSize:][:keySize]) })
+	i, found := sort.Find(len(t)/termSize, func(i int) int {
+		return bytes.Compare(term[:keySize], t[i*termSize:][:keySize])
+	})
 	if i *= termSize; !found {
 		return slices.Insert(t, i, term...)
 	}
@@ -121,7 +123,8 @@ func (t terms) addValue(v row.Value, weight int64, hasSquares bool) terms {
 		return t.addFloat(math.Inf(v.Infinity()), weight, false)
 	case v.Kind == row.Interval:
 		months, days, micros := v.Interval()
-		return t.addInt(sums, 0, int64(months), weight).addInt(sums, 1, int64(days), weight).addInt(sums, 2, micros, weight)
+		t = t.addInt(sums, 0, int64(months), weight).addInt(sums, 1, int64(days), weight)
+		return t.addInt(sums, 2, micros, weight)
 	case v.IsSpecial():
 		return t.addFloat(v.Sign(), weight, false)
 	case v.S == "" && !hasSquares:

@@ -51,7 +51,8 @@ var aggregates = map[string]struct {
 	"bool_and": {1, boolean}, "bool_or": {1, boolean}, "every": {1, boolean},
 	"variance": {1, variance}, "var_samp": {1, variance}, "var_pop": {1, variance},
 	"stddev": {1, variance}, "stddev_samp": {1, variance}, "stddev_pop": {1, variance},
-	"array_agg": {1, arrayAgg}, "string_agg": {2, stringAgg}, "jsonb_agg": {1, jsonAgg}, "jsonb_object_agg": {2, jsonAgg},
+	"array_agg": {1, arrayAgg}, "string_agg": {2, stringAgg},
+	"jsonb_agg": {1, jsonAgg}, "jsonb_object_agg": {2, jsonAgg},
 	"percentile_cont": {2, percentile}, "percentile_disc": {2, percentile}, "mode": {1, mode},
 }
 
@@ -101,7 +102,8 @@ func Bind(b *expr.Binder, name string, at fault.Pos, args []*expr.Expr) *Func {
 		}
 	}
 	if c.site.Kind = c.Type.Kind; c.Type.Kind == row.Null {
-		fault.Throw(at, "function %s(%s) does not exist; check its arguments, or add a cast", name, strings.Join(types, ", "))
+		fault.Throw(at, "function %s(%s) does not exist; check its arguments, or add a cast",
+			name, strings.Join(types, ", "))
 	}
 	return c.Func
 }

@@ -28,14 +28,18 @@ func sum(c call) {
 	short := layout{mayBeShort: true}
 	switch isAvg, isExact := c.Name == "avg", c.kind.IsInt() || c.kind == row.Numeric; {
 	case isExact && isAvg:
-		c.linear(row.Numeric, short, 1, func(a Acc) row.Value { return builtin.Divide(c.site, exactSum(a), numeric(a.Count)) })
+		c.linear(row.Numeric, short, 1, func(a Acc) row.Value {
+			return builtin.Divide(c.site, exactSum(a), numeric(a.Count))
+		})
 	case c.kind == row.Int2 || c.kind == row.Int4:
 		toBigint := builtin.Cast(row.Numeric, row.Int8)
 		c.linear(row.Int8, short, 1, func(a Acc) row.Value { return toBigint(c.site, exactSum(a)) })
 	case isExact:
 		c.linear(row.Numeric, short, 1, exactSum)
 	case c.kind.IsFloat() && isAvg:
-		c.linear(row.Float8, layout{}, 1, func(a Acc) row.Value { return row.FloatOf(c.floatSum(a).Float() / float64(a.Count)) })
+		c.linear(row.Float8, layout{}, 1, func(a Acc) row.Value {
+			return row.FloatOf(c.floatSum(a).Float() / float64(a.Count))
+		})
 	case c.kind.IsFloat():
 		c.linear(c.kind, layout{}, 1, c.floatSum)
 	case c.kind == row.Interval && isAvg:

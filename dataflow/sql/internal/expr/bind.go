@@ -164,7 +164,8 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 	case builtin.Kinds[name] != row.Null && len(n.Args) == 1:
 		return b.Cast(b.Bind(n.Args[0]), row.Type{Kind: builtin.Kinds[name]}, Explicit)
 	case name == "pg_typeof" && len(n.Args) == 1:
-		long := strings.NewReplacer("timestamptz", "timestamp with time zone", "timestamp", "timestamp without time zone")
+		long := strings.NewReplacer("timestamptz", "timestamp with time zone",
+			"timestamp", "timestamp without time zone")
 		return Const(row.TextOf(long.Replace(b.Bind(n.Args[0]).Type.Bare().String())), textType, at)
 	case name == "pg_input_is_valid" && len(n.Args) == 2:
 		return b.isValid(at, b.Bind(n.Args[0]), b.Bind(n.Args[1]))
@@ -189,7 +190,8 @@ func (b *Binder) named(nodes []*ast.Node, at fault.Pos, names ...string) []*Expr
 			i = -1
 		}
 		if i < 0 || i >= len(args) || args[i] != zero {
-			fault.Throw(b.at(n), "the arguments are %s; each at most once, and named ones last", strings.Join(names, ", "))
+			fault.Throw(b.at(n), "the arguments are %s; each at most once, and named ones last",
+				strings.Join(names, ", "))
 		}
 		args[i] = b.Bind(n)
 	}

@@ -73,10 +73,11 @@ func TestOperandsAreComputedOnce(t *testing.T) {
 		"CASE lower(#) WHEN false THEN false WHEN true THEN true END",
 	} {
 		q, calls, of := parse(nested(form, 12), nil, true), 0, row.Type{Kind: row.Bool}
-		q.Funcs = map[string]expr.Func{"lower": {Args: []row.Type{of}, Result: of, Call: func(a []row.Value) (row.Value, error) {
+		count := func(a []row.Value) (row.Value, error) {
 			calls++
 			return a[0], nil
-		}}}
+		}
+		q.Funcs = map[string]expr.Func{"lower": {Args: []row.Type{of}, Result: of, Call: count}}
 		if v := q.values(q.bind(q.targets)...)[0]; !v.IsTrue() || calls != 12 {
 			t.Errorf("%s: %v after %d calls, want true after 12", form, row.Of(v), calls)
 		}

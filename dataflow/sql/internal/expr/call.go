@@ -75,6 +75,8 @@ func compile(s *builtin.Signature, c *builtin.Site, args []Eval) Eval {
 	switch f := s.Func.(type) {
 	case builtin.One:
 		return compileOne(c, f, args[0])
+	case builtin.Words:
+		return compileWords(c, f, args[0], args[1])
 	case builtin.Two:
 		left, right := args[0], args[1]
 		return func(values []row.Value) row.Value {
@@ -109,6 +111,16 @@ func compileOne(c *builtin.Site, f builtin.One, arg Eval) Eval {
 			c.Limit(int64(len(v.S)))
 		}
 		return v
+	}
+}
+
+func compileWords(c *builtin.Site, f builtin.Words, left, right Eval) Eval {
+	return func(values []row.Value) row.Value {
+		x, y := left(values), right(values)
+		if x.IsNull() || y.IsNull() {
+			return row.Value{}
+		}
+		return row.Value{Kind: c.Kind, N: f(c, x.N, y.N)}
 	}
 }
 

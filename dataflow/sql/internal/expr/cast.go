@@ -55,8 +55,8 @@ func canCast(from, to row.Type, c Coercion) bool {
 	return c == Explicit && builtin.Cast(from.Kind, to.Kind) != nil
 }
 
-// Cast converts an expression to a type. It returns e itself if nothing changes; unless the cast is explicit, also if it
-// would only drop modifiers.
+// Cast converts an expression to a type. It returns e itself if nothing changes; unless the cast is explicit, also if
+// it would only drop modifiers.
 func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	from := e.Type
 	switch x, y := cmp.Or(from.Elem, from.Kind), cmp.Or(to.Elem, to.Kind); {

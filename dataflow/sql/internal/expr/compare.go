@@ -91,7 +91,7 @@ func (b *Binder) compareRows(op string, at fault.Pos, left, right []*Expr) *Expr
 }
 
 // test returns an operator on the columns 1 and 2, which stand for two operands. So the caller can compute an operand
-// once and use it often. It casts the right operand as the operator needs it, and gives a type to a literal on the left.
+// once and use it often. It casts the right operand as the operator needs it, and types a literal on the left.
 func (b *Binder) test(op string, at fault.Pos, left, right **Expr) *Expr {
 	_, args, t := b.resolve(op, at, []*Expr{*left, *right})
 	if t != boolType {
@@ -106,7 +106,9 @@ func (b *Binder) test(op string, at fault.Pos, left, right **Expr) *Expr {
 type testFunc func(left, right row.Value) row.Value
 
 // tested returns an expression whose function also gets those of some tests.
-func (b *Binder) tested(op string, t row.Type, at fault.Pos, args, tests []*Expr, f func([]Eval, []testFunc) Eval) *Expr {
+func (b *Binder) tested(
+	op string, t row.Type, at fault.Pos, args, tests []*Expr, f func([]Eval, []testFunc) Eval,
+) *Expr {
 	e := Custom(op, t, at, func(args []Eval) Eval {
 		funcs, pair := make([]testFunc, len(tests)), make([]row.Value, 2)
 		for i, test := range tests {

@@ -15,8 +15,10 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-const stamps = "infinity;-infinity;epoch;2024-02-29 23:59:59.999999;2024-03-10 02:30;2024-03-09 02:30;2024-11-03 01:30;" +
-	"2024-11-03 05:30Z;2021-01-03 12:00;2000-01-01;1999-12-31 23:59:59.5;0001-01-01;0001-12-31 BC;0101-03-01 04:05 BC;" +
+const stamps = "infinity;-infinity;epoch;2024-02-29 23:59:59.999999;2024-03-10 02:30;" +
+	"2024-03-09 02:30;2024-11-03 01:30;" +
+	"2024-11-03 05:30Z;2021-01-03 12:00;2000-01-01;1999-12-31 23:59:59.5;0001-01-01;0001-12-31 BC;" +
+	"0101-03-01 04:05 BC;" +
 	"1883-11-18 12:01;2024-01-31;12345-06-07 08:09"
 
 // edges has the values that are most likely to find a fault.
@@ -31,10 +33,13 @@ var edges = map[row.Kind]string{
 		"922337203685477580.8;1.0000000000000000000000;-123456789012345678901234567890.12345;NaN;Infinity;-Infinity",
 	row.Text:  `;a;b;ab;abcabc;Hello, wORLD 1x; a b ;,;a,b,,c;ünï Ç日本;0;1;-1;1.5;t;it's;a\b;"q";NULL;%s %L;a` + "\nb",
 	row.Bytea: `;a;ab;\x00;\x0000;\x00ff;\x61005c;` + strings.Repeat("abc", 19),
-	row.UUID:  "00000000000000000000000000000000;A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11;{ffff-ffffffffffffffffffffffff0000}",
-	row.Date:  stamps, row.Timestamp: stamps, row.Timestamptz: stamps,
-	row.Interval: "0;1 day;24:00;1 mon;30 days;-1 mon +1 day -1 s;1 day -1 us;15 min;-1.5 years;1234 years;infinity;-infinity",
-	row.JSONB: `null;true;false;1;1.0;-1e2;"a";"";"é\n\"";[];{};[[]];[1];[1.00];["a","b",1,null];[{"a":1},[1,2]];{"a":1};` +
+	row.UUID: "00000000000000000000000000000000;A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11;" +
+		"{ffff-ffffffffffffffffffffffff0000}",
+	row.Date: stamps, row.Timestamp: stamps, row.Timestamptz: stamps,
+	row.Interval: "0;1 day;24:00;1 mon;30 days;-1 mon +1 day -1 s;1 day -1 us;15 min;-1.5 years;" +
+		"1234 years;infinity;-infinity",
+	row.JSONB: `null;true;false;1;1.0;-1e2;"a";"";"é\n\"";[];{};[[]];[1];[1.00];["a","b",1,null];` +
+		`[{"a":1},[1,2]];{"a":1};` +
 		`{"a":1.0};{"b":null,"ab":"x, y","a":{"b":[1,2],"a":null}};{"":[0],"1":"]"}`,
 }
 
@@ -84,7 +89,8 @@ func (d drawer) text(t row.Type) string {
 	case k.IsTime():
 		return time.UnixMicro(d.Int64N(4e15) - 1e15).UTC().Format(time.RFC3339Nano)
 	case k == row.Interval:
-		return fmt.Sprintf("%d mons %d days %f s", d.IntN(2)*(d.IntN(50)-20), d.IntN(2)*(d.IntN(90)-30), d.NormFloat64()*1e5)
+		return fmt.Sprintf("%d mons %d days %f s",
+			d.IntN(2)*(d.IntN(50)-20), d.IntN(2)*(d.IntN(90)-30), d.NormFloat64()*1e5)
 	case k == row.Text:
 		return d.join(1+d.IntN(6), "a;a;b;b;c;0;é")
 	}
@@ -114,12 +120,14 @@ func (d drawer) pattern(s *builtin.Signature, i int) string {
 	case is("timezone make_timestamptz") || is("date_trunc") && i > 0:
 		return d.pick("UTC;europe/paris;Asia/Kolkata;Australia/Lord_Howe;America/Sao_Paulo;CET;pdt;UTC+3;-02:30;Mars")
 	case is("extract date_part date_trunc"):
-		return d.pick("us;milliseconds;second;min;HOUR;day;week;month;quarter;year;decade;century;millennium;epoch;dow;" +
+		return d.pick("us;milliseconds;second;min;HOUR;day;week;month;quarter;year;decade;century;" +
+			"millennium;epoch;dow;" +
 			"isodow;doy;isoyear;julian;timezone;timezone_hour;timezone_minute;x")
 	case is("to_char to_date to_timestamp") && s.Args[0].Kind != row.Timestamp && s.Args[0].Kind != row.Timestamptz:
 		return d.join(3, "YYYY ;MM-;DD ;HH24:;MI ;SS.;MS ;US ;FM")
 	case is("to_char"):
-		return d.join(9, `YYYY;yy;IYYY;I;MM;DD;DDD;IDDD;D;ID;W;WW;IW;Q;J;CC;HH24;HH;MI;SS;SSSS;MS;US;FF2;am;P.M.;bc;Month;`+
+		return d.join(9, `YYYY;yy;IYYY;I;MM;DD;DDD;IDDD;D;ID;W;WW;IW;Q;J;CC;HH24;HH;MI;SS;SSSS;MS;US;`+
+			`FF2;am;P.M.;bc;Month;`+
 			`MON;day;Dy;TZ ;TZH;TZM;OF;FMDD;FMDay;FMOF;DDth; ;-;"a\"Y"`)
 	case is("encode decode"):
 		return d.pick("hex;base64;escape;x")
@@ -134,7 +142,8 @@ func (d drawer) pattern(s *builtin.Signature, i int) string {
 	case i > 1:
 		return d.pick(";;i;g;n;ic")
 	}
-	return d.join(4, `a;b;B;.;a*;b+;c?;.*;.*?;a+?;^;$;|;(a|b);(a|ab);(b|);(.*);(a)?;(b*);(?:ab)*;[^a];[a-c]{2};\w;(\w+);\W;\s;`+
+	return d.join(4, `a;b;B;.;a*;b+;c?;.*;.*?;a+?;^;$;|;(a|b);(a|ab);(b|);(.*);(a)?;(b*);(?:ab)*;`+
+		`[^a];[a-c]{2};\w;(\w+);\W;\s;`+
 		`\d;[[:upper:]];[],];[^]a];\Z`)
 }
 

@@ -139,5 +139,7 @@ func lines(t *testing.T, name string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(strings.Split(string(b), "\n"), func(s string) bool { return s == "" || strings.HasPrefix(s, "--") })
+	return slices.DeleteFunc(strings.Split(string(b), "\n"), func(s string) bool {
+		return s == "" || strings.HasPrefix(s, "--")
+	})
 }

@@ -184,11 +184,28 @@ func describe(name string, types []row.Type) string {
 	return name + "(" + strings.Join(names, ", ") + ")"
 }
 
+// refuseOverload refuses the signatures of PostgreSQL that a function lacks.
+func refuseOverload(name string, at fault.Pos, types []row.Type) {
+	isText := func(i int) bool { return canCast(types[i], textType, Implicit) }
+	switch n := len(types); {
+	case name == "to_char" && n == 2 && !isText(0) && canCast(types[0], row.Type{Kind: row.Float8}, Implicit):
+		fault.Refuse(at, "to_char of a number", "use round(value, places)::text, and lpad")
+	case name == "substring" && n == 3 && isText(0) && isText(1) && isText(2):
+		fault.Refuse(at, "substring with SIMILAR", "use substring(text FROM 'regular expression')")
+	case name == "width_bucket" && n == 2:
+		fault.Refuse(at, "width_bucket with an array", "use CASE")
+	case name == "timezone" && n == 1:
+		fault.Refuse(at, "AT LOCAL", "use AT TIME ZONE")
+	case name == "generate_series" && n == 4:
+		fault.Refuse(at, "generate_series with a zone", "use SET timezone")
+	case n > 0 && types[0].Kind == row.Bytea &&
+		slices.Contains(strings.Fields("~~ !~~ like_escape btrim ltrim rtrim reverse"), name):
+		fault.Refuse(at, describe(name, types), "make a text of the bytes with encode or convert_from")
+	}
+}
+
 // throwMismatch throws that no signature fits some types, or several do.
 func throwMismatch(name string, at fault.Pos, types []row.Type, found []*builtin.Signature) {
-	if name == "to_char" && len(types) == 2 && canCast(types[0], row.Type{Kind: row.Float8}, Implicit) {
-		fault.Refuse(at, "to_char of a number", "use round(value, places)::text, and lpad")
-	}
 	problem, remedy := "is not unique", "add a cast"
 	if len(found) == 0 {
 		problem, found = "does not exist", builtin.All()[name]

@@ -36,7 +36,8 @@ func newJudge(t *testing.T) *judge {
 		t.Fatal(err)
 	}
 	config.Database += "_utf8" // whose locale sorts by bytes, and knows the letters of Unicode
-	pgserver.SQL(t, url, "CREATE DATABASE "+config.Database+" TEMPLATE template0 LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8'")
+	pgserver.SQL(t, url, "CREATE DATABASE "+config.Database+
+		" TEMPLATE template0 LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8'")
 	t.Cleanup(func() { pgserver.SQL(t, url, "DROP DATABASE "+config.Database+" (FORCE)") })
 	j := &judge{types: map[string]string{}}
 	if j.zone, err = row.Zone("America/New_York"); err != nil {
@@ -75,8 +76,8 @@ func (j *judge) ask(t *testing.T, list string) (r result) {
 }
 
 // inexact matches the calls whose floats may differ in their last digits.
-var inexact = regexp.MustCompile(`\^|\|\|/|\b(a?(sin|cos|tan)[h2]?|cot|erfc?|exp|ln|log|log10|pow|power|cbrt|date_part|` +
-	`sum|avg|var\w+|stddev\w*)"?\(`)
+var inexact = regexp.MustCompile(`\^|\|\|/|\b(a?(sin|cos|tan)[h2]?|cot|erfc?|exp|ln|log|log10|pow|power|cbrt|` +
+	`date_part|sum|avg|var\w+|stddev\w*)"?\(`)
 
 func agree(list string, got, want result) bool {
 	if got.err != nil || want.err != nil {
@@ -111,7 +112,7 @@ func (j *judge) compare(t *testing.T, list string) result {
 
 var (
 	jsonOperator = regexp.MustCompile(` [-#]>>? `)
-	// stricter matches calls in which PostgreSQL overlooks a bad unit or zone, or takes an interval for a zone of POSIX.
+	// stricter matches calls in which PostgreSQL overlooks a bad unit or zone, or reads an interval as a zone.
 	stricter = regexp.MustCompile(`'(timezone\w*|Mars)'.*infinity|^"timezone"\('[^']*',`)
 )
 
@@ -152,6 +153,45 @@ func TestAgainstPostgreSQL(t *testing.T) {
 	t.Run("resolution", j.resolution)
 	t.Run("casts", j.casts)
 	t.Run("aggregates", j.aggregates)
+	t.Run("inputs", j.inputs)
+	t.Run("abbreviation", func(t *testing.T) {
+		j.zone, _ = row.Zone("Asia/Shanghai")
+		j.ask(t, "set_config('timezone', 'Asia/Shanghai', false)")
+		j.compare(t, "'2024-07-01 12:00 CST'::timestamptz, '2024-07-01'::timestamp AT TIME ZONE 'cst'")
+	})
+}
+
+// inputs changes valid texts a little. If both sides still read one, they must read the same.
+func (j *judge) inputs(t *testing.T) {
+	d := newDrawer()
+	const times = "2024-01-02 03:04:05.6+07:30;20240102T030405Z;1/2/2024 3:04 pm EST;" +
+		"Tue Jan 2 03:04:05 2024;2-Jan-0024 BC"
+	for _, c := range [][2]string{
+		{"%s::timestamptz", times},
+		{"%s::date", times},
+		{"%s::interval", "-1 day 2.5 hours ago;1-2 3 -4:05:06.7;P1Y-2.5M3DT4H5.5S;1h30m;1.5"},
+		{"%s::numeric", "-1_0.50e+1;0x1f;inf"},
+		{"%s::text[]", `{a, "b\"c" ,NULL,d\,e}`},
+		{"%s::jsonb", `{"a": [1.0e1, -0, "\u00e9\n"], "": {}}`},
+		{"to_timestamp(%s, 'YYYY-MM-DD HH24:MI:SS.MS TZH:TZM')", "2024-01-02 03:04:05.6 -07:30"},
+		{`to_timestamp(%s, 'DDMonYY"T"HHMI am')`, "02Jan24T0304 pm"},
+	} {
+		for range 15 * *draws {
+			s := d.pick(c[1])
+			for range d.IntN(3) {
+				i := d.IntN(len(s))
+				s = s[:i] + d.pick(`;;0;1; ;-;+;.;:;,;";\`) + s[i+d.IntN(2):]
+			}
+			call := fmt.Sprintf(c[0], quoted(s))
+			if got := evaluate(call, j.zone, false); got.err == nil {
+				// The manual states that times and intervals may have odd separators.
+				want, isLenient := j.ask(t, call), c[1] == times || c[0] == "%s::interval"
+				if !agree(call, got, want) && (want.err == nil || !isLenient) {
+					t.Errorf("%s\n got %v\nwant %v", call, got, want)
+				}
+			}
+		}
+	}
 }
 
 func (j *judge) signatures(t *testing.T) {

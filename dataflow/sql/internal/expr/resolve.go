@@ -27,6 +27,7 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 	for i, a := range args {
 		types[i] = a.Type.Bare()
 	}
+	refuseOverload(name, at, types)
 	found := candidates(name, slices.Clone(types))
 	if len(found) != 1 {
 		throwMismatch(name, at, types, found)

@@ -32,7 +32,7 @@ func TestKeysAgreeWithCompare(t *testing.T) {
 				x, y := encode(a), encode(b)
 				if bytes.Compare(x, y) != order*(1-mode%2*2) || order != 0 && bytes.HasPrefix(x, y) ||
 					bytes.Compare(encode(row.Value{}), x) != 1-mode/2*2 {
-					t.Fatalf("%v compare as %d, but have the keys %x and %x in mode %d", row.Of(a, b), order, x, y, mode)
+					t.Fatalf("%v compare as %d, but as %x and %x in mode %d", row.Of(a, b), order, x, y, mode)
 				}
 			}
 		}
@@ -55,7 +55,8 @@ func FuzzParse(f *testing.F) {
 			if err != nil {
 				continue
 			}
-			if again, err := row.Parse(row.Format(v, zone), of, zone); again != v || row.Compare(v, row.Canonical(v)) != 0 {
+			again, err := row.Parse(row.Format(v, zone), of, zone)
+			if again != v || row.Compare(v, row.Canonical(v)) != 0 {
 				t.Errorf("%v %q: %v becomes %v, %v", of, text, row.Of(v), row.Of(again), err)
 			}
 			j := string(row.AppendJSON(nil, v, zone))
@@ -135,7 +136,8 @@ func TestSumOfFloatsIsExact(t *testing.T) {
 func TestStoredFormsStay(t *testing.T) {
 	var b bytes.Buffer
 	zone, _ := row.Zone("Europe/Paris")
-	q := parse(`NULL, true, -1::int2, 300, 5000000000, date '2024-01-31', timestamp '-infinity', timestamptz '2024-01-31',
+	q := parse(`NULL, true, -1::int2, 300, 5000000000, date '2024-01-31',
+		timestamp '-infinity', timestamptz '2024-01-31',
 		real '-0', float8 'NaN', float8 '-1.5', 'é', bytea '\x0001', md5('')::uuid, jsonb '[]', ARRAY[1.0, NULL],
 		jsonb '{"a": [1.0, "b", true, null]}', -1.50, 1e20, numeric 'Infinity', interval '1 mon -1 h'`, zone, false)
 	for _, v := range q.values(q.bind(q.targets)...) {
@@ -148,8 +150,10 @@ func TestStoredFormsStay(t *testing.T) {
 			}
 		}
 	}
-	q = parse(`-(1::int) + 2.0 * 3, 1::int8 NOT BETWEEN 1 AND 2, 1::int IN (1, NULL, 2::int), 'a'::text LIKE 'it''s' IS TRUE,
-		CASE 1::int WHEN 1 THEN 'a' END, CASE WHEN 1::int IS NULL THEN 1 END, nullif(1::int, 2), 1 < ALL (ARRAY[1::int]),
+	q = parse(`-(1::int) + 2.0 * 3, 1::int8 NOT BETWEEN 1 AND 2, 1::int IN (1, NULL, 2::int),
+		'a'::text LIKE 'it''s' IS TRUE,
+		CASE 1::int WHEN 1 THEN 'a' END, CASE WHEN 1::int IS NULL THEN 1 END,
+		nullif(1::int, 2), 1 < ALL (ARRAY[1::int]),
 		date_trunc('day', 'epoch'::timestamptz - interval '1 h'), 'a'::text::varchar(1), ('{}'::int[])[1]`, zone, true)
 	for _, e := range q.bind(q.targets) {
 		fmt.Fprintln(&b, e.Text(func(expr.ID) string { return "x" }))

@@ -34,7 +34,8 @@ func (j JSON) Value() Value {
 
 // Type returns "object", "array", "string", "number", "boolean" or "null".
 func (j JSON) Type() string {
-	return [...]string{"number", "object", "array", "string", "boolean", "boolean", "null"}[1+strings.IndexByte(`{["tfn`, j[0])]
+	types := [...]string{"number", "object", "array", "string", "boolean", "boolean", "null"}
+	return types[1+strings.IndexByte(`{["tfn`, j[0])]
 }
 
 // Text returns the content of a string, and any other value as it is.

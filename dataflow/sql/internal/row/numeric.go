@@ -17,7 +17,9 @@ const (
 )
 
 // Pow10 has the powers of ten that an int64 holds.
-var Pow10 = [...]int64{1, 10, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18}
+var Pow10 = [...]int64{
+	1, 10, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18,
+}
 
 // NumericOf returns the numeric n / 10^scale.
 func NumericOf(n *big.Int, scale int) Value {

@@ -192,7 +192,8 @@ func (c *Civil) ReadOffset(s string) bool {
 var (
 	clockWord = regexp.MustCompile(`\b(now|today|tomorrow|yesterday)\b`)
 	weekday   = regexp.MustCompile(`(?i)^(sun|mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?)(day)?,? +`)
-	timeOfDay = regexp.MustCompile(`(?i)[ t](?:(\d\d?):(\d\d?)(?::(\d\d?)(\.\d*)?)?|(\d\d)(\d\d)(\d\d)(\.\d*)?)(?: *([ap])m)?`)
+	timeOfDay = regexp.MustCompile(`(?i)[ t](?:(\d\d?):(\d\d?)(?::(\d\d?)(\.\d*)?)?|` + // 1:02:03.5
+		`(\d\d)(\d\d)(\d\d)(\.\d+)?)(?: *([ap])m\b)?(\D|$)`)
 	dateForms = []struct {
 		*regexp.Regexp
 		year, month, day int
@@ -217,7 +218,7 @@ func (c *Civil) read(s string) error {
 		if m[9] != "" {
 			c.Hour = c.Hour%12 + 12*strings.Index("ap", strings.ToLower(m[9]))
 		}
-		s = strings.Replace(s, m[0], " ", 1)
+		s = strings.Replace(s, m[0], " "+m[10], 1)
 	}
 	for _, form := range dateForms {
 		if m := form.FindStringSubmatch(s); m != nil {
@@ -251,7 +252,7 @@ func (c *Civil) readSuffixes(s string) (err error) {
 			hasZone = true
 		case !hasZone && word[0] >= 'A':
 			hasZone = true
-			c.Zone, err = Zone(word)
+			c.Zone, err = ZoneIn(word, c.Zone)
 		default:
 			return errSyntax
 		}

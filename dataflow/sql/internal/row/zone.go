@@ -61,6 +61,18 @@ func Zone(name string) (*time.Location, error) {
 	return nil, fmt.Errorf("time zone %.60q not recognized; use a name such as Europe/Paris", name)
 }
 
+// ZoneIn is like [Zone], but an abbreviation means what it does in the script's zone: CST is China's in Asia/Shanghai.
+func ZoneIn(name string, script *time.Location) (*time.Location, error) {
+	if script != nil && abbreviations[strings.ToLower(name)] != 0 {
+		for _, month := range []time.Month{time.January, time.July} {
+			if own, offset := time.Date(2025, month, 1, 0, 0, 0, 0, script).Zone(); strings.EqualFold(own, name) {
+				return time.FixedZone(own, offset), nil
+			}
+		}
+	}
+	return Zone(name)
+}
+
 // Offset returns the microseconds by which the clocks of a zone are ahead of UTC at an instant.
 func Offset(instant int64, zone *time.Location) int64 {
 	if zone == nil || zone == time.UTC {

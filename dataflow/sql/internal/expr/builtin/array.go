@@ -21,9 +21,13 @@ var arrays = table{
 		end := min(max(a[2].N, 0), int64(len(all)))
 		return row.ArrayOf(all[min(max(a[1].N-1, 0), end):end]...)
 	},
-	"|| array_cat(elem[], elem[]) elem[] nulls":   join,
-	"|| array_append(elem[], elem) elem[] nulls":  func(c *Site, a, e value) value { return join(c, a, row.ArrayOf(e)) },
-	"|| array_prepend(elem, elem[]) elem[] nulls": func(c *Site, e, a value) value { return join(c, row.ArrayOf(e), a) },
+	"|| array_cat(elem[], elem[]) elem[] nulls": join,
+	"|| array_append(elem[], elem) elem[] nulls": func(c *Site, a, e value) value {
+		return join(c, a, row.ArrayOf(e))
+	},
+	"|| array_prepend(elem, elem[]) elem[] nulls": func(c *Site, e, a value) value {
+		return join(c, row.ArrayOf(e), a)
+	},
 
 	"@>(elem[], elem[]) bool":        hasAll,
 	"<@(elem[], elem[]) bool":        swapped(hasAll),
@@ -69,7 +73,9 @@ var arrays = table{
 		c.need(0 <= n.N && n.N <= cardinality(a), "number of elements to trim must be between 0 and the array's length")
 		return row.ArrayOf(elements(a)[:cardinality(a)-n.N]...)
 	},
-	"array_to_string(elem[], text) text": func(c *Site, a, sep value) value { return c.concat(elements(a), sep.S, value{}) },
+	"array_to_string(elem[], text) text": func(c *Site, a, sep value) value {
+		return c.concat(elements(a), sep.S, value{})
+	},
 	"array_to_string(elem[], text, text) text nulls": func(c *Site, a []value) value {
 		return only(!a[0].IsNull() && !a[1].IsNull(), c.concat(elements(a[0]), a[1].S, a[2]))
 	},

@@ -37,7 +37,7 @@ type Signature struct {
 	Patterns   []int
 	IsVariadic bool // the last argument repeats
 	TakesNulls bool // otherwise the result is NULL if an argument is
-	// Func is a [One], a [Two], a [Many] or a [Rows].
+	// Func is a [One], a [Two], a [Words], a [Many] or a [Rows].
 	Func any
 }
 
@@ -46,6 +46,8 @@ type (
 	One = func(c *Site, a row.Value) row.Value
 	// Two is a function of two arguments.
 	Two = func(c *Site, a, b row.Value) row.Value
+	// Words is a faster [Two], for values that are all in their field N.
+	Words = func(c *Site, a, b int64) int64
 	// Many is a function of any number of arguments.
 	Many = func(c *Site, a []row.Value) row.Value
 	// Rows is a function that returns a set. It yields values, with keys if they are the members of an object.
@@ -64,7 +66,8 @@ type table map[string]any
 var All = sync.OnceValue(func() map[string][]*Signature {
 	all := map[string][]*Signature{}
 	alternatives := regexp.MustCompile(`[\w\[\]]+(\|[\w\[\]]+)+`)
-	groups := strings.NewReplacer("ints", "int2|int4|int8", "floats", "float4|float8", "stamps", "timestamp|timestamptz")
+	groups := strings.NewReplacer("ints", "int2|int4|int8", "floats", "float4|float8",
+		"stamps", "timestamp|timestamptz")
 	for _, t := range []table{
 		comparisons(), integers, floats, numerics, intervals, times, templates, texts, byteas, matchers, jsonbs, arrays,
 		sets,
@@ -194,8 +197,8 @@ func comparisons() table {
 		"<": {true, false, false}, "=": {false, true, false}, ">": {false, false, true},
 		">=": {false, true, true}, "<>": {true, false, true}, "<=": {true, true, false},
 	} {
-		t[op+"(bool|ints|date|stamps, T) bool"] = func(_ *Site, a, b value) value {
-			return row.BoolOf(holds[1+cmp.Compare(a.N, b.N)])
+		t[op+"(bool|ints|date|stamps, T) bool"] = func(_ *Site, a, b int64) int64 {
+			return row.BoolOf(holds[1+cmp.Compare(a, b)]).N
 		}
 		t[op+"(floats|numeric|text|bytea|uuid|interval|jsonb|elem[], T) bool"] = func(_ *Site, a, b value) value {
 			return row.BoolOf(holds[1+row.Compare(a, b)])

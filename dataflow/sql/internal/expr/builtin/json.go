@@ -24,10 +24,14 @@ var jsonbs = table{
 	"<@(jsonb, jsonb) bool": swapped(containsJSON),
 	"?(jsonb, text) bool":   func(_ *Site, a, key value) value { return row.BoolOf(hasKey(a, key)) },
 	"?|(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
-		return row.BoolOf(slices.ContainsFunc(elements(keys), func(k value) bool { return !k.IsNull() && hasKey(a, k) }))
+		return row.BoolOf(slices.ContainsFunc(elements(keys), func(k value) bool {
+			return !k.IsNull() && hasKey(a, k)
+		}))
 	},
 	"?&(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
-		return row.BoolOf(!slices.ContainsFunc(elements(keys), func(k value) bool { return !k.IsNull() && !hasKey(a, k) }))
+		return row.BoolOf(!slices.ContainsFunc(elements(keys), func(k value) bool {
+			return !k.IsNull() && !hasKey(a, k)
+		}))
 	},
 	"||(jsonb, jsonb) jsonb": joinJSON,
 	"-(jsonb, text[]) jsonb": withoutKeys,

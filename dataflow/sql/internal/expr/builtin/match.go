@@ -98,7 +98,8 @@ func (c *Site) like(pattern string) func(string) bool {
 		}
 	}
 	if pattern = string(marked); strings.Contains(pattern, one) {
-		return c.compile("(?s)^" + strings.NewReplacer(many, ".*", one, ".").Replace(regexp.QuoteMeta(pattern)) + "$").MatchString
+		pattern = strings.NewReplacer(many, ".*", one, ".").Replace(regexp.QuoteMeta(pattern))
+		return c.compile("(?s)^" + pattern + "$").MatchString
 	}
 	pieces := strings.Split(pattern, many)
 	last := len(pieces) - 1
@@ -135,7 +136,8 @@ var similarToken = regexp.MustCompile(`(?s)\\.?|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*
 // similar returns the regular expression for a pattern of SIMILAR TO.
 func similar(c *Site, pattern, escape value) value {
 	changes := map[string]string{"%": ".*", "_": ".", "(": "(?:", ".": `\.`, "^": `\^`, "$": `\$`, `\`: ""}
-	return row.TextOf("^(?:" + similarToken.ReplaceAllStringFunc(likeEscape(c, pattern, escape).S, func(s string) string {
+	pattern = likeEscape(c, pattern, escape)
+	return row.TextOf("^(?:" + similarToken.ReplaceAllStringFunc(pattern.S, func(s string) string {
 		if s == `\"` {
 			fault.Refuse(c.At, "an escaped double quote in SIMILAR TO", "use a regular expression")
 		}

@@ -19,16 +19,16 @@ var integers = table{
 
 	"-(ints) T":     func(c *Site, a value) value { return c.integer(row.Sub(0, a.N)) },
 	"@ abs(ints) T": func(c *Site, a value) value { return c.integer(max(a.N, -a.N), a.N != math.MinInt64) },
-	"+(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Add(a.N, b.N)) },
-	"-(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Sub(a.N, b.N)) },
-	"*(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Mul(a.N, b.N)) },
-	"/(ints, T) T": func(c *Site, a, b value) value {
-		c.need(b.N != 0, byZero)
-		return c.integer(a.N/b.N, a.N != math.MinInt64 || b.N != -1)
+	"+(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Add(a, b)) },
+	"-(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Sub(a, b)) },
+	"*(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Mul(a, b)) },
+	"/(ints, T) T": func(c *Site, a, b int64) int64 {
+		c.need(b != 0, byZero)
+		return c.fit(a/b, a != math.MinInt64 || b != -1)
 	},
-	"% mod(ints, T) T": func(c *Site, a, b value) value {
-		c.need(b.N != 0, byZero)
-		return c.number(a.N % b.N)
+	"% mod(ints, T) T": func(c *Site, a, b int64) int64 {
+		c.need(b != 0, byZero)
+		return a % b
 	},
 	"~(ints) T":        func(c *Site, a value) value { return c.number(^a.N) },
 	"&(ints, T) T":     func(c *Site, a, b value) value { return c.number(a.N & b.N) },
@@ -48,7 +48,9 @@ var integers = table{
 
 func (c *Site) number(n int64) value { return value{Kind: c.Kind, N: n} }
 
-func (c *Site) integer(n int64, ok bool) value { return c.number(c.exact(n, ok && c.Kind.Holds(n))) }
+func (c *Site) integer(n int64, ok bool) value { return c.number(c.fit(n, ok)) }
+
+func (c *Site) fit(n int64, ok bool) int64 { return c.exact(n, ok && c.Kind.Holds(n)) }
 
 func width(integer value) int64 { return 16 << (integer.Kind - row.Int2) }
 
@@ -59,8 +61,12 @@ func inBase(base int) One {
 }
 
 var floats = table{
-	"+(floats, T) T": func(c *Site, a, b value) value { return c.float(a.Float()+b.Float(), isInf(a) || isInf(b), true) },
-	"-(floats, T) T": func(c *Site, a, b value) value { return c.float(a.Float()-b.Float(), isInf(a) || isInf(b), true) },
+	"+(floats, T) T": func(c *Site, a, b value) value {
+		return c.float(a.Float()+b.Float(), isInf(a) || isInf(b), true)
+	},
+	"-(floats, T) T": func(c *Site, a, b value) value {
+		return c.float(a.Float()-b.Float(), isInf(a) || isInf(b), true)
+	},
 	"*(floats, T) T": multiplyFloats,
 	"/(floats, T) T": divideFloats,
 	"^ power pow(float8, float8) float8": func(c *Site, a, b value) value {

@@ -30,7 +30,7 @@ const maxPattern = 32 << 10
 // A regex is a regular expression of PostgreSQL, translated to RE2.
 type regex struct {
 	*regexp.Regexp
-	// later matches any character and then the expression as a group. It lets ^ see what precedes the start of a search.
+	// later matches any character and then the expression as a group. It lets ^ see what precedes a search.
 	later   *regexp.Regexp
 	refusal [forGroups + 1]error
 }
@@ -48,8 +48,8 @@ func (c *Site) regex(pattern, flags string, use int) *regex {
 			r.Longest()
 			cmp.Or(r.later, r.Regexp).Longest()
 		case s.hasGreedy || strings.Contains(strings.ReplaceAll(pattern, `\|`, ""), "|"):
-			r.refusal[forBounds] = row.Unsupported("a regular expression with a lazy quantifier on a group, or beside " +
-				"greedy ones or alternatives, is not supported; use a class, such as [^,]* for .*?")
+			r.refusal[forBounds] = row.Unsupported("a regular expression with a lazy quantifier on a group, or " +
+				"beside greedy ones or alternatives, is not supported; use a class, such as [^,]* for .*?")
 		}
 		r.refusal[forGroups] = r.refusal[forBounds]
 		if s.isAmbiguous && r.NumSubexp() > 0 {
@@ -97,7 +97,8 @@ func (r *regex) all(s string, offset int) iter.Seq2[int64, []int] {
 
 var (
 	embeddedFlags = regexp.MustCompile(`^\(\?([a-z]+)\)`)
-	regexToken    = regexp.MustCompile(`(?s)\\x[[:xdigit:]]+|\\u[[:xdigit:]]{4}|\\.|\[:\w+:\]|\[\^?\]?|\(\?[:=!<#\w]?|.`)
+	regexToken    = regexp.MustCompile(
+		`(?s)\\x[[:xdigit:]]+|\\u[[:xdigit:]]{4}|\\.|\[:\w+:\]|\[\^?\]?|\(\?[:=!<#\w]?|.`)
 	// classes has the content of brackets for each class. RE2's own classes know only ASCII.
 	classes = func() map[string]string {
 		alpha, space := `\pL\p{Nl}`, `\t-\r\x85\pZ`
@@ -107,8 +108,10 @@ var (
 			}
 		}
 		return map[string]string{
-			`\d`: `\d`, `\s`: space, `\w`: alpha + `_\d`, "[:alpha:]": alpha, "[:alnum:]": alpha + `\d`, "[:digit:]": `\d`,
-			"[:word:]": alpha + `_\d`, "[:space:]": space, "[:blank:]": `\t `, "[:upper:]": `\p{Lu}`, "[:lower:]": `\p{Ll}`,
+			`\d`: `\d`, `\s`: space, `\w`: alpha + `_\d`, "[:alpha:]": alpha,
+			"[:alnum:]": alpha + `\d`, "[:digit:]": `\d`,
+			"[:word:]": alpha + `_\d`, "[:space:]": space, "[:blank:]": `\t `,
+			"[:upper:]": `\p{Lu}`, "[:lower:]": `\p{Ll}`,
 			"[:punct:]": `\pP\pS`, "[:cntrl:]": `\p{Cc}`, "[:xdigit:]": "[:xdigit:]", "[:ascii:]": "[:ascii:]",
 		}
 	}()

@@ -57,7 +57,8 @@ func fromChar(c *Site, a, template value) value {
 		t.Zone, t.Offset = nil, int64(s.sign*(60*s.zoneHour+s.zoneMinute))*row.Minute
 	}
 	v, ok := t.Value(c.Kind)
-	s.check(ok && s.hour < 24 && s.second < 60 && uint64(micros) < row.Second && uint(s.zoneHour) < 16 && uint(s.zoneMinute) < 60)
+	s.check(ok && s.hour < 24 && s.second < 60 && uint64(micros) < row.Second)
+	s.check(uint(s.zoneHour) < 16 && uint(s.zoneMinute) < 60)
 	return v
 }
 
@@ -116,7 +117,9 @@ func (s *scanner) read(p piece) {
 		s.readNumber(p)
 	default:
 		all, _ := p.words(time.Time{})
-		i := slices.IndexFunc(all, func(w string) bool { return strings.EqualFold(w, s.rest[:min(len(w), len(s.rest))]) })
+		i := slices.IndexFunc(all, func(w string) bool {
+			return strings.EqualFold(w, s.rest[:min(len(w), len(s.rest))])
+		})
 		s.check(i >= 0)
 		if s.rest = s.rest[len(all[i]):]; len(all) == 12 {
 			s.set(&s.month, i+1)

@@ -26,8 +26,8 @@ type piece struct {
 	ordinal  string // TH or th
 }
 
-const templateFields = `A\.[DM]\.|B\.C\.|P\.M\.|A[DM]|BC|PM|CC|DAY|DY|D{1,3}|FF[1-6]|FX|HH24|HH12|HH|IDDD|ID|IW|IY{0,3}|` +
-	`J|MONTH|MON|M[IMS]|OF|Q|RM|S{4,5}|SS|TZ[HM]?|US|WW?|Y,YYY|Y{1,4}`
+const templateFields = `A\.[DM]\.|B\.C\.|P\.M\.|A[DM]|BC|PM|CC|DAY|DY|D{1,3}|FF[1-6]|FX|HH24|HH12|HH|IDDD|ID|` +
+	`IW|IY{0,3}|J|MONTH|MON|M[IMS]|OF|Q|RM|S{4,5}|SS|TZ[HM]?|US|WW?|Y,YYY|Y{1,4}`
 
 var templateToken = regexp.MustCompile(`(?s)(FM|fm|TM|tm)?(?:(Day|Dy|Month|Mon|` + templateFields + "|" +
 	strings.ToLower(templateFields) + `)(TH|th|SP)?|"((?:\\.|[^"])*)"?|\\(")|(.|$))`)
@@ -43,8 +43,8 @@ var widths = map[string]int{
 const (
 	clockFields    = "YYYY MM DD HH24 MI SS MS US "
 	readableFields = clockFields + "YY HH HH12 AM PM A.M. P.M. MONTH MON DAY DY TZH TZM OF "
-	writableFields = readableFields + "YYY Y IYYY IYY IY I DDD IDDD D ID W WW IW Q J CC SSSS SSSSS FF1 FF2 FF3 FF4 FF5 FF6 " +
-		"AD BC A.D. B.C. TZ"
+	writableFields = readableFields + "YYY Y IYYY IYY IY I DDD IDDD D ID W WW IW Q J CC SSSS SSSSS " +
+		"FF1 FF2 FF3 FF4 FF5 FF6 AD BC A.D. B.C. TZ"
 )
 
 func (c *Site) template(text, allowed string) []piece {
@@ -52,7 +52,8 @@ func (c *Site) template(text, allowed string) []piece {
 		for _, m := range templateToken.FindAllStringSubmatch(text, -1) {
 			if field := strings.ToUpper(m[2]); field != "" {
 				if !slices.Contains(strings.Fields(allowed), field) || m[3] == "SP" || strings.EqualFold(m[1], "tm") {
-					fault.Refuse(c.At, m[0]+" in this template", "put text in double quotes, or use "+strings.TrimSpace(allowed))
+					fault.Refuse(c.At, m[0]+" in this template",
+						"put text in double quotes, or use "+strings.TrimSpace(allowed))
 				}
 				all = append(all, piece{text: m[2], field: field, isBare: m[1] != "", ordinal: m[3]})
 			}

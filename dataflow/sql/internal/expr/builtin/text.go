@@ -25,7 +25,9 @@ var texts = table{
 	"char_length character_length(text) int4": func(c *Site, a value) value { return c.number(length(a)) },
 	"octet_length(text|bytea) int4":           func(c *Site, a value) value { return c.number(size(a)) },
 	"bit_length(text|bytea) int4":             func(c *Site, a value) value { return c.integer(8*size(a), true) },
-	"^@ starts_with(text, text) bool":         func(_ *Site, a, b value) value { return row.BoolOf(strings.HasPrefix(a.S, b.S)) },
+	"^@ starts_with(text, text) bool": func(_ *Site, a, b value) value {
+		return row.BoolOf(strings.HasPrefix(a.S, b.S))
+	},
 
 	"lower(text) text":                     ofText(strings.ToLower),
 	"upper(text) text":                     ofText(strings.ToUpper),
@@ -54,9 +56,13 @@ var texts = table{
 		}
 		return drop(a, -n.N)
 	},
-	"lpad(text, int4, text= ) text": func(c *Site, a []value) value { return join(c, c.padding(a), take(a[0], a[1].N)) },
-	"rpad(text, int4, text= ) text": func(c *Site, a []value) value { return join(c, take(a[0], a[1].N), c.padding(a)) },
-	"repeat(text, int4) text":       func(c *Site, a, n value) value { return row.TextOf(c.repeat(a.S, n.N)) },
+	"lpad(text, int4, text= ) text": func(c *Site, a []value) value {
+		return join(c, c.padding(a), take(a[0], a[1].N))
+	},
+	"rpad(text, int4, text= ) text": func(c *Site, a []value) value {
+		return join(c, take(a[0], a[1].N), c.padding(a))
+	},
+	"repeat(text, int4) text": func(c *Site, a, n value) value { return row.TextOf(c.repeat(a.S, n.N)) },
 	"reverse(text) text": func(_ *Site, a value) value {
 		r := []rune(a.S)
 		slices.Reverse(r)

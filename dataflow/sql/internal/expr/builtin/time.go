@@ -208,7 +208,7 @@ func (c *Site) zone(a value) *time.Location {
 		return time.FixedZone("", int(a.N/row.Second))
 	}
 	return cached(c, a.S, "", func() *time.Location {
-		zone, err := row.Zone(a.S)
+		zone, err := row.ZoneIn(a.S, c.Zone)
 		c.Check(err)
 		return zone
 	})
