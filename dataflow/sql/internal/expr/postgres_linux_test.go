@@ -112,8 +112,10 @@ func (j *judge) compare(t *testing.T, list string) result {
 
 var (
 	jsonOperator = regexp.MustCompile(` [-#]>>? `)
-	// stricter matches calls in which PostgreSQL overlooks a bad unit or zone, or reads an interval as a zone.
-	stricter = regexp.MustCompile(`'(timezone\w*|Mars)'.*infinity|^"timezone"\('[^']*',`)
+	// stricter matches a call and its error if PostgreSQL overlooks a bad pattern beside NULL or infinity, or reads an
+	// interval as a zone, or a number as a day of a year.
+	stricter = regexp.MustCompile(`(?s)(NULL|infinity).*error: .*(not recognized|stride)|^"timezone"\('[^']*',|` +
+		`type (date|timestamp\w*): "[\d.]+"`)
 )
 
 // compareDrawn reports whether a call was compared; it is not if it is refused.
@@ -127,7 +129,7 @@ func (j *judge) compareDrawn(t *testing.T, call string) bool {
 	if e, ok := want.err.(*pgconn.PgError); ok && e.Code == "42725" && jsonOperator.MatchString(call) {
 		return false // a literal might also be a json there
 	}
-	if !agree(call, got, want) && (got.err == nil || !stricter.MatchString(call)) {
+	if !agree(call, got, want) && (got.err == nil || !stricter.MatchString(call+got.String())) {
 		t.Errorf("%s\n got %v\nwant %v", call, got, want)
 	}
 	return true

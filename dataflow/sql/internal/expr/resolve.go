@@ -34,8 +34,9 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 	}
 	s := found[0]
 	elem, _ := accepts(s, types)
-	if elem.Kind == row.Null && !s.TakesNulls && (name == "to_jsonb" && types[0] == elem ||
-		slices.Contains(s.Args, row.Type{Kind: row.Array, Elem: builtin.Elem})) {
+	needsType := name == "to_jsonb" || name == "array_to_string" ||
+		!s.TakesNulls && slices.Contains(s.Args, row.Type{Kind: row.Array, Elem: builtin.Elem})
+	if needsType && elem.Kind == row.Null && types[0].Kind == row.Null {
 		fault.Throw(at, "%s cannot determine the type of a literal; cast it", name)
 	}
 	actual := func(t, given row.Type) row.Type {

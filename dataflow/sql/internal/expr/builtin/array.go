@@ -52,7 +52,8 @@ var arrays = table{
 		return only(!a.IsNull(), row.ArrayOf(positions(a, e)...))
 	},
 	"array_remove(elem[], elem) elem[] nulls": func(_ *Site, a, e value) value {
-		return only(!a.IsNull(), row.ArrayOf(slices.DeleteFunc(elements(a), func(v value) bool { return Same(v, e) })...))
+		kept := slices.DeleteFunc(elements(a), func(v value) bool { return Same(v, e) })
+		return only(!a.IsNull(), row.ArrayOf(kept...))
 	},
 	"array_replace(elem[], elem, elem) elem[] nulls": func(c *Site, a []value) value {
 		all := elements(a[0])

@@ -104,11 +104,13 @@ func power(c *Site, a, b value) value {
 	n := row.Canonical(b)
 	c.checkPower(a.Sign(), b.Sign(), Scale(n) == 0)
 	isSmall := n.S == "" && n.Scale == 0 && row.Int4.Holds(n.N)
-	sign := whole(1)
-	if a.Sign() < 0 && math.Abs(remainder(c, n, whole(2)).Sign()) == 1 {
+	sign, isNegative := whole(1), a.Sign() < 0
+	if isNegative && math.Abs(remainder(c, n, whole(2)).Sign()) == 1 {
 		sign = whole(-1)
 	}
 	switch a = absolute(c, a); {
+	case isNegative && b.S == "NaN":
+		return b
 	case a.IsSpecial() || b.IsSpecial():
 		base := math.Ldexp(a.Sign(), row.Compare(a, whole(1))) // on the same side of 1 as a
 		return Multiply(c, sign, special(math.Pow(base, b.Sign())))

@@ -44,3 +44,4 @@ generate_series(timestamptz '2024-03-09', '2024-03-12', '1 day')
 generate_series(9223372036854775806, 9223372036854775807)
 1.25 IN (1.5::numeric(2,1), 1.25), 1.25 = ANY ('{1.25}'::numeric(2,1)[]), CASE 1.25 WHEN 1.3::numeric(2,1) THEN 1 END
 '2024-07-01 12:00 America/Lima'::timestamptz, '2024-07-01 12:00 pm America/Lima'::timestamptz, '2024-07-01 12:00 CST'::timestamptz
+power(-1.0, 'NaN'), power(1.0, 'NaN'), power(-1.0, 'Infinity'), power('NaN', 0.0), power('5e-324'::float8, 0.66)
