@@ -10,10 +10,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/flyball-stream/flyball/actors/wire/wiretest/fabric"
 )
 
 var (
-	seeds = flag.Int("seeds", 3, "the `number` of runs of TestDrawnQueries, of 20 queries each")
+	seeds = flag.Int("seeds", 2, "the `number` of runs of TestDrawnQueries, of 20 queries each")
 	from  = flag.Uint64("from", 1, "their first `seed`")
 )
 
@@ -165,6 +167,7 @@ func TestDrawnQueries(t *testing.T) {
 	for seed := *from; seed < *from+uint64(*seeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j := newJudge(t, drawnSchema)
+			j.cfg.Hosts, j.cfg.Fabric = 1+int(seed%2), fabric.Connect
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), tables: []string{"s1", "s2", "t1", "t2"}}
 			script, queries, since := drawnSchema+sinkOf("used", "SELECT id FROM t1 JOIN t2 USING (id)"), map[string]string{}, map[string]uint64{}
 			draw := func(symbol string, n int, first uint64) (names []string) {

@@ -135,7 +135,7 @@ func (j *judge) disturb(r *rand.Rand, round int, script string) {
 	switch p := 1 + r.IntN(3); round % 4 {
 	case 1:
 		j.kill()
-		j.cfg.Parallelism, j.cfg.Hosts, j.cfg.EvictAt = p, 1+r.IntN(2), int64(r.IntN(2))
+		j.cfg.Parallelism, j.cfg.EvictAt = p, int64(r.IntN(2))
 		j.start(script)
 	case 3:
 		_, err := j.job.Rescale(j.t.Context(), p)

@@ -182,5 +182,8 @@ func TestLateRowsAndSilence(t *testing.T) {
 	w.must(w.await(func() bool {
 		return slices.ContainsFunc(w.prepared, func(x *transaction) bool { return x.table == "q" && x.isCommitted })
 	}))
-	w.expect("q", "1970-01-01 00:00:10+00|2")
+	w.compare("q", "1970-01-01 00:00:10+00|2")
+	if w.must(w.end()); counted(w, "late") != 1 {
+		t.Errorf("%d rows are counted as late, want 1", counted(w, "late"))
+	}
 }

@@ -207,6 +207,11 @@ func (b bag) add(values []row.Value, weight int64) {
 func (w *world) expect(table string, rows ...string) {
 	w.t.Helper()
 	w.must(w.catchUp(0))
+	w.compare(table, rows...)
+}
+
+func (w *world) compare(table string, rows ...string) {
+	w.t.Helper()
 	got, want := bag{}, bag{}
 	for _, x := range slices.Concat(w.checkpoints()...) {
 		for _, r := range x.records {
@@ -380,9 +385,9 @@ func (s *writer) Commit(_ context.Context, token []byte) error {
 
 // counted returns the sum of a counter in the last run.
 func counted(w *world, name string) (n int64) {
-	for _, c := range w.job.Stats().Counters {
+	for c, value := range w.job.Stats().Counters {
 		if c.Name == name {
-			n += c.Value
+			n += value
 		}
 	}
 	return n
