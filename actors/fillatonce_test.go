@@ -93,7 +93,7 @@ func abandonFill(t *testing.T, r *running) {
 func TestFillAtOnceOutgrows(t *testing.T) {
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
-		s, out := newShop(t, Config{Parallelism: 2, StoreBytes: 16 << 20}), newMirror()
+		s, out := newShop(t, Config{Hosts: 1, Parallelism: 2, StoreBytes: 16 << 20}), newMirror()
 		s.deploy(func(intTable) {})
 		release := func(t intTable) {
 			out.write(t, "out")
