@@ -23,6 +23,20 @@ type answers struct {
 	last map[raft.ServerID]time.Time
 }
 
+// record notes the result of a request. A failure voids the earlier answer, because the server may have died since.
+//
+// TODO: A server that falls silent without an error counts until its answer is too old. To close that gap, each change
+// would have to wait for a round of new answers.
+func (a *answers) record(id raft.ServerID, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err != nil {
+		delete(a.last, id)
+	} else {
+		a.last[id] = time.Now()
+	}
+}
+
 // recent returns the servers that have answered within some time, and forgets the others.
 func (a *answers) recent(d time.Duration) []raft.ServerID {
 	a.mu.Lock()
@@ -42,11 +56,7 @@ func (t answeredTransport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
 ) error {
 	err := t.ballotTransport.AppendEntries(id, to, q, a)
-	if err == nil {
-		t.answers.mu.Lock()
-		defer t.answers.mu.Unlock()
-		t.answers.last[id] = time.Now()
-	}
+	t.answers.record(id, err)
 	return err
 }
 
