@@ -18,7 +18,10 @@ importers = $(shell go list -e -tags system -f '{{.ImportPath}} {{range $(1)}}{{
 # RACED are the packages that `race` tests: the engine, whatever else shares memory, and flows that use both.
 RACED = ./actors/... ./cluster/... $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... \
 	./dataflow/codec/... ./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... \
-	./dataflow/state/... ./dataflow/transfer/... ./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
+	./dataflow/transfer/... ./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
+
+# UNSHARED packages start no goroutine, so `race` checks only their invariants and pointers.
+UNSHARED := ./dataflow/state/...
 
 # LONG are the packages whose tests run more cases with the flag -long.
 LONG = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(field),test\/kit\/long,./...)))
@@ -78,6 +81,14 @@ TEST := -count=1 -timeout 20m -parallel 4
 RACE := -race -tags invariants -gcflags=github.com/hashicorp/raft=-race=false
 export GORACE ?= atexit_sleep_ms=0
 
+# WORKSPACE joins the root module and those that require it. With -trimpath the build cache has a package once for each
+# version of its module, even a replaced one. In a workspace they have no versions, so the engine is compiled once.
+WORKSPACE := bin/all.work
+.PHONY: $(WORKSPACE)
+$(WORKSPACE):
+	@mkdir -p bin && rm -f $@
+	@GOWORK="$(CURDIR)/$@" go work init $$(grep -lE 'flyball-stream/flyball( |$$)' $(MODULES:=/go.mod) | xargs -n 1 dirname)
+
 test: ## Run the quick tests
 	go test ./...
 
@@ -90,17 +101,19 @@ system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a p
 		'go test -tags system $(TEST) ./test/system/why -run TestComputing -long' \
 		'go test ./actors -short -hosts 3 -scatter'
 
-connectors: ## Test the connectors on real servers; needs Java, Maven, micromamba and Python
-	test/servers/with.sh "$(SERVERS)" $(LEVEL) connectors \
+connectors: $(WORKSPACE) ## Test the connectors on real servers; needs Java, Maven, micromamba and Python
+	test/servers/with.sh "$(SERVERS)" $(LEVEL) -workspace "$(CURDIR)/$(WORKSPACE)" connectors \
 		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./...') \
 		'go test -C test/measure -tags servers $(TEST) ./...' \
 		then 'go test -tags servers $(TEST) ./...'
 
 race: ## Run the short tests of packages that share memory under the race detector, with checked invariants
-	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)'
+	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)' \
+		'go test -tags invariants -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
 
-lint: $(WEB_TOOLS) ## Check format, vet, staticcheck, schemas, generated code, the console, workflows, other platforms and the house rules
-	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) test/kit/lint $(MODULES)
+lint: $(WEB_TOOLS) $(WORKSPACE) ## Check format, vet, staticcheck, schemas, generated code, the console, workflows, other platforms and the house rules
+	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) WORKSPACE="$(CURDIR)/$(WORKSPACE)" \
+		test/kit/lint $(MODULES)
 
 vuln: ## Look for known vulnerabilities in the code that users get; asks vuln.go.dev
 	GOBIN="$(CURDIR)/bin/tools" go install $(GOVULNCHECK)

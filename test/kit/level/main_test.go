@@ -3,10 +3,12 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 const suite = "go test -C testdata/suite -count=1 -vet=off "
@@ -54,6 +56,25 @@ func TestVerdicts(t *testing.T) {
 				t.Errorf("the output has the log of a test that has passed:\n%s", &out)
 			}
 		})
+	}
+}
+
+// TestWorkspace runs a test that builds only in the workspace, and fails if it sees that.
+func TestWorkspace(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, fstest.MapFS{
+		"all.work": {Data: []byte("go 1.26.0\nuse ./a\nuse ./b\n")},
+		"a/go.mod": {Data: []byte("module a\n")},
+		"b/go.mod": {Data: []byte("module b\n")},
+		"b/b.go":   {Data: []byte("package b\n")},
+		"a/a_test.go": {Data: []byte(`package a; import (_ "b"; "os"; "testing")
+			func TestAlone(t *testing.T) { if os.Getenv("GOWORK") != "" { t.Fail() } }`)},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"-workspace", filepath.Join(dir, "all.work"), "test", "go test -C " + dir + "/a -vet=off ."}
+	if passed, err := run(t.Context(), args, t.Output()); !passed || err != nil {
+		t.Errorf("got passed %v and error %v", passed, err)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestInstall(t *testing.T) {
 	t.Run("replace lines", func(t *testing.T) {
 		t.Parallel()
 		run(t, neighbor, env, "go", "mod", "tidy")
-		// With these flags the build shares compiled packages with examples/orders.
+		// With these flags the build shares compiled packages with the programs of test/released.
 		run(t, neighbor, append(slices.Clip(env), "GOFLAGS=-modcacherw -trimpath -buildvcs=false"), "go", "build")
 	})
 	t.Run("in the clone", func(t *testing.T) {
