@@ -86,8 +86,7 @@ export GORACE ?= atexit_sleep_ms=0
 WORKSPACE := bin/all.work
 .PHONY: $(WORKSPACE)
 $(WORKSPACE):
-	@mkdir -p bin && rm -f $@
-	@GOWORK="$(CURDIR)/$@" go work init $$(grep -lE 'flyball-stream/flyball( |$$)' $(MODULES:=/go.mod) | xargs -n 1 dirname)
+	@test/kit/workspace "$(CURDIR)/$@" $(MODULES)
 
 test: ## Run the quick tests
 	go test ./...
