@@ -103,6 +103,9 @@ func compile(s *builtin.Signature, c *builtin.Site, args []Eval) Eval {
 	}
 }
 
+// compileOne and its like are not inlined, because Go would then not inline the calls in their closures.
+//
+//go:noinline
 func compileOne(c *builtin.Site, f builtin.One, arg Eval) Eval {
 	return func(values []row.Value) row.Value {
 		v := arg(values)
@@ -114,6 +117,7 @@ func compileOne(c *builtin.Site, f builtin.One, arg Eval) Eval {
 	}
 }
 
+//go:noinline
 func compileWords(c *builtin.Site, f builtin.Words, left, right Eval) Eval {
 	return func(values []row.Value) row.Value {
 		x, y := left(values), right(values)

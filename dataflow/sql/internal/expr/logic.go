@@ -87,6 +87,7 @@ func decides(result *row.Value, v row.Value, decisive bool) bool {
 	return false
 }
 
+//go:noinline
 func connective(decisive bool) func([]Eval) Eval {
 	return func(args []Eval) Eval {
 		return func(values []row.Value) row.Value {

@@ -47,6 +47,7 @@ func FuzzParse(f *testing.F) {
 		}
 		f.Add(newDrawer().text(row.Type{Kind: k}.Array()))
 	}
+	f.Add(string(row.Of(row.Value{Kind: row.Float4, N: row.FloatOf(1e100).N}))) // a damaged row
 	zone, _ := row.Zone("Asia/Kolkata")
 	f.Fuzz(func(t *testing.T, text string) {
 		_ = row.Row(text).String()

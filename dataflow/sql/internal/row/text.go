@@ -208,7 +208,7 @@ func AppendText(b []byte, v Value, zone *time.Location) []byte {
 func appendFloat(b []byte, f float64, size int) []byte {
 	least, most := 1e-4, 1e15
 	if size == 32 {
-		least, most = float64(float32(1e-4)), 1e6
+		f, least, most = float64(float32(f)), float64(float32(1e-4)), 1e6
 	}
 	switch a := math.Abs(f); {
 	case math.IsInf(f, 1):
