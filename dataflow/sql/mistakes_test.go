@@ -20,6 +20,7 @@ import (
 var mistakes = [][2]string{
 	{"SELECT 'ä', »w FROM u", `no column "w"; use one of: k, v`},
 	{"SELECT 'ä' FROM u WHERE »FROM", "syntax error"},
+	{"SELECT 1 FROM (SELECT 'ä', (SELECT v FROM u WHERE ») FROM t) x", `syntax error at or near ")"`},
 	{"SELECT »k FROM u, t", "ambiguous"},
 	{"SELECT 1 FROM »bids", "use one of: s, t, u"},
 	{"SELECT »v FROM u GROUP BY k", "add it to GROUP BY"},
@@ -88,9 +89,10 @@ func TestLimits(t *testing.T) {
 	for script, refusal := range map[string]string{
 		strings.Repeat(" ", sql.MaxScript):                               "256 KiB",
 		"SELECT " + nest(60, "(…)", "1"):                                 "",
-		"SELECT " + nest(30, "((SELECT …) + 1)", "1"):                    "",
+		"SELECT " + nest(30, "((SELECT …) + 1)", "1"):                    "nested",
 		"SELECT 1 FROM " + nest(60, "(…)", "u JOIN t USING (k)"):         "",
-		"SELECT " + nest(30, "((SELECT …) + 1)", "1 1"):                  "syntax",
+		"SELECT " + nest(60, "substring(…, 1)", "k"):                     "nested",
+		"SELECT " + nest(60, "(SELECT …)", "1 1"):                        "syntax",
 		nest(60, "SELECT v + v v FROM (…) x WHERE v > 0", "TABLE u"):     "",
 		nest(40, "SELECT v FROM u WHERE v NOT IN (…)", "SELECT 1"):       "",
 		nest(40, "SELECT *, * FROM (…) x", "TABLE u"):                    "columns",
@@ -111,16 +113,17 @@ func TestLimits(t *testing.T) {
 func TestUnboundedState(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{
-		"SELECT id FROM s JOIN t USING (k)":                             "q/join keeps rows of s",
-		"SELECT id FROM recent(s, '1 h') JOIN t USING (k)":              "",
-		"SELECT id FROM s JOIN as_of(t, at) ON id = s.v":                "",
-		"SELECT count(*) FROM s GROUP BY k":                             "q/group keeps each group of s",
-		"SELECT count(DISTINCT k) FROM s":                               "q/group keeps values of s",
-		"SELECT max(k) FROM s":                                          "",
-		"SELECT count(*) FROM tumble(s, at, '1 h') GROUP BY window_end": "",
-		"SELECT DISTINCT ON (k) v FROM s":                               "q/top keeps",
-		"SELECT v FROM s ORDER BY v LIMIT 3":                            "",
-		"SELECT lag(v) OVER (PARTITION BY k ORDER BY at) FROM s":        "q/over keeps",
+		"SELECT id FROM s JOIN t USING (k)":                                       "q/join keeps rows of s",
+		"SELECT id FROM recent(s, '1 h') JOIN t USING (k)":                        "",
+		"SELECT id FROM s JOIN as_of(t, at) ON id = s.v":                          "",
+		"SELECT count(*) FROM s GROUP BY k":                                       "q/group keeps each group of s",
+		"SELECT count(DISTINCT k) FROM s":                                         "q/group keeps values of s",
+		"SELECT max(k) FROM s":                                                    "",
+		"SELECT count(*) FROM tumble(s, at, '1 h') GROUP BY window_end":           "",
+		"SELECT DISTINCT ON (k) v FROM s":                                         "q/top keeps",
+		"SELECT v FROM (SELECT v, rank() OVER (ORDER BY v) r FROM s) WHERE r < 3": "",
+		"SELECT v FROM s ORDER BY v LIMIT 3":                                      "",
+		"SELECT lag(v) OVER (PARTITION BY k ORDER BY at) FROM s":                  "q/over keeps",
 	} {
 		w := newWorld(t)
 		g, err := w.build(schema + sinkOf("q", query))

@@ -134,7 +134,10 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	}
 	switch strings.ToLower(s.Name) {
 	case "timezone":
-		zone, err := time.LoadLocation(value)
+		zone, err := time.LoadLocation(value) // here CET is the zone, and not the abbreviation
+		if err != nil && (strings.Contains(value, "/") || strings.EqualFold(value, "utc")) {
+			zone, err = row.Zone(value)
+		}
 		if err != nil || value == "" || strings.HasPrefix(strings.ToLower(value), "local") {
 			fault.Throw(at, "time zone %q is unknown; use a name such as 'Europe/Berlin' or 'UTC'", value)
 		}

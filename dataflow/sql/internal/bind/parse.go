@@ -2,8 +2,6 @@ package bind
 
 import (
 	"cmp"
-	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -20,6 +18,7 @@ import (
 const (
 	MaxScript  = 256 << 10 // bytes
 	maxNesting = 64        // parentheses and brackets
+	maxWork    = 2_000_000 // tokens that the parser reads
 	maxDepth   = 500       // nodes in each other, as in a chain of operators or joins
 	maxTables  = 64        // in one FROM
 	maxColumns = 1600      // of a table or query, as in PostgreSQL
@@ -61,21 +60,38 @@ func parse(s *fault.Script) []*ast.RawStmt {
 
 func compareStart(t *ast.ScanToken, offset int32) int { return cmp.Compare(t.Start, offset) }
 
+// checkTokens refuses what the parser would accept with another meaning, or take too long for.
 func checkTokens(s *fault.Script, tokens []*ast.ScanToken) {
-	depth := 0
-	for _, t := range tokens {
-		switch text := s.Text[t.Start:t.End]; {
+	// The parser backtracks: it reads a subquery once for each parenthesis directly before it, and the arguments of some
+	// functions twice. Passes has that number for each open parenthesis.
+	passes, opened, work := []int{1}, 0, 0
+	for i, t := range tokens {
+		text, last := s.Text[t.Start:t.End], len(passes)-1
+		switch {
 		case text == "(" || text == "[":
-			depth++
+			if passes = append(passes, passes[last]); i > 0 && slices.Contains(triedTwice, tokens[i-1].Token) {
+				passes[last+1] *= 2
+			}
 		case text == ")" || text == "]":
-			depth--
+			passes = passes[:max(last, 1)]
+		case beginsQuery(t):
+			passes[last] *= max(opened, 1)
 		case t.Token == ast.Token_Op && strings.Contains(text, "`"):
 			fault.Throw(s.At(t.Start), `backticks do not quote names; write "name"`)
 		}
-		if depth > maxNesting {
-			fault.Throw(s.At(t.Start), "parentheses are nested more than %d deep; divide the query into views", maxNesting)
+		if opened++; text != "(" {
+			opened = 0
+		}
+		if work += passes[len(passes)-1]; len(passes) > maxNesting+1 || work > maxWork {
+			fault.Throw(s.At(t.Start), "parentheses are nested too deep; divide the query into views")
 		}
 	}
+}
+
+var triedTwice = []ast.Token{ast.Token_SUBSTRING, ast.Token_OVERLAY, ast.Token_JSON_OBJECT}
+
+func beginsQuery(t *ast.ScanToken) bool {
+	return slices.Contains([]ast.Token{ast.Token_SELECT, ast.Token_VALUES, ast.Token_TABLE, ast.Token_WITH}, t.Token)
 }
 
 // children returns the messages in a message.
@@ -111,56 +127,6 @@ func offsetOf(m protoreflect.Message) int32 {
 		}
 	}
 	return first
-}
-
-// hints have our forms for those of other systems. A pattern matches the tokens around a syntax error, in upper case,
-// with » before the token of the error, and with ' for each string.
-var hints = []struct{ pattern, hint string }{
-	{`WATERMARK »FOR`, "declare event time in WITH, as in event_time = 'at', disorder = '5 s'"},
-	{`»TABLE \(|\( »TABLE|TABLE »\(`, "write a window as FROM tumble(bids, at, interval '1 min'), or with hop, cumulate or session"},
-	{`FOR »?SYSTEM_TIME`, "write JOIN as_of(rates, o.at) r ON r.currency = o.currency"},
-	{`MATCH_RECOGNIZE`, "MATCH_RECOGNIZE is not supported; use lag with OVER, or package pattern in Go"},
-	{`»' =`, "write the names of options without quotes, as in WITH (connector = 'kafka')"},
-	{`ENFORCED`, "write PRIMARY KEY without NOT ENFORCED"},
-	{`EMIT »?(CHANGES|FINAL|ON)`, "leave EMIT out: changes come at each checkpoint, and windows when they close"},
-	{`CREATE »(STREAM|SOURCE|SINK)`, "write CREATE TABLE name (columns) WITH (connector = ...)"},
-	{`STATEMENT »?SET`, "leave STATEMENT SET out: all statements of a script are one job"},
-	{`(ROW|MAP|ARRAY|STRUCT) »?<`, "use jsonb for nested values, and a type such as text[] for arrays"},
-	{`[(,] \S+ »AS`, "write a computed column as name type GENERATED ALWAYS AS (expression)"},
-	{`QUALIFY`, "compute the rank in a subquery, and limit it in the WHERE of the query around that"},
-	{`SET »'`, "write SET name = 'value', without quotes around the name"},
-	{`»(CREATE|INSERT|INTO)\b`, "end the statement before with a semicolon"},
-}
-
-func throwSyntax(s *fault.Script, tokens []*ast.ScanToken, err error) {
-	offset := 0
-	if e, ok := errors.AsType[*parser.Error](err); ok {
-		runes := []rune(s.Text)
-		offset = len(string(runes[:min(max(e.Cursorpos-1, 0), len(runes))]))
-	}
-	at, _ := slices.BinarySearchFunc(tokens, int32(offset), compareStart)
-	var near strings.Builder
-	for i := max(at-5, 0); i < min(at+4, len(tokens)); i++ {
-		text := strings.ToUpper(s.Text[tokens[i].Start:tokens[i].End])
-		if tokens[i].Token == ast.Token_SCONST {
-			text = "'"
-		}
-		if i == at {
-			text = "»" + text
-		}
-		near.WriteString(text + " ")
-	}
-	hint := "the grammar is that of PostgreSQL"
-	if at < len(tokens) && tokens[at].KeywordKind == ast.KeywordKind_RESERVED_KEYWORD {
-		hint = "if this keyword is meant as a name, put it in double quotes; otherwise check the text before it"
-	}
-	for _, h := range slices.Backward(hints) {
-		if regexp.MustCompile(h.pattern).MatchString(near.String()) {
-			hint = h.hint
-		}
-	}
-	message, _, _ := strings.Cut(err.Error(), "\n") // an open string has the rest of the script
-	fault.Throw(s.At(int32(offset)), "%.120s; %s", message, hint)
 }
 
 // names returns the strings of a list of nodes.

@@ -24,7 +24,7 @@ func (f *Flow) group(n *rel.Node) stream {
 
 	g, closer := f.grouping(n, in, nil), in.closerOf(n.Exprs)
 	s := f.step(n.At, "group", g.query+in.mode()+closer.String(), in)
-	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: n.Exprs == nil, Closing: closer.closing()}
+	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: len(n.Exprs) == 0, Closing: closer.closing()}
 	option := s.timed()
 	if closer == nil {
 		option = s.stores(true)
@@ -109,12 +109,12 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	}
 	option := s.timed()
 	if closer == nil {
-		if option = s.stores(true); in.updates || n.Exprs != nil {
+		if option = s.stores(true); in.updates || len(n.Exprs) > 0 {
 			s.unbounded(in.grows, "rows for each key of %[1]s for ever; if new keys keep coming, partition by a window, "+
 				"or read recent(%[1]s, interval)")
 		}
 	}
-	if n.Exprs == nil {
+	if len(n.Exprs) == 0 {
 		s.grows = ""
 	}
 	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, append(rel.Sorted(n.Order), columns...)), s.name, option))
@@ -152,7 +152,7 @@ func (f *Flow) over(n *rel.Node, in stream) stream {
 	s := f.step(n.At, "over", in.calls(n.Calls)+window+in.list("with", columns), in)
 	isEndless := n.Frame.Before == rel.NoLimit
 	d := &steps.Over{Query: s.query, Order: n.Order, Frame: n.Frame, Aggregates: steps.NewAggregates(n.Calls, !isEndless)}
-	if n.Exprs != nil && (n.Frame.IsRows || isEndless) || isEndless && d.Aggregates.KeepsValues() {
+	if len(n.Exprs) > 0 && (n.Frame.IsRows || isEndless) || isEndless && d.Aggregates.KeepsValues() {
 		s.unbounded(in.grows, "a frame for each key of %[1]s for ever; if new keys keep coming, use RANGE interval PRECEDING")
 	}
 	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)

@@ -90,7 +90,7 @@ func isOneRow(n *rel.Node) bool {
 	case rel.Ref:
 		return isOneRow(n.View.Node)
 	}
-	return n.Kind == rel.Unit || n.Exprs == nil && (n.Kind == rel.Group || n.Kind == rel.Top && n.Limit == 1)
+	return n.Kind == rel.Unit || len(n.Exprs) == 0 && (n.Kind == rel.Group || n.Kind == rel.Top && n.Limit == 1)
 }
 
 // interval returns how much later than a left row its matches can be, if the condition of a join bounds that.
