@@ -19,6 +19,7 @@ type regulator struct {
 	task        *Task
 	policy      governor.Policy
 	before      readings
+	census      census
 	observation governor.Observation
 	decision    governor.Decision
 	logged      governor.Reason // in the latest log entry
@@ -82,8 +83,13 @@ func (r *regulator) resizeOutputs() {
 
 // control ends a control period.
 func (r *regulator) control() {
-	r.observe(r.task.env.Clock.Mono())
-	r.task.recordState()
+	isDue := r.census.isDue() || r.task.env.Memory.IsLimited() || r.task.env.Spill != nil
+	if isDue {
+		r.census.dirty, r.census.all = r.task.chain.stateBytes()
+	}
+	if r.observe(r.task.env.Clock.Mono()); isDue {
+		r.task.recordState()
+	}
 	r.policy.Step(&r.observation, &r.decision)
 
 	r.grant()
@@ -155,7 +161,7 @@ func (r *regulator) observeCheckpoint(now int64) governor.Checkpoint {
 	if next := conditions.Next.Load(); next >= 0 {
 		o.Due = time.Duration(max(0, next-now))
 	}
-	o.Dirty, o.State = r.task.chain.stateBytes()
+	o.Dirty, o.State = r.census.dirty, r.census.all
 	r.task.recordUnsaved(o.Dirty)
 	return o
 }

@@ -6,6 +6,24 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 )
 
+// A census decides in which control periods the keyed state is counted. That visits each key group of each table, which
+// would be most of the work of a flow with many steps and few records.
+type census struct {
+	isStill    bool // the task has only had ticks without alarms since the last period
+	skipped    int
+	dirty, all int64 // see chain.stateBytes
+}
+
+// maxSkipped limits the periods without a count, since each count also improves the estimate of memory.
+const maxSkipped = 10
+
+func (c *census) isDue() bool {
+	if c.skipped++; !c.isStill || c.skipped > maxSkipped {
+		c.skipped = 0
+	}
+	return c.skipped == 0
+}
+
 // stateBytes returns the encoded size of the keyed state: of the part that the next checkpoint writes, and of all.
 func (c *chain) stateBytes() (dirty, all int64) {
 	for _, s := range c.stages {

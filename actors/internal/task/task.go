@@ -103,10 +103,14 @@ func (t *Task) Receive(msg any) {
 	if _, ok := msg.(asked); ok || t.hasFailed {
 		return
 	}
-	if _, isTick := msg.(Tick); !isTick {
+	_, isTick := msg.(Tick)
+	if !isTick {
 		t.env.stir()
 	}
 	began, alarm := t.env.Clock.Mono(), t.Meter.Alarm.Load()
+	if !isTick || alarm != int64(operator.MaxTimestamp) || t.checkpoints.part != nil || t.hasWaitingRecords() {
+		t.regulator.census.isStill = false
+	}
 	t.idle.pause(began, t.hasWaitingRecords())
 	ended := t.handleMeasured(msg, began)
 	if !t.hasWaitingRecords() {
@@ -122,6 +126,7 @@ func (t *Task) Receive(msg any) {
 		if err := t.control(); err != nil {
 			t.fail(err)
 		}
+		t.regulator.census.isStill = true
 	}
 	if t.Meter.Trim.Load() && t.isOpen && !t.hasFailed {
 		t.Meter.Trim.Store(false)
