@@ -207,6 +207,10 @@ stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -run 'TestTransfers|TestServerAway' ./internal/sinktest \
 		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
 
+stress/sql: ## Compare N (100) drawn runs of 20 queries with PostgreSQL, and move money 10 million times; needs POSTGRES_URL
+	go test -C dataflow/sql -count=1 -timeout 0 -v -run 'TestDrawnQueries|TestTime|TestInternalConsistency' . \
+		-seeds=$(or $(N),100) -from=$(SEED) -transfers=10000000 $(FLAGS)
+
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
 	$(SEARCH) -v ./test/system/consistency -trials=$(MANY) -seed=$(SEED) -spread=3 $(FLAGS)
 

@@ -179,3 +179,12 @@ func TestInsert(t *testing.T) {
 	w.add("u", "b|4")
 	w.expect("q", "a|2026-02-03|2", "NULL|NULL|7", "c|2026-01-01|3")
 }
+
+func TestFunctions(t *testing.T) {
+	w := started(t, schema+`CREATE FUNCTION dots(s text) RETURNS int LANGUAGE sql IMMUTABLE AS
+			$$ SELECT length(s) - length(replace(s, '.', '')); $$;
+		CREATE FUNCTION level(text, numeric) RETURNS bigint STRICT RETURN coalesce(dots($1), 0) + $2 / 2;`+
+		sinkOf("q", "SELECT level(k, sum(v)) FROM u GROUP BY k"))
+	w.add("u", "a.b.c|1", "a.b.c|2", "NULL|1")
+	w.expect("q", "4", "NULL")
+}

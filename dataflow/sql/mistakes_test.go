@@ -47,6 +47,8 @@ var mistakes = [][2]string{
 	{"CREATE TABLE q WITH (connector = 'mem', »pth = 'x') AS TABLE u", "no such option"},
 	{"CREATE TABLE q (a int »CHECK (a > 0)) WITH (connector = 'mem')", "CHECK is not supported"},
 	{"INSERT INTO »u TABLE u", "cannot write it"},
+	{"CREATE FUNCTION f(a int) RETURNS int LANGUAGE sql AS $$SELECT a + »b$$", `no column "b"`},
+	{"»CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM u'", "RETURN expression"},
 	{"»DELETE FROM t", "DELETE is not supported"},
 	{"»SET timezone = 'UTC'", "before all other"},
 	{"SELECT »`k` FROM u", "backticks"},
@@ -87,17 +89,18 @@ func TestLimits(t *testing.T) {
 		return "CREATE VIEW v0 AS SELECT v FROM u;" + s + "SELECT * FROM v100 WHERE v > 0"
 	}
 	for script, refusal := range map[string]string{
-		strings.Repeat(" ", sql.MaxScript):                               "256 KiB",
-		"SELECT " + nest(60, "(…)", "1"):                                 "",
-		"SELECT " + nest(30, "((SELECT …) + 1)", "1"):                    "nested",
-		"SELECT 1 FROM " + nest(60, "(…)", "u JOIN t USING (k)"):         "",
-		"SELECT " + nest(60, "substring(…, 1)", "k"):                     "nested",
-		"SELECT " + nest(60, "(SELECT …)", "1 1"):                        "syntax",
-		nest(60, "SELECT v + v v FROM (…) x WHERE v > 0", "TABLE u"):     "",
-		nest(40, "SELECT v FROM u WHERE v NOT IN (…)", "SELECT 1"):       "",
-		nest(40, "SELECT *, * FROM (…) x", "TABLE u"):                    "columns",
-		views("TABLE … UNION ALL TABLE …"):                               "",
-		views("SELECT rank() OVER (ORDER BY a.v + b.v) v FROM … a, … b"): "operators",
+		strings.Repeat(" ", sql.MaxScript):                                                               "256 KiB",
+		"SELECT " + nest(60, "(…)", "1"):                                                                 "",
+		"SELECT " + nest(30, "((SELECT …) + 1)", "1"):                                                    "nested",
+		"SELECT 1 FROM " + nest(60, "(…)", "u JOIN t USING (k)"):                                         "",
+		"SELECT " + nest(60, "substring(…, 1)", "k"):                                                     "nested",
+		"SELECT " + nest(60, "(SELECT …)", "1 1"):                                                        "syntax",
+		nest(60, "SELECT v + v v FROM (…) x WHERE v > 0", "TABLE u"):                                     "",
+		nest(40, "SELECT v FROM u WHERE v NOT IN (…)", "SELECT 1"):                                       "",
+		"CREATE FUNCTION f(a int) RETURNS int RETURN a + a; SELECT " + nest(60, "f(…)", "v") + " FROM u": "too large",
+		nest(40, "SELECT *, * FROM (…) x", "TABLE u"):                                                    "columns",
+		views("TABLE … UNION ALL TABLE …"):                                                               "",
+		views("SELECT rank() OVER (ORDER BY a.v + b.v) v FROM … a, … b"):                                 "operators",
 	} {
 		g, err := newWorld(t).build(schema + script)
 		if refusal != "" {

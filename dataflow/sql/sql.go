@@ -53,7 +53,7 @@ func New(g *dataflow.Graph) *Stage {
 	return &Stage{g: g, catalog: c, flow: lower.New(g, c)}
 }
 
-// Exec applies the statements SET and CREATE VIEW of a script. Messages call it by the name file.
+// Exec applies the statements SET, CREATE VIEW and CREATE FUNCTION of a script. Messages call it by the name file.
 func (s *Stage) Exec(file, text string) {
 	s.try(func() { s.catalog.Script(&fault.Script{File: file, Text: text}) })
 }

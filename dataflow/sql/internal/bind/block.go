@@ -132,6 +132,8 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 	switch f := n.GetFuncCall(); {
 	case n.GetColumnRef() != nil:
 		return b.resolve(n.GetColumnRef())
+	case n.GetParamRef().GetNumber() > 0 && b.clause == functionBody && int(n.GetParamRef().Number) <= len(b.columns):
+		return b.columns[n.GetParamRef().Number-1].Expr
 	case n.GetSubLink() != nil:
 		allow(subqueries, "a subquery")
 		return b.subquery(n.GetSubLink())
@@ -142,6 +144,8 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 		allow(windowCalls, "a window function")
 		return b.over(f)
 	case b.Funcs[funcName(f)].Call != nil:
+	case b.functions[funcName(f)] != nil:
+		return b.inline(b.functions[funcName(f)], f)
 	case isAggregate(funcName(f)):
 		allow(aggregates, "an aggregate")
 		return b.aggregate(f)

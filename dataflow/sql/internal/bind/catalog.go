@@ -30,11 +30,13 @@ type Catalog struct {
 	Zone             *time.Location
 	Drops, IsBounded bool
 
-	tables   map[string]*table
-	views    map[string]*rel.View
-	lastID   expr.ID
-	selects  int
-	hasBegun bool // there has been a statement other than SET
+	tables    map[string]*table
+	views     map[string]*rel.View
+	functions map[string]*function
+	inlined   int // parts of their bodies, in all calls
+	lastID    expr.ID
+	selects   int
+	hasBegun  bool // there has been a statement other than SET
 
 	// The script and the statement that are being bound.
 	x     *expr.Binder // without a hook
@@ -46,6 +48,7 @@ type Catalog struct {
 func NewCatalog() *Catalog {
 	return &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
+		functions: map[string]*function{},
 	}
 }
 
@@ -92,6 +95,8 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 			c.createView(n.ViewStmt.View, n.ViewStmt.Aliases, n.ViewStmt.Query)
 		case *ast.Node_CreateTableAsStmt:
 			c.createAs(n.CreateTableAsStmt)
+		case *ast.Node_CreateFunctionStmt:
+			c.createFunction(n.CreateFunctionStmt)
 		case *ast.Node_InsertStmt:
 			c.insert(n.InsertStmt)
 		case *ast.Node_SelectStmt:
@@ -102,7 +107,7 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 				words[0] += " " + words[1]
 			}
 			fault.Refuse(c.start, strings.TrimSuffix(words[0], ";"),
-				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, INSERT and SELECT")
+				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, CREATE FUNCTION, INSERT and SELECT")
 		}
 	}
 	return c.sinks

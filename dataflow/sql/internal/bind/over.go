@@ -75,7 +75,7 @@ func (b *block) over(f *ast.FuncCall) *expr.Expr {
 	case name == "lag":
 		return b.lag(n, f, allows)
 	case isOffset(name) && len(f.Args) == 1:
-		return b.overCall(n, b.frame(w), builtin(name, bindKey(f.Args[0]), at))
+		return b.overCall(n, b.frame(w), stepCall(name, bindKey(f.Args[0]), at))
 	case !isAggregate(name):
 		fault.Refuse(at, fmt.Sprintf("the window function %s with %d arguments", name, len(f.Args)),
 			"use row_number(), rank(), dense_rank(), lag, first_value, last_value or an aggregate")
@@ -87,7 +87,8 @@ func (b *block) over(f *ast.FuncCall) *expr.Expr {
 	return b.overCall(n, b.frame(w), c)
 }
 
-func builtin(name string, arg *expr.Expr, at fault.Pos) *rel.Call {
+// stepCall returns a call that the steps know by its name.
+func stepCall(name string, arg *expr.Expr, at fault.Pos) *rel.Call {
 	return &rel.Call{At: at, Func: aggregate.Func{Name: name, Args: []*expr.Expr{arg}, Type: arg.Type}}
 }
 
@@ -106,7 +107,7 @@ func (b *block) lag(n *rel.Node, f *ast.FuncCall, allows parts) *expr.Expr {
 		otherwise = args[2]
 	}
 	isFull := b.x.Call(">", n.At, b.overCall(n, frame, b.count(n.At)), integer(back.N))
-	return b.x.Call(expr.OpCase, n.At, isFull, b.overCall(n, frame, builtin("first_value", value, n.At)), otherwise)
+	return b.x.Call(expr.OpCase, n.At, isFull, b.overCall(n, frame, stepCall("first_value", value, n.At)), otherwise)
 }
 
 // overCall returns the column of a call with the partition and order of a node. Calls with the same window share an

@@ -74,7 +74,7 @@ func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.
 		})
 	}
 
-	least, count := builtin("min", value, at), b.column(bigintType, at)
+	least, count := stepCall("min", value, at), b.column(bigintType, at)
 	least.Extreme = -1
 	g := &rel.Node{Kind: rel.Group, At: at, Calls: []*rel.Call{least, b.count(at)}, New: []*expr.Expr{column, count}}
 	b.later(subqueries, column, free, func([]*expr.Expr) { b.node, _ = b.single(b.node, g.On(q.Node)) })
