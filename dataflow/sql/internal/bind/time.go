@@ -172,7 +172,7 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	if len(f.Args) == 2 {
 		n.Time = b.seeing(left.scope).bind(f.Args[1], "as_of", 0)
 	}
-	if t.Preload, t.IsVersioned = t.time < 0, t.time >= 0; t.Preload {
+	if t.Preload = t.time < 0; t.Preload {
 		n.Time = nil
 	} else if n.Time == nil {
 		b.wantArgs(f, 2, 2)

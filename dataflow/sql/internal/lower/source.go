@@ -22,7 +22,7 @@ func (f *Flow) read(t *rel.Source) connector.Source {
 	}
 	f.builder.At(t.At.Position())
 	t.Stored = []dataflow.Option{version("list of columns", declaration(t))}
-	if t.IsVersioned {
+	if t.EventTime != nil {
 		t.Stored = append(t.Stored, dataflow.InOrder())
 	}
 	in, err := t.Connector.Read(f.g, &t.Table)

@@ -150,8 +150,6 @@ type Source struct {
 	connector.Table
 	Connector connector.Connector
 	At        fault.Pos
-	// IsVersioned says that as_of reads its rows by event time.
-	IsVersioned bool
 }
 
 // A Sink is a table that a query writes. The query has the types of its columns.
