@@ -96,6 +96,8 @@ func (c *column) checkNull() error {
 func (c *column) parse(text string, t row.Type) (row.Value, error) {
 	if isISO := len(text) >= 10 && text[4] == '-' && text[7] == '-'; t.Kind.IsTime() && !isISO {
 		return c.parseTime(strings.TrimSpace(text), t)
+	} else if t.Kind.IsTime() && len(text) == len("2006-01-02 15:04") && text[13] == ':' {
+		text += ":00" // which is parsed much faster
 	}
 	return row.Parse(text, t, c.zone)
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
@@ -84,8 +86,41 @@ func conversionOf(s *connect.Schema, t row.Type) connect.Conversion {
 		return func(value []byte) ([]byte, error) { return []byte(row.JSON(value).Text()), nil }
 	case t.Kind.IsInt():
 		return connect.Convert(s, reflect.TypeFor[int64]())
+	case timeUnits[s.Name] != 0:
+		return fromCount(timeUnits[s.Name])
 	}
 	return connect.Convert(s, reflect.TypeFor[string]())
+}
+
+const day = 24 * time.Hour
+
+var timeUnits = map[string]time.Duration{
+	"org.apache.kafka.connect.data.Date": day, "org.apache.kafka.connect.data.Timestamp": time.Millisecond,
+	"io.debezium.time.Date": day, "io.debezium.time.Timestamp": time.Millisecond,
+	"io.debezium.time.MicroTimestamp": time.Microsecond,
+}
+
+// fromCount converts units since 1970 to a time in UTC. Unlike package connect it takes all years of SQL.
+func fromCount(unit time.Duration) connect.Conversion {
+	// Debezium writes infinite timestamps as the largest numbers. Those of dates have overflowed.
+	const infinity, dateInfinity, minusDateInfinity = 9223372036825200000, -2147472692, -2147472691
+	return func(value []byte) ([]byte, error) {
+		n, err := strconv.ParseInt(view(value), 10, 64)
+		v, ok := row.Value{Kind: row.Date, N: n}, true
+		if unit != day {
+			v.Kind = row.Timestamptz
+			v.N, ok = row.Mul(n, unit.Microseconds())
+		}
+		switch {
+		case err == nil && n >= infinity, unit == day && n == dateInfinity:
+			v = row.InfinityOf(v.Kind, 1)
+		case err == nil && n <= -infinity, unit == day && n == minusDateInfinity:
+			v = row.InfinityOf(v.Kind, -1)
+		case err != nil || !ok || !v.Kind.HoldsTime(v.N):
+			return nil, fmt.Errorf("%.40s is not the number of a time; declare the column as bigint", value)
+		}
+		return row.AppendJSON(make([]byte, 0, 40), v, nil), nil
+	}
 }
 
 // guessConversion returns the conversion for Debezium's values without a schema. It also takes those of to_jsonb.
