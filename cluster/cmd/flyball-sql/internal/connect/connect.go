@@ -3,14 +3,10 @@
 package connect
 
 import (
-	"cmp"
 	"io"
-	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/secret"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 )
 
@@ -58,56 +54,13 @@ func sinkOptions[O any](t *connector.Table, opts []dataflow.Option) (all []O) {
 	return all
 }
 
-// secretOf returns an option that is the place of a secret.
-func secretOf(o *connector.Options, name string) (ref secret.Ref) {
-	if ref.UnmarshalText([]byte(o.Text(name))) != nil {
-		o.Fail(name, "the script is stored and shown, so it cannot have a secret; write 'env:NAME' or '@FILE'")
-	}
-	return ref
-}
-
-var (
-	// userInfo matches an address with a password, even if that lacks its escapes, and one of the web with any user.
-	userInfo = regexp.MustCompile(`(?is)^\s*([\w:+]+://[^/:]*:.*@|[^/:]*:([^/].*)?@|https?://[^/]*@)`)
-	// secretParameter matches the usual names of secrets in a query, or among keywords.
-	secretParameter = regexp.MustCompile(
-		`(?i)(^|[\s?&;'])([\w-]*(password|secret|token|signature|api[_-]?key)|pwd|key|sig)\s*=`)
-)
-
-func hasSecret(address string) bool {
-	plain, _ := url.PathUnescape(address)
-	return userInfo.MatchString(address) || secretParameter.MatchString(cmp.Or(plain, address))
-}
-
-// urlOf returns the option url, which may be the place of a URL with a secret.
-func urlOf(o *connector.Options, example string) string {
-	text := o.Required("url", example)
-	if new(secret.Ref).UnmarshalText([]byte(text)) != nil && hasSecret(text) {
-		o.Fail("url", "it has a secret, and the script is stored and shown; give the URL as 'env:NAME' or '@FILE'")
-		return ""
+// literal returns an option that one might take for a secret, but that is not read from a place.
+func literal(o *connector.Options, name string) string {
+	text := o.Text(name)
+	if strings.HasPrefix(text, "env:") || strings.HasPrefix(text, "@") {
+		o.Fail(name, "only secrets are read from 'env:NAME' or '@FILE'; write the value itself")
 	}
 	return text
 }
 
-// addressOf returns an option with one or more addresses, whose credentials have options of their own.
-func addressOf(o *connector.Options, name, credentials string) string {
-	switch text := o.Text(name); {
-	case strings.HasPrefix(text, "env:") || strings.HasPrefix(text, "@"):
-		o.Fail(name, "only secrets are read from 'env:NAME' or '@FILE'; write the address itself")
-	case strings.Contains(text, "@") || hasSecret(text):
-		o.Fail(name, "it has credentials, and the script is stored and shown; use the options %s", credentials)
-	default:
-		return text
-	}
-	return ""
-}
-
 func listOf(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
-
-// keyFileOf returns the option tls_key.
-func keyFileOf(o *connector.Options) string {
-	if strings.Contains(o.Text("tls_key"), "-----") {
-		o.Fail("tls_key", "the script is stored and shown, so it cannot have a key; write the path of its file")
-	}
-	return o.Text("tls_key")
-}

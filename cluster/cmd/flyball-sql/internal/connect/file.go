@@ -25,6 +25,7 @@ func (files) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, er
 	if err := t.Options.Err(); err != nil {
 		return s, err
 	}
+	warnOfOrder(g, t, path)
 	switch name {
 	case "csv":
 		s.Rows = new(readLines(g, t, rowformat.CSVInput(t), readOptions(t)))
@@ -39,6 +40,16 @@ func (files) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, er
 		s.Rows = new(file.ReadFormat(g, t.Step, path, inputOf(t, name), readOptions(t)...))
 	}
 	return s, t.Options.Err()
+}
+
+const wildcards = "*?["
+
+// warnOfOrder warns if the rows of a key replace each other, and the path looks like a pattern or a directory.
+func warnOfOrder(g *dataflow.Graph, t *connector.Table, path string) {
+	if len(t.Key) > 0 && t.EventTime == nil && (strings.ContainsAny(path, wildcards) || filepath.Ext(path) == "") {
+		g.Warn(t.Step, "files are read at the same time, so if several have a key, any of them may decide its row; "+
+			"keep each key in one file, or order the rows with the option event_time")
+	}
 }
 
 func readLines[T any](

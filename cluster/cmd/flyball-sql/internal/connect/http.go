@@ -22,10 +22,10 @@ func (webhooks) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source,
 	o.Required("address", "localhost:8090")
 	o.OneOf("format", "json")
 	l := http.Listener{
-		Address: addressOf(o, "address", "user and token"), Path: o.Text("path"),
-		Secret: secretOf(o, "secret"), SignatureHeader: o.Text("signature_header"), Anonymous: o.Bool("anonymous", false),
-		Token: secretOf(o, "token"), TokenHeader: o.Text("token_header"), User: o.Text("user"),
-		Cert: o.Text("tls_cert"), Key: keyFileOf(o), IDHeader: o.Text("id_header"), MaxBody: int64(o.Count("max_body")),
+		Address: literal(o, "address"), Path: o.Text("path"),
+		Secret: o.Secret("secret"), SignatureHeader: o.Text("signature_header"), Anonymous: o.Bool("anonymous", false),
+		Token: o.Secret("token"), TokenHeader: o.Text("token_header"), User: literal(o, "user"),
+		Cert: o.Text("tls_cert"), Key: o.Text("tls_key"), IDHeader: o.Text("id_header"), MaxBody: int64(o.Count("max_body")),
 	}
 	body := bodyDecoder{t, rowformat.NewJSON(t)}
 	if o.Err() == nil {
@@ -85,11 +85,11 @@ func (webhooks) Append(rows dataflow.Stream[row], t *connector.Table, opts ...da
 	o := t.Options
 	o.OneOf("format", "json")
 	to := http.Endpoint{
-		URL: urlOf(o, "https://HOST/PATH"), Secret: secretOf(o, "secret"),
-		Token: secretOf(o, "token"), TokenHeader: o.Text("token_header"),
-		TokenURL: addressOf(o, "token_url", "client_id and client_secret"), Scopes: o.Text("scopes"),
-		ClientID: o.Text("client_id"), ClientSecret: secretOf(o, "client_secret"),
-		CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: keyFileOf(o),
+		URL: o.Required("url", "https://HOST/PATH"), Secret: o.Secret("secret"),
+		Token: o.Secret("token"), TokenHeader: o.Text("token_header"),
+		TokenURL: literal(o, "token_url"), Scopes: o.Text("scopes"),
+		ClientID: literal(o, "client_id"), ClientSecret: o.Secret("client_secret"),
+		CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
 	}
 	to.Timeout, _ = o.Duration("timeout")
 	all := sinkOptions[http.PostOption](t, opts)

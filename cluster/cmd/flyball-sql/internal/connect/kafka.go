@@ -28,19 +28,19 @@ func topicOf(t *connector.Table) *topic {
 	o := t.Options
 	o.Required("brokers", "localhost:9092")
 	cluster := kafka.Cluster{
-		Brokers: listOf(addressOf(o, "brokers", "user and password")),
-		User:    o.Text("user"), Password: secretOf(o, "password"),
+		Brokers: listOf(literal(o, "brokers")),
+		User:    literal(o, "user"), Password: o.Secret("password"),
 		Mechanism: o.OneOf("mechanism", "plain", "scram-sha-256", "scram-sha-512", "oauthbearer"),
-		TokenURL:  addressOf(o, "token_url", "user and password"), Scopes: listOf(o.Text("scopes")),
-		TLS: o.Bool("tls", false), CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: keyFileOf(o),
-		ClientID: o.Text("client_id"), TransactionPrefix: o.Text("transaction_prefix"),
+		TokenURL:  literal(o, "token_url"), Scopes: listOf(o.Text("scopes")),
+		TLS: o.Bool("tls", false), CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
+		ClientID: literal(o, "client_id"), TransactionPrefix: o.Text("transaction_prefix"),
 	}
 	k := &topic{
 		Topic: cluster.Topic(cmp.Or(o.Text("topic"), t.Name)), table: t,
 		format: o.OneOf("format", "json", "avro", "debezium"), encoding: "json",
 		registry: registry.Server{
-			URL:  listOf(addressOf(o, "registry", "registry_user and registry_password")),
-			User: o.Text("registry_user"), Password: secretOf(o, "registry_password"), CA: o.Text("registry_ca"),
+			URL:  listOf(literal(o, "registry")),
+			User: literal(o, "registry_user"), Password: o.Secret("registry_password"), CA: o.Text("registry_ca"),
 			ReadOnly: o.Bool("registry_read_only", false),
 		},
 	}

@@ -20,15 +20,12 @@ type buckets struct{ appendOnly }
 func bucketOf(o *connector.Options) (_ objects.Bucket, key string) {
 	rest, isURL := strings.CutPrefix(o.Required("path", "s3://BUCKET/PREFIX"), "s3://")
 	name, key, _ := strings.Cut(rest, "/")
-	if !isURL || name == "" || strings.ContainsAny(name, ":@?") || hasSecret("/"+key) {
+	if !isURL || name == "" || strings.ContainsAny(name, ":@?") {
 		o.Fail("path", "want 's3://BUCKET/PREFIX'; the endpoint and credentials have options of their own")
 	}
-	if id := o.Text("access_key"); strings.HasPrefix(id, "env:") || strings.HasPrefix(id, "@") {
-		o.Fail("access_key", "write the ID itself, or leave both keys to AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	}
 	return objects.Store{
-		Endpoint: addressOf(o, "endpoint", "access_key and secret_key"), Region: o.Text("region"), CA: o.Text("tls_ca"),
-		AccessKey: o.Text("access_key"), SecretKey: secretOf(o, "secret_key"), SessionToken: secretOf(o, "session_token"),
+		Endpoint: literal(o, "endpoint"), Region: o.Text("region"), CA: o.Text("tls_ca"),
+		AccessKey: literal(o, "access_key"), SecretKey: o.Secret("secret_key"), SessionToken: o.Secret("session_token"),
 		Addressing: o.OneOf("addressing", "path", "virtual"), Encryption: o.Text("encryption"),
 	}.Bucket(name), key
 }
@@ -48,9 +45,9 @@ func (buckets) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, 
 func readObjects[T any](
 	g *dataflow.Graph, t *connector.Table, f format.File[T], opts []dataflow.ReadOption[T],
 ) dataflow.Stream[T] {
-	const wildcards = "*?["
 	o := t.Options
 	bucket, key := bucketOf(o)
+	warnOfOrder(g, t, key)
 	if dir, name := path.Split(key); strings.ContainsAny(dir, wildcards) {
 		o.Fail("path", "only its last part can be a pattern; that matches names in all directories below the rest")
 	} else if strings.ContainsAny(name, wildcards) {

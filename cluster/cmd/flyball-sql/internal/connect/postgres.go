@@ -36,7 +36,7 @@ type feedOptions struct {
 func targetOf(t *connector.Table) postgres.Target {
 	o := t.Options
 	return postgres.Target{
-		Database: postgres.Database{URL: urlOf(o, "postgres://USER@HOST/DATABASE"), Password: secretOf(o, "password")},
+		Database: postgres.Database{URL: o.Required("url", "postgres://USER@HOST/DATABASE"), Password: o.Secret("password")},
 		Table:    cmp.Or(o.Text("table"), `"`+strings.ReplaceAll(t.Name, `"`, `""`)+`"`),
 	}
 }
