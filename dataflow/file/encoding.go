@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Decoder converts text to UTF-8. The decoders of golang.org/x/text/encoding do.
@@ -110,7 +111,8 @@ func (r *recoder) recode(line []byte) (_ []byte, err error) {
 	}
 	r.buf, err = toUTF8(r.toUTF8, r.buf, line)
 	if err != nil || bytes.ContainsRune(r.buf, utf8.RuneError) {
-		return nil, fmt.Errorf("the line has bytes that %v does not have; name its encoding with file.Encoding",
+		return nil, fmt.Errorf("the line has bytes that %v does not have; name its encoding with "+
+			remedy.Say("file.Encoding"),
 			r.encoding)
 	}
 	return r.buf, nil

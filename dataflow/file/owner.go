@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An owner identifies the run that a sink's files belong to. A hidden file next to them contains
@@ -225,8 +226,8 @@ func (s *sink) checkVisible(state string) error {
 	if err != nil || of != nil && of.State == state {
 		return err
 	}
-	return s.pathError("write to", s.dir, errors.New("this machine does not see the directory of the machine "+
-		"that leads the flow; let all machines share it, or give each its own with file.Local"))
+	return s.pathError("write to", s.dir, errors.New("this machine does not see the directory of the machine that "+
+		"leads the flow; let all machines share it"+remedy.Say(", or give each its own with file.Local")))
 }
 
 // checkOwner returns an error if another run than the one with the given state directory owns the

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // ReadLines reads the lines of files, without their ends. The path is a file; a pattern as for
@@ -123,7 +124,7 @@ func (s *source) validate() error {
 	case s.path == "":
 		return errors.New("the path to read is empty")
 	case s.cfg.follow && s.path == standard:
-		return errors.New("standard input is always read as it grows; leave out file.Follow")
+		return errors.New("standard input is always read as it grows; leave out " + remedy.Say("file.Follow"))
 	case s.cfg.follow && s.cfg.setPosition != nil:
 		return errors.New("option file.Position: followed files have no numbers, " +
 			"because new files may appear between them")

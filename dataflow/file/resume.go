@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Omitted returns an error for each file that has appeared or changed since the source was listed.
@@ -35,7 +36,8 @@ func (s *source) Omitted(held []operator.Committed) operator.Unlisted {
 			return struct{}{}, checkUnchanged(path, l.Infos[i], p)
 		}
 		return struct{}{}, fmt.Errorf("read %q: skipped: the file was not there when the flow listed its input, "+
-			"which it does once; read it with another state directory, or read what appears with file.Follow", path)
+			"which it does once; read it with another state directory, or read what appears with "+
+			remedy.Say("file.Follow"), path)
 	}
 	for _, r := range paths.Each(context.Background(), l.Files, compare) {
 		if r.Err != nil {
@@ -54,8 +56,8 @@ func checkUnchanged(path string, info fs.FileInfo, p split.Piece) error {
 		return fmt.Errorf("read %q: cannot tell whether the file has changed since the flow listed it: %w", path, err)
 	}
 	return fmt.Errorf("read %q: the file %s since the flow listed its input, which it does once, and the flow does "+
-		"not read the change; to read the file as it is now, start over with another state directory, and "+
-		"with file.Follow if it will grow again", path, change)
+		"not read the change; to read the file as it is now, start over with another state directory, and with "+
+		remedy.Say("file.Follow")+" if it will grow again", path, change)
 }
 
 // describeChange says how a file differs from the one that was listed as p, or returns "".
@@ -150,11 +152,11 @@ func (s *source) Resumes(held []operator.Committed) error {
 		}
 		switch followed := p.IsFollowed(); {
 		case followed && !s.cfg.follow:
-			return fmt.Errorf("the checkpoint is from a run that followed %q, but the source does not "+
-				"follow its files now; add file.Follow again", p.Path)
+			return fmt.Errorf("the checkpoint is from a run that followed %q, but the source does not follow its "+
+				"files now; add "+remedy.Say("file.Follow")+" again", p.Path)
 		case !followed && s.cfg.follow:
-			return fmt.Errorf("the checkpoint is from a run that did not follow %q, so the source "+
-				"would read it from its start; leave out file.Follow", p.Path)
+			return fmt.Errorf("the checkpoint is from a run that did not follow %q, so the source would read it "+
+				"from its start; leave out "+remedy.Say("file.Follow"), p.Path)
 		case !followed && !paths.Covers(s.path, p.Path):
 			return fmt.Errorf("the checkpoint is from a run that reads %q, but the path is now %q, "+
 				"so the rest would not be read; restore the path", p.Path, s.path)

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A source reads files whose lines are records. See [typedSource] for their type.
@@ -281,9 +282,10 @@ func (s *source) openInput(
 
 	f, err := os.Open(p.Path)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("read %q: the file was removed after it was listed, or this "+
-			"machine does not see it; restore it, let all machines share the directory or have each read its "+
-			"own files with file.ReadLocal, or start over with another state directory: %w", p.Path, err)
+		return nil, fmt.Errorf("read %q: the file was removed after it was listed, or this machine does not see it; "+
+			"restore it, let all machines share the directory"+
+			remedy.Say(" or have each read its own files with file.ReadLocal")+
+			", or start over with another state directory: %w", p.Path, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -182,13 +183,15 @@ func (c *client) interpret(host string, a Answer) error {
 	case code/100 == 3:
 		status += "; this redirect is not followed, so name the final URL"
 	case isDenial(code) && c.grant != nil:
-		status += " to a new token, too; check Scopes, TokenParams and the client's permissions"
+		status += " to a new token, too; check " + remedy.Say("Scopes, TokenParams") +
+			" and the client's permissions"
 	case isDenial(code):
 		status += "; check the token and the secret"
 	case code == http.StatusConflict:
-		status += "; if that says that it has the record, use the option http.AcceptOn, or else http.RefuseOn"
+		status += remedy.Say("; if that says that it has the record, use the option http.AcceptOn, or else " +
+			"http.RefuseOn")
 	case !isPassing(code):
-		status += "; check the URL, or if the record is the cause, use the option http.RefuseOn"
+		status += "; check the URL, or if the record is the cause" + remedy.Say(", use the option http.RefuseOn")
 	}
 	c.delay(retryAfter(a.Header))
 	return fmt.Errorf("the receiver %s, which answers %s", host, status)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -50,7 +51,8 @@ func (e Endpoint) check() error {
 	case e.Timeout < 0:
 		return fmt.Errorf("the timeout is %v; want 0 or more", e.Timeout)
 	case e.TokenHeader != "" && (e.Token == "" || !isHeaderName(e.TokenHeader)):
-		return fmt.Errorf("TokenHeader is %q; it needs a Token, and must be the name of a header", e.TokenHeader)
+		return fmt.Errorf(remedy.Say("TokenHeader")+" is %q; it needs a Token, and must be the name of a header",
+			e.TokenHeader)
 	case e.hasSecretURL():
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 const (
@@ -283,7 +284,8 @@ func (s *source) checkHeaders(q *http.Request, c credentials) *rejection {
 
 func (l *Listener) tooLarge() *rejection {
 	return reject(http.StatusRequestEntityTooLarge,
-		fmt.Sprintf("the body has more than %d bytes; raise MaxBody, or send smaller batches", l.MaxBody))
+		fmt.Sprintf("the body has more than %d bytes; raise "+remedy.Say("MaxBody")+", or send smaller batches",
+			l.MaxBody))
 }
 
 // readBody counts bytes as they arrive, so a slow sender does not hold the room that it has announced.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A DeadLetter is a record that a receiver has refused, or whose [Target] is not valid.
@@ -58,7 +59,8 @@ func DeadLetterFunc(keep func(context.Context, DeadLetter) error) PostOption {
 // refuse hands a record to the dead letters, or else to the flow's policy.
 func (c *client) refuse(ctx context.Context, m *message, record []byte, cause refusal) error {
 	if c.keep == nil {
-		return c.site.Refuse(c.recordOf(record), fmt.Errorf("%w; the option http.DeadLetters would keep it", cause))
+		return c.site.Refuse(c.recordOf(record), fmt.Errorf("%w"+
+			remedy.Say("; the option http.DeadLetters would keep it"), cause))
 	}
 	_, target, _ := strings.Cut(string(m.target), " ")
 	l := DeadLetter{m.id, m.target.method(), target, record, cause.status, cause.Error()}

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -77,15 +78,17 @@ func (l *Listener) check(from *Sender) error {
 	case from.needsSecret && from.Verify != nil && l.Secret == "":
 		return errors.New("the sender's requests cannot be verified without a Secret")
 	case !isLocal && !l.checksSenders(from) && !l.Anonymous:
-		return fmt.Errorf("all who reach %s could add records; set Secret or Token, or else Anonymous", l.Address)
+		return fmt.Errorf("all who reach %s could add records; set "+
+			remedy.Say("Secret or Token, or else Anonymous"), l.Address)
 	case !strings.HasPrefix(l.Path, "/"):
 		return fmt.Errorf("the path is %q; it must begin with a slash", l.Path)
 	case l.SignatureHeader != "" && l.Secret == "":
-		return errors.New("SignatureHeader needs a Secret")
+		return errors.New(remedy.Say("SignatureHeader needs a Secret"))
 	case l.SignatureHeader != "" && from.Verify != nil:
 		return errors.New("the sender has its own signatures; remove SignatureHeader")
 	case l.TokenHeader != "" && (l.Token == "" || l.User != "" || !isHeaderName(l.TokenHeader)):
-		return fmt.Errorf("TokenHeader is %q; want the name of a header, with a Token and no User", l.TokenHeader)
+		return fmt.Errorf(remedy.Say("TokenHeader is %q; want the name of a header, with a Token and no User"),
+			l.TokenHeader)
 	case l.User != "" && (l.Token == "" || strings.Contains(l.User, ":")):
 		return errors.New("a User needs a Token as its password, and has no colon")
 	case l.Status/100 != 2:
@@ -93,11 +96,11 @@ func (l *Listener) check(from *Sender) error {
 	case l.RefuseReusedIDs && l.Remember < 0:
 		return errors.New("RefuseReusedIDs needs a Remember that is not negative")
 	case (l.Cert == "") != (l.Key == ""):
-		return errors.New("https needs both Cert and Key")
+		return errors.New("https needs both " + remedy.Say("Cert and Key"))
 	case min(l.MaxAge, l.Timeout, l.Gather) < 0 || l.MaxBody < 0:
 		return errors.New("MaxAge, MaxBody, Timeout and Gather must not be negative")
 	case l.MaxPending < l.MaxBody+requestBytes:
-		return fmt.Errorf("MaxPending is %d; one request needs %d", l.MaxPending, l.MaxBody+requestBytes)
+		return fmt.Errorf(remedy.Say("MaxPending is %d; one request needs %d"), l.MaxPending, l.MaxBody+requestBytes)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -136,7 +137,7 @@ func (c *client) fetchToken(ctx context.Context) (token string, lifetime time.Du
 		status += " (" + fields.Error + ")"
 	}
 	if !isPassing(a.Status) {
-		status += " without a token; check TokenURL, ClientID, ClientSecret and Scopes"
+		status += " without a token; check " + remedy.Say("TokenURL, ClientID, ClientSecret and Scopes")
 	}
 	c.delay(retryAfter(a.Header))
 	return "", 0, fmt.Errorf("%s, which answers %s", server, status)
@@ -185,13 +186,13 @@ func (e Endpoint) checkOAuth() error {
 	u, urlErr := url.Parse(e.TokenURL)
 	switch _, paramsErr := url.ParseQuery(e.TokenParams); {
 	case e.TokenURL == "" || e.ClientID == "" || e.ClientSecret == "":
-		return errors.New("OAuth needs TokenURL, ClientID and ClientSecret")
+		return errors.New("OAuth needs " + remedy.Say("TokenURL, ClientID and ClientSecret"))
 	case urlErr != nil || !isWebURL(u) || u.User != nil:
-		return errors.New("TokenURL is not valid; want https://HOST/PATH, without credentials")
+		return errors.New(remedy.Say("TokenURL") + " is not valid; want https://HOST/PATH, without credentials")
 	case paramsErr != nil:
 		return errors.New("TokenParams is not valid; want NAME=VALUE&NAME=VALUE, with escapes as in a URL")
 	case e.Token != "":
-		return errors.New("both Token and TokenURL are set; remove one")
+		return errors.New("both Token and " + remedy.Say("TokenURL") + " are set; remove one")
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -89,8 +90,8 @@ func (p committed) Check(ctx context.Context, t operator.Trial) error {
 func (p committed) claim(site operator.Site) error {
 	if latest := rewound(site); latest > 0 && !p.allowsRepeats {
 		return operator.Permanent(fmt.Errorf("the receiver has the records up to checkpoint %d, and would get those "+
-			"after checkpoint %d again under new idempotency keys; resume from the latest checkpoint, or use the "+
-			"option http.AllowRepeats", latest, site.Restored))
+			"after checkpoint %d again under new idempotency keys; resume from the latest checkpoint, or "+
+			remedy.Say("use the option http.AllowRepeats"), latest, site.Restored))
 	}
 	return nil
 }
@@ -102,8 +103,8 @@ func (p committed) Send(ctx context.Context, _ uint64, batches []outbox.Batch) e
 	}
 	l, ok := parseLayout(pieces[0].Header) // one attempt has written all pieces
 	if !ok {
-		return operator.Permanent(errors.New("the checkpoint has output of another kind of sink; give the step " +
-			"another name, and start once with -drop-state"))
+		return operator.Permanent(errors.New("the checkpoint has output of another kind of sink; " +
+			remedy.Say("give the step another name") + ", and start once with -drop-state"))
 	}
 	d := p.client.newDelivery(ctx, l, batches[0])
 	for _, piece := range pieces {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -70,7 +71,8 @@ func sign(keys [][]byte, id, timestamp string, body []byte) (signatures []string
 func verifyStandard(q *Request, keys [][]byte, maxAge time.Duration) error {
 	id, timestamp := standardHeader(q.Header, headerID), standardHeader(q.Header, headerTimestamp)
 	if id == "" || timestamp == "" {
-		return fmt.Errorf("the request lacks a valid %s or %s; for other signatures, see SignatureHeader and http.From",
+		return fmt.Errorf("the request lacks a valid %s or %s; for other signatures, see "+
+			remedy.Say("SignatureHeader and http.From"),
 			headerID, headerTimestamp)
 	}
 	if err := checkAge(headerTimestamp, timestamp, maxAge); err != nil {
@@ -120,7 +122,8 @@ func hasKey(keys [][]byte, text string) bool {
 func checkAge(header, timestamp string, maxAge time.Duration) error {
 	seconds, err := strconv.ParseInt(timestamp, 10, 40)
 	if err != nil || time.Since(time.Unix(seconds, 0)).Abs() > maxAge {
-		return fmt.Errorf("the time in the header %s is not within %v of now; check the clocks, or raise MaxAge",
+		return fmt.Errorf("the time in the header %s is not within %v of now; check the clocks"+
+			remedy.Say(", or raise MaxAge"),
 			header, maxAge)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -73,7 +74,8 @@ func (s *source) start(ctx context.Context, site operator.Site, listens bool) er
 		gap := fmt.Sprintf("the webhooks between checkpoints %d and %d were answered, and will not come again",
 			site.Restored, latest)
 		if !s.AllowGaps {
-			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or set AllowGaps", gap))
+			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or "+
+				remedy.Say("set AllowGaps"), gap))
 		}
 		site.Log.Warn(gap)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Claim returns an error if the flow goes back to an earlier checkpoint, and the topic may have the
@@ -30,18 +31,19 @@ func (w *writing) claim(ctx context.Context, r operator.Recovery, notes *ledger,
 		return nil
 	}
 
-	where, remedy := "the topics of the step", "resume from the latest checkpoint"
+	where, advice := "the topics of the step", "resume from the latest checkpoint"
 	if w.topic != "" {
 		if empty, err := isEmpty(ctx, w.cluster, w.topic); empty || err != nil {
 			return err
 		}
-		where, remedy = fmt.Sprintf("topic %q", w.topic), remedy+", or write to a new topic"
+		where, advice = fmt.Sprintf("topic %q", w.topic), advice+", or write to a new topic"
 	}
 	if r.Restored != 0 {
-		remedy += fmt.Sprintf(", or accept duplicates with -kafka-repeat-from %d (Cluster.RepeatFrom)", r.Restored)
+		advice += fmt.Sprintf(remedy.Say(", or accept duplicates with -kafka-repeat-from %s (Cluster.RepeatFrom)"),
+			fmt.Sprint(r.Restored))
 	}
 	return operator.Permanent(fmt.Errorf("%s may have the records of checkpoints after %d, up to %d, which the flow "+
-		"would write again; %s", where, r.Restored, latest, remedy))
+		"would write again; %s", where, r.Restored, latest, advice))
 }
 
 // isEmpty reports whether a topic has no records but those of aborted and open transactions, such as

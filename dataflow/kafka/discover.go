@@ -157,17 +157,17 @@ func groupOffsets(ctx context.Context, admin *kadm.Client, topics []string, grou
 	for _, o := range held.Sorted() {
 		p := topicPartition{o.Topic, o.Partition}
 		if o.At > ends[p] {
-			return nil, operator.Permanent(fmt.Errorf("consumer group %q is at offset %d of %v, which ends at %d, so "+
-				"its positions are those of another cluster or an earlier topic; reset them, or begin with "+
-				"kafka.Earliest or kafka.Since", group, o.At, p, ends[p]))
+			return nil, operator.Permanent(fmt.Errorf("consumer group %q is at offset %d of %v, which ends at %d, "+
+				"so its positions are those of another cluster or an earlier topic; reset them, or begin with "+
+				remedy.Say("kafka.Earliest or kafka.Since"), group, o.At, p, ends[p]))
 		}
 		if o.At >= 0 {
 			starts[p], known = o.At, true
 		}
 	}
 	if !known {
-		return nil, operator.Permanent(fmt.Errorf("consumer group %q has no position in topic %q; correct its "+
-			"name, or begin at the start with kafka.Earliest", group, strings.Join(topics, ",")))
+		return nil, operator.Permanent(fmt.Errorf("consumer group %q has no position in topic %q; correct its name, "+
+			"or begin at the start with "+remedy.Say("kafka.Earliest"), group, strings.Join(topics, ",")))
 	}
 	return starts, nil
 }

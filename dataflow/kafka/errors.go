@@ -28,7 +28,6 @@ var permanentErrors = []struct {
 	{kerr.TopicAuthorizationFailed, "allow the user to use the topic (ACL)"},
 	{kerr.GroupAuthorizationFailed, "allow the user to use the consumer group (ACL)"},
 	{kerr.ClusterAuthorizationFailed, "allow the user to write idempotently to the cluster (ACL)"},
-	{kerr.InvalidTransactionTimeout, "choose a shorter time with kafka.Timeout, or raise transaction.max.timeout.ms"},
 	{kerr.UnsupportedVersion, "the brokers are too old for this"},
 	{kerr.InvalidTopicException, "correct the topic's name"},
 }
@@ -43,9 +42,13 @@ func clusterError(action string, c Cluster, err error) error {
 		}
 	}
 
+	if errors.Is(err, kerr.InvalidTransactionTimeout) {
+		return operator.Permanent(fmt.Errorf("%s: %w; choose a shorter time with %s, or raise "+
+			"transaction.max.timeout.ms", at, err, remedy.Say("kafka.Timeout")))
+	}
 	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
-		return operator.Permanent(fmt.Errorf("%s: %w; allow transactional IDs that begin with %q (ACL), or choose an "+
-			"allowed prefix with -kafka-transaction-prefix", at, err, c.prefix()))
+		return operator.Permanent(fmt.Errorf("%s: %w; allow transactional IDs that begin with %q (ACL), or choose "+
+			"an allowed prefix with "+remedy.Say("-kafka-transaction-prefix"), at, err, c.prefix()))
 	}
 	if token, ok := errors.AsType[*tokenError](err); ok {
 		if token.isPassing {

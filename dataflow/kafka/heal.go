@@ -46,12 +46,13 @@ func (s *sink[T]) resolveEnding(ctx context.Context, k token, running bool) erro
 		return nil
 	case running:
 		// The writer has begun later transactions, which would overtake this one. A restart aborts them first.
-		return fmt.Errorf("the broker aborted the transaction of checkpoint %d, which was open for longer than %v "+
-			"(kafka.Timeout)", k.Checkpoint, s.timeout)
+		return fmt.Errorf("the broker aborted the transaction of checkpoint %d, which was open for longer than %v ("+
+			remedy.Say("kafka.Timeout")+")", k.Checkpoint, s.timeout)
 	case len(k.kept) == 0:
 		return operator.Permanent(fmt.Errorf("%d records of checkpoint %d are lost: the broker aborted their "+
-			"transaction, which was open for longer than %v (kafka.Timeout) or ended by hand, and the checkpoint "+
-			"lacks them (kafka.Heal). To go on without them, %s", k.Records, k.Checkpoint, s.timeout, remedy.StartAnew))
+			"transaction, which was open for longer than %v ("+remedy.Say("kafka.Timeout")+
+			") or ended by hand, and the checkpoint lacks them"+remedy.Say(" (kafka.Heal)")+
+			". To go on without them, %s", k.Records, k.Checkpoint, s.timeout, remedy.StartAnew))
 	}
 
 	if err := writeAgain(ctx, client, k, producer); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A sink writes to a topic in transactions, or without them with [AtLeastOnce].
@@ -111,8 +112,8 @@ func (s *sink[T]) Open(ctx context.Context, p operator.Place) (dataflow.Writer[T
 	w := &writer[T]{sink: s, ctx: ctx, place: p, site: s.site, counts: s.counts}
 	s.mu.Unlock()
 	if w.budget = s.produceBudgetOf(w.site.Buffers, p.Parallelism); !w.budget.coversHeal && p.Subtask == 0 {
-		w.site.log().Warn("the records that kafka.Heal keeps may exceed the memory bound; lower its limit, or raise " +
-			"the memory goal")
+		w.site.log().Warn(remedy.Say("the records that kafka.Heal keeps may exceed the memory bound; lower its "+
+			"limit, or raise") + " the memory goal")
 	}
 	if s.topic != "" {
 		if _, err := s.limitsOf(ctx, s.topic); err != nil {

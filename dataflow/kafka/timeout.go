@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // checkTimeout returns an error if the brokers do not allow the timeout, or if it is too short for
@@ -31,14 +32,14 @@ func (w *writing) checkTimeout(ctx context.Context, interval time.Duration, more
 	case most == 0 || w.timeout <= most && 2*interval <= most:
 		return nil
 	case w.timeout > most:
-		return operator.Permanent(fmt.Errorf("kafka.Timeout is %v, and the brokers at %s allow transactions of up to "+
-			"%v (transaction.max.timeout.ms); use a shorter timeout or raise the limit",
+		return operator.Permanent(fmt.Errorf(remedy.Say("kafka.Timeout")+" is %v, and the brokers at %s allow "+
+			"transactions of up to %v (transaction.max.timeout.ms); use a shorter timeout or raise the limit",
 			w.timeout, w.cluster.addresses(), most))
 	}
 
-	return operator.Permanent(fmt.Errorf("the checkpoint interval is %v, which takes transactions of %v "+
-		"(kafka.Timeout), and the brokers at %s allow up to %v (transaction.max.timeout.ms); use a shorter interval "+
-		"or raise the limit", interval, 2*interval, w.cluster.addresses(), most))
+	return operator.Permanent(fmt.Errorf("the checkpoint interval is %v, which takes transactions of %v ("+
+		remedy.Say("kafka.Timeout")+"), and the brokers at %s allow up to %v (transaction.max.timeout.ms); use a "+
+		"shorter interval or raise the limit", interval, 2*interval, w.cluster.addresses(), most))
 }
 
 // maxTransactionTimeout returns the longest timeout that brokers allow, or 0 if the user may not

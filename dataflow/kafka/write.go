@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A WriteOption is an option of a sink of this package, such as [Timeout], or of any step, such as
@@ -71,7 +72,8 @@ func WriteFunc[T any](
 		s.Graph().Fail(name, err)
 	}
 	if isSeveral(to.Name) {
-		s.Graph().Fail(name, fmt.Errorf("%q stands for several topics; name one, or none and set Record.Topic",
+		s.Graph().Fail(name, fmt.Errorf("%q stands for several topics; name one"+
+			remedy.Say(", or none and set Record.Topic"),
 			to.Name))
 	}
 

@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A keySource gives the key for each request.
@@ -55,7 +56,8 @@ func (s Store) findKeys(env func(string) string, searches bool, client *http.Cli
 	p := profile{cmp.Or(file, filepath.Join(home, ".aws", "credentials")), cmp.Or(env("AWS_PROFILE"), "default")}
 	switch {
 	case (isRole || isProfile) && (s.SecretKey != "" || s.SessionToken != ""):
-		return keySource{}, fmt.Errorf("%s has its own secrets; leave out SecretKey and SessionToken", s.AccessKey)
+		return keySource{}, fmt.Errorf("%s has its own secrets; leave out "+
+			remedy.Say("SecretKey and SessionToken"), s.AccessKey)
 	case isRole:
 		return roleKeys(s.AccessKey, env, region, client)
 	case isProfile:

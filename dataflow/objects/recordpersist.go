@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
 
@@ -139,7 +140,7 @@ func (t *recordTransaction) removeFinished() {
 }
 
 func lostPiecesError(o storedObject, b Bucket) error {
-	return fmt.Errorf("records of the object %q are lost: %s lacks some of its %d pieces below %q. "+
-		"Exempt _temporary from lifecycle rules and clean-ups, and restore the pieces. To go on without the object, "+
-		"start the flow with the option objects.SkipLost", o.Key, b, o.Pieces, o.Prefix)
+	return fmt.Errorf("records of the object %q are lost: %s lacks some of its %d pieces below %q. Exempt "+
+		"_temporary from lifecycle rules and clean-ups, and restore the pieces. To go on without the object, "+
+		remedy.Say("start the flow with the option objects.SkipLost"), o.Key, b, o.Pieces, o.Prefix)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
 
@@ -73,7 +74,8 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 		key, answer := f.(transfer.File).Path, errors.Unwrap(err)
 		if !s.files.skipsLost {
 			return operator.Permanent(fmt.Errorf("%s refuses the object %q: %w; remove what is in its way or, to go "+
-				"on without its records, use the option objects.SkipLost", s.files.bucket, key, answer))
+				"on without its records, "+remedy.Say("use the option objects.SkipLost"),
+				s.files.bucket, key, answer))
 		}
 		site.Count("lost", 1)
 		site.Log.Warn("left out an object that the store refuses", "key", key, "err", answer)
@@ -133,7 +135,8 @@ func (s *recordSink) claim(ctx context.Context, session *session, r operator.Rec
 	if other != "" {
 		return operator.Permanent(fmt.Errorf("%s has the object %q of another run. If its results are not needed, "+
 			"remove its objects. Otherwise write to another prefix, or continue that run with its state directory "+
-			"(-state). To add records that may repeat them, give the step another name", s.files.bucket, other))
+			"(-state). To add records that may repeat them, "+remedy.Say("give the step another name"),
+			s.files.bucket, other))
 	}
 	if codeOf(err) == accessDenied && s.rolling.age == 0 && !s.marksSuccess {
 		return nil // the access key may only write
@@ -160,7 +163,8 @@ func (s *recordSink) checkNoneAfter(ctx context.Context, session *session, r ope
 	}
 	return operator.Permanent(fmt.Errorf("%s has the object %q of checkpoint %08d, whose records the flow would "+
 		"repeat. Move away the objects of all checkpoints after %d and the _SUCCESS of their periods, write to "+
-		"another prefix, or use the option objects.AllowRepeats", s.files.bucket, later, its, r.Restored))
+		"another prefix, or "+remedy.Say("use the option objects.AllowRepeats"),
+		s.files.bucket, later, its, r.Restored))
 }
 
 // CheckToken returns an error if the sink cannot finish the objects of a token.
@@ -243,8 +247,9 @@ func parseRecordTokens(all [][]byte) (tokens []*recordToken, err error) {
 func (s *recordSink) checkOpen(latest map[int]*recordToken, site *operator.Site) error {
 	for _, k := range latest {
 		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && s.goesBack(site.Restored, site.Kept) {
-			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later records "+
-				"that the flow would repeat; go back to a savepoint, or use the option objects.AllowRepeats",
+			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later "+
+				"records that the flow would repeat; go back to a savepoint, or "+
+				remedy.Say("use the option objects.AllowRepeats"),
 				k.Open[0].Key, site.Restored))
 		}
 	}

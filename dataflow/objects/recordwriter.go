@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A recordWriter collects the records of one subtask in a spool. Only Persist sends them to the store.
@@ -107,8 +108,8 @@ func (w *recordWriter) write(
 func (w *recordWriter) choose(record unsafe.Pointer, at operator.Timestamp) error {
 	c, length := w.current, w.sink.period
 	if length > 0 && (at == operator.MinTimestamp || at >= operator.MaxTimestamp.Add(-2*day)) {
-		return container.BadRecord{Err: errors.New("the record has no event time, which objects.PartitionByTime " +
-			"needs; give its source the option dataflow.EventTime")}
+		return container.BadRecord{Err: errors.New("the record has no event time, which " +
+			remedy.Say("objects.PartitionByTime needs; give its source the option dataflow.EventTime"))}
 	}
 	p, isSame := wholeOutput, c.last != nil
 	if isSame {

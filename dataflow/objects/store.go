@@ -135,8 +135,8 @@ func (s Store) connect(env func(string) string, stall time.Duration, forCheckpoi
 		return nil, err
 	}
 	if s.Endpoint == localEndpoint && !forCheckpoints {
-		c.defaultNote = ". This endpoint is the default of objects.Store, even if checkpoints go to another store; " +
-			"AWS_ENDPOINT_URL_S3 sets both"
+		c.defaultNote = ". This endpoint is the default of " + remedy.Say("objects.Store") +
+			", even if checkpoints go to another store; AWS_ENDPOINT_URL_S3 sets both"
 	}
 	config, err := remote.TLS{CA: s.CA}.Config()
 	if err != nil {

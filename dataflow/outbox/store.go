@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Store is a [Destination] that keeps spilled pieces where all hosts can read them. Its methods are called
@@ -46,8 +47,9 @@ func loadSpilled(ctx context.Context, store Store, id string) ([]byte, error) {
 	default:
 		err = errors.New("its checksum is wrong")
 	}
-	return nil, operator.Permanent(fmt.Errorf("%w; its records are lost; start from an earlier checkpoint with -from, "+
-		"or go on without them: give the step another name, and start once with -drop-state", err))
+	return nil, operator.Permanent(fmt.Errorf("%w; its records are lost; start from an earlier checkpoint with "+
+		"-from, or go on without them: "+remedy.Say("give the step another name")+
+		", and start once with -drop-state", err))
 }
 
 // files is the Store in the directory of a step. It also knows the latest checkpoint that this host has sent, and how

@@ -6,8 +6,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A transaction has the records that a subtask has written between two barriers.
@@ -77,7 +78,7 @@ func (x *transaction) Persist(context.Context) ([]byte, error) {
 	return x.token, nil
 }
 
-var errToken = errors.New("the checkpoint has output of another kind of sink; stop the earlier version of the flow " +
+var errToken = remedy.Error("the checkpoint has output of another kind of sink; stop the earlier version of the flow " +
 	"in order, give the step another name, and start once with -drop-state")
 
 func parseToken(token []byte) (*transaction, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An adjuster corrects a time that was read as an instant of the Gregorian calendar.
@@ -47,8 +48,9 @@ func locate(clock time.Time, zone *time.Location) (time.Time, error) {
 	if len(instants) == 1 {
 		return instants[0], nil
 	}
-	return clock, operator.Errorf("the zone %v skips or repeats %s when its clocks change; if those of the "+
-		"input do not, give parquet.TimeZone a time.FixedZone; otherwise set such records aside with dataflow.OnError",
+	return clock, operator.Errorf("the zone %v skips or repeats %s when its clocks change; if those of the input do "+
+		"not, give parquet.TimeZone a time.FixedZone; otherwise set such records aside with "+
+		remedy.Say("dataflow.OnError"),
 		zone, operator.Private(clock.Format(time.DateTime)))
 }
 
@@ -85,7 +87,7 @@ func fromJulian(t time.Time) (time.Time, error) {
 }
 
 func oldCalendarError(what string) error {
-	return operator.Errorf("%s in Spark's old calendar cannot be converted exactly; let Spark write the file "+
-		"again with datetimeRebaseModeInWrite and int96RebaseModeInWrite set to CORRECTED, or set such records "+
-		"aside with dataflow.OnError", operator.Private(what))
+	return operator.Errorf("%s in Spark's old calendar cannot be converted exactly; let Spark write the file again "+
+		"with datetimeRebaseModeInWrite and int96RebaseModeInWrite set to CORRECTED, or set such records aside with "+
+		remedy.Say("dataflow.OnError"), operator.Private(what))
 }

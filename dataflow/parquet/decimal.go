@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // unscale returns the digits of a decimal number times 10 to the scale, and whether it is negative. The digits have no
@@ -21,7 +22,8 @@ func unscale(buf, text []byte, precision, scale int) (digits []byte, isNegative 
 	}
 	whole, fraction = bytes.TrimLeft(whole, "0"), bytes.TrimRight(fraction, "0")
 	if len(fraction) > scale || len(whole) > precision-scale {
-		return nil, false, operator.Errorf("%.60s does not fit a decimal(%d,%d); round it, or change the tag",
+		return nil, false, operator.Errorf("%.60s does not fit a decimal(%d,%d); round it, or "+
+			remedy.Say("change the tag"),
 			operator.Private(text), precision, scale)
 	}
 	digits = append(append(buf, whole...), fraction...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // magic ends a Parquet file.
@@ -55,7 +56,7 @@ func recoverDamage(err *error) {
 	case damage:
 		*err = p.error
 	default:
-		*err = fmt.Errorf("the file is damaged, or a method UnmarshalText has panicked: %v", p)
+		*err = fmt.Errorf("the file is damaged"+remedy.Say(", or a method UnmarshalText has panicked")+": %v", p)
 	}
 }
 

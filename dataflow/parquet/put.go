@@ -14,6 +14,7 @@ import (
 	pq "github.com/parquet-go/parquet-go"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A putter appends the scalar at an address to a vector. After an error it has appended nothing.
@@ -122,7 +123,8 @@ func timePutter(unit time.Duration, isLocal bool) (pq.Node, putter) {
 			seconds += int64(offset)
 		}
 		if seconds > most || seconds < -most {
-			return operator.Errorf("the time %v is out of the range of its unit; tag the field with a larger unit",
+			return operator.Errorf("the time %v is out of the range of its unit; "+
+				remedy.Say("tag the field with a larger unit"),
 				operator.Private(t.String()))
 		}
 		return v.addNumber(uint64(seconds*perSecond + int64(nanoseconds/uint32(unit))))

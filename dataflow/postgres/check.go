@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -81,8 +82,9 @@ func (c *check) undecided() error {
 		why = err.Error() + ". It"
 	}
 	return operator.Permanent(fmt.Errorf("%s must get all rows again, and may have others that the flow's table "+
-		"lacks; set the field Others of the target to postgres.DeleteOthers if only this sink adds rows to it, or to "+
-		"postgres.KeepOthers", why))
+		"lacks; set "+
+		remedy.Say("the field Others of the target to postgres.DeleteOthers if only this sink adds rows to it, or "+
+			"to postgres.KeepOthers"), why))
 }
 
 func (c *check) turn() ledger.Turn {

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A commit writes a checkpoint of all sinks of one database, in one transaction. It may try several times, and so may
@@ -152,7 +153,7 @@ func refuseOnce(refused map[string]bool, policy func(any, error) error) func(id,
 	}
 }
 
-var errOtherService = errors.New("the checkpoint has output of the step for another service; give the step another " +
+var errOtherService = remedy.Error("the checkpoint has output of the step for another service; give the step another " +
 	"name, and start once with -drop-state")
 
 // isUnfit reports whether an error of planPiece says that the table does not take the records.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // prepare compares the server of a new session with the position, and creates what is missing. The order matters: the
@@ -229,8 +230,9 @@ func (r *reader) keepShape(b *binding, v verdict) {
 	if v.suspect != "" {
 		t.IsSuspect = true
 		r.site.Count("suspect_tables", 1)
-		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+"; to read it again, run the command "+
-			"reread, or give the feed the option postgres.AutoReread", "table", b.table.SQL, "name", b.step)
+		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+"; to read it again, run the "+
+			"command reread, or "+remedy.Say("give the feed the option postgres.AutoReread"),
+			"table", b.table.SQL, "name", b.step)
 	}
 	if t.Shape = v.shape; !b.keepsRows { // it may have been read by ReadTable
 		t.Round = 0

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -152,7 +153,7 @@ func (s *sink) warnOfRows(ctx context.Context, conn *pgx.Conn) error {
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows)
 	if hasRows {
 		s.site.Log.Warn("the table has rows already, which stay unless the flow has their keys; if they are of an "+
-			"earlier run, start anew with postgres.DeleteOthers in the target", "table", table)
+			"earlier run, start anew with "+remedy.Say("postgres.DeleteOthers in the target"), "table", table)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A survey compares a position with a server, for a reader or for the check of a start. It changes nothing there.
@@ -79,17 +80,17 @@ func (v *survey) accept(err error) error {
 	}
 	remedy := "to read all tables again, start with -reread all"
 	if !v.lost.isDoubtful {
-		remedy += autoRemedy
+		remedy += autoRemedy()
 	}
 	return operator.Permanent(fmt.Errorf("%s; %s", v.lost.Error(), remedy))
 }
 
-const autoRemedy = ", or give the feed the option postgres.AutoReread()"
+func autoRemedy() string { return remedy.Say(", or give the feed the option postgres.AutoReread()") }
 
 // stale returns the error for a table whose rows may differ from the flow's.
 func (b *binding) stale(why string) error {
 	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, start with -reread %s%s", b.table.SQL, why,
-		b.step, autoRemedy))
+		b.step, autoRemedy()))
 }
 
 // wishes returns what the position of a table has after the wishes of this start are fulfilled.

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Writers and readers of directories and buckets take the rule for names from this file.
@@ -84,13 +85,13 @@ func IsPartitionName(name string) bool { return partitionName.MatchString(name) 
 
 // Hiding returns a warning if readers would take a level of partitions for one of the columns, or "". The warning ends
 // with the remedy for the level.
-func Hiding(columns []string, level, remedy string) string {
+func Hiding(columns []string, level, advice string) string {
 	i := slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(c, level) })
 	if i < 0 {
 		return ""
 	}
 	return fmt.Sprintf("the directories %s=… hide the column %s: readers such as DuckDB give it the directory's "+
-		"value; rename the column or leave it out with a tag, or %s", level, columns[i], remedy)
+		"value; rename the column"+remedy.Say(" or leave it out with a tag, or %s"), level, columns[i], advice)
 }
 
 // HiveDir returns the name of a partition's directory, such as region=north%2Feast. It escapes the characters that

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An input gives a file to a format. It keeps the error of the store, which decoders may hide or take for the end.
@@ -123,8 +124,9 @@ func (r *reader) read(ctx context.Context, in intake, slot func() unsafe.Pointer
 }
 
 func (r *reader) errUnreadable(cause error) error {
-	return operator.Permanent(fmt.Errorf("read %q: %w. To go on without the rest of it, use the option "+
-		"%s.SkipUnreadable", r.input.file.Name, cause, r.source.Package))
+	return operator.Permanent(fmt.Errorf("read %q: %w. "+
+		remedy.Say("To go on without the rest of it, use the option %s.SkipUnreadable"),
+		r.input.file.Name, cause, r.source.Package))
 }
 
 func (r *reader) start() (err error) {

@@ -13,6 +13,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A File is one version of a file or an object.
@@ -114,7 +115,8 @@ func (p payload) split() operator.Split {
 
 func parsePayload(s operator.Split) (p payload, err error) {
 	if json.Unmarshal(s.Payload, &p) != nil || p.Note == nil && (p.Name == "" || p.Extension == "") {
-		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; give the step another name",
+		return p, fmt.Errorf("the checkpoint has the split %q of another kind of source; "+
+			remedy.Say("give the step another name"),
 			s.ID)
 	}
 	return p, nil
@@ -181,11 +183,12 @@ func (s *Source) Resumes(positions []operator.Committed) error {
 			return err
 		case c.Done && s.Grows(), p.Note != nil && takesNotes:
 		case !s.Store.Covers(p.Name):
-			return fmt.Errorf("the checkpoint reads %q, and the flow reads %v; restore the place, or give the step "+
-				"another name to read from the start", p.Name, s.Store)
+			return fmt.Errorf("the checkpoint reads %q, and the flow reads %v; restore the place, or "+
+				remedy.Say("give the step another name")+" to read from the start", p.Name, s.Store)
 		case p.Extension != s.Format.Extension:
-			return fmt.Errorf("the checkpoint reads %q as %s, and the flow as %s; restore the format, or give the "+
-				"step another name to read from the start", p.Name, p.Extension, s.Format.Extension)
+			return fmt.Errorf("the checkpoint reads %q as %s, and the flow as %s; restore the format, or "+
+				remedy.Say("give the step another name")+" to read from the start",
+				p.Name, p.Extension, s.Format.Extension)
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A table is a directory with a log that says which of its files count. These are the names of the logs' directories.
@@ -102,7 +103,7 @@ type selection struct {
 // selectFiles leaves out the files that a log does not have. Names returns those in a file of Spark's log.
 func selectFiles(l Listing, pkg string, names func(File) ([]string, error)) (s selection, err error) {
 	s = selection{batches: map[File][]string{}, warnings: map[string]string{}}
-	remedy := "to read all its files, use the option " + pkg + ".AllFiles"
+	advice := fmt.Sprintf(remedy.Say("to read all its files, use the option %s.AllFiles"), pkg)
 	committed := map[string]map[string]bool{}
 	for _, f := range l.Files {
 		log := l.logOf(f)
@@ -111,16 +112,16 @@ func selectFiles(l Listing, pkg string, names func(File) ([]string, error)) (s s
 		case path.Base(log) == SparkLog:
 			if committed[log] == nil {
 				if committed[log], err = s.readLog(l.Logs[log], names); err != nil {
-					return s, fmt.Errorf("read Spark's log %q: %w; %s", log, err, remedy)
+					return s, fmt.Errorf("read Spark's log %q: %w; %s", log, err, advice)
 				}
 			}
 			if !committed[log][path.Base(f.Name)] {
-				s.warnings[log] = "files that Spark has not committed are left out, such as " + f.Name + "; " + remedy
+				s.warnings[log] = "files that Spark has not committed are left out, such as " + f.Name + "; " + advice
 				continue
 			}
 		case s.warnings[log] == "":
 			s.warnings[log] = "the directory is a table of Delta Lake or Hudi, whose files also have deleted and " +
-				"replaced rows; export the table or, " + remedy
+				"replaced rows; export the table or, " + advice
 			if !l.IsChosen && !(l.ToleratesHudi && path.Base(log) == hudiLog) {
 				return s, operator.Permanent(fmt.Errorf("found %q: %s", log, s.warnings[log]))
 			}

@@ -21,6 +21,8 @@ import (
 	"reflect"
 	"slices"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A CSVDecoder decodes rows into structs.
@@ -162,7 +164,7 @@ func (d *CSVDecoder) explain(line []byte, record unsafe.Pointer, err error) erro
 		return err
 	}
 	if line[0] == '#' && d.options.Comment == "" && d.options.Caller == File {
-		return fmt.Errorf(`%w; if the line is a comment, skip it with file.Comment("#")`, err)
+		return fmt.Errorf("%w; if the line is a comment, skip it with %s", err, remedy.Say(`file.Comment("#")`))
 	}
 	return err
 }
@@ -219,7 +221,8 @@ func (d *CSVDecoder) checkFirstLine(line []byte) error {
 
 	if comma := d.otherSeparator(line); comma != 0 {
 		d.started = false
-		return fmt.Errorf("the columns may be separated by %q or %q; say which with %s.Delimiter", d.rows.comma,
+		return fmt.Errorf("the columns may be separated by %q or %q; say which with "+remedy.Say("%s.Delimiter"),
+			d.rows.comma,
 			comma, d.options.Caller)
 	}
 	return nil
@@ -280,7 +283,8 @@ func (d *CSVDecoder) fitColumns(line []byte, fields [][]byte) ([][]byte, error) 
 	}
 	for _, comma := range separators {
 		if there, e := d.rows.with(comma).Split(line); e == nil && len(there) == n && comma != d.rows.comma && n > 1 {
-			return nil, fmt.Errorf("%w; there are as many with %s.Delimiter(%q)", err, d.options.Caller, comma)
+			return nil, fmt.Errorf("%w; there are as many with "+remedy.Say("%s.Delimiter(%q)"),
+				err, d.options.Caller, comma)
 		}
 	}
 

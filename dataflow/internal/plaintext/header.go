@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // separators are the characters that Header tries as separators of columns.
@@ -108,7 +109,7 @@ func (d *CSVDecoder) bindHeader(line []byte) (best binding, err error) {
 
 	if tie {
 		return best, fmt.Errorf("the columns of the header may be separated by any of %q; say which with "+
-			"%s.Delimiter", separators, d.options.Caller)
+			remedy.Say("%s.Delimiter"), separators, d.options.Caller)
 	}
 	return best, best.err
 }

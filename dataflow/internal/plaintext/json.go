@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // JSON decodes values like encoding/json, but returns an error for text that is not UTF-8.
@@ -143,7 +144,8 @@ func (d *JSON) ExplainLine(text []byte, err error) error {
 	case bytes.IndexByte(text, '\r') >= 0: // white space in JSON
 		return FormError{Err: fmt.Errorf("%w: %w", err, ErrLoneReturn)}
 	case len(value) > 0 && bytes.HasPrefix(bytes.TrimSpace(text[len(value):]), []byte{'{'}):
-		return fmt.Errorf("%w: the line has several values; read them with the format format.JSONValues", err)
+		return fmt.Errorf("%w: the line has several values; "+
+			remedy.Say("read them with the format format.JSONValues"), err)
 	}
 
 	return err

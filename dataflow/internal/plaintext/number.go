@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A notation is how a file writes numbers, times and missing values.
@@ -209,7 +210,8 @@ func (n notation) normalize(b []byte) (string, error) {
 	case exponent == "" && n.isAmbiguous(digits, marks):
 		return n.resolve(b)
 	case n.needsComma(mark, marks):
-		return "", operator.Errorf("%q is a number with a decimal comma; read it with %s.Decimal(',')",
+		return "", operator.Errorf("%q is a number with a decimal comma; read it with "+
+			remedy.Say("%s.Decimal(',')"),
 			operator.Private(b), n.caller)
 	}
 
@@ -229,8 +231,8 @@ func (n notation) resolve(b []byte) (string, error) {
 	if n.shown != nil && n.shown.mark != 0 {
 		return notation{decimal: n.shown.mark}.normalize(b)
 	}
-	err := operator.Errorf("%q has either decimals or a group of digits; set the mark before decimals "+
-		"with %s.Decimal", operator.Private(b), n.caller)
+	err := operator.Errorf("%q has either decimals or a group of digits; set the mark before decimals with "+
+		remedy.Say("%s.Decimal"), operator.Private(b), n.caller)
 	if n.shown != nil {
 		err = unknownMarkError{err}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // CSV describes how an input is divided into columns, and how they are written.
@@ -46,23 +48,23 @@ type Advice struct {
 	NUL      string // for a line with a NUL byte
 }
 
-var advice = [...]Advice{
-	File: {
-		NoHeader: "read with file.NoHeader",
-		Encoding: "name the encoding of the file with file.Encoding",
-		TooLong:  "raise the limit with file.MaxLine or check that the file is text",
-		NUL:      "file.Decompress(file.Plain) accepts any bytes",
-	},
-	Format: {
+// Advice returns the remedies for the users of the package.
+func (p Package) Advice() Advice {
+	if p == File {
+		return Advice{
+			NoHeader: "read with file.NoHeader",
+			Encoding: "name the encoding of the file with " + remedy.Say("file.Encoding"),
+			TooLong:  "raise the limit with " + remedy.Say("file.MaxLine") + " or check that the file is text",
+			NUL:      remedy.Say("file.Decompress(file.Plain) accepts any bytes"),
+		}
+	}
+	return Advice{
 		NoHeader: `read with format.Lines(format.CSV[T](), ".csv")`,
 		Encoding: "convert the file to UTF-8",
 		TooLong:  "check that the file is text",
 		NUL:      "convert or repair the file",
-	},
+	}
 }
-
-// Advice returns the remedies for the users of the package.
-func (p Package) Advice() Advice { return advice[p] }
 
 // An Option changes a [CSV]. Packages file and format give options their names and documents.
 type Option = func(*CSV) error

@@ -9,6 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Repeats says what becomes of a line that repeats the header, as in files that were concatenated.
@@ -98,17 +100,17 @@ func (d *CSVDecoder) checkRepeated(line []byte) (isHeader bool, err error) {
 	if d.names == nil || d.options.Repeats == KeepRepeats {
 		return false, nil
 	}
-	remedy := "cut the file in two before it"
+	advice := "cut the file in two before it"
 	switch err = d.compareHeader(line); {
 	case err == nil:
 		return false, nil
 	case err == errRepeatedHeader && d.options.Repeats == SkipRepeats:
 		return true, nil
 	case err == errRepeatedHeader:
-		remedy = fmt.Sprintf("skip such lines with %s.SkipRepeatedHeaders", d.options.Caller)
+		advice = fmt.Sprintf("skip such lines with "+remedy.Say("%s.SkipRepeatedHeaders"), d.options.Caller)
 	}
-	return true, fmt.Errorf("%w; %s or, if it is a record, read it with %s.KeepRepeatedHeaders", err, remedy,
-		d.options.Caller)
+	return true, fmt.Errorf("%w; %s or, if it is a record, read it with "+remedy.Say("%s.KeepRepeatedHeaders"),
+		err, advice, d.options.Caller)
 }
 
 // addTitle records a line above the header, because concatenated files repeat it with the header.

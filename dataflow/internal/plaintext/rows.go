@@ -8,6 +8,8 @@ import (
 	"math/bits"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Rows splits CSV records into columns. Nearly all records have no quotes, and are split at the
@@ -203,12 +205,12 @@ func (r *Rows) cutUndoubled(text, comma []byte) (field, rest []byte, err error) 
 		}
 	}
 	return nil, nil, quoteError(fmt.Sprintf("text follows the closing quote; if quotes mean nothing in the input, "+
-		"read with %s.NoQuotes", r.caller))
+		"read with "+remedy.Say("%s.NoQuotes"), r.caller))
 }
 
 func (r *Rows) remedy() string {
-	return fmt.Sprintf("allow quotes within columns with %s.LazyQuotes or, if they mean nothing in the input, with "+
-		"%[1]s.NoQuotes", r.caller)
+	return fmt.Sprintf("allow quotes within columns with "+
+		remedy.Say("%s.LazyQuotes or, if they mean nothing in the input, with %[1]s.NoQuotes"), r.caller)
 }
 
 func (r *Rows) unclosedError() error {
@@ -216,7 +218,8 @@ func (r *Rows) unclosedError() error {
 	if !r.multiLine {
 		text += "if columns may hold line ends, read with file.MultiLine; "
 	}
-	return quoteError(fmt.Sprintf("%sif quotes mean nothing in the input, read with %s.NoQuotes", text, r.caller))
+	return quoteError(fmt.Sprintf("%sif quotes mean nothing in the input, read with "+remedy.Say("%s.NoQuotes"),
+		text, r.caller))
 }
 
 // ErrLoneReturn is the error for a carriage return without a line feed, in a text whose lines do not end so.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Format tells how a file stores its text. Checkpoints contain the numbers.
@@ -34,8 +36,8 @@ func (e *UnsupportedError) Error() string {
 	if e.Compressed {
 		return fmt.Sprintf("the file looks like %s; decompress it first, or compress it with gzip or zstd", e.Content)
 	}
-	return fmt.Sprintf("the file looks like %s and not like text; convert it or keep it out of the "+
-		"path, or take its bytes as they are with file.Decompress and file.Plain", e.Content)
+	return fmt.Sprintf("the file looks like %s and not like text; convert it or keep it out of the path"+
+		remedy.Say(", or take its bytes as they are with file.Decompress and file.Plain"), e.Content)
 }
 
 // signatures are the first bytes of files that are not supported.

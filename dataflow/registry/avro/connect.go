@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/registry"
 	"github.com/flyball-stream/flyball/dataflow/registry/internal/schemas"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // ConnectJSON returns a format for the Avro that Kafka Connect writes. It decodes a key or value to the JSON that
@@ -130,7 +131,8 @@ var connectNames = map[string]string{
 func connectSchemaOf(n node, within []*avro.SchemaNode) (s *connectSchema, err error) {
 	branches, isNullable := n.branches()
 	if len(branches) != 1 || slices.Contains(within, branches[0].SchemaNode) {
-		return nil, errors.New("it is a union or recursive, unlike the types of Kafka Connect; use avro.Format")
+		return nil, errors.New("it is a union or recursive, unlike the types of Kafka Connect; " +
+			remedy.Say("use avro.Format"))
 	}
 	n = branches[0]
 	s = &connectSchema{

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // checkVersion returns an error unless records with the own schema can be written with a version of the registry, and
@@ -14,7 +16,8 @@ import (
 // types may differ. It may also allow null, have a wider number, or have an enum or a UUID for a string.
 func checkVersion(own, version node) error {
 	if isRecord(own.Type) && isRecord(version.Type) && !namesMatch(version, own) {
-		return fmt.Errorf("it is a record %s, so use the option avro.Name(%[1]q)", fullName(version.SchemaNode))
+		return fmt.Errorf("it is a record %s, so use the option "+remedy.Say("avro.Name(%[1]q)"),
+			fullName(version.SchemaNode))
 	}
 	return comparison{}.check(own, version)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // paths returns the paths at which the file may be.
@@ -114,8 +115,8 @@ func (t *Tail) giveUp() error {
 		lost = fmt.Sprintf("%d bytes after byte %d were not read", t.size-t.pos, t.pos)
 	}
 	t.size, t.phase = t.pos, restarting
-	return fmt.Errorf("%w: %s, its directory has no copy of it, and %s; put the copy back, or "+
-		"continue without it by dataflow.OnError", ErrLost, cause, lost)
+	return fmt.Errorf("%w: %s, its directory has no copy of it, and %s; put the copy back, or continue without it "+
+		"by "+remedy.Say("dataflow.OnError"), ErrLost, cause, lost)
 }
 
 // readCopy reads the unread text of a copy.

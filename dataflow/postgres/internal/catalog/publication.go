@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Publication is the publication of a source.
@@ -157,7 +158,8 @@ func (p *Publication) Withdraw(keep []*Table) string {
 
 // CheckOwner returns an error unless the user may publish the tables.
 func (s *Server) CheckOwner(tables []*Table) error {
-	const byOwner = `use the option postgres.Publication("flyball") after the owner of the tables has run: `
+	byOwner := "use the option " + remedy.Say(`postgres.Publication("flyball")`) +
+		" after the owner of the tables has run: "
 	statement := s.Publish(&Publication{Name: "flyball"}, tables)
 	if i := slices.IndexFunc(tables, func(t *Table) bool { return !t.IsOwned }); i >= 0 {
 		return refuse("user %s does not own table %s, so it cannot publish it; %s", s.User, tables[i].SQL,

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Table is a table with the properties that matter for replication.
@@ -198,8 +199,8 @@ func (t *Table) Admit(whole []schema.Column) error {
 		"change one of the two", obstacle)
 	large := t.largeColumns(whole)
 	p.add(hasPartial && len(large) > 0, "can have large values in %s, which the server leaves out when the key of "+
-		"their row changes; use the option postgres.FixedKeys if keys never change%s", strings.Join(large, ", "),
-		t.orWholeRows())
+		"their row changes; use the option "+remedy.Say("postgres.FixedKeys")+" if keys never change%s",
+		strings.Join(large, ", "), t.orWholeRows())
 	return p.err
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Shape is the part of the catalog on which the rows of a flow depend. The stream does not report its changes.
@@ -155,7 +157,7 @@ func (c *Column) succeed(all []Column, now *Shape, isRewritten bool) string {
 	case oldSchema != schema:
 		return "has a field of another type"
 	case now.IsKept && cmp.Or(before.Stored, oldName) != c.Stored && (before.Stored != "" || oldName != name):
-		return fmt.Sprintf(`has another field; if that was only renamed, tag it flyball:%q`,
+		return fmt.Sprintf(remedy.Say("has another field; if that was only renamed, tag it flyball:%q"),
 			cmp.Or(before.Stored, oldName))
 	case before.Type != c.Type && cmp.Or(before.Form, FormOf(before.Type)) != c.Form:
 		return "has another type"

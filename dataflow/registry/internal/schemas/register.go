@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // ErrNotRegistered is the error for a schema that a read-only registry does not have. The sink then calls
@@ -135,7 +136,8 @@ func (c *Client) Latest(fits func(all []sr.Schema) error) (id int, err error) {
 			difference = fmt.Sprintf(", and version %d differs: %v", version, err)
 		}
 	}
-	return 0, operator.Permanent(fmt.Errorf("%s at schema registry %v: it is not there%s; give the type the "+
-		"fields of a version, register its schema, or let the flow do so (without ReadOnly)",
+	return 0, operator.Permanent(fmt.Errorf("%s at schema registry %v: it is not there%s; "+
+		remedy.Say("give the type the fields of a version, register its schema, or let the flow do so (without "+
+			"ReadOnly)"),
 		action, c.Subject.Server, difference))
 }

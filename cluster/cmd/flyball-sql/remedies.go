@@ -1,0 +1,186 @@
+package main
+
+import "github.com/flyball-stream/flyball/dataflow/remedy"
+
+// adviseSQL makes errors, warnings and findings name the options of tables instead of those in Go.
+func adviseSQL() {
+	remedy.SkipExpired, remedy.BrokerCA, remedy.StoreCA = "option skip_expired = true", "tls_ca", "tls_ca"
+	remedy.AccessKey, remedy.SecretKey, remedy.SessionToken = "access_key", "secret_key", "session_token"
+	remedy.Region, remedy.Encryption = "region", "encryption"
+	remedy.StartAnew = startAnew
+	remedy.DropBad = "The table's option on_error = 'drop' counts and skips such rows"
+	remedy.DropRefused = "; to go on without such rows, give the table the option on_error = 'drop'"
+
+	remedy.Phrases = map[string]string{}
+	for _, p := range phrases {
+		remedy.Phrases[p.inGo] = p.inSQL
+	}
+}
+
+const startAnew = "give the table another name and start once with -drop-state"
+
+// phrases has the words for each argument of [remedy.Say]. The verb %.0s leaves an operand out.
+var phrases = []struct{ inGo, inSQL string }{
+	// Changed scripts.
+	{"Undo the change, or resume with the program that took the checkpoint.",
+		"Undo the change, start with new state, or start once with -drop-state."},
+	{"-drop-state discards what is listed: such state starts empty, and output",
+		"The listed queries then count streams from now on and tables in full, and listed output"},
+	{"if the step has another name now, give it dataflow.Alias(%q)", "its query is gone, renamed or changed%.0s"},
+	{"if the step has another name now, give it dataflow.ReadAlias(%q)",
+		"its table is renamed, or no query reads it%.0s"},
+	{" (if that has only another name, give it dataflow.Alias)", ""},
+	{"; dataflow.Fill with another dataflow.Version gives it all rows", ""},
+	{"give that dataflow.Fill, or accept it with another dataflow.Version of this step",
+		"write them to a table with a new name"},
+	{"give that step another dataflow.Version, and let -drop-state discard its state",
+		"give its view another name, or start with new state"},
+	{"if a Value of its processor has the rows, add the option dataflow.TableRows; otherwise ", ""},
+	{"use the table before it, or ", ""},
+	{"the new arguments", "the new script and flags"},
+	{"give the step another name", "give the table another name"},
+	{"the checkpoint has output of another kind of sink; stop the earlier version of the flow in order, give the " +
+		"step another name, and start once with -drop-state",
+		"the checkpoint has output of another kind of sink; stop the earlier version of the script in order, give " +
+			"the table another name, and start once with -drop-state"},
+	{"the checkpoint has output of the step for another service; give the step another name, and start once with " +
+		"-drop-state",
+		"the checkpoint has output of the step for another service; give the table another name, and start once " +
+			"with -drop-state"},
+
+	// Failures.
+	{"The step failed. Fix it and rerun; with -state the flow resumes from its last checkpoint. If bad records are " +
+		"the cause, dataflow.TryMap can send them to a stream.",
+		"The query failed. Fix it and rerun; with -state the script resumes from its last checkpoint."},
+	{"Part of the input is not a record. Fix the input or the flow and rerun.",
+		"Part of the input does not fit its table. Fix the input or the script and rerun."},
+	{"the rest includes caches of the flow's functions, and strings of which state keeps a substring: limit " +
+		"caches, store strings.Clone of substrings, or set",
+		"set"},
+	{"add dataflow.Serve to it", "add a MATERIALIZED VIEW"},
+	{"make the parameter a secret.Ref, and pass env:NAME or @FILE", "set it in the nodes' environment"},
+
+	// Findings.
+	{"a TTL, or fewer keys", "recent(table, interval), windows, or fewer keys"},
+	{"more subtasks than the flow sets for %q (dataflow.Parallelism)", "fewer rows for %q, whose subtasks are fixed"},
+	{"the option dataflow.SplitHotKeys for step %q", "a finer key for step %q, with a second GROUP BY behind it"},
+	{"a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: %s)",
+		"a finer key, or a GROUP BY before it%.0s"},
+	{"the step's verb or connector", "the function or connector"},
+	{"an OnTimer that sets no timer which is due already, or fewer timers at a time", "fewer windows for each row"},
+	{"an end to the loop in this code, which may be a timer that sets itself again",
+		"a join or a function that makes fewer rows of each row"},
+	{"a timeout for what this code waits for; dataflow.Call has one for calls of services",
+		"a disk or a service that responds"},
+	{", or fewer and smaller allocations in user code", ", or fewer columns"},
+	{"more files or file.Splits", "more files or partitions"},
+
+	// Event time.
+	{"dataflow.Advance", "advance"},
+	{"dataflow.Idle", "option idle"},
+	{"dataflow.Idle or dataflow.Advance", "idle or advance"},
+	{"dataflow.MaxAhead", "the option max_ahead"},
+	{"dataflow.Preload", "for as_of"},
+	{"dataflow.MaxAhead for %q, with an OnError", "max_ahead for %q, with on_error = 'drop'"},
+	{"a larger disorder in dataflow.EventTime", "a larger option disorder of the table"},
+	{"the field and the unit that dataflow.EventTime or dataflow.Retime reads for %q, and at steps that drop its " +
+		"records before a Retime",
+		"the column in the option event_time of %q, and at its unit"},
+	{", or make the source an operator.Poller", ""},
+	{"option Preload: the source grows", "as_of reads this table first, but it grows"},
+	{"preload a source that ends, or make this one an operator.Catcher",
+		"give it the option event_time, or use a plain join"},
+	{"; a number without a unit counts nanoseconds, so write %d*time.Second if you mean seconds",
+		"; check its unit%.0s"},
+
+	// Files.
+	{", or say that each has its own (file.Local, file.ReadLocal)", ""},
+	{"file.Encoding", "the option encoding"},
+	{"dataflow.OnError", "on_error = 'drop'"},
+	{", or give each its own with file.Local", ""},
+	{"file.Follow", "follow = true"},
+	{" or have each read its own files with file.ReadLocal", ""},
+	{", or take its bytes as they are with file.Decompress and file.Plain", ""},
+	{"To go on without the rest of it, use the option %s.SkipUnreadable",
+		"Restore it, or remove it and start with new state%.0s"},
+	{"to read all its files, use the option %s.AllFiles", "export its rows to plain files%.0s"},
+	{" or leave it out with a tag, or %s", "%.0s"},
+
+	// Formats.
+	{"file.MaxLine", "the option max_line"},
+	{"file.Decompress(file.Plain) accepts any bytes", "convert or repair the file"},
+	{"%s.Delimiter(%q)", "%.0sdelimiter = %q"},
+	{"%s.Delimiter", "%.0sthe option delimiter"},
+	{"file.Comment(\"#\")", "comment = '#'"},
+	{"%s.Decimal(',')", "%.0sdecimal = ','"},
+	{"%s.Decimal", "%.0sthe option decimal"},
+	{"%s.LazyQuotes or, if they mean nothing in the input, with %[1]s.NoQuotes",
+		"%.0squotes = 'lazy' or, if they mean nothing in the input, with quotes = 'none'"},
+	{"%s.NoQuotes", "%.0squotes = 'none'"},
+	{"%s.SkipRepeatedHeaders", "%.0srepeated_headers = 'skip'"},
+	{"%s.KeepRepeatedHeaders", "%.0srepeated_headers = 'keep'"},
+	{"read them with the format format.JSONValues", "put each on its own line"},
+	{"change the tag", "change the column's type"},
+	{", or a method UnmarshalText has panicked", ""},
+	{"tag the field with a larger unit", "leave it out, or write it as text"},
+	{"avro.Name(%[1]q)", "value_record or key_record = '%[1]s'"},
+	{"use avro.Format", "SQL cannot read it"},
+	{"give the type the fields of a version, register its schema, or let the flow do so (without ReadOnly)",
+		"give the table the columns of a version, register its schema, or leave registry_read_only out"},
+
+	// Kafka.
+	{", or accept duplicates with -kafka-repeat-from %s (Cluster.RepeatFrom)",
+		", or accept duplicates: %.0s" + startAnew},
+	{"kafka.Timeout", "the option timeout"},
+	{" (kafka.Heal)", ""},
+	{"kafka.Earliest or kafka.Since", "start = 'earliest' or a time"},
+	{"kafka.Earliest", "start = 'earliest'"},
+	{", or none and set Record.Topic", ""},
+	{"the records that kafka.Heal keeps may exceed the memory bound; lower its limit, or raise",
+		"the records of open transactions may exceed the memory bound; raise"},
+	{"-kafka-transaction-prefix", "the option transaction_prefix"},
+
+	// PostgreSQL.
+	{", or give the feed the option postgres.AutoReread()", ", or set auto_reread = true"},
+	{"give the feed the option postgres.AutoReread", "set auto_reread = true"},
+	{"postgres.DeleteOthers in the target", "others = 'delete'"},
+	{"the field Others of the target to postgres.DeleteOthers if only this sink adds rows to it, or to " +
+		"postgres.KeepOthers",
+		"the option others to 'delete' if only this script adds rows to it, or to 'keep'"},
+	{"postgres.Publication(\"flyball\")", "publication = 'flyball'"},
+	{"postgres.FixedKeys", "fixed_keys = true"},
+	{"tag its field db:\"-\"", "leave it out of the script's table"},
+	{"has another field; if that was only renamed, tag it flyball:%q", "is declared differently%.0s"},
+
+	// Object stores.
+	{"use the option objects.SkipLost", startAnew},
+	{"use the option objects.AllowRepeats", "give the table another name to accept repeats"},
+	{"start the flow with the option objects.SkipLost", startAnew},
+	{"SecretKey and SessionToken", "secret_key and session_token"},
+	{"objects.Store", "tables"},
+	{"objects.PartitionByTime needs; give its source the option dataflow.EventTime",
+		"partition_time needs; give its source the option event_time"},
+
+	// HTTP.
+	{"TokenHeader", "token_header"},
+	{"TokenURL", "token_url"},
+	{"; if that says that it has the record, use the option http.AcceptOn, or else http.RefuseOn",
+		"; let the receiver answer a repeated request with 200"},
+	{", use the option http.RefuseOn", ", let the receiver answer 400"},
+	{"MaxBody", "max_body"},
+	{"; the option http.DeadLetters would keep it", ""},
+	{"use the option http.AllowRepeats", startAnew},
+	{"SignatureHeader and http.From", "the option signature_header"},
+	{", or raise MaxAge", ""},
+	{"set AllowGaps", startAnew},
+	{"Secret or Token, or else Anonymous", "secret or token, or else anonymous = true"},
+	{"SignatureHeader needs a Secret", "signature_header needs a secret"},
+	{"TokenHeader is %q; want the name of a header, with a Token and no User",
+		"token_header is %q; want the name of a header, with a token and no user"},
+	{"Cert and Key", "tls_cert and tls_key"},
+	{"MaxPending is %d; one request needs %d",
+		"max_body is too large: all requests may take %d bytes, and one needs %d"},
+	{"TokenURL, ClientID, ClientSecret and Scopes", "token_url, client_id, client_secret and scopes"},
+	{"TokenURL, ClientID and ClientSecret", "token_url, client_id and client_secret"},
+	{"Scopes, TokenParams", "scopes"},
+}
