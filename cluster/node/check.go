@@ -3,6 +3,8 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors"
@@ -12,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -72,6 +75,10 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 		if is, _ := actors.IsOutdated(ctx, m, f.config); is {
 			return nil // the other run has changed the output, and the job names that cause with its remedy
 		}
+	}
+	if refused, ok := errors.AsType[*restore.Error](err); ok &&
+		!slices.ContainsFunc(refused.Refusals, func(r restore.Refusal) bool { return r.IsFinal }) {
+		return fmt.Errorf("%w; %s", err, remedy.Say("undo the change, or discard that with -drop-state"))
 	}
 	return err
 }

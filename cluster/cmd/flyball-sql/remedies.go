@@ -22,6 +22,9 @@ const startAnew = "give the table another name and start once with -drop-state"
 // phrases has the words for each argument of [remedy.Say]. The verb %.0s leaves an operand out.
 var phrases = []struct{ inGo, inSQL string }{
 	// Changed scripts.
+	{"undo the change, or discard that with -drop-state",
+		"undo the change, choose another -name for new state, or submit once with -drop-state, after which the " +
+			"query counts streams from now on and tables in full"},
 	{"Undo the change, or resume with the program that took the checkpoint.",
 		"Undo the change, start with new state, or start once with -drop-state."},
 	{"-drop-state discards what is listed: such state starts empty, and output",
