@@ -173,6 +173,7 @@ func (c *Catalog) connect(
 		}
 		o.List = append(o.List, x)
 	}
+	fault.Check(at, o.CheckSecrets())
 	known := slices.Sorted(maps.Keys(c.Connectors))
 	kind := c.Connectors[cmp.Or(o.OneOf("connector", known...), byDefault)]
 	if kind == nil {

@@ -9,25 +9,23 @@ import (
 )
 
 // discard is the connector 'discard'.
-type discard struct{ writeOnly }
-
-func (discard) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
-	dataflow.Write(rows, t.Step, void[row]{}, opts...)
-	return nil
+type discard struct {
+	writeOnly
+	appendOnly // it gets updates as weights
 }
 
-func (discard) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
-	dataflow.Write(rows.Updates(), t.Step, void[update]{}, opts...)
+func (discard) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
+	dataflow.Write(rows, t.Step, void{}, opts...)
 	return nil
 }
 
 // A void is a sink that writes nothing, and its writer.
-type void[T any] struct{}
+type void struct{}
 
-func (void[T]) Delivery() operator.Delivery                                        { return operator.Transactional }
-func (void[T]) Recover(context.Context, operator.Recovery) error                   { return nil }
-func (v void[T]) Open(context.Context, operator.Place) (dataflow.Writer[T], error) { return v, nil }
-func (void[T]) Commit(context.Context, []byte) error                               { return nil }
-func (void[T]) Write(context.Context, *operator.Records[T]) error                  { return nil }
-func (void[T]) Prepare(uint64) (operator.Prepared, error)                          { return nil, nil }
-func (void[T]) Close() error                                                       { return nil }
+func (void) Delivery() operator.Delivery                                          { return operator.Transactional }
+func (void) Recover(context.Context, operator.Recovery) error                     { return nil }
+func (v void) Open(context.Context, operator.Place) (dataflow.Writer[row], error) { return v, nil }
+func (void) Commit(context.Context, []byte) error                                 { return nil }
+func (void) Write(context.Context, *operator.Records[row]) error                  { return nil }
+func (void) Prepare(uint64) (operator.Prepared, error)                            { return nil, nil }
+func (void) Close() error                                                         { return nil }

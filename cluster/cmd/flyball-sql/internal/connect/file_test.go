@@ -54,7 +54,7 @@ func TestDebeziumWithoutSchemas(t *testing.T) {
 		`{"op":"c","after":{"id":3,"day":3}}`, `{"op":"d","before":{"id":2,"day":null},"after":null}`, `null`,
 		`{"op":"u","before":{"id":3},"after":{"id":4,"day":"2026-01-02","b":"\\x01"}}`, ``,
 	}, "\n"))
-	p.must(p.run(table + `CREATE TABLE u WITH (connector = 'print', key = 'id') AS TABLE t`))
+	p.must(p.run(table + `TABLE t`))
 	p.equal(p.printed(), `id=1 day=1970-01-02 b=\x00ff`, `id=4 day=2026-01-02 b=\x01`)
 	p.add("events", `{"op":"t"}`)
 	p.refuses(p.run(table+`TABLE t`), "events", "line 7", "truncated")

@@ -15,14 +15,15 @@ import (
 // A printer is the connector 'print', and the destination of its sinks.
 type printer struct {
 	writeOnly
-	tables int // with several, each line begins with a name
+	appendOnly     // it gets updates as weights
+	tables     int // with several, each line begins with a name
 
 	mu  sync.Mutex
 	out io.Writer
 }
 
 func (p *printer) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
-	encode := func(b []byte, r *row) ([]byte, error) { return p.appendLine(b, t, "", *r), nil }
+	encode := func(b []byte, r *row) ([]byte, error) { return p.appendLine(b, t, *r), nil }
 	if t.Options.OneOf("format", "text", "json") == "json" {
 		object := rowformat.JSONEncoder(t)
 		encode = func(b []byte, r *row) ([]byte, error) { return append(object(b, *r), '\n'), nil }
@@ -32,25 +33,11 @@ func (p *printer) Append(rows dataflow.Stream[row], t *connector.Table, opts ...
 	return t.Options.Err()
 }
 
-func (p *printer) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
-	p.tables++
-	dataflow.Write(rows.Updates(), t.Step, outbox.Sink(p, func(b []byte, u *update) ([]byte, error) {
-		if u.Kind != dataflow.Inserted {
-			b = p.appendLine(b, t, "- ", u.Before)
-		}
-		if u.Kind != dataflow.Deleted {
-			b = p.appendLine(b, t, "+ ", u.After)
-		}
-		return b, nil
-	}), append(opts, dataflow.Fill())...)
-	return nil
-}
-
-func (p *printer) appendLine(b []byte, t *connector.Table, sign string, r row) []byte {
+func (p *printer) appendLine(b []byte, t *connector.Table, r row) []byte {
 	if p.tables > 1 {
 		b = append(b, rowformat.Word(t.Name)+": "...)
 	}
-	return append(rowformat.AppendLine(append(b, sign...), t, r), '\n')
+	return append(rowformat.AppendLine(b, t, r), '\n')
 }
 
 // Send prints the lines of a checkpoint. It notes that, because each start commits the restored checkpoint again.
