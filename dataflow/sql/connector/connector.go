@@ -46,6 +46,8 @@ type Table struct {
 	// Changes is "weights" or "debezium" if the rows of a sink describe changes. Columns then ends with the bigint
 	// weight, or is before and after, which are jsonb, and op.
 	Changes string
+	// Changed has the columns and the key of the rows that these changes are about.
+	Changed *Table
 
 	// The other fields are for sources; see [ReadOptions].
 

@@ -111,7 +111,8 @@ func (c *column) csvSetter(to *row.Value, n plaintext.Notation) func(unsafe.Poin
 
 // parseNumber parses a number as spreadsheets write them.
 func (c *column) parseNumber(text []byte, n *plaintext.Notation) (row.Value, error) {
-	if v, err := row.Parse(view(text), c.Type, nil); err == nil && !n.PointMayGroup() {
+	mayGroup := n.PointMayGroup() && bytes.IndexByte(text, '.') >= 0
+	if v, err := row.Parse(view(text), c.Type, nil); err == nil && !mayGroup {
 		return v, nil
 	}
 	plain, err := n.Number(text)

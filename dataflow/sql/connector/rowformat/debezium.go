@@ -1,6 +1,7 @@
 package rowformat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,4 +126,17 @@ func (d debeziumLines) Decode(line []byte, record unsafe.Pointer) (bool, error) 
 	}
 	*(*Change)(record) = c
 	return true, nil
+}
+
+// EventKey returns a function that returns the key of t in a row of before, after and op.
+func EventKey(t *connector.Table) func(connector.Row) (connector.Row, error) {
+	key := KeyTable(t)
+	objects := NewJSON(&connector.Table{Columns: key.Columns, Options: &connector.Options{}})
+	return func(event row.Row) (row.Row, error) {
+		r, err := objects.Decode([]byte(cmp.Or(event.At(1).S, event.At(0).S)))
+		if err != nil {
+			return "", err
+		}
+		return key.KeyOf(r), nil
+	}
 }

@@ -165,7 +165,7 @@ func (p *place) python(variable string, args ...string) {
 }
 
 func (p *place) build(script string) error {
-	_, err := p.flow(script).Build(struct{}{})
+	_, err := p.flow(script).Build(&struct{}{})
 	return err
 }
 

@@ -59,3 +59,18 @@ func TestDebeziumWithoutSchemas(t *testing.T) {
 	p.add("events", `{"op":"t"}`)
 	p.refuses(p.run(table+`TABLE t`), "events", "line 7", "truncated")
 }
+
+// TestDebeziumInTime joins rows with the versions of a table whose events are out of order.
+func TestDebeziumInTime(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.add("rates.json", `{"op":"d","before":{"id":1},"ts_ms":30000}
+		{"op":"u","after":{"id":1,"rate":2,"at":20}}
+		{"op":"c","after":{"id":1,"rate":1,"at":10}}`)
+	p.add("orders.csv", "n,id,at\n1,1,15\n2,1,25\n3,1,35\n")
+	const with = ` WITH (connector = 'file', time_unit = 's', event_time = 'at', disorder = '1 min', path = '$DIR/`
+	p.must(p.run(`CREATE TABLE orders (n int, id int, at timestamp)` + with + `orders.csv');
+		CREATE TABLE rates (id int PRIMARY KEY, rate int, at timestamp)` + with + `rates.json', format = 'debezium');
+		SELECT n, rate FROM orders o LEFT JOIN as_of(rates, o.at) r ON r.id = o.id`))
+	p.equal(p.printed(), "n=1 rate=1", "n=2 rate=2", "n=3 rate=NULL")
+}

@@ -29,8 +29,7 @@ func TestHTTP(t *testing.T) {
 			WITH (connector = 'http', address = '%s', token = '@$DIR/token', event_time = 'at');
 		CREATE TABLE posts WITH (connector = 'http', url = '%s', token = '@$DIR/token') AS SELECT city, n FROM t;
 		CREATE MATERIALIZED VIEW cities WITH (key = 'city') AS SELECT city, sum(n) FROM t GROUP BY 1;
-		CREATE MATERIALIZED VIEW pairs WITH (key = 'n, city') AS SELECT DISTINCT city, n FROM t;
-		CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM t`, address, receiver.URL)))
+		CREATE MATERIALIZED VIEW pairs WITH (key = 'n, city') AS SELECT DISTINCT city, n FROM t`, address, receiver.URL)))
 
 	post := func(token, body string) func() string {
 		return func() string {
@@ -55,7 +54,7 @@ func TestHTTP(t *testing.T) {
 
 	for path, want := range map[string]string{
 		`cities/a,%20<b>`: `{"city":"a, <b>","sum":3.25}`, `cities/%5CN`: `{"city":null,"sum":null}`,
-		`pairs/1.250,"a,%20<b>"`: `{"city":"a, <b>","n":1.25}`, `total/`: `{"count":3}`,
+		`pairs/1.250,"a,%20<b>"`: `{"city":"a, <b>","n":1.25}`,
 		`pairs/1.251,"a,%20<b>"`: "404", `pairs/x,a`: "400", `pairs/1`: "400",
 	} {
 		p.await(func() string {

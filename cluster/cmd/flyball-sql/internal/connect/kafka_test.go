@@ -100,13 +100,14 @@ func (k *broker) compacted(topic string) func() string {
 func TestKeyedTopics(t *testing.T) {
 	t.Parallel()
 	k := newKafka(newPlace(t))
-	in, out, avro := k.topic(), k.topic(), k.topic()
+	in, out, avro, events := k.topic(), k.topic(), k.topic(), k.topic()
 	script := func(sum, more string) string {
 		return fmt.Sprintf(`CREATE TABLE t (id int PRIMARY KEY, city text, n int) WITH (connector = %s);
 			CREATE TABLE sums WITH (connector = %s, key = 'city' %s) AS SELECT city, sum(%s) FROM t GROUP BY 1;
 			CREATE TABLE copy WITH (connector = %s, key = 'id, city') AS TABLE t;
 			CREATE TABLE back (id int, city text, PRIMARY KEY (city, id)) WITH (connector = %[5]s);
-			TABLE back`, k.options(in), k.options(out), more, sum, k.options(avro)+k.avro())
+			CREATE TABLE events WITH (connector = %s, key = 'id', changes = 'debezium') AS SELECT id FROM t WHERE id < 2;
+			TABLE back`, k.options(in), k.options(out), more, sum, k.options(avro)+k.avro(), k.options(events))
 	}
 	sums := k.compacted(out)
 	k.produce(in, `1`, `{"id":1,"city":"a","n":1}`, `2`, `{"id":2,"city":"b","n":2}`, `3`, `{"id":3,"city":"b","n":3}`)
@@ -118,6 +119,7 @@ func TestKeyedTopics(t *testing.T) {
 	k.must(k.start(script("n", "")))
 	k.await(sums, `{"city":"b"} {"city":"b","sum":3}`)
 	k.await(k.printed, `id=3 city=b`)
+	k.await(k.compacted(events), `{"id":1} {"before":{"id": 1},"after":null,"op":"d"}`)
 	k.must(k.stop())
 
 	k.refuses(k.start(script("-n", "")), "no tombstones", "others = 'keep'")
@@ -149,7 +151,7 @@ func TestSecureTopic(t *testing.T) {
 		start = '2020-01-01'); TABLE t`, secure, topic)))
 	k.await(k.printed, "n=2")
 	k.produce(topic, ``, `{"n":2.5}`)
-	k.refuses(k.job.Wait(), topic+"/0 at 2", `column "n"`, "type integer")
+	k.refuses(k.job.Wait(), topic+"/0", "offset 2", `column "n"`, "type integer")
 }
 
 // TestDebezium reads what Debezium has written for the statements of table.sql, in three ways.

@@ -18,15 +18,24 @@ import (
 )
 
 func (topics) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
-	k := topicOf(rowformat.KeyedBy(t, "partition_by"))
-	return writeTopic(rows, k, func(r row) (key, value row) { return k.table.KeyOf(r), r }, opts)
+	k, keyed := topicOf(t), t.Changed
+	keyOf := func(r row) (row, error) { return keyed.KeyOf(r), nil }
+	switch {
+	case t.Changes != "debezium":
+		keyed = rowformat.KeyedBy(t, "partition_by")
+	case k.encoding == "avro":
+		return t.Options.Fail("changes", "the events of Debezium cannot be written in Avro; set format = 'json'")
+	default: // the events of a key must stay in one partition
+		keyOf = rowformat.EventKey(keyed)
+	}
+	return writeTopic(rows, k, rowformat.KeyTable(keyed), opts, func(r row) (key, value row, err error) {
+		key, err = keyOf(r)
+		return key, r, err
+	})
 }
 
 func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
 	k := topicOf(t)
-	if len(t.Key) == 0 {
-		t.Options.Fail("key", "the table needs one even for a single row; add a constant column, and name that")
-	}
 	if t.Options.OneOf("others", "keep") == "" {
 		k.parts = append(k.parts, noRefill(k.Name))
 	}
@@ -34,7 +43,9 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 		s.NeedsRows, s.VersionOf = true, "query, topic or key_format"
 		s.Version = int(crc32.ChecksumIEEE(fmt.Appendln(nil, s.Version, k.Name, k.keyEncoding())) >> 1)
 	})
-	return writeTopic(rows.Updates(), k, func(u update) (key, value row) { return u.Key, u.After }, opts)
+	return writeTopic(rows.Updates(), k, rowformat.KeyTable(t), opts, func(u update) (key, value row, _ error) {
+		return u.Key, u.After, nil
+	})
 }
 
 // A noRefill is a topic that must not get all rows a second time. The sink does not know the keys that it has written,
@@ -51,13 +62,14 @@ func (topic noRefill) Check(_ context.Context, t operator.Trial) error {
 }
 
 // writeTopic adds a sink. Split returns "" for the key or the value of a record that has none.
-func writeTopic[T any](s dataflow.Stream[T], k *topic, split func(T) (key, value row), opts []dataflow.Option) error {
+func writeTopic[T any](
+	s dataflow.Stream[T], k *topic, key *connector.Table, opts []dataflow.Option, split func(T) (row, row, error),
+) error {
 	t, o := k.table, k.table.Options
 	checkChanges(t, k.format)
 	encodeValue := k.encoder(t, "value", k.encoding)
 	var encodeKey func(row) ([]byte, error)
-	if len(t.Key) > 0 {
-		key := rowformat.KeyTable(t)
+	if len(key.Columns) > 0 {
 		key.Zone = time.UTC // a key must keep its bytes when the script's zone changes
 		encodeKey = k.encoder(key, "key", k.keyEncoding())
 	}
@@ -71,8 +83,8 @@ func writeTopic[T any](s dataflow.Stream[T], k *topic, split func(T) (key, value
 	if err := o.Err(); err != nil {
 		return err
 	}
-	kafka.WriteFunc(s, t.Step, k.Topic, func(v T, r *kafka.Record) (err error) {
-		key, value := split(v)
+	kafka.WriteFunc(s, t.Step, k.Topic, func(v T, r *kafka.Record) error {
+		key, value, err := split(v)
 		if key != "" {
 			r.Key, err = encodeKey(key)
 		}

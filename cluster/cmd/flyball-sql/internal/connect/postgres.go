@@ -123,9 +123,6 @@ func (d *databases) Upsert(rows dataflow.Table[row, row], t *connector.Table, op
 	to.Others = map[string]postgres.OtherRows{
 		"delete": postgres.DeleteOthers, "keep": postgres.KeepOthers,
 	}[t.Options.OneOf("others", "delete", "keep")]
-	if len(t.Key) == 0 {
-		t.Options.Fail("key", "the table needs one even for a single row; add a constant column, and name that")
-	}
 	if t.Options.Err() == nil {
 		postgres.Dynamic[row](rowformat.Cells(t)).WriteTable(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
 	}

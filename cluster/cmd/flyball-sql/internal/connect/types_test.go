@@ -81,7 +81,7 @@ func TestTypes(t *testing.T) {
 	}
 	p.must(p.run(script))
 
-	psql(`CREATE TABLE kept (LIKE want INCLUDING ALL)`)
+	psql(`CREATE TABLE kept (LIKE want INCLUDING ALL); ALTER TABLE want REPLICA IDENTITY FULL`)
 	p.must(p.start(zone + fmt.Sprintf(`CREATE TABLE want (%s, PRIMARY KEY (id)) WITH (connector = 'postgres', url = '%s');
 		CREATE TABLE kept WITH (connector = 'postgres', url = '%[2]s', key = 'id') AS TABLE want`, columns, db)))
 	p.await(func() string { return psql(`SELECT count(*) FROM kept`) }, "5")
