@@ -1,5 +1,5 @@
-// Package dynamic describes records whose columns are known only at run time, as those of SQL are. The module of SQL
-// and those of the connectors do not import each other, and meet here.
+// Package dynamic describes records whose columns are known only at run time. It is the interface between SQL and the
+// connectors, whose modules do not import each other.
 package dynamic
 
 import (

@@ -28,7 +28,8 @@ func Avro(t *connector.Table, name string) (schema string, structOf func(connect
 	var fields []string
 	for _, c := range t.Columns {
 		if !avroName.MatchString(c.Name) {
-			t.Options.Fail("format", "names in Avro have only ASCII letters, digits and _; rename the column %q", c.Name)
+			t.Options.Fail("format", "names in Avro have only ASCII letters, digits and _; rename the column %q",
+				c.Name)
 		}
 		field := `{"name":%q,"type":["null",%s],"default":null}`
 		if c.NotNull {

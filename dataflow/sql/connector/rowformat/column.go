@@ -116,13 +116,15 @@ func (c *column) parseTime(text string, t row.Type) (row.Value, error) {
 	case c.dateOrder == "dmy" || m[2] == ".":
 		text = fmt.Sprintf("%s-%02s-%02s%s", m[4], m[3], m[1], m[5])
 	default:
-		return row.Value{}, fmt.Errorf("%.40q may begin with the day or the month; set date_order = 'dmy' or 'mdy'", text)
+		return row.Value{}, fmt.Errorf("%.40q may begin with the day or the month; set date_order = 'dmy' or 'mdy'",
+			text)
 	}
 	return row.Parse(text, t, c.zone)
 }
 
 func isNumber(text string) bool {
-	return text != "" && strings.Trim(strings.TrimPrefix(text, "-"), ".0123456789") == "" && strings.Count(text, ".") < 2
+	return text != "" && strings.Trim(strings.TrimPrefix(text, "-"), ".0123456789") == "" &&
+		strings.Count(text, ".") < 2
 }
 
 // exponents has the powers of ten that make microseconds of each unit.

@@ -30,7 +30,9 @@ func recordOf(t *connector.Table, tag func(c *column) string) record {
 		if c.Type.Kind == row.Array {
 			of = reflect.PointerTo(reflect.SliceOf(of))
 		}
-		fields = append(fields, reflect.StructField{Name: fmt.Sprint("C", i), Type: of, Tag: reflect.StructTag(tag(&c))})
+		fields = append(fields, reflect.StructField{
+			Name: fmt.Sprint("C", i), Type: of, Tag: reflect.StructTag(tag(&c)),
+		})
 	}
 	r.Type = reflect.StructOf(fields)
 	return r

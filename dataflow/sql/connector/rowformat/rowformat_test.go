@@ -87,7 +87,8 @@ func TestInput(t *testing.T) {
 // TestCSVBlock mixes lines of the fast way with others, which share memory for their texts.
 func TestCSVBlock(t *testing.T) {
 	d, rows := CSVInput(tableOf(row.Text, "header=false")).codec.NewCSV(), make([]row.Row, 6)
-	n, _ := d.DecodeBlock([]byte("1,a\n2,\n3,\"b\"\"\"\n4,\"c\"\"\"\n5,\"\"\n,d\n"), unsafe.Pointer(&rows[0]), len(rows))
+	n, _ := d.DecodeBlock([]byte("1,a\n2,\n3,\"b\"\"\"\n4,\"c\"\"\"\n5,\"\"\n,d\n"),
+		unsafe.Pointer(&rows[0]), len(rows))
 	if got, want := fmt.Sprint(rows[:n]), `[(1, 'a') (2, NULL) (3, 'b"') (4, 'c"') (5, '')]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -104,13 +105,15 @@ func TestEscapeFormulas(t *testing.T) {
 
 // TestMembers compares with encoding/json on objects with typing errors.
 func TestMembers(t *testing.T) {
-	const sample, typed = `{"a":-1.5e3, "x" : [{"a":"]\\"}, null],"b":"\"é", "c":null,"a":true }`, `{}[]",:\ 0e.n` + "\t"
+	const sample, typed = `{"a":-1.5e3, "x" : [{"a":"]\\"}, null],"b":"\"é", "c":null,"a":true }`,
+		`{}[]",:\ 0e.n` + "\t"
 	m, r := membersOf("a", "b", "c"), rand.New(rand.NewPCG(1, 2))
 	for range 10000 {
 		text := []byte(sample)
 		for range r.IntN(3) {
 			at := r.IntN(len(text))
-			text = slices.Replace(text, at, min(len(text), at+r.IntN(6)), []byte(typed[r.IntN(len(typed)):])[:r.IntN(2)]...)
+			text = slices.Replace(text, at, min(len(text), at+r.IntN(6)),
+				[]byte(typed[r.IntN(len(typed)):])[:r.IntN(2)]...)
 		}
 		var want map[string]json.RawMessage
 		got := make([][]byte, 3)

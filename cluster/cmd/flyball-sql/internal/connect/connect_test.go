@@ -21,7 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql"
 )
 
-// A place has the files and the state of a job, and what it has printed. In scripts, $DIR is its directory.
+// A place has the files and the state of a job, and its output. In scripts, $DIR is its directory.
 type place struct {
 	*testing.T
 	dir string
@@ -158,7 +158,8 @@ func (p *place) env(name string) string {
 func (p *place) python(variable string, args ...string) {
 	p.Helper()
 	python := filepath.Join(p.env(variable), "bin", "python")
-	out, err := exec.CommandContext(p.Context(), python, append([]string{"testdata/peers.py"}, args...)...).CombinedOutput()
+	out, err := exec.CommandContext(p.Context(), python,
+		append([]string{"testdata/peers.py"}, args...)...).CombinedOutput()
 	if err != nil {
 		p.Fatalf("%v: %s", err, out)
 	}
@@ -198,8 +199,10 @@ func TestBuildReadsNoSecret(t *testing.T) {
 	p.must(p.build(`
 		CREATE TABLE a (n int PRIMARY KEY) WITH (connector = 'postgres', url = 'env:NOT_SET');
 		CREATE TABLE b (n int) WITH (connector = 'http', address = '127.0.0.1:1', token = '@$DIR/none');
-		CREATE TABLE c WITH (connector = 'postgres', url = 'postgres://app@127.0.0.1:1/x', password = 'env:NOT_SET') AS TABLE b;
-		CREATE TABLE d WITH (connector = 'kafka', brokers = '127.0.0.1:1', password = 'env:NOT_SET', key = 'n') AS TABLE a;
+		CREATE TABLE c WITH (connector = 'postgres', url = 'postgres://app@127.0.0.1:1/x',
+			password = 'env:NOT_SET') AS TABLE b;
+		CREATE TABLE d WITH (connector = 'kafka', brokers = '127.0.0.1:1',
+			password = 'env:NOT_SET', key = 'n') AS TABLE a;
 		CREATE TABLE e WITH (connector = 'http', url = 'env:NOT_SET') AS TABLE b;
 		CREATE TABLE f WITH (connector = 'objects', endpoint = 'http://127.0.0.1:1', path = 's3://bucket/key=1',
 			format = 'csv', access_key = 'id', secret_key = 'env:NOT_SET') AS TABLE b`))

@@ -81,7 +81,8 @@ func (files) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataf
 		return err
 	}
 	stem, _, _ := splitPath(path)
-	file.WriteFormat(rows, t.Step, stem, f, append(sinkOptions[file.WriteOption](t, opts), file.Compress(compression))...)
+	all := append(sinkOptions[file.WriteOption](t, opts), file.Compress(compression))
+	file.WriteFormat(rows, t.Step, stem, f, all...)
 	return nil
 }
 

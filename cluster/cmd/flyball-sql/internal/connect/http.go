@@ -25,7 +25,8 @@ func (webhooks) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source,
 		Address: literal(o, "address"), Path: o.Text("path"),
 		Secret: o.Secret("secret"), SignatureHeader: o.Text("signature_header"), Anonymous: o.Bool("anonymous", false),
 		Token: o.Secret("token"), TokenHeader: o.Text("token_header"), User: literal(o, "user"),
-		Cert: o.Text("tls_cert"), Key: o.Text("tls_key"), IDHeader: o.Text("id_header"), MaxBody: int64(o.Count("max_body")),
+		Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
+		IDHeader: o.Text("id_header"), MaxBody: int64(o.Count("max_body")),
 	}
 	body := bodyDecoder{t, rowformat.NewJSON(t)}
 	if o.Err() == nil {
@@ -66,7 +67,8 @@ func (d bodyDecoder) appendRow(rows []row, object []byte) ([]row, error) {
 		return rows, err
 	}
 	if of := d.table.EventTime; of != nil { // the source's policy would stop the job for one request
-		if at := of(r); at.Year() < 1678 || at.Year() > 2261 || d.table.MaxAhead > 0 && time.Until(at) > d.table.MaxAhead {
+		at := of(r)
+		if at.Year() < 1678 || at.Year() > 2261 || d.table.MaxAhead > 0 && time.Until(at) > d.table.MaxAhead {
 			return rows, errors.New("its event time is NULL, out of range, or beyond max_ahead")
 		}
 	}
@@ -98,7 +100,9 @@ func (webhooks) Append(rows dataflow.Stream[row], t *connector.Table, opts ...da
 	}
 	keyed, encode := rowformat.KeyedBy(t, "partition_by"), rowformat.JSONEncoder(t)
 	if o.Err() == nil {
-		posts := dataflow.Map(rows, t.Step+"/json", func(r row) post { return post{keyed.KeyOf(r), string(encode(nil, r))} })
+		posts := dataflow.Map(rows, t.Step+"/json", func(r row) post {
+			return post{keyed.KeyOf(r), string(encode(nil, r))}
+		})
 		http.PostJSON(posts, t.Step, to, func(p post) string { return string(p.Key) }, all...)
 	}
 	return o.Err()

@@ -29,11 +29,13 @@ func TestHTTP(t *testing.T) {
 			WITH (connector = 'http', address = '%s', token = '@$DIR/token', event_time = 'at');
 		CREATE TABLE posts WITH (connector = 'http', url = '%s', token = '@$DIR/token') AS SELECT city, n FROM t;
 		CREATE MATERIALIZED VIEW cities WITH (key = 'city') AS SELECT city, sum(n) FROM t GROUP BY 1;
-		CREATE MATERIALIZED VIEW pairs WITH (key = 'n, city') AS SELECT DISTINCT city, n FROM t`, address, receiver.URL)))
+		CREATE MATERIALIZED VIEW pairs WITH (key = 'n, city') AS SELECT DISTINCT city, n FROM t`,
+		address, receiver.URL)))
 
 	post := func(token, body string) func() string {
 		return func() string {
-			q, _ := http.NewRequest("POST", "http://"+address, strings.NewReader(strings.ReplaceAll(body, "AT", `"at":"2026-01-01"`)))
+			q, _ := http.NewRequest("POST", "http://"+address,
+				strings.NewReader(strings.ReplaceAll(body, "AT", `"at":"2026-01-01"`)))
 			q.Header.Set("Authorization", "Bearer "+token)
 			q.Header.Set("Idempotency-Key", fmt.Sprint(len(body)))
 			answer, err := http.DefaultClient.Do(q)

@@ -13,7 +13,7 @@ import (
 // topics is the connector 'kafka'.
 type topics struct{}
 
-// A topic has what its sources and sinks have in common. It is a [kafka.Converter] that changes no record, so that the
+// A topic has the options that sources and sinks share. It is a [kafka.Converter] that changes no record, so that the
 // step starts and checks its parts.
 type topic struct {
 	kafka.Topic

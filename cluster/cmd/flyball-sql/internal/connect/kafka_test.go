@@ -84,7 +84,8 @@ func (k *broker) produce(topic string, pairs ...string) {
 
 // compacted returns a function that returns the latest committed record of each key.
 func (k *broker) compacted(topic string) func() string {
-	client, latest := k.connect(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())), map[string]string{}
+	client := k.connect(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	latest := map[string]string{}
 	return func() string {
 		ctx, cancel := context.WithTimeout(k.Context(), 50*time.Millisecond)
 		defer cancel()
@@ -106,7 +107,8 @@ func TestKeyedTopics(t *testing.T) {
 			CREATE TABLE sums WITH (connector = %s, key = 'city' %s) AS SELECT city, sum(%s) FROM t GROUP BY 1;
 			CREATE TABLE copy WITH (connector = %s, key = 'id, city') AS TABLE t;
 			CREATE TABLE back (id int, city text, PRIMARY KEY (city, id)) WITH (connector = %[5]s);
-			CREATE TABLE events WITH (connector = %s, key = 'id', changes = 'debezium') AS SELECT id FROM t WHERE id < 2;
+			CREATE TABLE events WITH (connector = %s, key = 'id', changes = 'debezium')
+				AS SELECT id FROM t WHERE id < 2;
 			TABLE back`, k.options(in), k.options(out), more, sum, k.options(avro)+k.avro(), k.options(events))
 	}
 	sums := k.compacted(out)
@@ -122,6 +124,8 @@ func TestKeyedTopics(t *testing.T) {
 	k.await(k.compacted(events), `{"id":1} {"before":{"id": 1},"after":null,"op":"d"}`)
 	k.must(k.stop())
 
+	renamed := strings.NewReplacer("'city'", "'town'", "city, sum", "city AS town, sum").Replace(script("n", ""))
+	k.refuses(k.start(renamed), "no tombstones")
 	k.refuses(k.start(script("-n", "")), "no tombstones", "others = 'keep'")
 	k.must(k.start(script("-n", ", others = 'keep'")))
 	k.await(sums, `{"city":"b"} {"city":"b","sum":-3}`)
@@ -136,7 +140,8 @@ func TestSecureTopic(t *testing.T) {
 	conn, err := tls.Dial("tcp", secure, &tls.Config{InsecureSkipVerify: true}) // to learn its certificate
 	k.must(err)
 	defer conn.Close()
-	k.add("ca", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: conn.ConnectionState().PeerCertificates[0].Raw})))
+	certificate := conn.ConnectionState().PeerCertificates[0]
+	k.add("ca", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})))
 	k.add("password", "alice")
 	_, err = kadm.NewClient(k.client).CreateACLs(k.Context(), kadm.NewACLs().Allow("User:alice").Topics(topic).
 		Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
@@ -154,7 +159,7 @@ func TestSecureTopic(t *testing.T) {
 	k.refuses(k.job.Wait(), topic+"/0", "offset 2", `column "n"`, "type integer")
 }
 
-// TestDebezium reads what Debezium has written for the statements of table.sql, in three ways.
+// TestDebezium reads the records of Debezium for the statements of table.sql, in three ways.
 func TestDebezium(t *testing.T) {
 	t.Parallel()
 	k := newKafka(newPlace(t))
@@ -177,11 +182,13 @@ func TestDebezium(t *testing.T) {
 	}
 	for _, options := range []string{`'file', path = '$DIR/events'`, k.options(inJSON), k.options(inAvro) + k.avro()} {
 		p := &place{T: t, dir: k.dir}
-		p.must(p.run(`CREATE TABLE t (id bigint PRIMARY KEY, name text NOT NULL, ratio float8, price numeric, debt numeric,
+		p.must(p.run(`CREATE TABLE t (id bigint PRIMARY KEY, name text NOT NULL, ratio float8,
+			price numeric, debt numeric,
 			whole int, free numeric, prices numeric[], days date[], at3 timestamp, zoned timestamptz, until timestamp,
 			last date, span interval, doc jsonb, picture bytea, bio text, scan bytea, counts int[])
 			WITH (connector = ` + options + `, format = 'debezium', follow = false);
-			SELECT concat_ws('|', id, name, ratio, price, debt, whole, free, prices, days, at3, zoned, until, last, span,
+			SELECT concat_ws('|', id, name, ratio, price, debt, whole, free, prices, days, at3,
+				zoned, until, last, span,
 				doc, picture, length(bio), length(scan), cardinality(counts)) AS r FROM t`))
 		p.equal(p.printed(), `r='1|Zürich|0.1|12.50|-12345678901234567890.1234|1200|3.14159|{1.50,NULL,-0.05}|`+
 			`{1969-12-31,2026-03-04}|1969-12-31 23:59:59.123|2026-03-04 16:05:06.123456+00|9999-12-31 23:59:59|`+

@@ -39,9 +39,14 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 	if t.Options.OneOf("others", "keep") == "" {
 		k.parts = append(k.parts, noRefill(k.Name))
 	}
+	// A change of the topic or of the bytes of keys needs all rows again.
+	target := []string{k.Name, k.keyEncoding(), t.Options.Text("key_record")}
+	for _, i := range t.Key {
+		target = append(target, t.Columns[i].Name)
+	}
 	opts = append(opts, func(s *plan.Step) {
-		s.NeedsRows, s.VersionOf = true, "query, topic or key_format"
-		s.Version = int(crc32.ChecksumIEEE(fmt.Appendln(nil, s.Version, k.Name, k.keyEncoding())) >> 1)
+		s.NeedsRows, s.VersionOf = true, "query, topic or key"
+		s.Version = int(crc32.ChecksumIEEE(fmt.Appendln(nil, s.Version, target)) >> 1)
 	})
 	return writeTopic(rows.Updates(), k, rowformat.KeyTable(t), opts, func(u update) (key, value row, _ error) {
 		return u.Key, u.After, nil

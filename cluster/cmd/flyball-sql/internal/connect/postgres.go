@@ -35,8 +35,9 @@ type feedOptions struct {
 // targetOf returns the table of a database that a table of the script stands for.
 func targetOf(t *connector.Table) postgres.Target {
 	o := t.Options
+	url := o.Required("url", "postgres://USER@HOST/DATABASE")
 	return postgres.Target{
-		Database: postgres.Database{URL: o.Required("url", "postgres://USER@HOST/DATABASE"), Password: o.Secret("password")},
+		Database: postgres.Database{URL: url, Password: o.Secret("password")},
 		Table:    cmp.Or(o.Text("table"), `"`+strings.ReplaceAll(t.Name, `"`, `""`)+`"`),
 	}
 }

@@ -47,7 +47,8 @@ func TestPostgres(t *testing.T) {
 	p.equal(psql(`SELECT DISTINCT totals.xmin = log.xmin FROM totals, log WHERE city = 'd' AND weight < 0`), "t")
 	p.must(p.stop())
 
-	psql(`TRUNCATE sales; INSERT INTO sales VALUES (1, 1, 1), (2, 2, 20), (3, 3, 30), (3, 4, 1); DELETE FROM sales WHERE n = 4`)
+	psql(`TRUNCATE sales; INSERT INTO sales VALUES (1, 1, 1), (2, 2, 20), (3, 3, 30), (3, 4, 1);
+		DELETE FROM sales WHERE n = 4`)
 	p.must(start(""))
 	await()
 	p.must(p.stop())

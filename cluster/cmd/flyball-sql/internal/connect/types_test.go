@@ -46,14 +46,17 @@ func TestTypes(t *testing.T) {
 	k := newKafka(p)
 	avro, peer, bucket := k.topic(), k.topic(), newBucket(p)
 	both := map[string]string{
-		"csv":     `'file', path = '$DIR/csv/', format = 'csv'`,
-		"german":  `'file', path = '$DIR/german/', format = 'csv', delimiter = ';', decimal = ',', null = 'NULL', header = false`,
+		"csv": `'file', path = '$DIR/csv/', format = 'csv'`,
+		"german": `'file', path = '$DIR/german/', format = 'csv',
+			delimiter = ';', decimal = ',', null = 'NULL', header = false`,
 		"parquet": `'file', path = '$DIR/parquet/', format = 'parquet'`,
 		"topic":   k.options(k.topic()),
 		"avro":    k.options(avro) + k.avro(),
 		"bucket":  bucket + `/csv', format = 'csv'`,
 	}
-	sinks := map[string]string{"json": `'file', path = '$DIR/out.json.gz'`, "lake": bucket + `/lake', format = 'parquet'`}
+	sinks := map[string]string{
+		"json": `'file', path = '$DIR/out.json.gz'`, "lake": bucket + `/lake', format = 'parquet'`,
+	}
 	sources := map[string]string{
 		"json": `'file', path = '$DIR/out-*.jsonl.gz'`, "lake": bucket + `/*.parquet'`,
 		"psql": `'file', path = '$DIR/psql.json'`, "peer_arrow": `'file', path = '$DIR/arrow.parquet'`,
@@ -74,7 +77,8 @@ func TestTypes(t *testing.T) {
 		`INSERT INTO got SELECT 'copy', * FROM copied UNION ALL
 			SELECT 'jsonb', r.* FROM docs, jsonb_populate_record(NULL::want, doc) r`)
 
-	script = zone + fmt.Sprintf(`CREATE TABLE got (way text, %s) WITH (connector = 'postgres', url = '%s');`, columns, db)
+	script = zone + fmt.Sprintf(`CREATE TABLE got (way text, %s)
+		WITH (connector = 'postgres', url = '%s');`, columns, db)
 	for name, options := range sources {
 		script += fmt.Sprintf(`CREATE TABLE %q (%s) WITH (connector = %s, follow = false);
 			INSERT INTO got SELECT '%[1]s', * FROM %[1]q;`, name, columns, options)
@@ -82,14 +86,17 @@ func TestTypes(t *testing.T) {
 	p.must(p.run(script))
 
 	psql(`CREATE TABLE kept (LIKE want INCLUDING ALL); ALTER TABLE want REPLICA IDENTITY FULL`)
-	p.must(p.start(zone + fmt.Sprintf(`CREATE TABLE want (%s, PRIMARY KEY (id)) WITH (connector = 'postgres', url = '%s');
+	p.must(p.start(zone + fmt.Sprintf(`CREATE TABLE want (%s, PRIMARY KEY (id))
+		WITH (connector = 'postgres', url = '%s');
 		CREATE TABLE kept WITH (connector = 'postgres', url = '%[2]s', key = 'id') AS TABLE want`, columns, db)))
 	p.await(func() string { return psql(`SELECT count(*) FROM kept`) }, "5")
 
 	p.equal(psql(`INSERT INTO got SELECT 'feed', * FROM kept`, `
-		WITH w AS (SELECT ROW(way, want.*)::text FROM want, (SELECT DISTINCT way FROM got) WHERE id <= 3 OR way !~ 'peer'),
+		WITH w AS (SELECT ROW(way, want.*)::text FROM want, (SELECT DISTINCT way FROM got)
+			WHERE id <= 3 OR way !~ 'peer'),
 			g AS (SELECT got::text FROM got)
-		SELECT 'lacks', * FROM (TABLE w EXCEPT ALL TABLE g) UNION ALL SELECT 'has', * FROM (TABLE g EXCEPT ALL TABLE w)`,
+		SELECT 'lacks', * FROM (TABLE w EXCEPT ALL TABLE g)
+			UNION ALL SELECT 'has', * FROM (TABLE g EXCEPT ALL TABLE w)`,
 		`SELECT count(DISTINCT way) FROM got`), fmt.Sprint(len(sources)+3))
 	p.must(p.stop())
 	t.Run("other types of Parquet", func(t *testing.T) { testNested(&place{T: t, dir: p.dir}) })
