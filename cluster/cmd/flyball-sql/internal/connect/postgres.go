@@ -35,8 +35,9 @@ type feedOptions struct {
 // targetOf returns the table of a database that a table of the script stands for.
 func targetOf(t *connector.Table) postgres.Target {
 	o := t.Options
+	url := o.Required("url", "postgres://USER@HOST/DATABASE")
 	return postgres.Target{
-		Database: postgres.Database{URL: urlOf(o, "postgres://USER@HOST/DATABASE"), Password: secretOf(o, "password")},
+		Database: postgres.Database{URL: url, Password: o.Secret("password")},
 		Table:    cmp.Or(o.Text("table"), `"`+strings.ReplaceAll(t.Name, `"`, `""`)+`"`),
 	}
 }
@@ -123,9 +124,6 @@ func (d *databases) Upsert(rows dataflow.Table[row, row], t *connector.Table, op
 	to.Others = map[string]postgres.OtherRows{
 		"delete": postgres.DeleteOthers, "keep": postgres.KeepOthers,
 	}[t.Options.OneOf("others", "delete", "keep")]
-	if len(t.Key) == 0 {
-		t.Options.Fail("key", "the table needs one even for a single row; add a constant column, and name that")
-	}
 	if t.Options.Err() == nil {
 		postgres.Dynamic[row](rowformat.Cells(t)).WriteTable(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
 	}
