@@ -19,16 +19,16 @@ var integers = table{
 
 	"-(ints) T":     func(c *Site, a value) value { return c.integer(row.Sub(0, a.N)) },
 	"@ abs(ints) T": func(c *Site, a value) value { return c.integer(max(a.N, -a.N), a.N != math.MinInt64) },
-	"+(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Add(a.N, b.N)) },
-	"-(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Sub(a.N, b.N)) },
-	"*(ints, T) T":  func(c *Site, a, b value) value { return c.integer(row.Mul(a.N, b.N)) },
-	"/(ints, T) T": func(c *Site, a, b value) value {
-		c.need(b.N != 0, byZero)
-		return c.integer(a.N/b.N, a.N != math.MinInt64 || b.N != -1)
+	"+(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Add(a, b)) },
+	"-(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Sub(a, b)) },
+	"*(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Mul(a, b)) },
+	"/(ints, T) T": func(c *Site, a, b int64) int64 {
+		c.need(b != 0, byZero)
+		return c.fit(a/b, a != math.MinInt64 || b != -1)
 	},
-	"% mod(ints, T) T": func(c *Site, a, b value) value {
-		c.need(b.N != 0, byZero)
-		return c.number(a.N % b.N)
+	"% mod(ints, T) T": func(c *Site, a, b int64) int64 {
+		c.need(b != 0, byZero)
+		return a % b
 	},
 	"~(ints) T":        func(c *Site, a value) value { return c.number(^a.N) },
 	"&(ints, T) T":     func(c *Site, a, b value) value { return c.number(a.N & b.N) },
@@ -48,7 +48,9 @@ var integers = table{
 
 func (c *Site) number(n int64) value { return value{Kind: c.Kind, N: n} }
 
-func (c *Site) integer(n int64, ok bool) value { return c.number(c.exact(n, ok && c.Kind.Holds(n))) }
+func (c *Site) integer(n int64, ok bool) value { return c.number(c.fit(n, ok)) }
+
+func (c *Site) fit(n int64, ok bool) int64 { return c.exact(n, ok && c.Kind.Holds(n)) }
 
 func width(integer value) int64 { return 16 << (integer.Kind - row.Int2) }
 
@@ -59,14 +61,18 @@ func inBase(base int) One {
 }
 
 var floats = table{
-	"+(floats, T) T": func(c *Site, a, b value) value { return c.float(a.Float()+b.Float(), isInf(a) || isInf(b), true) },
-	"-(floats, T) T": func(c *Site, a, b value) value { return c.float(a.Float()-b.Float(), isInf(a) || isInf(b), true) },
+	"+(floats, T) T": func(c *Site, a, b value) value {
+		return c.float(a.Float()+b.Float(), isInf(a) || isInf(b), true)
+	},
+	"-(floats, T) T": func(c *Site, a, b value) value {
+		return c.float(a.Float()-b.Float(), isInf(a) || isInf(b), true)
+	},
 	"*(floats, T) T": multiplyFloats,
 	"/(floats, T) T": divideFloats,
 	"^ power pow(float8, float8) float8": func(c *Site, a, b value) value {
 		x, y := a.Float(), b.Float()
 		c.checkPower(x, y, y == math.Floor(y))
-		return c.float(math.Pow(x, y), isInf(a) || isInf(b), x == 0 || isInf(a) || isInf(b))
+		return c.float(pow(x, y), isInf(a) || isInf(b), x == 0 || isInf(a) || isInf(b))
 	},
 	"exp(float8) float8":     func(c *Site, a value) value { return c.float(math.Exp(a.Float()), isInf(a), isInf(a)) },
 	"pi() float8":            func(*Site, []value) value { return row.FloatOf(math.Pi) },
@@ -139,6 +145,13 @@ func multiplyFloats(c *Site, a, b value) value {
 func divideFloats(c *Site, a, b value) value {
 	c.need(b.Float() != 0 || math.IsNaN(a.Float()), byZero)
 	return c.float(a.Float()/b.Float(), isInf(a), a.Float() == 0 || isInf(b))
+}
+
+func pow(x, y float64) float64 {
+	if 0 < x && x < 0x1p-1022 && math.Abs(y) < 2 { // as in ln
+		return math.Pow(x*0x1p60, y) * math.Pow(0x1p-60, y)
+	}
+	return math.Pow(x, y)
 }
 
 func ln(x float64) float64 {
