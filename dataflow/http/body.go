@@ -15,12 +15,15 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 const formType = "application/x-www-form-urlencoded"
 
-var errManyRecords = reject(http.StatusRequestEntityTooLarge,
-	"the records of the body take more memory than MaxPending; raise that, or send smaller batches")
+func manyRecords() *rejection {
+	return reject(http.StatusRequestEntityTooLarge, "the records of the body take more memory than "+
+		remedy.Say("MaxPending; raise that, or send smaller batches"))
+}
 
 // A splitter passes the JSON value of each record of a request to add.
 type splitter func(q *Request, add func(value []byte) error) error
@@ -142,5 +145,5 @@ func decodeFile(f *container.Format, q *Request, next func() unsafe.Pointer) (n 
 			return 0, err
 		}
 	}
-	return 0, errManyRecords
+	return 0, manyRecords()
 }

@@ -206,7 +206,7 @@ func (r *reader) decode(q *Request, into *request) *rejection {
 		}
 		return reject(http.StatusBadRequest, reason)
 	case n > q.maxRecords:
-		return errManyRecords
+		return manyRecords()
 	case n > 1 && !r.hold(into, int64(n)*size):
 		return errFull
 	}

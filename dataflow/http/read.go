@@ -61,7 +61,7 @@ func readJSON[T any](
 	return read(g, name, l, partsOf(f), func(q *Request) (all []T, err error) {
 		err = split(q, func(value []byte) error {
 			if len(all) == q.maxRecords {
-				return errManyRecords
+				return manyRecords()
 			}
 			all = append(all, *new(T))
 			return f.Decode(value, &all[len(all)-1])

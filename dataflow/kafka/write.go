@@ -121,7 +121,7 @@ const defaultTimeout = 15 * time.Minute
 func Timeout(d time.Duration) WriteOption {
 	return writeOption(func(w *writing) error {
 		if d < time.Second {
-			return fmt.Errorf("option kafka.Timeout: %v; want a second or more", d)
+			return fmt.Errorf(remedy.Say("option kafka.Timeout")+": %v; want a second or more", d)
 		}
 		w.timeout = d
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Write writes records to objects in a format, exactly once. Their keys are
@@ -164,7 +165,8 @@ func (p partition) option(isNil bool) recordOption {
 func PartitionByTime(period time.Duration) WriteOption {
 	return recordOption(func(o *recordOptions) error {
 		if period <= 0 || period%time.Minute != 0 || day%period != 0 {
-			return fmt.Errorf("option objects.PartitionByTime: %v is not whole minutes that divide a day", period)
+			return fmt.Errorf(remedy.Say("option objects.PartitionByTime")+
+				": %v is not whole minutes that divide a day", period)
 		}
 		o.period = period
 		return nil
@@ -192,7 +194,8 @@ func TimeNames(names ...string) WriteOption {
 func Roll(size int64, age time.Duration) WriteOption {
 	return recordOption(func(o *recordOptions) error {
 		if size < 1 || size > maxRolled || age <= 0 {
-			return fmt.Errorf("option objects.Roll: %d bytes and %v: want up to 2 GiB, and both above 0", size, age)
+			return fmt.Errorf(remedy.Say("option objects.Roll")+
+				": %d bytes and %v: want up to 2 GiB, and both above 0", size, age)
 		}
 		o.rolling = rolling{size, age}
 		return nil

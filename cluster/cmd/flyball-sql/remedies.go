@@ -132,6 +132,7 @@ var phrases = []struct{ inGo, inSQL string }{
 		"give the table the columns of a version, register its schema, or leave registry_read_only out"},
 
 	// Kafka.
+	{"option kafka.Timeout", "option timeout"},
 	{", or accept duplicates with -kafka-repeat-from %s (Cluster.RepeatFrom)",
 		", or accept duplicates: %.0s" + startAnew},
 	{"kafka.Timeout", "the option timeout"},
@@ -156,6 +157,8 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"has another field; if that was only renamed, tag it flyball:%q", "is declared differently%.0s"},
 
 	// Object stores.
+	{"option objects.PartitionByTime", "option partition_time"},
+	{"option objects.Roll", "option roll"},
 	{"use the option objects.SkipLost", startAnew},
 	{"use the option objects.AllowRepeats", "give the table another name to accept repeats"},
 	{"start the flow with the option objects.SkipLost", startAnew},
@@ -165,6 +168,7 @@ var phrases = []struct{ inGo, inSQL string }{
 		"partition_time needs; give its source the option event_time"},
 
 	// HTTP.
+	{"MaxPending; raise that, or send smaller batches", "the source has; send smaller batches"},
 	{"TokenHeader", "token_header"},
 	{"TokenURL", "token_url"},
 	{"; if that says that it has the record, use the option http.AcceptOn, or else http.RefuseOn",

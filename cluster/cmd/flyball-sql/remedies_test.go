@@ -61,12 +61,16 @@ func TestMessagesAdviseSQL(t *testing.T) {
 
 // goNames returns the names of Go in the messages of a file, and calls say for its phrases.
 func goNames(f *ast.File, say func(string)) (names []string) {
+	sayers := []string{"remedy.Say", "remedy.Error"}
+	if f.Name.Name == "stats" {
+		sayers = append(sayers, "say")
+	}
 	ast.Inspect(f, func(n ast.Node) bool {
 		if _, isField := n.(*ast.Field); isField { // its only string is its tag
 			return false
 		}
 		call, isCall := n.(*ast.CallExpr)
-		if isCall && slices.Contains([]string{"remedy.Say", "remedy.Error", "say"}, types.ExprString(call.Fun)) {
+		if isCall && slices.Contains(sayers, types.ExprString(call.Fun)) {
 			phrase, _ := stringOf(call.Args[0])
 			say(phrase)
 			return false

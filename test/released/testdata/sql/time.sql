@@ -4,8 +4,9 @@ CREATE TABLE a (n int, k int, v int, at timestamptz)
 CREATE TABLE b (n int, k int PRIMARY KEY, v int, at timestamptz)
   WITH (connector = 'file', path = 'in/b.csv', follow = true, event_time = 'at', disorder = '20 s');
 
+-- The last three rows of b wait for its watermark.
 CREATE TABLE progress WITH (connector = 'file', path = 'out/progress.csv', changes = 'weights') AS
-  SELECT least((SELECT coalesce(max(n), 0) FROM a), (SELECT coalesce(max(n), 0) FROM b)) AS n;
+  SELECT least((SELECT coalesce(max(n), 0) FROM a), (SELECT coalesce(max(n), 0) + 3 FROM b)) AS n;
 
 CREATE TABLE tumbled WITH (connector = 'file', path = 'out/tumbled.csv') AS
   SELECT k, window_start, sum(v), count(DISTINCT v), min(v), array_agg(v ORDER BY n)
