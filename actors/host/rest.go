@@ -52,10 +52,11 @@ func (c *controlTimes) end(now time.Time) (length time.Duration, periods int) {
 	return length, periods
 }
 
-// stretch returns by how many periods a control period is longer at a high parallelism. Decisions and reports cover each
-// channel, and the leader gets the reports of all hosts. A latency goal and the tuner need each period.
+// stretch returns by how many periods a control period is longer at a high parallelism, or with many tasks. Decisions
+// and reports cover each channel, and the leader gets the reports of all hosts. A latency goal and the tuner need each
+// period.
 func (d *deployment) stretch() int {
-	const tasksPerPeriod = 16
+	const widthPerPeriod, tasksPerPeriod = 16, 64
 	e, widest := d.env, 1
 	if e.Goals.Latency > 0 || e.MicroBatches || e.Conditions.Knobs.AreSet() {
 		return 0
@@ -63,7 +64,8 @@ func (d *deployment) stretch() int {
 	for _, m := range d.topology.Load().assignment.Vertices {
 		widest = max(widest, len(m.Tasks))
 	}
-	return max(0, min(widest/tasksPerPeriod, samplePeriods, int(task.MaxRest/e.ControlPeriod))-1)
+	periods := max(widest/widthPerPeriod, len(d.topology.Load().tasks)/tasksPerPeriod)
+	return max(0, min(periods, samplePeriods, int(task.MaxRest/e.ControlPeriod))-1)
 }
 
 // needsTicks reports whether a task waits for something that only the ticks of control periods bring.

@@ -46,6 +46,7 @@ func TestDeploy(t *testing.T) {
 			after: keyed("q", "SELECT k, sum(v) FROM t WHERE v > 2 GROUP BY k")},
 		"behind a grouping": {before: keyed("q", sums), isFilled: true, want: "a|222",
 			after: keyed("q", "SELECT k, 2 * sum(v) FROM u GROUP BY k")},
+		"condition on a key": {before: keyed("q", sums+" HAVING k = 'b'"), after: keyed("q", sums), want: "a|111"},
 		"behind a join": {before: keyed("q", joined+"GROUP BY k"), isFilled: true, want: "a|3",
 			after: keyed("q", "SELECT k, min(u.v + t.v) FROM u JOIN t USING (k) GROUP BY k")},
 		"aggregate of a stream": {before: keyed("q", sums), after: keyed("q", "SELECT k, min(v) FROM u GROUP BY k"),

@@ -3,7 +3,6 @@ package sql
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -67,7 +66,6 @@ func (r record) store(p unsafe.Pointer, from row.Row) row.Row {
 	for _, f := range r {
 		var v row.Value
 		v, from = from.Next()
-		v.S = strings.Clone(v.S)
 		if err := f.Store(unsafe.Add(p, f.Offset), v); err != nil {
 			fault.Throw(fault.Pos{}, "column %s: %w", f.Name, err)
 		}

@@ -61,10 +61,12 @@ func KeyTable(t *connector.Table) *connector.Table {
 	return key
 }
 
-// KeyedBy returns a copy of t whose key is the columns that an option lists, if any.
+// KeyedBy returns a copy of t whose key is the columns that an option lists, or else that of t.
 func KeyedBy(t *connector.Table, option string) *connector.Table {
 	keyed := *t
-	keyed.Key = nil
+	if t.Options.Text(option) != "" {
+		keyed.Key = nil
+	}
 	for name := range strings.FieldsFuncSeq(t.Options.Text(option), func(r rune) bool { return r == ',' }) {
 		if i := dynamic.Index(namesOf(t), strings.TrimSpace(name)); i >= 0 {
 			keyed.Key = append(keyed.Key, i)

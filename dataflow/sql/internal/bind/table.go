@@ -253,6 +253,7 @@ func (c *Catalog) readTime(t *table, column string) {
 	stored, reads := t.stored(), rel.ColumnsOf(e)
 	for i, self := range stored {
 		t.Columns[i].IsUnused = t.Columns[i].IsUnused && !reads[self.Column]
+		t.Columns[i].NotNull = t.Columns[i].NotNull || self == e
 	}
 	t.EventTime = steps.TimeOf(e, stored)
 }

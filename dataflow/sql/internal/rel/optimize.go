@@ -51,8 +51,8 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 		below, cond = throughMap(n, cond)
 	case Top:
 		n, cond = limit(n, cond)
-		fallthrough
-	case Group, Over, Dedupe:
+	case Group: // a condition stays behind stored rows, so that another one can be filled from them
+	case Over, Dedupe:
 		keys, _ := Split(n.Exprs, func(e *expr.Expr) bool { return e.Op == expr.OpColumn && e.Type.HasOneForm() })
 		if keys != nil {
 			below, cond = Split(cond, ColumnsOf(keys...).Cover)
