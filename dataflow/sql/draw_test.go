@@ -66,7 +66,7 @@ var grammar = map[string][]string{
 	"both":    {"<int> a, <int ^ @> b, ^.n, @.s", "coalesce(@.a, ^.a) a, @.b, @.n + ^.n n, ^.s"},
 	"scalar": {
 		"(SELECT <intagg % @> FROM <from> % <keyed % @>)", "(SELECT count(*) + @.a FROM <from> % <keyed % @> HAVING count(*) <> 1)",
-		"(SELECT %.b FROM <from> % <keyed % @> ORDER BY <order % @> LIMIT 1)", "(SELECT %.a FROM t1 % WHERE %.id = @.b)",
+		"(SELECT %.b FROM <from> % <keyed % @> ORDER BY <order % @> LIMIT 1)", "(SELECT coalesce(%.a, @.a) FROM t1 % WHERE %.id = @.b)",
 	},
 	"sub": {
 		"<not> EXISTS (SELECT 1 FROM <from> % <related % @>)", "<int> <not> IN (SELECT <int % @> FROM <from> % <related % @>)",
@@ -82,7 +82,11 @@ var grammar = map[string][]string{
 		"SELECT <all> FROM <from> @ WHERE <test>", "<updating>", "<updating>", "<updating>", "<updating>", "<other>", "<other>",
 		"SELECT <both> FROM <from> ^ <kind> JOIN <from> @ ON <on> <where>", "(<query>) <set> (<query>)",
 	},
+	"own": {"(SELECT a, ^.b, ^.n, ^.s FROM unnest(ARRAY[^.a, ^.b, 1]) a) @ <where>"},
 	"other": {
+		"SELECT (SELECT <intagg % @> FROM <own % @>) a, (@.b <not> IN (SELECT %.a FROM <own % @>))::int b, @.n, " +
+			"(SELECT <textagg % @> FROM <own % @>) s FROM <from> @ WHERE EXISTS (SELECT FROM <own % @>)",
+		"SELECT @.a, count(*) OVER (<by>) b, @.n + sum(<num>) <filter> OVER (<by>) n, @.s FROM <from> @",
 		"SELECT a, @.b, ^.n, s FROM <from> ^ <kind> JOIN <from> @ USING (a, s) <where>",
 		"SELECT <both> FROM <from> ^, <from> @, t2 % WHERE %.id = ^.a AND %.a = @.a AND @.s = ^.s",
 		"WITH % AS (<query>) SELECT <both> FROM % ^ <kind> JOIN % @ ON <on>",

@@ -44,6 +44,9 @@ var timedQueries = []string{
 	`SELECT k, window_start, window_end, count(DISTINCT v) FROM session(l, at, '4 s', k) w GROUP BY 1, 2, 3`,
 	`SELECT k, window_start, count(DISTINCT v) FROM session(l, at, '4 s', k) w GROUP BY 1, 2`,
 	`SELECT id, window_start FROM session(l, at, '4 s', k) w WHERE v > 1`,
+	`SELECT id, v - avg(v) OVER (PARTITION BY window_end) d FROM tumble(l, at, '10 s') w`,
+	`SELECT id, x.at FROM l JOIN versions x USING (k, v) WHERE id > 3 AND
+		NOT EXISTS (SELECT FROM r WHERE l.k = r.k AND r.v > 0 AND r.at BETWEEN l.at AND l.at + interval '3 s')`,
 	`SELECT DISTINCT k, window_end FROM tumble(l, at, '10 s') w`,
 	`SELECT * FROM (SELECT id, window_end, row_number() OVER (PARTITION BY window_end ORDER BY v DESC, id) n
 		FROM tumble(l, at, '10 s') w) x WHERE n <= 2`,

@@ -30,6 +30,7 @@ type block struct {
 	aggregates []*rel.Call
 	results    []*expr.Expr // their columns
 	deferred   []*deferred
+	wanted     []*expr.Expr // all that is computed behind the window functions
 	windows    map[string]*ast.WindowDef
 	isTest     map[*ast.SubLink]bool // subqueries for which NULL is as good as false
 }

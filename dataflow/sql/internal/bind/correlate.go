@@ -86,6 +86,9 @@ func (c *Catalog) single(rows, n *rel.Node) (_ *rel.Node, cond []*expr.Expr) {
 		return rows.With(n.New, apply(n.Exprs, func(e *expr.Expr) *expr.Expr { return c.when(cond, e) })...), cond
 	}
 
+	if isLocal(n.In[0]) {
+		return rows.With(n.New, apply(n.Calls, func(call *rel.Call) *expr.Expr { return localAggregate(n.In[0], call) })...), nil
+	}
 	g, on := c.decorrelate(n)
 	rows = &rel.Node{Kind: rel.Join, Join: rel.Inner, At: n.At, In: []*rel.Node{rows, g}, Cond: on}
 	if on == nil {

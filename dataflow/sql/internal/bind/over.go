@@ -125,12 +125,33 @@ func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Exp
 		if c.Filter != nil {
 			c.Filter = args[0]
 		}
+		if len(n.Order) == 0 && frame == (rel.Frame{Before: rel.NoLimit}) && isAggregate(c.Name) {
+			b.overPartition(n.Exprs, c, column)
+			return
+		}
 		if o := b.node; o.Kind != rel.Over || o.Frame != frame || !slices.EqualFunc(o.Exprs, n.Exprs, (*expr.Expr).Equal) ||
 			!slices.EqualFunc(o.Order, n.Order, rel.Sort.Equal) || slices.ContainsFunc(c.Inputs(), rel.ColumnsOf(o.New...).Touch) {
 			b.add(n)
 		}
 		b.node.Calls, b.node.New = append(b.node.Calls, c), append(b.node.New, column)
 	})
+}
+
+// overPartition adds an aggregate of whole partitions, as a join of the rows with their groups.
+func (b *block) overPartition(partition []*expr.Expr, c *rel.Call, column *expr.Expr) {
+	refuseFree(b.node)
+	wanted := slices.Clone(b.wanted)
+	for _, d := range b.deferred {
+		wanted = append(wanted, d.args...)
+	}
+	v := &rel.View{Query: rel.Query{Node: b.node, Exprs: within(b.node, wanted)}, Refs: 2}
+	rows, keys := &rel.Node{Kind: rel.Ref, At: c.At, View: v, New: v.Exprs}, b.columnsLike(partition)
+	g := b.grouping(keys, c.At).On(rows.With(keys, partition...))
+	g.Calls, g.New = []*rel.Call{c}, append(g.New, column)
+	b.node = &rel.Node{Kind: rel.Join, Join: rel.Inner, At: c.At, In: []*rel.Node{rows, g}}
+	for i, key := range keys {
+		b.node.Cond = append(b.node.Cond, b.x.Call(expr.OpNotDistinct, c.At, partition[i], key))
+	}
 }
 
 func (b *block) frame(w *ast.WindowDef) rel.Frame {

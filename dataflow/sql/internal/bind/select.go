@@ -97,6 +97,7 @@ func (b *block) plain(s *ast.SelectStmt) rel.Query {
 		order = resort(order, sorted)
 	}
 	b.where(having)
+	b.wanted = slices.Concat(q.Exprs, rel.Sorted(order), on)
 	for _, part := range []parts{windowCalls, setCalls} {
 		for _, d := range b.deferred {
 			if d.part == part {

@@ -74,10 +74,19 @@ func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.
 		})
 	}
 
-	least, count := stepCall("min", value, at), b.column(bigintType, at)
-	least.Extreme = -1
-	g := &rel.Node{Kind: rel.Group, At: at, Calls: []*rel.Call{least, b.count(at)}, New: []*expr.Expr{column, count}}
-	b.later(subqueries, column, free, func([]*expr.Expr) { b.node, _ = b.single(b.node, g.On(q.Node)) })
+	// The least value of each column is that of the only row.
+	count, inner := b.column(bigintType, at), within(q.Node, q.Exprs)
+	g := &rel.Node{Kind: rel.Group, At: at, New: append(b.columnsLike(inner), count)}
+	for _, e := range inner {
+		least := stepCall("min", e, at)
+		least.Extreme, g.Calls = -1, append(g.Calls, least)
+	}
+	g.Calls = append(g.Calls, b.count(at))
+	b.later(subqueries, column, free, func([]*expr.Expr) {
+		n, _ := b.single(b.node, g.On(q.Node))
+		isOne := []*expr.Expr{b.x.Call("=", at, count, integer(1))}
+		b.node = n.With([]*expr.Expr{column}, b.when(isOne, rel.Substitute(value, inner, g.New)))
+	})
 	return expr.Custom("only", value.Type, at, func(args []expr.Eval) expr.Eval {
 		return func(values []row.Value) row.Value {
 			if n := args[1](values).N; n > 1 {
@@ -105,13 +114,22 @@ func (b *block) any(n *rel.Node, test *expr.Expr, isTwoValued bool, at fault.Pos
 		b.node, cond = b.single(b.node, n)
 		return b.x.Call(expr.OpCase, at, rel.And(cond...), test, no)
 	}
+	isNull := func(e *expr.Expr) *expr.Expr { return b.x.Call(expr.OpIsNull, at, e) }
+	if isLocal(n) {
+		some := func(cond *expr.Expr) *expr.Expr {
+			return b.x.Call(">", at, localAggregate(n.Where(cond), b.count(at)), integer(0))
+		}
+		if isTwoValued {
+			return some(test)
+		}
+		return b.x.Call(expr.OpCase, at, some(test), rel.True, some(isNull(test)), null(boolType), no)
+	}
 	n, cond = b.decorrelate(n)
 	if isTwoValued {
 		return b.mark(n, append(cond, rel.Conjuncts(test)...), at)
 	}
 
 	// A comparison is NULL if a side is. So for that question the subquery has two different rows at most.
-	isNull := func(e *expr.Expr) *expr.Expr { return b.x.Call(expr.OpIsNull, at, e) }
 	unknown, compared := isNull(test), test
 	if test.Op == expr.OpNot {
 		compared = test.Args[0]

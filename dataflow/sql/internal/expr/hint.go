@@ -66,7 +66,7 @@ var typeHints = hints{
 	"bytes binary varbinary blob bit varbit": "use bytea",
 	"datetime":                               "use timestamp",
 	"timestamp_ltz":                          "use timestamptz",
-	"time timetz":                            "use interval for the time since midnight",
+	"time timetz":                            "use an interval since midnight, such as t - date_trunc('day', t)",
 }
 
 // remedy returns the remedy for a name, or else suggests the nearest of the known names.

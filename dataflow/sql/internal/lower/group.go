@@ -140,8 +140,12 @@ func (f *Flow) over(n *rel.Node, in stream) stream {
 	if n.Calls == nil {
 		return in
 	}
+	const remedy = "join each row with those of its frame, and use GROUP BY"
+	if in.updates {
+		fault.Refuse(n.At, "a frame of OVER on rows that update", remedy)
+	}
 	if len(n.Order) == 0 || n.Order[0].Descending {
-		fault.Refuse(n.At, "OVER without an ascending order by event time", "add that, or join with a GROUP BY")
+		fault.Refuse(n.At, "a frame of OVER without an ascending order by event time", remedy)
 	}
 	in = f.retime(n, in, n.Order[0].Expr, "OVER")
 	columns, frame := in.needed(n.Needed), fmt.Sprintf(" %d microseconds", n.Frame.Before)

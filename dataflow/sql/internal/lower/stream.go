@@ -83,6 +83,9 @@ func (s stream) then(n *rel.Node) stream {
 	switch n.Kind {
 	case rel.Map:
 		for i, column := range n.New {
+			if column.Equal(n.Exprs[i]) {
+				continue
+			}
 			s.name(column, s.text(n.Exprs[i]))
 			if t, ok := s.timing(n.Exprs[i]); ok {
 				s.setTiming(column, t)

@@ -118,6 +118,9 @@ func isSmall(n *Node) bool {
 
 func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 	j, left, right := n.On(), n.In[0], n.In[1]
+	for n.Join == Mark && left.Kind == Filter { // such as the ON of an inner join
+		left, cond = left.In[0], slices.Concat(left.Cond, cond)
+	}
 	var toLeft, toRight []*expr.Expr
 	switch n.Join {
 	case Inner:
@@ -131,6 +134,10 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 			return c.Op == expr.OpNot && c.Args[0].Equal(n.New[0])
 		})
 	}
+	if j.IsAnti && isAbsence(j.Cond, left) {
+		early := j.On(left.In[0], right.Where(toRight...))
+		return o.push(left.On(early, left.In[1]), slices.Concat(toLeft, cond))
+	}
 	j.In = []*Node{o.push(left, toLeft), o.push(right, toRight)}
 	for i, in := range j.In {
 		if n.Join == Inner && isSmall(in) && !j.In[1-i].Has(sharesColumnsWith(in)) {
@@ -138,6 +145,17 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 		}
 	}
 	return j.Where(cond...)
+}
+
+// isAbsence reports whether the conditions of NOT EXISTS compare times, and need only the left input of the join before
+// it. The subquery then goes first, while the rows may still have their event times.
+func isAbsence(cond []*expr.Expr, before *Node) bool {
+	if before.Kind != Join || before.Join != Inner && before.Join != Left {
+		return false
+	}
+	return !slices.ContainsFunc(cond, before.In[1].Columns().Touch) && slices.ContainsFunc(cond, func(c *expr.Expr) bool {
+		return (c.Op == "<" || c.Op == "<=" || c.Op == ">" || c.Op == ">=") && c.Args[0].Type.Kind.IsTime()
+	})
 }
 
 // sharesColumnsWith returns a test for another copy of a view that a node is made of.
