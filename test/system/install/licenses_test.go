@@ -16,9 +16,10 @@ import (
 var phrases = map[string]string{
 	"Apache-2.0": "Apache License",
 	"BSD":        "Redistribution and use in source",
-	"ISC":        "Permission to use, copy, modify",
+	"ISC":        "for any purpose with or without fee",
 	"MIT":        "Permission is hereby granted, free of charge",
 	"MPL-2.0":    "Mozilla Public License",
+	"PostgreSQL": "without fee, and without a written agreement",
 }
 
 // TestLicenses compares the table in docs/licenses.md with the license files of the modules that programs link.

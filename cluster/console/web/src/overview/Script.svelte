@@ -16,6 +16,10 @@
 		}
 		return names;
 	});
+
+	function showPanel() {
+		scrollTo(0, 0);
+	}
 </script>
 
 <Card title="Script" note={script.file}>
@@ -27,7 +31,7 @@
 					<span class="number dim">{i + 1}</span>
 					<code>{line}</code>
 					<span class="steps">
-						{#each steps as step (step)}<a href={view.with({ step })}>{step}</a>{/each}
+						{#each steps as step (step)}<a href={view.with({ step })} onclick={showPanel}>{step}</a>{/each}
 					</span>
 				</li>
 			{/each}
