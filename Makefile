@@ -9,6 +9,9 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
 	dataflow/sql cluster/cmd/flyball-sql dataflow/parquet test/lake examples/regions dataflow/registry
 
+# SQL is a program whose own tests start it some 40 times. Only its connectors are tested under the race detector.
+SQL := cluster/cmd/flyball-sql
+
 # MODULES are the directories of all Go modules. The console's sources have a go.mod only to stay out of the root's.
 MODULES = $(patsubst %/go.mod,%,$(shell find . \( -name testdata -o -name web -o -name out \) -prune -o -name go.mod -print))
 
@@ -102,7 +105,8 @@ system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a p
 
 connectors: $(WORKSPACE) ## Test the connectors on real servers; needs Java, Maven, micromamba and Python
 	test/servers/with.sh "$(SERVERS)" $(LEVEL) -workspace "$(CURDIR)/$(WORKSPACE)" connectors \
-		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./...') \
+		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./$(if $(filter $(SQL),$m),internal/)...') \
+		'go test -C $(SQL) $(TEST) .' \
 		'go test -C test/measure -tags servers $(TEST) ./...' \
 		then 'go test -tags servers $(TEST) ./...'
 
