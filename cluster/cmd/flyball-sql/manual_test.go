@@ -108,7 +108,9 @@ func worstHours(t *testing.T) (lines string) {
 			minutes[f[0][:13]+f[3]] += delay
 		}
 	}
-	worst := slices.SortedFunc(maps.Keys(late), func(a, b string) int { return cmp.Or(late[b]-late[a], cmp.Compare(a, b)) })
+	worst := slices.SortedFunc(maps.Keys(late), func(a, b string) int {
+		return cmp.Or(late[b]-late[a], cmp.Compare(a, b))
+	})
 	for i, k := range worst[:5] {
 		lines += fmt.Sprintf("+ place=%d origin=%s hour='%s %s:00:00' late=%d minutes=%d\n",
 			i+1, k[13:], k[:10], k[11:13], late[k], (2*minutes[k]+late[k])/(2*late[k]))

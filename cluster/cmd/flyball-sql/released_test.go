@@ -28,7 +28,8 @@ func TestReleased(t *testing.T) {
 	scripts, _ := filepath.Glob(filepath.Join(dir, "*.sql"))
 	if *store != "" {
 		for _, script := range scripts {
-			storeScript(t, read(t, script), filepath.Join(dir, *store, strings.TrimSuffix(filepath.Base(script), ".sql")))
+			name := strings.TrimSuffix(filepath.Base(script), ".sql")
+			storeScript(t, read(t, script), filepath.Join(dir, *store, name))
 		}
 	}
 	archives, _ := filepath.Glob(filepath.Join(dir, "*", "*.zip"))
@@ -60,7 +61,7 @@ func compareLines(t *testing.T, what, got, want string) {
 	}
 }
 
-// keptSteps returns the names of all steps, and what a start would do with each.
+// keptSteps returns the names of all steps, and fails the test unless a start would keep each.
 func (u *user) keptSteps() string {
 	out, err := u.shell(program + " plan job.sql -state state -format json").Output()
 	var plan struct {
@@ -93,14 +94,15 @@ func (u *user) finish(parallelism int) string {
 		u.append("in/"+filepath.Base(file), read(u.t, file))
 	}
 	address, script := freeAddress(u.t), read(u.t, u.dir, "job.sql")
-	p := u.start(fmt.Sprintf("run job.sql -state state -stop-timeout 3m -parallelism %d -http %s", parallelism, address))
+	p := u.start(fmt.Sprint("run job.sql -state state -stop-timeout 3m -parallelism ", parallelism, " -http ", address))
 	p.awaitRows("progress", fmt.Sprint(2*half))
 	u.run(0, "savepoint -http "+address) // by now all sinks have committed
 
 	var result strings.Builder
 	for _, view := range servedView.FindAllStringSubmatch(script, -1) {
 		for key := range 3 {
-			fmt.Fprintln(&result, view[1], strings.TrimSpace(p.awaitPage(fmt.Sprint(address, "/tables/", view[1], "/", key))))
+			row := p.awaitPage(fmt.Sprint(address, "/tables/", view[1], "/", key))
+			fmt.Fprintln(&result, view[1], strings.TrimSpace(row))
 		}
 	}
 	u.run(0, "stop -drain -http "+address)
