@@ -28,7 +28,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 		g.warnKeyedCopies()
 		g.markSecrets()
 	}
-	if len(g.plan.Steps) == 0 {
+	if len(g.plan.Steps) == 0 && len(g.errs) == 0 {
 		g.errs = append(g.errs, fmt.Errorf("flow %q has no steps", g.plan.Flow))
 	}
 

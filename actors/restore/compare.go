@@ -359,7 +359,8 @@ func (c *comparison) firstOfQueries(all []Refusal) (first []Refusal) {
 	for _, r := range all {
 		query, _, isPart := strings.Cut(r.Step, "/")
 		switch i, isListed := index[query]; {
-		case !isPart, c.refused[content{step: r.Step, kind: positions}], c.refused[content{step: r.Step, kind: output}]:
+		case !isPart, c.refused[content{step: r.Step, kind: positions}],
+			c.refused[content{step: r.Step, kind: output}]:
 			first = append(first, r)
 		case !isListed:
 			index[query], first = len(first), append(first, r)

@@ -51,7 +51,8 @@ func (p *Plan) Text(w io.Writer) error {
 		fmt.Fprintln(b)
 	}
 	for _, w := range p.Warnings {
-		fmt.Fprintf(b, "warning: %s: step %q: %s\n", w.At.short(), w.Step, w.Text)
+		w.At = w.At.short()
+		fmt.Fprintf(b, "warning: %v\n", w)
 	}
 	return b.Flush()
 }
@@ -128,9 +129,9 @@ func dotQuote(s string) string {
 func (v *Vertex) label() string { return fmt.Sprintf("%s ×%d", v.Name, v.Parallelism) }
 
 // short returns the position without its directory, which differs between machines.
-func (p Position) short() string {
+func (p Position) short() Position {
 	p.File = filepath.Base(filepath.ToSlash(p.File))
-	return p.String()
+	return p
 }
 
 func count(n int, noun string) string { return plural(n, noun, noun+"s") }

@@ -1,5 +1,5 @@
 // Package script finds the script among the arguments of a job. It travels as two of them, so nodes need no file, a
-// changed text is a changed job, and those who may not see flags do not see it.
+// changed text is a changed job, and it is hidden wherever flags are.
 package script
 
 import "strings"
