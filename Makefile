@@ -266,6 +266,10 @@ measure/flink: ## Compare queries of Nexmark with Apache Flink, in out/flink.md 
 	@mkdir -p out
 	$(call program,flink) $(FLAGS) | tee out/flink.md
 
+measure/sql: ## Compare Nexmark in SQL with Go flows and Flink SQL, in out/sql.md (6 minutes); needs Java and Maven
+	@mkdir -p out
+	$(call program,sql) $(FLAGS) | tee out/sql.md
+
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out
 	$(BROKER); $(call program,kafka) -brokers "$$KAFKA_BROKERS" $(FLAGS) | tee out/kafka.md

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fastjson"
+)
+
+// A bag counts rows. Their numbers and times have one notation.
+type bag map[string]int
+
+func (b bag) add(values []string, weight int) {
+	for i, v := range values {
+		if f, err := strconv.ParseFloat(v, 64); err == nil {
+			values[i] = fmt.Sprint(f)
+		} else if at, err := time.Parse(time.RFC3339, v); err == nil {
+			values[i] = at.UTC().String()
+		}
+	}
+	b[strings.Join(values, ", ")] += weight
+}
+
+// addFiles adds the lines of JSON in a directory. They may have a weight.
+func (b bag) addFiles(dir string) error {
+	paths, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+	for _, path := range paths {
+		text, errOfFile := os.ReadFile(path)
+		var lines fastjson.Scanner
+		for lines.InitBytes(text); lines.Next(); {
+			values, weight := []string{}, 1
+			lines.Value().GetObject().Visit(func(name []byte, v *fastjson.Value) {
+				if text, err := v.StringBytes(); err == nil {
+					values = append(values, string(text))
+				} else if string(name) == "weight" {
+					weight = v.GetInt()
+				} else {
+					values = append(values, v.String())
+				}
+			})
+			b.add(values, weight)
+		}
+		err = errors.Join(err, errOfFile, lines.Error())
+	}
+	return err
+}
+
+// check returns an error unless b has the rows of want, and there are some.
+func (b bag) check(want bag) error {
+	if len(want) == 0 {
+		return errors.New("the Go flow has no rows")
+	}
+	for _, rows := range []bag{b, want} {
+		for row := range rows {
+			if b[row] != want[row] {
+				return fmt.Errorf("%d rows (%s), but the Go flow has %d", b[row], row, want[row])
+			}
+		}
+	}
+	return nil
+}
