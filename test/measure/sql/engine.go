@@ -25,7 +25,7 @@ func runFlow(ctx context.Context, t trial, rows bag) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return runProcess(ctx, t, rows, self, "run", "-query", t.name, "-in", t.in, "-format", t.format, "-out", t.out)
+	return runProcess(ctx, t, rows, self, "run", "-query", t.name, "-in", t.in, "-extension", t.format, "-out", t.out)
 }
 
 func (s *survey) runSQL(ctx context.Context, t trial, rows bag) (float64, error) {

@@ -11,7 +11,7 @@ import (
 )
 
 // params are a trial as flags.
-type params struct{ Query, In, Format, Out string }
+type params struct{ Query, In, Extension, Out string }
 
 // flow runs a query of examples/nexmark on the files of a trial.
 var flow = dataflow.Define("nexmark", dataflow.ExactlyOnce, func(g *dataflow.Graph, p params) {
@@ -23,7 +23,7 @@ var flow = dataflow.Define("nexmark", dataflow.ExactlyOnce, func(g *dataflow.Gra
 	}
 	var all []query.Events
 	for _, from := range s.tables() {
-		all = append(all, from.read(g, trial{s, p.In, p.Format, p.Out}, from))
+		all = append(all, from.read(g, trial{s, p.In, p.Extension, p.Out}, from))
 	}
 	if len(all) > 1 {
 		all[0] = dataflow.Union(all[0], "events", all[1:]...)
