@@ -28,6 +28,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/bind"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/lower"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
 // MaxScript is the limit of a script's size in bytes.
@@ -52,7 +53,7 @@ func New(g *dataflow.Graph) *Stage {
 	return &Stage{g: g, catalog: c, flow: lower.New(g, c)}
 }
 
-// Exec applies the statements SET and CREATE VIEW of a script. Messages call it by the name file.
+// Exec applies the statements SET, CREATE VIEW and CREATE FUNCTION of a script. Messages call it by the name file.
 func (s *Stage) Exec(file, text string) {
 	s.try(func() { s.catalog.Script(&fault.Script{File: file, Text: text}) })
 }
@@ -69,6 +70,9 @@ func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.C
 		}
 		s.flow.Write(sinks...)
 	})
+	if len(process.BuilderOf(g).Steps()) == 0 {
+		s.placeholder("script", new(steps.Stream))
+	}
 }
 
 // mayBeSecret matches the lines of a script that messages leave out.

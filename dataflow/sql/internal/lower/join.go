@@ -90,7 +90,7 @@ func isOneRow(n *rel.Node) bool {
 	case rel.Ref:
 		return isOneRow(n.View.Node)
 	}
-	return n.Kind == rel.Unit || n.Exprs == nil && (n.Kind == rel.Group || n.Kind == rel.Top && n.Limit == 1)
+	return n.Kind == rel.Unit || len(n.Exprs) == 0 && (n.Kind == rel.Group || n.Kind == rel.Top && n.Limit == 1)
 }
 
 // interval returns how much later than a left row its matches can be, if the condition of a join bounds that.
@@ -114,7 +114,7 @@ func interval(n *rel.Node, left, right stream) (from, to time.Duration, ok bool)
 			to = min(to, r.hi-l.lo)
 		}
 	}
-	if n.Join == rel.Mark || from == math.MinInt64 || to == math.MaxInt64 {
+	if n.Join == rel.Mark && !n.IsAnti || from == math.MinInt64 || to == math.MaxInt64 {
 		return 0, 0, false
 	}
 	return min(from, to), to, true

@@ -51,8 +51,8 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 		below, cond = throughMap(n, cond)
 	case Top:
 		n, cond = limit(n, cond)
-		fallthrough
-	case Group, Over, Dedupe:
+	case Group: // a condition stays behind stored rows, so that another one can be filled from them
+	case Over, Dedupe:
 		keys, _ := Split(n.Exprs, func(e *expr.Expr) bool { return e.Op == expr.OpColumn && e.Type.HasOneForm() })
 		if keys != nil {
 			below, cond = Split(cond, ColumnsOf(keys...).Cover)
@@ -127,6 +127,9 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 	case Left, Mark:
 		toLeft, cond = Split(cond, left.Columns().Cover)
 		toRight, j.Cond = Split(j.Cond, right.Columns().Cover)
+		j.IsAnti = n.Join == Mark && slices.ContainsFunc(cond, func(c *expr.Expr) bool {
+			return c.Op == expr.OpNot && c.Args[0].Equal(n.New[0])
+		})
 	}
 	j.In = []*Node{o.push(left, toLeft), o.push(right, toRight)}
 	for i, in := range j.In {
