@@ -102,6 +102,7 @@ func (a auction) event() event.Event {
 func (b bid) event() event.Event {
 	at := event.TimeOf(b.DateTime)
 	return event.Event{Kind: event.BidKind, Seq: int64(at), Bid: event.Bid{
-		Auction: b.Auction, Bidder: b.Bidder, Price: b.Price, Channel: b.Channel, URL: b.URL, DateTime: at, Extra: b.Extra,
+		Auction: b.Auction, Bidder: b.Bidder, Price: b.Price, Channel: b.Channel, URL: b.URL,
+		DateTime: at, Extra: b.Extra,
 	}}
 }

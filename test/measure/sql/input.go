@@ -25,7 +25,8 @@ type table struct {
 
 var tables = []table{{
 	event.PersonKind, "people",
-	"id bigint, name text, email_address text, credit_card text, city text, state text, date_time timestamptz, extra text",
+	"id bigint, name text, email_address text, credit_card text, city text, state text, " +
+		"date_time timestamptz, extra text",
 	func(e *event.Event) any { return e.Person }, reader(person.event, person.at),
 }, {
 	event.AuctionKind, "auctions",

@@ -85,7 +85,8 @@ func (t trial) flinkScript() (all []string) {
 			columns += ", WATERMARK FOR date_time AS date_time - interval '4' second"
 		}
 		all = append(all, fmt.Sprintf("CREATE TABLE %s (%s) WITH ('connector' = 'filesystem', 'path' = %s, "+
-			"'format' = 'json', 'json.timestamp-format.standard' = 'ISO-8601')", from.name, columns, quote(t.path(from))))
+			"'format' = 'json', 'json.timestamp-format.standard' = 'ISO-8601')",
+			from.name, columns, quote(t.path(from))))
 	}
 	return append(all, toFlink.Replace(t.text))
 }

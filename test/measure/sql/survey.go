@@ -62,7 +62,7 @@ func (s *survey) run(ctx context.Context) (failed error) {
 			fmt.Fprintf(os.Stderr, "%s from %s: %.2f\n", q.name, format, r.seconds[:len(engines)])
 			results = append(results, r)
 		}
-		fmt.Printf("CPU seconds for %d events from %s; median (least – most) of %d rounds:\n\n", s.events, format, s.rounds)
+		fmt.Printf("CPU seconds for %d events from %s, in %d rounds:\n\n", s.events, format, s.rounds)
 		report(results)
 	}
 	return failed
@@ -114,7 +114,8 @@ func report(results []result) {
 	last := "| geometric mean | |"
 	for i, name := range []string{inGo: "Go", inFlink: "Flink"} {
 		if means := geometricMeans(results, ratios(i)); i != inSQL && means != nil {
-			columns = append(columns, measure.Show(name, seconds(i), 1, 2), measure.Show("SQL / "+name, ratios(i), 1, 2))
+			columns = append(columns,
+				measure.Show(name, seconds(i), 1, 2), measure.Show("SQL / "+name, ratios(i), 1, 2))
 			last += " | " + measure.SpreadOf(means).Cell(1, 2) + " |"
 		}
 	}
