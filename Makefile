@@ -7,10 +7,10 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # CONNECTORS are the modules whose tests use servers, the slowest first. A new connector is entered here alone.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
-	dataflow/sql cluster/cmd/flyball-sql dataflow/parquet test/lake examples/regions dataflow/registry
+	dataflow/parquet test/lake examples/regions dataflow/registry
 
-# SQL is a program whose own tests start it some 40 times. Only its connectors are tested under the race detector.
-SQL := cluster/cmd/flyball-sql
+# SQL are more such modules. Their tests start hundreds of flows, so only `make stress NAME=sql` has the race detector.
+SQL := dataflow/sql cluster/cmd/flyball-sql
 
 # MODULES are the directories of all Go modules. The console's sources have a go.mod only to stay out of the root's.
 MODULES = $(patsubst %/go.mod,%,$(shell find . \( -name testdata -o -name web -o -name out \) -prune -o -name go.mod -print))
@@ -105,8 +105,8 @@ system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a p
 
 connectors: $(WORKSPACE) ## Test the connectors on real servers; needs Java, Maven, micromamba and Python
 	test/servers/with.sh "$(SERVERS)" $(LEVEL) -workspace "$(CURDIR)/$(WORKSPACE)" connectors \
-		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./$(if $(filter $(SQL),$m),internal/)...') \
-		'go test -C $(SQL) $(TEST) .' \
+		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./...') \
+		$(foreach m,$(SQL),'go test -C $m $(TEST) ./...') \
 		'go test -C test/measure -tags servers $(TEST) ./...' \
 		then 'go test -tags servers $(TEST) ./...'
 
@@ -212,6 +212,7 @@ stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a
 		-faults=$(MANY) -outage=$(or $(TIME),5m) $(FLAGS)
 
 stress/sql: ## Compare N (100) drawn runs of 20 queries with PostgreSQL, and move money 10 million times; needs POSTGRES_URL
+	CGO_ENABLED=1 go test -C dataflow/sql $(RACE) -count=1 -timeout 0 ./...
 	go test -C dataflow/sql -count=1 -timeout 0 -v -run 'TestDrawnQueries|TestTime|TestInternalConsistency' . \
 		-seeds=$(or $(N),100) -from=$(SEED) -transfers=10000000 $(FLAGS)
 

@@ -28,7 +28,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/bind"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/lower"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
 // MaxScript is the limit of a script's size in bytes.
@@ -70,9 +69,6 @@ func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.C
 		}
 		s.flow.Write(sinks...)
 	})
-	if len(process.BuilderOf(g).Steps()) == 0 {
-		s.placeholder("script", new(steps.Stream))
-	}
 }
 
 // mayBeSecret matches the lines of a script that messages leave out.
