@@ -47,6 +47,9 @@ func writeInput(dir string, formats []string, n int64) error {
 	}
 	events := make([]event.Event, n)
 	events = events[:g.Fill(events)]
+	for i := range events {
+		removeBackslashes(&events[i])
+	}
 	err = os.MkdirAll(dir, 0o777)
 	for _, format := range formats {
 		for _, t := range tables {
@@ -54,6 +57,19 @@ func writeInput(dir string, formats []string, n int64) error {
 		}
 	}
 	return err
+}
+
+// removeBackslashes replaces the only character of the generator that JSON escapes. The Go flows would decode most
+// lines with encoding/json, at several times the cost, which would flatter SQL.
+func removeBackslashes(e *event.Event) {
+	extra := &e.Bid.Extra
+	switch e.Kind {
+	case event.PersonKind:
+		extra = &e.Person.Extra
+	case event.AuctionKind:
+		extra = &e.Auction.Extra
+	}
+	*extra = strings.ReplaceAll(*extra, `\`, "/")
 }
 
 func (t table) write(to trial, events []event.Event) error {

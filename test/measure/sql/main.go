@@ -67,7 +67,7 @@ func parseFlags() (s *survey, err error) {
 	s = new(survey)
 	names := flag.String("query", "", "queries, separated by commas; empty for all")
 	formats := flag.String("format", "csv,json", "formats of the input")
-	flag.Int64Var(&s.events, "n", 1_000_000, "events of a trial")
+	flag.Int64Var(&s.events, "n", 400_000, "events of a trial")
 	flag.Int64Var(&s.checked, "check", 30_000, "events for which the rows are compared")
 	flag.IntVar(&s.rounds, "rounds", 3, "trials of each engine for each query and format")
 	flag.StringVar(&s.dir, "keep", "", "keep the input, the scripts and flyball-sql in this `directory`")
