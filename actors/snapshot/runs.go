@@ -9,15 +9,12 @@ import (
 // Runs lists the segments of all states, by key group. A run is the group's segments that one checkpoint wrote. The
 // runs of a group are in restore order: a base, then the deltas since. A Runs value is never changed; With returns a
 // new one, which shares the segments with it.
-type Runs map[runKey][]piece
+type Runs map[stateKey]map[uint16][]piece
 
-type runKey struct {
-	step, state string
-	group       uint16
-}
+type stateKey struct{ step, state string }
 
 // A piece is a run, or a part of one that the next pieces continue. It is not empty. Its segments may have an earlier
-// name of their step, and the Replaces with which they were written; see [runKey.current].
+// name of their step, and the Replaces with which they were written; see [stateKey.current].
 type piece []Ref
 
 func (p piece) checkpoint() uint64 { return p[0].Checkpoint }
@@ -31,9 +28,12 @@ func RunsOf(m *Manifest) Runs {
 	}
 	for _, t := range m.Tasks {
 		for _, s := range t.States {
+			k := stateKey{s.Step, s.State}
 			for p := range piecesOf(s.Segments) {
-				k := runKey{s.Step, s.State, p[0].KeyGroup}
-				r[k] = appendPiece(r[k], p)
+				if r[k] == nil {
+					r[k] = map[uint16][]piece{}
+				}
+				r[k][p[0].KeyGroup] = appendPiece(r[k][p[0].KeyGroup], p)
 			}
 		}
 	}
@@ -42,20 +42,28 @@ func RunsOf(m *Manifest) Runs {
 
 // With returns the runs after a further checkpoint, which wrote the given segments.
 func (r Runs) With(written []Ref) Runs {
-	byGroup, names := map[runKey][]Ref{}, interned{}
+	added, names := map[stateKey]map[uint16][]Ref{}, interned{}
 	for _, ref := range written {
 		names.intern(&ref)
-		k := runKey{ref.Step, ref.State, ref.KeyGroup}
-		byGroup[k] = append(byGroup[k], ref)
+		k := stateKey{ref.Step, ref.State}
+		if added[k] == nil {
+			added[k] = map[uint16][]Ref{}
+		}
+		added[k][ref.KeyGroup] = append(added[k][ref.KeyGroup], ref)
 	}
 
 	next := maps.Clone(r)
-	for k, refs := range byGroup {
-		pieces := append(make([]piece, 0, len(r[k])+1), r[k]...)
-		for p := range piecesOf(refs) {
-			pieces = appendPiece(pieces, slices.Clone(p)) // without spare capacity
+	for k, byGroup := range added {
+		groups := make(map[uint16][]piece, len(r[k]))
+		maps.Copy(groups, r[k])
+		for g, refs := range byGroup {
+			pieces := append(make([]piece, 0, len(groups[g])+1), groups[g]...)
+			for p := range piecesOf(refs) {
+				pieces = appendPiece(pieces, slices.Clone(p)) // without spare capacity
+			}
+			groups[g] = pieces
 		}
-		next[k] = pieces
+		next[k] = groups
 	}
 	return next
 }
@@ -95,16 +103,16 @@ func appendPiece(pieces []piece, p piece) []piece {
 	return append(pieces[:keep], p)
 }
 
-// current returns a segment of the group as a manifest has it. Its step may have been renamed since it was written, and
+// current returns a segment of the state as a manifest has it. Its step may have been renamed since it was written, and
 // the runs that it replaces are gone.
-func (k runKey) current(ref Ref) Ref {
+func (k stateKey) current(ref Ref) Ref {
 	ref.Step, ref.State, ref.Replaces = k.step, k.state, 0
 	return ref
 }
 
 // Entries returns the number of entries in all segments of a key group, with deletions.
 func (r Runs) Entries(step, state string, group uint16) (n int) {
-	for _, p := range r[runKey{step, state, group}] {
+	for _, p := range r[stateKey{step, state}][group] {
 		for i := range p {
 			n += int(p[i].Entries)
 		}
@@ -116,17 +124,17 @@ func (r Runs) Entries(step, state string, group uint16) (n int) {
 // second argument of f is the index of the segment's run within the group. Each skips the groups for which in returns
 // false.
 func (r Runs) Each(step, state string, in func(group int) bool, f func(ref Ref, run int) error) error {
+	k := stateKey{step, state}
 	var groups []uint16
-	for k := range r {
-		if k.step == step && k.state == state && in(int(k.group)) {
-			groups = append(groups, k.group)
+	for g := range r[k] {
+		if in(int(g)) {
+			groups = append(groups, g)
 		}
 	}
 	slices.Sort(groups)
 
 	for _, g := range groups {
-		k := runKey{step, state, g}
-		run, pieces := 0, r[k]
+		run, pieces := 0, r[k][g]
 		for i, p := range pieces {
 			if i > 0 && p.checkpoint() != pieces[i-1].checkpoint() {
 				run++
@@ -144,11 +152,13 @@ func (r Runs) Each(step, state string, in func(group int) bool, f func(ref Ref, 
 // All iterates over all segments, in no order of groups.
 func (r Runs) All() iter.Seq[Ref] {
 	return func(yield func(Ref) bool) {
-		for k, pieces := range r {
-			for _, p := range pieces {
-				for _, ref := range p {
-					if !yield(k.current(ref)) {
-						return
+		for k, groups := range r {
+			for _, pieces := range groups {
+				for _, p := range pieces {
+					for _, ref := range p {
+						if !yield(k.current(ref)) {
+							return
+						}
 					}
 				}
 			}

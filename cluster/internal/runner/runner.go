@@ -61,7 +61,7 @@ type Config struct {
 	IsServed bool
 	// Print gets the messages. Any goroutine calls it.
 	Print func(Message)
-	// Observe gets the job's stats once in a [WatchPeriod], and before the summary. It may be nil.
+	// Observe gets the job's stats at most once in a [WatchPeriod], and before the summary. It may be nil.
 	Observe func(s stats.Job, now time.Time)
 	Now     func() time.Time
 }

@@ -15,6 +15,9 @@ const WatchPeriod = 100 * time.Millisecond
 // restingPeriods is the number of these periods between two looks at a job that rests.
 const restingPeriods = 10
 
+// tasksPerPeriod is the number of tasks that adds a period between two looks, whose cost grows with them.
+const tasksPerPeriod = 64
+
 // watch looks at the job periodically, and once more when stop is called.
 func (r *Runner) watch() (stop func()) {
 	stopController := func() {}
@@ -28,11 +31,10 @@ func (r *Runner) watch() (stop func()) {
 		c.Expect(r.job.Bound())
 	}
 
-	r.look()
-	periods := 0
+	tasks, periods := r.look(), 0
 	stopLooking := Every(WatchPeriod, func() {
-		if periods++; periods%restingPeriods == 0 || !r.job.IsResting() {
-			r.look()
+		if periods++; periods >= restingPeriods || periods > tasks/tasksPerPeriod && !r.job.IsResting() {
+			tasks, periods = r.look(), 0
 		}
 	})
 	return func() {
@@ -41,8 +43,8 @@ func (r *Runner) watch() (stop func()) {
 	}
 }
 
-// look passes the job's stats to the trend, the controller of memory and the observer.
-func (r *Runner) look() {
+// look passes the job's stats to the trend, the controller of memory and the observer. It returns the number of tasks.
+func (r *Runner) look() (tasks int) {
 	s, now := r.job.Stats(), r.Now()
 	total := s.Total()
 	if total.Opened || s.Trouble != "" && r.running.Err() == nil {
@@ -63,6 +65,7 @@ func (r *Runner) look() {
 	if r.Observe != nil {
 		r.Observe(s, now)
 	}
+	return len(s.Tasks)
 }
 
 // Every calls f once per period until stop is called, and a last time then.

@@ -73,7 +73,7 @@ func parseFlags() (s *survey, err error) {
 	flag.StringVar(&s.dir, "keep", "", "keep the input, the scripts and flyball-sql in this `directory`")
 	flag.StringVar(&s.program, "program", "", "`path` of flyball-sql; empty builds it")
 	flag.BoolVar(&s.withFlink, "flink", true, "measure Flink SQL too")
-	flag.IntVar(&s.warm, "warm", 1, "trials of each query that Flink gets before it is measured")
+	flag.IntVar(&s.warm, "warm", 3, "trials of each query that Flink gets before it is measured")
 	flag.StringVar(&s.java.Options, "java", "-Xms4g -Xmx8g -XX:+UseParallelGC", "options of Java")
 	flag.StringVar(&s.java.Source, "source", "test/measure/sql/java", "directory of Flink's side")
 	flag.Parse()
