@@ -21,7 +21,8 @@ func Func(s *Stage, name string, f any) {
 		v, t := reflect.ValueOf(f), reflect.TypeOf(f)
 		if v.Kind() != reflect.Func || v.IsNil() || t.IsVariadic() ||
 			t.NumOut() != 1 && (t.NumOut() != 2 || t.Out(1) != reflect.TypeFor[error]()) {
-			fault.Throw(fault.Pos{}, "function %s is a %T; want a func(A, B, ...) R or (R, error) with fixed arguments", name, f)
+			fault.Throw(fault.Pos{}, "function %s is a %T; want a func(A, B, ...) R or (R, error) with fixed arguments",
+				name, f)
 		}
 		if s.catalog.Funcs[name].Call != nil || name != strings.ToLower(name) {
 			fault.Throw(fault.Pos{}, "the name of function %s is taken or not in lower case; choose another", name)

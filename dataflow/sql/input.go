@@ -48,11 +48,14 @@ func Input[T any](s *Stage, name string, in dataflow.Stream[T], opts ...InputOpt
 			rows := convert(in, name+"/sql", func(from *T, to *row.Row, at operator.Timestamp) {
 				*to = row.Row(r.load(make([]byte, 0, 256), unsafe.Pointer(from)))
 				if i >= 0 && to.At(i) != (row.Value{Kind: row.Timestamptz, N: at.Time().UnixMicro()}) {
-					fault.Throw(fault.Pos{}, "column %s is not its event time; set that with dataflow.EventTime or Retime", column)
+					fault.Throw(fault.Pos{},
+						"column %s is not its event time; set that with dataflow.EventTime or Retime", column)
 				}
 			})
 			if i >= 0 { // to whole microseconds
-				rows = dataflow.Retime(rows, name+"/time", func(r row.Row) time.Time { return time.UnixMicro(r.At(i).N) },
+				rows = dataflow.Retime(rows, name+"/time", func(r row.Row) time.Time {
+					return time.UnixMicro(r.At(i).N)
+				},
 					time.Millisecond)
 			}
 			return connector.Source{Rows: &rows}
@@ -73,15 +76,16 @@ func InputTable[K comparable, V any](s *Stage, name string, in dataflow.Table[K,
 			fault.Throw(fault.Pos{}, "the key of %s has no fields; use one that has", name)
 		}
 		read := func(t *connector.Table) connector.Source {
-			updates := convert(in.Updates(), name+"/sql", func(u *dataflow.Update[K, V], to *steps.Update, _ operator.Timestamp) {
-				b := key.load(make([]byte, 0, 256), unsafe.Pointer(&u.Key))
-				if to.Key, to.Kind = t.KeyOf(row.Row(b)), u.Kind; u.Kind != dataflow.Inserted {
-					to.Before = row.Row(value.load(b, unsafe.Pointer(&u.Before)))
-				}
-				if u.Kind != dataflow.Deleted {
-					to.After = row.Row(value.load(b, unsafe.Pointer(&u.After)))
-				}
-			})
+			updates := convert(in.Updates(), name+"/sql",
+				func(u *dataflow.Update[K, V], to *steps.Update, _ operator.Timestamp) {
+					b := key.load(make([]byte, 0, 256), unsafe.Pointer(&u.Key))
+					if to.Key, to.Kind = t.KeyOf(row.Row(b)), u.Kind; u.Kind != dataflow.Inserted {
+						to.Before = row.Row(value.load(b, unsafe.Pointer(&u.Before)))
+					}
+					if u.Kind != dataflow.Deleted {
+						to.After = row.Row(value.load(b, unsafe.Pointer(&u.After)))
+					}
+				})
 			return connector.Source{Table: new(dataflow.TableOf(updates))}
 		}
 		source := rel.Source{Table: tableOf(name, key, value), Connector: end{read: read}}

@@ -21,7 +21,9 @@ func Stream[T any](s *Stage, name, query string) (out dataflow.Stream[T]) {
 	s.try(func() {
 		r := recordOf(reflect.TypeFor[T](), "")
 		s.output(name, query, nil, r, rel.Passed, end{append: func(rows dataflow.Stream[row.Row]) {
-			out = convert(rows, name, func(from *row.Row, to *T, _ operator.Timestamp) { r.store(unsafe.Pointer(to), *from) })
+			out = convert(rows, name, func(from *row.Row, to *T, _ operator.Timestamp) {
+				r.store(unsafe.Pointer(to), *from)
+			})
 		}})
 	})
 	if s.hasFailed {
@@ -40,7 +42,8 @@ func Table[K comparable, V any](s *Stage, name, query string) dataflow.Table[K, 
 	s.try(func() {
 		key, value := recordOf(reflect.TypeFor[K](), ""), recordOf(reflect.TypeFor[V](), "")
 		if len(key) == 0 {
-			fault.Throw(fault.Pos{}, "the key of %s has no fields; for a single row, select a constant as the key", name)
+			fault.Throw(fault.Pos{}, "the key of %s has no fields; for a single row, select a constant as the key",
+				name)
 		}
 		s.output(name, query, key, value, rel.Kept, end{upsert: func(updates dataflow.Stream[steps.Update]) {
 			out = convert(updates, name, func(u *steps.Update, to *dataflow.Update[K, V], _ operator.Timestamp) {
@@ -72,7 +75,8 @@ func (s *Stage) output(name, query string, key, value record, use rel.Use, to en
 				i, r[n].Name = unnamed, q.Names[unnamed]
 			}
 			if i < 0 {
-				fault.Throw(sink.At, "the query has no column %q for that field; select it with AS, or tag the field sql:\"-\"", f.Name)
+				fault.Throw(sink.At,
+					"the query has no column %q for that field; select it with AS, or tag the field sql:\"-\"", f.Name)
 			}
 			sink.Query.Exprs = append(sink.Query.Exprs, s.catalog.Assign(q.Exprs[i], q.Names[i], f.Type))
 		}

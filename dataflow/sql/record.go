@@ -23,7 +23,8 @@ type record []gotype.Field
 // recordOf returns the fields of a struct. Another type is one column with the given name.
 func recordOf(t reflect.Type, name string) record {
 	if render.HasSecret(t) {
-		fault.Throw(fault.Pos{}, "%v has secret fields, which taps and errors of SQL would show; map it to a type without them", t)
+		fault.Throw(fault.Pos{},
+			"%v has secret fields, which taps and errors of SQL would show; map it to a type without them", t)
 	}
 	c, err := gotype.For(t)
 	r := record{{Name: name, Converter: c}}

@@ -65,7 +65,8 @@ func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.C
 	s.try(func() {
 		sinks := s.catalog.Script(script)
 		if sinks == nil {
-			fault.Throw(script.At(0), "the script has no output; add INSERT, CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT")
+			fault.Throw(script.At(0),
+				"the script has no output; add INSERT, CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT")
 		}
 		s.flow.Write(sinks...)
 	})

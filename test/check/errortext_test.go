@@ -12,7 +12,6 @@ import (
 // errorTextReaders has the functions that may search the text of an error, by directory and name, with the reason.
 var errorTextReaders = map[string]string{
 	// Errors of libraries and servers that have no type.
-	"bind.throwSyntax":          "oliphant",
 	"command.convertUsageError": "urfave/cli",
 	"kafka.connectionError":     "franz-go",
 	"kafka.isCorrupt":           "franz-go",

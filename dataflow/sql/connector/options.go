@@ -110,7 +110,9 @@ func (o *Options) Duration(name string) (d time.Duration, ok bool) {
 func (o *Options) Fail(name, format string, args ...any) error {
 	if o.err == nil {
 		x, _ := o.find(name)
-		o.err = &fault.Error{At: x.At, Err: fmt.Errorf("option %s: %w", name, fmt.Errorf(format, args...)), IsSecret: true}
+		o.err = &fault.Error{
+			At: x.At, Err: fmt.Errorf("option %s: %w", name, fmt.Errorf(format, args...)), IsSecret: true,
+		}
 	}
 	return o.err
 }
@@ -123,7 +125,8 @@ func (o *Options) Unasked() error {
 	for _, x := range o.List {
 		if !slices.Contains(o.asked, x.Name) {
 			slices.Sort(o.asked)
-			return o.Fail(x.Name, "the table has no such option; use one of: %s", strings.Join(slices.Compact(o.asked), ", "))
+			return o.Fail(x.Name, "the table has no such option; use one of: %s",
+				strings.Join(slices.Compact(o.asked), ", "))
 		}
 	}
 	return o.err

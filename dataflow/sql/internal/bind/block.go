@@ -224,7 +224,8 @@ func pick(columns []named, name string, at fault.Pos) (found *expr.Expr) {
 			continue
 		}
 		if found != nil {
-			fault.Throw(at, "column %q is ambiguous; write it with its table, or give the columns different names", name)
+			fault.Throw(at, "column %q is ambiguous; write it with its table, or give the columns different names",
+				name)
 		}
 		found = expr.Column(c.Column, c.Type, at)
 	}

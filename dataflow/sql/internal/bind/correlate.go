@@ -54,8 +54,9 @@ func (c *Catalog) lift(n *rel.Node, outer rel.Columns, isRoot bool) (_ *rel.Node
 			switch value, key := rel.Equality(e, outer); {
 			case outer.Cover(e):
 			case key == nil:
-				fault.Refuse(e.At, "a condition on an outer query that is no equality, under an aggregate or LIMIT or in a "+
-					"scalar subquery,", "write a join with GROUP BY")
+				fault.Refuse(e.At,
+					"a condition on an outer query that is no equality, under an aggregate or LIMIT or in a "+
+						"scalar subquery,", "write a join with GROUP BY")
 			case n.Kind == rel.Top:
 				n.Exprs = append(slices.Clip(n.Exprs), key)
 			default:
@@ -87,7 +88,9 @@ func (c *Catalog) single(rows, n *rel.Node) (_ *rel.Node, cond []*expr.Expr) {
 	}
 
 	if isLocal(n.In[0]) {
-		return rows.With(n.New, apply(n.Calls, func(call *rel.Call) *expr.Expr { return localAggregate(n.In[0], call) })...), nil
+		return rows.With(n.New, apply(n.Calls, func(call *rel.Call) *expr.Expr {
+			return localAggregate(n.In[0], call)
+		})...), nil
 	}
 	g, on := c.decorrelate(n)
 	rows = &rel.Node{Kind: rel.Join, Join: rel.Inner, At: n.At, In: []*rel.Node{rows, g}, Cond: on}
@@ -122,7 +125,8 @@ func (c *Catalog) lateral(kind rel.JoinKind, left, right *rel.Node, on []*expr.E
 		}
 		fallthrough
 	case right.IsConstant():
-		fault.Refuse(right.At, "this LEFT JOIN LATERAL with a condition", "write ON true, and test the condition with CASE")
+		fault.Refuse(right.At, "this LEFT JOIN LATERAL with a condition",
+			"write ON true, and test the condition with CASE")
 	}
 	n, cond := c.decorrelate(right)
 	return (&rel.Node{Kind: rel.Join, Join: kind, At: right.At, Cond: append(cond, on...)}).On(left, n)

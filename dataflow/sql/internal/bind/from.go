@@ -166,7 +166,9 @@ func (b *block) join(j *ast.JoinExpr, before scope) item {
 	if f := callOf(j.Rarg.GetRangeFunction()); f != nil && funcName(f) == "as_of" {
 		return b.asOf(j, left, f)
 	}
-	right := b.item(j.Rarg, scope{slices.Concat(before.aliases, left.aliases), slices.Concat(before.columns, left.columns)})
+	right := b.item(j.Rarg, scope{
+		slices.Concat(before.aliases, left.aliases), slices.Concat(before.columns, left.columns),
+	})
 	n := &rel.Node{Kind: rel.Join, Join: rel.Left, At: at, In: []*rel.Node{left.node, right.node}}
 	switch j.Jointype {
 	case ast.JoinType_JOIN_INNER:

@@ -95,7 +95,8 @@ func (b *block) inline(f *function, call *ast.FuncCall) *expr.Expr {
 	e := rel.Substitute(f.body, f.params, args)
 	e.Walk(func(*expr.Expr) {
 		if b.inlined++; b.inlined > maxInlined {
-			fault.Throw(b.at(call), "the calls of functions make too large an expression; compute their arguments in a view")
+			fault.Throw(b.at(call),
+				"the calls of functions make too large an expression; compute their arguments in a view")
 		}
 	})
 	return e

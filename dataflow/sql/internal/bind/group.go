@@ -32,7 +32,8 @@ func (b *block) call(f *ast.FuncCall, allows parts) *rel.Call {
 	}
 	switch isOrdered := name == "mode" || strings.HasPrefix(name, "percentile_"); {
 	case isOrdered != f.AggWithinGroup:
-		fault.Throw(c.At, "WITHIN GROUP (ORDER BY ...) belongs to percentile_cont, percentile_disc and mode, and only to them")
+		fault.Throw(c.At,
+			"WITHIN GROUP (ORDER BY ...) belongs to percentile_cont, percentile_disc and mode, and only to them")
 	case isOrdered && len(rel.ColumnsOf(args...)) > 0:
 		fault.Refuse(c.At, name+" with a column as its fraction", "use a constant")
 	case isOrdered:
@@ -55,7 +56,8 @@ func (b *block) aggregate(f *ast.FuncCall) *expr.Expr {
 	c := b.call(f, subqueries)
 	i := slices.IndexFunc(b.aggregates, func(o *rel.Call) bool {
 		return o.Name == c.Name && o.Distinct == c.Distinct && len(o.Args) == len(c.Args) &&
-			slices.EqualFunc(o.Order, c.Order, rel.Sort.Equal) && slices.EqualFunc(o.Inputs(), c.Inputs(), (*expr.Expr).Equal)
+			slices.EqualFunc(o.Order, c.Order, rel.Sort.Equal) &&
+			slices.EqualFunc(o.Inputs(), c.Inputs(), (*expr.Expr).Equal)
 	})
 	if i >= 0 {
 		return b.results[i]
@@ -83,7 +85,8 @@ func (b *block) groupKeys(nodes []*ast.Node, q rel.Query) (keys []*expr.Expr) {
 			after[d.column.Column] = d.part == windowCalls || slices.ContainsFunc(d.args, after.Touch)
 		}
 		if after.Touch(key) {
-			fault.Throw(b.at(n), "an aggregate or window function cannot be in GROUP BY; compute it in a subquery in FROM")
+			fault.Throw(b.at(n),
+				"an aggregate or window function cannot be in GROUP BY; compute it in a subquery in FROM")
 		}
 		keys = append(keys, key)
 	}
@@ -134,7 +137,8 @@ func (b *block) group(keys []*expr.Expr, following ...[]*expr.Expr) {
 			return expr.Column(b.addKey(g, e).Column, e.Type, e.At)
 		}
 		if isInput {
-			fault.Throw(e.At, "this column has several values in a group; add it to GROUP BY, or use it in an aggregate")
+			fault.Throw(e.At,
+				"this column has several values in a group; add it to GROUP BY, or use it in an aggregate")
 		}
 		return nil
 	}
@@ -149,6 +153,7 @@ func (b *block) group(keys []*expr.Expr, following ...[]*expr.Expr) {
 // dependsOn reports whether keys have the primary key of a column's table.
 func (b *block) dependsOn(column *expr.Expr, keys []*expr.Expr) bool {
 	return slices.ContainsFunc(b.aliases, func(a alias) bool {
-		return positions(a.key, keys) != nil && slices.ContainsFunc(a.columns, func(c named) bool { return c.Equal(column) })
+		return positions(a.key, keys) != nil &&
+			slices.ContainsFunc(a.columns, func(c named) bool { return c.Equal(column) })
 	})
 }

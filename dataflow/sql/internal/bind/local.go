@@ -71,7 +71,9 @@ func (l *local) String() string {
 func (l *local) compile(outer []expr.Eval) expr.Eval {
 	values := make([]row.Value, len(l.slots))
 	compute := func(all []*expr.Expr) func() []row.Value {
-		evals := apply(all, func(e *expr.Expr) expr.Eval { return e.Compile(func(id expr.ID) int { return l.slots[id] }) })
+		evals := apply(all, func(e *expr.Expr) expr.Eval {
+			return e.Compile(func(id expr.ID) int { return l.slots[id] })
+		})
 		return func() []row.Value { return apply(evals, func(eval expr.Eval) row.Value { return eval(values) }) }
 	}
 	var rows [][]row.Value

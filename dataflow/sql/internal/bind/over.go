@@ -45,7 +45,8 @@ func (b *block) inherit(w *ast.WindowDef) *ast.WindowDef {
 		return w
 	}
 	base := b.namedWindow(w.Refname, b.at(w))
-	if w.PartitionClause != nil || w.OrderClause != nil && base.OrderClause != nil || base.FrameOptions&frameIsGiven != 0 {
+	if w.PartitionClause != nil || w.OrderClause != nil && base.OrderClause != nil ||
+		base.FrameOptions&frameIsGiven != 0 {
 		fault.Throw(b.at(w), "the clauses of window %q cannot be overridden; write the window in full", w.Refname)
 	}
 	w = proto.CloneOf(w)
@@ -129,8 +130,10 @@ func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Exp
 			b.overPartition(n.Exprs, c, column)
 			return
 		}
-		if o := b.node; o.Kind != rel.Over || o.Frame != frame || !slices.EqualFunc(o.Exprs, n.Exprs, (*expr.Expr).Equal) ||
-			!slices.EqualFunc(o.Order, n.Order, rel.Sort.Equal) || slices.ContainsFunc(c.Inputs(), rel.ColumnsOf(o.New...).Touch) {
+		if o := b.node; o.Kind != rel.Over || o.Frame != frame ||
+			!slices.EqualFunc(o.Exprs, n.Exprs, (*expr.Expr).Equal) ||
+			!slices.EqualFunc(o.Order, n.Order, rel.Sort.Equal) ||
+			slices.ContainsFunc(c.Inputs(), rel.ColumnsOf(o.New...).Touch) {
 			b.add(n)
 		}
 		b.node.Calls, b.node.New = append(b.node.Calls, c), append(b.node.New, column)
@@ -175,7 +178,8 @@ func (b *block) frame(w *ast.WindowDef) rel.Frame {
 		f.Before = -1
 	default:
 		f.Before = b.span(w.StartOffset, "a frame", 0)
-		if _, days, _ := b.constant(w.StartOffset, "a frame", intervalType).Interval(); days != 0 && b.Zone != time.UTC {
+		if _, days, _ := b.constant(w.StartOffset, "a frame", intervalType).Interval(); days != 0 &&
+			b.Zone != time.UTC {
 			fault.Refuse(b.at(w.StartOffset), "a frame of days under SET timezone", "give it in hours")
 		}
 	}

@@ -28,7 +28,8 @@ const (
 // parse returns the statements of a script.
 func parse(s *fault.Script) []*ast.RawStmt {
 	if len(s.Text) > MaxScript {
-		fault.Throw(s.At(0), "the script has more than %d KiB; divide it into jobs, and read data from files", MaxScript>>10)
+		fault.Throw(s.At(0), "the script has more than %d KiB; divide it into jobs, and read data from files",
+			MaxScript>>10)
 	}
 	for i, r := range s.Text {
 		if r == 0 || r == utf8.RuneError && !strings.HasPrefix(s.Text[i:], "\uFFFD") {
@@ -52,7 +53,8 @@ func parse(s *fault.Script) []*ast.RawStmt {
 			raw.StmtLocation = tokens[i].Start // behind comments
 		}
 		if isDeeper(raw.ProtoReflect(), 2*maxDepth) { // a node is two messages
-			fault.Throw(s.At(raw.StmtLocation), "the statement is nested more than %d deep; divide it into views", maxDepth)
+			fault.Throw(s.At(raw.StmtLocation), "the statement is nested more than %d deep; divide it into views",
+				maxDepth)
 		}
 	}
 	return tree.Stmts
@@ -62,8 +64,8 @@ func compareStart(t *ast.ScanToken, offset int32) int { return cmp.Compare(t.Sta
 
 // checkTokens refuses what the parser would accept with another meaning, or take too long for.
 func checkTokens(s *fault.Script, tokens []*ast.ScanToken) {
-	// The parser backtracks: it reads a subquery once for each parenthesis directly before it, and the arguments of some
-	// functions twice. Passes has that number for each open parenthesis.
+	// The parser backtracks: it reads a subquery once for each parenthesis directly before it, and the arguments of
+	// some functions twice. Passes has that number for each open parenthesis.
 	passes, opened, work := []int{1}, 0, 0
 	for i, t := range tokens {
 		text, last := s.Text[t.Start:t.End], len(passes)-1
@@ -112,7 +114,8 @@ func children(m protoreflect.Message) (all []protoreflect.Message) {
 }
 
 func isDeeper(m protoreflect.Message, limit int) bool {
-	return limit < 0 || slices.ContainsFunc(children(m), func(c protoreflect.Message) bool { return isDeeper(c, limit-1) })
+	return limit < 0 ||
+		slices.ContainsFunc(children(m), func(c protoreflect.Message) bool { return isDeeper(c, limit-1) })
 }
 
 // offsetOf returns the offset of a node or else of its first part, or -1.

@@ -204,7 +204,8 @@ func (b *block) output(n *ast.Node, q rel.Query, clause string) (found *expr.Exp
 	if c := n.GetAConst(); c != nil {
 		i := int(c.GetIval().GetIval())
 		if i < 1 || i > len(q.Exprs) {
-			fault.Throw(b.at(n), "a constant in %s is the number of a column; use one from 1 to %d", clause, len(q.Exprs))
+			fault.Throw(b.at(n), "a constant in %s is the number of a column; use one from 1 to %d", clause,
+				len(q.Exprs))
 		}
 		return b.known(q.Exprs[i-1])
 	}

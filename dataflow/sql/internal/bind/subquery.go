@@ -90,7 +90,8 @@ func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.
 	return expr.Custom("only", value.Type, at, func(args []expr.Eval) expr.Eval {
 		return func(values []row.Value) row.Value {
 			if n := args[1](values).N; n > 1 {
-				fault.Throw(at, "the subquery has %d rows in place of one; add an aggregate, or ORDER BY with LIMIT 1", n)
+				fault.Throw(at, "the subquery has %d rows in place of one; add an aggregate, or ORDER BY with LIMIT 1",
+					n)
 			}
 			return args[0](values)
 		}
@@ -141,7 +142,9 @@ func (b *block) any(n *rel.Node, test *expr.Expr, isTwoValued bool, at fault.Pos
 	v := &rel.View{Query: rel.Query{Node: n, Exprs: within(n, append(slices.Clip(cond), test, unknown))}}
 	use := func(last ...*expr.Expr) (*rel.Node, []*expr.Expr) {
 		q := b.refer(v, at)
-		return q.Node, apply(slices.Concat(cond, last), func(e *expr.Expr) *expr.Expr { return rel.Substitute(e, v.Exprs, q.Exprs) })
+		return q.Node, apply(slices.Concat(cond, last), func(e *expr.Expr) *expr.Expr {
+			return rel.Substitute(e, v.Exprs, q.Exprs)
+		})
 	}
 	rows, all := use(rel.Conjuncts(test)...)
 	found := b.mark(rows, all, at)

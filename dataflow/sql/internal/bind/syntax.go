@@ -16,7 +16,8 @@ import (
 // with » before the token of the error, and with ' for each string.
 var hints = []struct{ pattern, hint string }{
 	{`WATERMARK »FOR`, "declare event time in WITH, as in event_time = 'at', disorder = '5 s'"},
-	{`TABLE »?\(|DESCRIPTOR|\( »?TABLE`, "write a window as FROM tumble(bids, at, interval '1 min'), or with hop, cumulate or session"},
+	{`TABLE »?\(|DESCRIPTOR|\( »?TABLE`,
+		"write a window as FROM tumble(bids, at, interval '1 min'), or with hop, cumulate or session"},
 	{`FOR »?SYSTEM_TIME`, "write JOIN as_of(rates, o.at) r ON r.currency = o.currency"},
 	{`MATCH_RECOGNIZE`, "MATCH_RECOGNIZE is not supported; use lag with OVER, or package pattern in Go"},
 	{`»' =`, "write the names of options without quotes, as in WITH (connector = 'kafka')"},

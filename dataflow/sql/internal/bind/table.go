@@ -167,7 +167,9 @@ func (c *Catalog) connect(
 	o := &connector.Options{At: at}
 	for _, n := range options {
 		d := n.GetDefElem()
-		x := connector.Option{Name: strings.TrimPrefix(d.Defnamespace+"."+d.Defname, "."), Value: valueOf(d), At: c.at(d)}
+		x := connector.Option{
+			Name: strings.TrimPrefix(d.Defnamespace+"."+d.Defname, "."), Value: valueOf(d), At: c.at(d),
+		}
 		if slices.ContainsFunc(o.List, func(other connector.Option) bool { return other.Name == x.Name }) {
 			fault.Check(at, o.Fail(x.Name, "it is given twice; remove one"))
 		}
@@ -238,8 +240,9 @@ func (c *Catalog) readTime(t *table, column string) {
 	}
 	e := cmp.Or(t.columns[t.time].generated, t.columns[t.time].self)
 	if !isTime(e.Type) {
-		fault.Check(t.At, o.Fail("event_time", "%s is %v; use a timestamp or timestamptz, which may be computed, as in "+
-			"at timestamptz GENERATED ALWAYS AS (to_timestamp(millis / 1000.0))", column, e.Type))
+		fault.Check(t.At,
+			o.Fail("event_time", "%s is %v; use a timestamp or timestamptz, which may be computed, as in "+
+				"at timestamptz GENERATED ALWAYS AS (to_timestamp(millis / 1000.0))", column, e.Type))
 	}
 	t.Disorder, _ = o.Duration("disorder")
 	t.Idle, _ = o.Duration("idle")
@@ -248,7 +251,8 @@ func (c *Catalog) readTime(t *table, column string) {
 		t.Advance = &d
 	}
 	if (t.Advance != nil || t.MaxAhead > 0) && e.Type.Kind == row.Timestamp && c.Zone != time.UTC {
-		fault.Check(t.At, o.Fail("event_time", "advance and max_ahead compare %s with the clock; make it timestamptz", column))
+		fault.Check(t.At,
+			o.Fail("event_time", "advance and max_ahead compare %s with the clock; make it timestamptz", column))
 	}
 	stored, reads := t.stored(), rel.ColumnsOf(e)
 	for i, self := range stored {

@@ -152,7 +152,8 @@ func (b *block) windowSize(n *rel.Node, args []*ast.Node) {
 	isOfDays := micros == 0 && (w.Func != "hop" || w.Step%windows.Day == 0)
 	if isOfDays && n.Time.Type.Kind == row.Timestamptz && b.Zone != time.UTC {
 		if w.Zone = b.Zone; w.Offset%windows.Day != 0 {
-			fault.Refuse(b.at(args[1]), "an offset of hours for days in a time zone", "subtract it from the time column")
+			fault.Refuse(b.at(args[1]), "an offset of hours for days in a time zone",
+				"subtract it from the time column")
 		}
 	}
 }
@@ -168,7 +169,9 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	if j.Jointype != ast.JoinType_JOIN_INNER && j.Jointype != ast.JoinType_JOIN_LEFT {
 		fault.Refuse(at, "as_of in a RIGHT or FULL JOIN", "write "+timeFuncs["as_of"])
 	}
-	n := &rel.Node{Kind: rel.AsOf, At: at, In: []*rel.Node{left.node}, Source: &t.Source, New: b.columnsLike(t.stored())}
+	n := &rel.Node{
+		Kind: rel.AsOf, At: at, In: []*rel.Node{left.node}, Source: &t.Source, New: b.columnsLike(t.stored()),
+	}
 	if len(f.Args) == 2 {
 		n.Time = b.seeing(left.scope).bind(f.Args[1], "as_of", 0)
 	}
@@ -198,7 +201,9 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	q = right.query()
 	matches := b.column(boolType, at)
 	q.Node = q.Node.With([]*expr.Expr{matches}, rel.And(cond...))
-	q.Exprs = apply(q.Exprs, func(e *expr.Expr) *expr.Expr { return b.x.Call(expr.OpCase, at, matches, e, null(e.Type)) })
+	q.Exprs = apply(q.Exprs, func(e *expr.Expr) *expr.Expr {
+		return b.x.Call(expr.OpCase, at, matches, e, null(e.Type))
+	})
 	right = b.itemOf(q, name, a)
 	return b.merged(j, right.node, left, right)
 }
@@ -215,7 +220,9 @@ func keyFor(column *expr.Expr, cond []*expr.Expr, others rel.Columns) *expr.Expr
 		case own.Op == expr.OpCast && own.Args[0].Equal(column) && isInteger(own) && isInteger(column):
 			// A cast would fail for a value that is out of range, and so matches nothing.
 			return expr.Custom("key", column.Type, key.At, func(args []expr.Eval) expr.Eval {
-				return func(values []row.Value) row.Value { return row.Value{Kind: column.Type.Kind, N: args[0](values).N} }
+				return func(values []row.Value) row.Value {
+					return row.Value{Kind: column.Type.Kind, N: args[0](values).N}
+				}
 			}, key)
 		}
 	}

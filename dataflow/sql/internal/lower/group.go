@@ -95,7 +95,8 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 				"WHERE rank <= 10; or partition by a window, or order by event time")
 		}
 		o := n.On(n.In...)
-		o.Calls, o.Frame = []*rel.Call{{Func: aggregate.Func{Name: n.Rank}}}, rel.Frame{IsRows: true, Before: rel.NoLimit}
+		o.Calls, o.Frame = []*rel.Call{{Func: aggregate.Func{Name: n.Rank}}},
+			rel.Frame{IsRows: true, Before: rel.NoLimit}
 		return f.over(o, in)
 	}
 
@@ -110,8 +111,9 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	option := s.timed()
 	if closer == nil {
 		if option = s.stores(true); in.updates || len(n.Exprs) > 0 {
-			s.unbounded(in.grows, "rows for each key of %[1]s for ever; if new keys keep coming, partition by a window, "+
-				"or read recent(%[1]s, interval)")
+			s.unbounded(in.grows,
+				"rows for each key of %[1]s for ever; if new keys keep coming, partition by a window, "+
+					"or read recent(%[1]s, interval)")
 		}
 	}
 	if len(n.Exprs) == 0 {
@@ -155,9 +157,12 @@ func (f *Flow) over(n *rel.Node, in stream) stream {
 	window := " over" + frame + in.list("by", n.Exprs) + in.order(n.Order)
 	s := f.step(n.At, "over", in.calls(n.Calls)+window+in.list("with", columns), in)
 	isEndless := n.Frame.Before == rel.NoLimit
-	d := &steps.Over{Query: s.query, Order: n.Order, Frame: n.Frame, Aggregates: steps.NewAggregates(n.Calls, !isEndless)}
+	d := &steps.Over{
+		Query: s.query, Order: n.Order, Frame: n.Frame, Aggregates: steps.NewAggregates(n.Calls, !isEndless),
+	}
 	if len(n.Exprs) > 0 && (n.Frame.IsRows || isEndless) || isEndless && d.Aggregates.KeepsValues() {
-		s.unbounded(in.grows, "a frame for each key of %[1]s for ever; if new keys keep coming, use RANGE interval PRECEDING")
+		s.unbounded(in.grows,
+			"a frame for each key of %[1]s for ever; if new keys keep coming, use RANGE interval PRECEDING")
 	}
 	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)
 	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, values), s.name, s.timed()))

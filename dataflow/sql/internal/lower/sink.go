@@ -51,7 +51,8 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 		fault.Throw(t.At, "the result of %s updates; use sql.Table, or group by a window of event time", t.Name)
 	case in.updates:
 		fault.Throw(t.At, "the result of the query updates, and %s can only append; give it a PRIMARY KEY (after AS, "+
-			"the option key), or the option changes = 'weights' or 'debezium', or group by a window of event time", t.Name)
+			"the option key), or the option changes = 'weights' or 'debezium', or group by a window of event time",
+			t.Name)
 	default:
 		f.append(t, in, values)
 	}
@@ -123,10 +124,13 @@ func (f *Flow) changes(t *rel.Sink, in stream, keys, values []*expr.Expr) {
 		}))
 		return
 	}
-	if t.Use != rel.Printed && slices.ContainsFunc(columns, func(c connector.Column) bool { return c.Name == "weight" }) {
+	if t.Use != rel.Printed &&
+		slices.ContainsFunc(columns, func(c connector.Column) bool { return c.Name == "weight" }) {
 		fault.Throw(t.At, "changes = 'weights' adds the column weight, which %s has; rename or remove that", t.Name)
 	}
-	t.Columns = append(slices.Clip(columns), connector.Column{Name: "weight", Type: row.Type{Kind: row.Int8}, NotNull: true})
+	t.Columns = append(slices.Clip(columns), connector.Column{
+		Name: "weight", Type: row.Type{Kind: row.Int8}, NotNull: true,
+	})
 	out := s.output(rows)
 	f.addColumns(&out, t)
 	f.append(t, out, out.layout)
@@ -165,7 +169,8 @@ func (f *Flow) debezium(t *rel.Sink, s *step, updates dataflow.Stream[steps.Upda
 		return row.Of(object(u.Before), object(u.After), row.TextOf(ops[u.Kind]))
 	}))
 	t.Columns = []connector.Column{
-		{Name: "before", Type: jsonb}, {Name: "after", Type: jsonb}, {Name: "op", Type: row.Type{Kind: row.Text}, NotNull: true},
+		{Name: "before", Type: jsonb}, {Name: "after", Type: jsonb},
+		{Name: "op", Type: row.Type{Kind: row.Text}, NotNull: true},
 	}
 	f.addColumns(&out, t)
 	f.append(t, out, out.layout)

@@ -28,8 +28,11 @@ func (f *Flow) read(t *rel.Source) connector.Source {
 	in, err := t.Connector.Read(f.g, &t.Table)
 	checkConnector(t.At, &t.Table, err)
 	if t.Key != nil && in.Table == nil {
-		keyed := dataflow.KeyBy(*in.Rows, t.Step+"/keyed", t.KeyOf, dataflow.Parallelism(f.builder.Parallelism(*in.Rows)))
-		in.Table = new(dataflow.Upsert(keyed, t.Step+"/rows", func(r row.Row) (row.Row, bool) { return r, true }, t.Stored...))
+		keyed := dataflow.KeyBy(*in.Rows, t.Step+"/keyed", t.KeyOf,
+			dataflow.Parallelism(f.builder.Parallelism(*in.Rows)))
+		in.Table = new(dataflow.Upsert(keyed, t.Step+"/rows", func(r row.Row) (row.Row, bool) {
+			return r, true
+		}, t.Stored...))
 	}
 	f.sources[t] = in
 	return in

@@ -193,7 +193,8 @@ func (f *Flow) retime(n *rel.Node, in stream, e *expr.Expr, what string) stream 
 	t, ok := in.timing(e)
 	if !ok {
 		fault.Refuse(cmp.Or(e.At, n.At), what+" by another value than event time",
-			"use the column of the option event_time, or the bound of a window, before any join without a bound in time")
+			"use the column of the option event_time, or the bound of a window, before any join without "+
+				"a bound in time")
 	}
 	if t.isExact() {
 		return in

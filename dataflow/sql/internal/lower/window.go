@@ -37,7 +37,8 @@ func (f *Flow) window(n *rel.Node, in stream) stream {
 		})
 	}}
 	out := in.then(&rel.Node{
-		Kind: rel.Expand, At: n.At, Set: set, Exprs: []*expr.Expr{n.Time}, New: append(slices.Clip(n.New), f.column(row.Int8)),
+		Kind: rel.Expand, At: n.At, Set: set, Exprs: []*expr.Expr{n.Time},
+		New: append(slices.Clip(n.New), f.column(row.Int8)),
 	})
 	if t, ok := in.timing(n.Time); ok {
 		_, most := w.Lengths()
@@ -68,7 +69,8 @@ func canMerge(n, w *rel.Node, in stream) bool {
 // withSessionEnd returns a Group that has the end of a session as a key if its other keys determine that. The start
 // does not say when a session closes.
 func withSessionEnd(n, w *rel.Node) *rel.Node {
-	if w.Windows.Func != "session" || !areAmong(slices.Concat(w.Exprs, w.New[:1]), n.Exprs) || areAmong(w.New, n.Exprs) {
+	if w.Windows.Func != "session" || !areAmong(slices.Concat(w.Exprs, w.New[:1]), n.Exprs) ||
+		areAmong(w.New, n.Exprs) {
 		return n
 	}
 	n = n.On(w)
@@ -108,20 +110,22 @@ func (f *Flow) mergedWindows(n, w *rel.Node, in stream) stream {
 // sessions keeps the rows of a session until it ends.
 func (f *Flow) sessions(n *rel.Node, in stream) stream {
 	columns, kind := in.needed(n.Needed), n.Time.Type.Kind
-	s := f.step(n.At, "session", n.Windows.String()+" of "+in.text(n.Time)+in.list("by", n.Exprs)+in.list("with", columns), in)
+	s := f.step(n.At, "session",
+		n.Windows.String()+" of "+in.text(n.Time)+in.list("by", n.Exprs)+in.list("with", columns), in)
 	rows := agg.On(func(c steps.Change) row.Row { return row.Row(strings.Clone(string(c.Row))) }, agg.List[row.Row]())
 	rows.Name = s.query
 	windowed := dataflow.Window(s.keyed(in, "in", n.Exprs, columns), specOf(n.Windows))
 	panes := dataflow.Aggregate(windowed, s.name, rows, version("query", s.digest), dataflow.AnyOrder())
-	out := s.output(dataflow.FlatMap(panes, s.name+"/out", func(p dataflow.Pane[row.Row, []row.Row]) iter.Seq[steps.Change] {
-		return func(yield func(steps.Change) bool) {
-			for _, r := range p.Value {
-				if !yield(withBounds("", r, kind, p.Start, p.End)) {
-					return
+	out := s.output(dataflow.FlatMap(panes, s.name+"/out",
+		func(p dataflow.Pane[row.Row, []row.Row]) iter.Seq[steps.Change] {
+			return func(yield func(steps.Change) bool) {
+				for _, r := range p.Value {
+					if !yield(withBounds("", r, kind, p.Start, p.End)) {
+						return
+					}
 				}
 			}
-		}
-	}))
+		}))
 	out.pass(in, columns)
 	out.addBounds(n, in)
 	return out
@@ -129,7 +133,8 @@ func (f *Flow) sessions(n *rel.Node, in stream) stream {
 
 func withBounds(key, values row.Row, kind row.Kind, start, end time.Time) steps.Change {
 	b := append(append(make([]byte, 0, 128), key...), values...)
-	b = row.Append(row.Append(b, row.Value{Kind: kind, N: start.UnixMicro()}), row.Value{Kind: kind, N: end.UnixMicro()})
+	b = row.Append(row.Append(b, row.Value{Kind: kind, N: start.UnixMicro()}),
+		row.Value{Kind: kind, N: end.UnixMicro()})
 	return steps.Change{Row: row.Row(b), Weight: 1}
 }
 

@@ -153,9 +153,10 @@ func isAbsence(cond []*expr.Expr, before *Node) bool {
 	if before.Kind != Join || before.Join != Inner && before.Join != Left {
 		return false
 	}
-	return !slices.ContainsFunc(cond, before.In[1].Columns().Touch) && slices.ContainsFunc(cond, func(c *expr.Expr) bool {
-		return (c.Op == "<" || c.Op == "<=" || c.Op == ">" || c.Op == ">=") && c.Args[0].Type.Kind.IsTime()
-	})
+	return !slices.ContainsFunc(cond, before.In[1].Columns().Touch) &&
+		slices.ContainsFunc(cond, func(c *expr.Expr) bool {
+			return (c.Op == "<" || c.Op == "<=" || c.Op == ">" || c.Op == ">=") && c.Args[0].Type.Kind.IsTime()
+		})
 }
 
 // sharesColumnsWith returns a test for another copy of a view that a node is made of.
@@ -174,7 +175,9 @@ func order(n *Node, cond []*expr.Expr) *Node {
 				wanted = append(wanted, other)
 			}
 		}
-		i := max(0, slices.IndexFunc(rest, func(in *Node) bool { return slices.ContainsFunc(wanted, in.Columns().Cover) }))
+		i := max(0, slices.IndexFunc(rest, func(in *Node) bool {
+			return slices.ContainsFunc(wanted, in.Columns().Cover)
+		}))
 		joined = &Node{Kind: Join, Join: Inner, At: rest[i].At, In: []*Node{joined, rest[i]}}
 		rest = slices.Delete(rest, i, i+1)
 	}

@@ -253,7 +253,9 @@ func (a *Aggregates) Mergeable(name string) agg.Aggregate[Change, []aggregate.Ac
 			return accs
 		},
 		Result: func(accs []aggregate.Acc) row.Row {
-			return row.Row(a.appendResults(make([]byte, 0, 64), func(i int) row.Value { return a.calls[i].result(accs[i]) }))
+			return row.Row(a.appendResults(make([]byte, 0, 64), func(i int) row.Value {
+				return a.calls[i].result(accs[i])
+			}))
 		},
 	}
 }

@@ -270,8 +270,10 @@ func (c *calc) report(r row.Row, f failure) error {
 	if f.err.At.Script != nil {
 		at = f.err.At.Position().String() + ": "
 	}
-	return operator.Permanent(operator.Errorf("%s%s; the row has %s; exclude such rows with WHERE or CASE, or count and "+
-		"drop them with SET on_error = 'drop'", at, operator.Private(f.err.Err.Error()), operator.Private(c.describe(r))))
+	return operator.Permanent(operator.Errorf(
+		"%s%s; the row has %s; exclude such rows with WHERE or CASE, or count and "+
+			"drop them with SET on_error = 'drop'", at, operator.Private(f.err.Err.Error()),
+		operator.Private(c.describe(r))))
 }
 
 // describe returns the columns of a row that have names.

@@ -84,7 +84,9 @@ func (g *group) settle(c *context, t *totals) error {
 }
 
 func (g *group) results(c *context, t *totals) row.Row {
-	return g.rows.End(g.appendResults(g.rows.Begin(), func(i int) row.Value { return g.result(c, &g.calls[i], t.Accs[i]) }))
+	return g.rows.End(g.appendResults(g.rows.Begin(), func(i int) row.Value {
+		return g.result(c, &g.calls[i], t.Accs[i])
+	}))
 }
 
 func (g *group) emit(c *context, results row.Row, weight int64) {

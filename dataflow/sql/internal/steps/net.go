@@ -18,7 +18,8 @@ type Net struct {
 
 func (d *Net) duplicate(key row.Row) error {
 	return operator.Permanent(operator.Errorf("%v: the query has several rows for the key %s of table %s; add columns "+
-		"to the key, or choose one row with GROUP BY or DISTINCT ON", d.At.Position(), operator.Private(key.String()), d.Table))
+		"to the key, or choose one row with GROUP BY or DISTINCT ON", d.At.Position(), operator.Private(key.String()),
+		d.Table))
 }
 
 // Updates adds the step for a sink with a key.
