@@ -188,3 +188,11 @@ func TestFunctions(t *testing.T) {
 	w.add("u", "a.b.c|1", "a.b.c|2", "NULL|1")
 	w.expect("q", "4", "NULL")
 }
+
+func TestLimitWithoutOrder(t *testing.T) {
+	w := started(t, schema+sinkOf("q", "SELECT v FROM u LIMIT 2"))
+	w.add("u", "a|9", "a|8", "a|7")
+	w.expect("q", "9", "8")
+	w.add("u", "a|1")
+	w.expect("q", "9", "8")
+}

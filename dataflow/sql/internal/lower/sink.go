@@ -33,7 +33,8 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 
 	switch {
 	case t.Use == rel.Kept && (t.Key == nil || t.Changes != ""):
-		fault.Throw(t.At, "%s is looked up by key; give it WITH (key = 'column'), and no option changes", t.Name)
+		fault.Throw(t.At, "%s is looked up by key; give it WITH (key = 'column'), and no option changes; for a single "+
+			"row, select a constant as the key", t.Name)
 	case t.Changes == "weights" && t.Key != nil && t.Use != rel.Printed:
 		fault.Check(t.At, t.Options.Fail("changes", "rows with weights have no key; remove the key, or use 'debezium'"))
 	case t.Changes != "":

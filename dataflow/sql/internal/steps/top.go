@@ -21,6 +21,9 @@ type Top struct {
 	Closing            Closing // may be nil
 }
 
+// takesFirst reports whether any rows will do, so that later ones need not replace the first.
+func (d *Top) takesFirst() bool { return d.Appends && len(d.Order) == 0 && d.Rank == "row_number" }
+
 // Add adds the step.
 func (d *Top) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 	return dataflow.Process(in, name, func() *top {
@@ -84,6 +87,9 @@ func (t *top) Process(c *context, in Change) error {
 		return t.settle(c, best)
 	}
 
+	if t.takesFirst() && (best.Last != "" || int64(must(t.fresh.Len(c))) >= t.Limit) {
+		return nil
+	}
 	rest := in.Row.Decode(t.values)
 	t.buf = appendOrder(t.buf[:0], t.Order, t.values)
 	cut, matters := len(t.buf), best.Last == "" || text(t.buf) <= best.Last
@@ -182,7 +188,9 @@ func (t *top) settle(c *context, best ranking) error {
 		b = row.Append(row.Append(b, row.IntOf(int64(it.Cut))), row.IntOf(it.Weight))
 	}
 	best = ranking{Items: t.rows.End(b)}
-	if last := t.now[len(t.now)-1]; isFull {
+	if last := t.now[len(t.now)-1]; isFull && t.takesFirst() {
+		best.Last = "full"
+	} else if isFull {
 		best.Last = last.Key[:last.Cut]
 	}
 	return t.best.Set(c, best)
