@@ -64,7 +64,7 @@ func Input[T any](s *Stage, name string, in dataflow.Stream[T], opts ...InputOpt
 	})
 }
 
-// InputTable lets queries read a table. Its primary key has the columns of K, and its other columns are those of V with
+// InputTable lets queries read a table. Its primary key has the columns of K, and its other columns come from V with
 // other names. If K or V is no struct, its column is called key or value.
 func InputTable[K comparable, V any](s *Stage, name string, in dataflow.Table[K, V], opts ...InputOption) {
 	s.try(func() {

@@ -1,5 +1,5 @@
 // Package sql runs queries in PostgreSQL's dialect as steps of a flow. At each checkpoint, the result of a query is
-// what PostgreSQL would answer for the input that has been read so far.
+// PostgreSQL's result for the input that has been read so far.
 //
 // A [Stage] takes streams and tables of a Go flow, and returns others:
 //

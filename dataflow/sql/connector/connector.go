@@ -27,7 +27,7 @@ type Connector interface {
 type Source struct {
 	// Rows are appended to the table. If that has a key, each replaces the row with its key.
 	Rows *dataflow.Stream[Row]
-	// Table has all rows of a table with a key. Its keys are those of [Table.KeyOf].
+	// Table has all rows of a table with a key. Its keys come from [Table.KeyOf].
 	Table *dataflow.Table[Row, Row]
 }
 
@@ -37,7 +37,7 @@ type Table struct {
 	Step    string
 	Columns []Column
 	Key     []int // the columns of the primary key
-	// Options has the options of WITH. One that nobody has asked for is a mistake.
+	// Options has the options of WITH. An unread option is an error.
 	Options *Options
 	// Zone is the time zone of the script.
 	Zone *time.Location

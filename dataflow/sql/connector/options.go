@@ -120,7 +120,7 @@ func (o *Options) Fail(name, format string, args ...any) error {
 // Err returns the first mistake, or nil.
 func (o *Options) Err() error { return o.err }
 
-// Unasked is like Err, but an option that nobody has asked for is a mistake, too.
+// Unasked is like Err, but an unread option is an error, too.
 func (o *Options) Unasked() error {
 	for _, x := range o.List {
 		if !slices.Contains(o.asked, x.Name) {

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	// secretName and addressName match the names of options, also those that other programs have.
+	// secretName and addressName match the names of options, including other programs' names.
 	secretName  = regexp.MustCompile(`(?i)(password|secret|token|(secret|secret.access|api).key)$`)
 	addressName = regexp.MustCompile(`(?i)(url|brokers|registry|endpoint|address)$`)
 	// userInfo matches an address with a password, even if that lacks its escapes, and one of the web with any user.

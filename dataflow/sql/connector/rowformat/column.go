@@ -61,7 +61,7 @@ func KeyTable(t *connector.Table) *connector.Table {
 	return key
 }
 
-// KeyedBy returns a copy of t whose key is the columns that an option lists, or else that of t.
+// KeyedBy returns a copy of t whose key is the columns that an option lists, or else t's key.
 func KeyedBy(t *connector.Table, option string) *connector.Table {
 	keyed := *t
 	if t.Options.Text(option) != "" {

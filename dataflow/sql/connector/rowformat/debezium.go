@@ -36,7 +36,7 @@ func NewDebezium(t *connector.Table) *Debezium {
 	return d
 }
 
-// GuessTypes makes the decoder take values without a schema for those of Debezium.
+// GuessTypes makes the decoder assume Debezium's encodings for values without a schema.
 func (j *JSON) GuessTypes() {
 	for i, c := range j.columns {
 		j.columns[i].isDebezium, j.columns[i].convert = true, guessConversion(c.Type)

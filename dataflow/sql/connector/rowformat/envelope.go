@@ -102,7 +102,7 @@ var timeUnits = map[string]time.Duration{
 
 // fromCount converts units since 1970 to a time in UTC. Unlike package connect it takes all years of SQL.
 func fromCount(unit time.Duration) connect.Conversion {
-	// Debezium writes infinite timestamps as the largest numbers. Those of dates have overflowed.
+	// Debezium writes infinite timestamps as the largest numbers. Infinite dates have overflowed.
 	const infinity, dateInfinity, minusDateInfinity = 9223372036825200000, -2147472692, -2147472691
 	return func(value []byte) ([]byte, error) {
 		n, err := strconv.ParseInt(view(value), 10, 64)
@@ -123,7 +123,7 @@ func fromCount(unit time.Duration) connect.Conversion {
 	}
 }
 
-// guessConversion returns the conversion for Debezium's values without a schema. It also takes those of to_jsonb.
+// guessConversion returns the conversion for Debezium's values without a schema. It also takes to_jsonb's output.
 func guessConversion(t row.Type) connect.Conversion {
 	var name string
 	switch t.Kind {

@@ -66,7 +66,7 @@ func (b *parquetBuffer) Add(r unsafe.Pointer) error {
 type parquetDecoder struct {
 	container.Decoder
 	columns []column
-	values  []any // of those that are used
+	values  []any // of the used columns
 	rows    row.Builder
 }
 

@@ -23,7 +23,7 @@ type Acc struct {
 	S        string
 }
 
-// Terms are counters of 128 bits, sorted by their keys; those that are zero are left out. A key has a class (1 byte), a
+// Terms are counters of 128 bits, sorted by their keys; zeros are omitted. A key has a class (1 byte), a
 // group and a place (2 bytes each). All are big-endian.
 //
 // A value adds each of its digits in base 2^64, times its weight, to the counter of the digit's place. Nothing carries
@@ -36,7 +36,7 @@ const keySize, termSize = 5, 5 + 16
 const (
 	sums    = iota
 	squares // only for variances
-	scales  // counts the values, since the greatest scale among them is that of the result
+	scales  // counts the values, since the greatest scale among them is the result's
 	nans
 	infinities // group 0 is the negative one
 )
@@ -168,7 +168,7 @@ func (t terms) special() (f float64) {
 	return f
 }
 
-// A layout says what an aggregate keeps in its Acc.
+// A layout describes the contents of an aggregate's Acc.
 type layout struct{ mayBeShort, hasSquares bool }
 
 func (l layout) isShort(a Acc) bool { return l.mayBeShort && len(a.S) <= 1 }

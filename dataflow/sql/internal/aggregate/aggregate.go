@@ -59,7 +59,7 @@ var aggregates = map[string]struct {
 // Names returns the names of the aggregates that Bind accepts, sorted.
 func Names() []string { return slices.Sorted(maps.Keys(aggregates)) }
 
-// remedy returns what to use for an aggregate of PostgreSQL that is refused, or "".
+// remedy returns a substitute for an aggregate of PostgreSQL that is refused, or "".
 func remedy(name string) string {
 	switch name {
 	case "any_value", "range_agg", "range_intersect_agg":

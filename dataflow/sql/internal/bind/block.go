@@ -32,7 +32,7 @@ type block struct {
 	deferred   []*deferred
 	wanted     []*expr.Expr // all that is computed behind the window functions
 	windows    map[string]*ast.WindowDef
-	isTest     map[*ast.SubLink]bool // subqueries for which NULL is as good as false
+	isTest     map[*ast.SubLink]bool // subqueries for which NULL is equivalent to false
 }
 
 // A scope has the names that expressions see.

@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// A Catalog has what the statements of one flow have declared.
+// A Catalog holds the declarations of one flow.
 type Catalog struct {
 	Connectors map[string]connector.Connector
 	Funcs      map[string]expr.Func
@@ -57,7 +57,7 @@ func (c *Catalog) enter(s *fault.Script, raw *ast.RawStmt) {
 	c.hasBegun = c.hasBegun || raw.Stmt.GetVariableSetStmt() == nil
 }
 
-// at returns the position of a node, or else that of its statement.
+// at returns the position of a node, or else of its statement.
 func (c *Catalog) at(n proto.Message) fault.Pos {
 	return cmp.Or(c.x.Script.At(offsetOf(n.ProtoReflect())), c.start)
 }
@@ -78,7 +78,7 @@ func (c *Catalog) columnsLike(all []*expr.Expr) (columns []*expr.Expr) {
 	return columns
 }
 
-// Script binds the statements of a script, and returns what they write.
+// Script binds the statements of a script, and returns their sinks.
 func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 	c.sinks = nil
 	for _, raw := range parse(s) {

@@ -202,7 +202,7 @@ func shared(j *ast.JoinExpr, left, right item) []string {
 	return slices.DeleteFunc(left.query().Names, func(name string) bool { return !slices.Contains(others, name) })
 }
 
-// joinCondition binds the condition of a join, in a block of its own.
+// joinCondition binds the condition of a join, in a separate block.
 func (b *block) joinCondition(j *ast.JoinExpr, left, right item) (on *block, cond []*expr.Expr) {
 	at := b.at(j.Rarg)
 	on = b.seeing(left.and(right.scope, at))

@@ -62,7 +62,7 @@ func parse(s *fault.Script) []*ast.RawStmt {
 
 func compareStart(t *ast.ScanToken, offset int32) int { return cmp.Compare(t.Start, offset) }
 
-// checkTokens refuses what the parser would accept with another meaning, or take too long for.
+// checkTokens refuses input that the parser would accept with another meaning, or take too long for.
 func checkTokens(s *fault.Script, tokens []*ast.ScanToken) {
 	// The parser backtracks: it reads a subquery once for each parenthesis directly before it, and the arguments of
 	// some functions twice. Passes has that number for each open parenthesis.

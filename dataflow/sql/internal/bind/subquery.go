@@ -74,7 +74,7 @@ func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.
 		})
 	}
 
-	// The least value of each column is that of the only row.
+	// With one row, the minimum of each column is its value.
 	count, inner := b.column(bigintType, at), within(q.Node, q.Exprs)
 	g := &rel.Node{Kind: rel.Group, At: at, New: append(b.columnsLike(inner), count)}
 	for _, e := range inner {

@@ -12,7 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 )
 
-// hints have our forms for those of other systems. A pattern matches the tokens around a syntax error, in upper case,
+// hints translate the syntax of other systems. A pattern matches the tokens around a syntax error, in upper case,
 // with » before the token of the error, and with ' for each string.
 var hints = []struct{ pattern, hint string }{
 	{`WATERMARK »FOR`, "declare event time in WITH, as in event_time = 'at', disorder = '5 s'"},

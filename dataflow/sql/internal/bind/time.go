@@ -82,7 +82,7 @@ func (b *block) timeFunction(f *ast.FuncCall, a *ast.Alias) item {
 		n.Exprs = inner.keys(f.Args[2:])
 	default:
 		inner.window(n, f)
-		for i, bound := range []string{"window_start", "window_end"} { // they replace those of an earlier window
+		for i, bound := range []string{"window_start", "window_end"} { // they replace an earlier window's columns
 			if old := slices.Index(q.Names, bound); old >= 0 {
 				q.Names, q.Exprs = slices.Delete(q.Names, old, old+1), slices.Delete(q.Exprs, old, old+1)
 			}

@@ -101,7 +101,7 @@ func (b *Binder) node(node *ast.Node, at fault.Pos) *Expr {
 	return nil
 }
 
-// content returns what a node wraps.
+// content returns the message inside a node.
 func content(n *ast.Node) any { return reflect.ValueOf(n.Node).Elem().Field(0).Interface() }
 
 func (b *Binder) at(n *ast.Node) fault.Pos {
@@ -179,7 +179,7 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 	return b.Call(name, at, b.all(n.Args)...)
 }
 
-// named returns arguments in the order of their names. Those that are left out are 0.
+// named returns arguments in the order of their names. Omitted ones are 0.
 func (b *Binder) named(nodes []*ast.Node, at fault.Pos, names ...string) []*Expr {
 	zero := integer(0, at)
 	args, isNamed := slices.Repeat([]*Expr{zero}, len(names)), false

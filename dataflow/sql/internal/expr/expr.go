@@ -25,7 +25,7 @@ type Expr struct {
 
 	// detail has all else that the result depends on, such as the time zone.
 	detail string
-	// compile makes the function of an expression from those of its arguments. It is nil for columns and constants.
+	// compile makes the function of an expression from its compiled arguments. It is nil for columns and constants.
 	compile func(e *Expr, args []Eval) Eval
 }
 
@@ -58,7 +58,7 @@ func Const(v row.Value, t row.Type, at fault.Pos) *Expr {
 	return &Expr{Op: OpConst, Value: v, Type: t, At: at}
 }
 
-// Custom returns an expression that the caller compiles. Op must identify what it computes.
+// Custom returns an expression that the caller compiles. Op must identify the computation.
 func Custom(op string, t row.Type, at fault.Pos, compile func(args []Eval) Eval, args ...*Expr) *Expr {
 	return &Expr{Op: op, Type: t, At: at, Args: args, compile: func(_ *Expr, args []Eval) Eval { return compile(args) }}
 }

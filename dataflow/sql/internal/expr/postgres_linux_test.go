@@ -22,7 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
-// A judge compares results with those of PostgreSQL.
+// A judge compares results with PostgreSQL's.
 type judge struct {
 	conn  *pgconn.PgConn
 	zone  *time.Location

@@ -57,7 +57,7 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 	return s, cast, actual(s.Result, row.Type{})
 }
 
-// accepts reports whether a signature takes some types, and returns what [builtin.Elem] stands for.
+// accepts reports whether a signature takes some types, and returns the type bound to [builtin.Elem].
 func accepts(s *builtin.Signature, types []row.Type) (elem row.Type, ok bool) {
 	ok = len(types) == len(s.Args) || s.IsVariadic && len(types) > len(s.Args)
 	for i := 0; ok && i < len(types); i++ {

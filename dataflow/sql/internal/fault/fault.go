@@ -48,7 +48,7 @@ func (p Pos) line() (before, after string) {
 	return before[strings.LastIndexByte(before, '\n')+1:], strings.TrimRight(after, "\r")
 }
 
-// Excerpt returns two lines, each behind a line break: that of the position, shortened if it is long, and a caret.
+// Excerpt returns two lines, each behind a line break: the source line, shortened if it is long, and a caret.
 func (p Pos) Excerpt() string {
 	if p.Script == nil {
 		return ""
@@ -71,7 +71,7 @@ type Error struct {
 	At Pos
 	// Err has the cause and the remedy.
 	Err error
-	// IsRefusal says that PostgreSQL would accept what the script has, and Flyball does not support it.
+	// IsRefusal says that PostgreSQL would accept the script, and Flyball does not support it.
 	IsRefusal bool
 	// IsSecret says that the line may have a password, so it is not shown.
 	IsSecret bool

@@ -1,4 +1,4 @@
-// Package gotype converts between the values of Go and those of SQL.
+// Package gotype converts between Go values and SQL values.
 package gotype
 
 import (
@@ -21,7 +21,7 @@ type Converter struct {
 	Type row.Type
 	// Load returns the value at p.
 	Load func(p unsafe.Pointer) (row.Value, error)
-	// Store sets the value at p to one of Type's kind, or to NULL. It refuses what the Go type cannot hold.
+	// Store sets the value at p to one of Type's kind, or to NULL. It refuses values that do not fit.
 	Store func(p unsafe.Pointer, v row.Value) error
 }
 
@@ -179,7 +179,7 @@ type Field struct {
 	Converter
 }
 
-// Fields returns the exported fields of a struct, and of those that it embeds. A field has the name in its tag sql, or
+// Fields returns the exported fields of a struct, including promoted ones. A field has the name in its tag sql, or
 // else its own in snake_case. The tag "-" leaves it out.
 func Fields(t reflect.Type) (all []Field, err error) {
 	if t.Kind() != reflect.Struct || t == reflect.TypeFor[time.Time]() || fields.IsNull(t) {

@@ -48,7 +48,7 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 	}
 }
 
-// Write adds the steps of sinks. All queries are optimized first, which tells the sources what they need not read.
+// Write adds the steps of sinks. All queries are optimized first, which lets sources skip unused columns.
 func (f *Flow) Write(sinks ...*rel.Sink) {
 	for _, s := range sinks {
 		s.Query = rel.Optimize(s.Query)

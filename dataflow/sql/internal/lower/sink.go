@@ -103,7 +103,7 @@ func (f *Flow) append(t *rel.Sink, in stream, values []*expr.Expr) {
 // changes writes rows that describe the changes of a relation.
 func (f *Flow) changes(t *rel.Sink, in stream, keys, values []*expr.Expr) {
 	s, columns := f.step(t.At, "net", t.Changes+in.list("", values)+in.list("by", keys), in), t.Columns
-	// What the sink has appended cannot be taken back, so the step is not filled again without consent.
+	// Appended output cannot be taken back, so the step is not filled again without consent.
 	s.isStored = s.isStored && t.Use == rel.Printed
 	t.Changed = new(t.Table)
 	t.Key = nil

@@ -48,7 +48,7 @@ func checkConnector(at fault.Pos, t *connector.Table, err error) {
 	fault.Check(at, t.Options.Unasked())
 }
 
-// declaration returns a hash of what the stored rows of a table depend on.
+// declaration returns a hash of the settings that the stored rows of a table depend on.
 func declaration(t *rel.Source) string {
 	parts := []string{fmt.Sprint(t.Key)}
 	for _, c := range t.Columns {

@@ -30,7 +30,7 @@ type stream struct {
 	zone    *time.Location
 }
 
-// A lineage is what a relation inherits from those before it.
+// A lineage holds the properties that a relation inherits from its inputs.
 type lineage struct {
 	updates  bool   // rows may be retracted
 	hasTable bool   // a fill brings some of its rows

@@ -50,7 +50,7 @@ func (t timing) or(o timing) timing {
 	return t
 }
 
-// start returns the timing of a window's start from that of its end.
+// start returns the timing of a window's start from the timing of its end.
 func (t timing) start() timing {
 	least, most := t.window.Lengths()
 	t.isEnd = false

@@ -26,7 +26,7 @@ func And(all ...*expr.Expr) *expr.Expr {
 	return logic.Call(expr.OpAnd, all[0].At, all...)
 }
 
-// Conjuncts returns conditions that are all true if and only if e is. It takes out those that all branches of an OR
+// Conjuncts returns conditions that are all true if and only if e is. It factors out terms that all branches of an OR
 // have, which may be the keys of a join.
 func Conjuncts(e *expr.Expr) (all []*expr.Expr) {
 	switch {

@@ -65,7 +65,7 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 	return n.On(o.push(n.In[0], below)).Where(cond...)
 }
 
-// isCopied reports whether each reader of a view gets steps of its own: if it has one reader or no state, or a ranking
+// isCopied reports whether each reader of a view gets separate steps: if it has one reader or no state, or a ranking
 // to which the readers give the limit.
 func (o *optimizer) isCopied(v *View) bool {
 	if v.Name == "" && v.Refs == 1 {
@@ -184,7 +184,7 @@ func order(n *Node, cond []*expr.Expr) *Node {
 	return joined
 }
 
-// limit turns conditions on a rank into its limit, and returns those that are left.
+// limit turns conditions on a rank into its limit, and returns the rest.
 func limit(n *Node, cond []*expr.Expr) (*Node, []*expr.Expr) {
 	n = n.On(n.In...)
 	_, cond = Split(cond, func(c *expr.Expr) bool {

@@ -161,7 +161,7 @@ type Sink struct {
 	Use       Use
 }
 
-// A Use says what a [Sink] takes.
+// A Use is the kind of input that a [Sink] accepts.
 type Use int
 
 // The uses.

@@ -72,7 +72,7 @@ func (j JSON) All(yield func(key string, value JSON) bool) {
 	}
 }
 
-// Members returns what All yields.
+// Members collects the results of All.
 func (j JSON) Members() (all []Member) {
 	for key, value := range j.All {
 		all = append(all, Member{key, value})
@@ -194,7 +194,7 @@ func (p *jsonParser) scalar() JSON {
 	return JSON(s)
 }
 
-// The letters behind a backslash, and what they stand for.
+// The letters behind a backslash, and their characters.
 const escapes, escaped = `"\bfnrt/`, "\"\\\b\f\n\r\t/"
 
 // unquote returns the content of a valid string. Unlike encoding/json it refuses zero and half a surrogate pair.

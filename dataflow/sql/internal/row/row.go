@@ -138,7 +138,7 @@ func (b *Builder) End(buf []byte) Row {
 	return Row(unsafe.String(&buf[0], len(buf)))
 }
 
-// Concat returns the values of one row followed by those of another.
+// Concat returns the concatenation of two rows.
 func (b *Builder) Concat(left, right Row) Row {
 	if left == "" || right == "" {
 		return left + right

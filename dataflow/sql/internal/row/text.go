@@ -27,7 +27,7 @@ func trim(s string) string {
 	return strings.Trim(s, spaces)
 }
 
-// Parse reads a value as PostgreSQL's input function does, and applies the modifiers. Zone is that of a timestamptz
+// Parse reads a value as PostgreSQL's input function does, and applies the modifiers. Zone applies to a timestamptz
 // that names none; nil means UTC. The value may share memory with the text.
 func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 	switch t.Kind {
@@ -173,7 +173,7 @@ func Format(v Value, zone *time.Location) string {
 	return string(AppendText(make([]byte, 0, 40), v, zone))
 }
 
-// AppendText appends what [Format] returns.
+// AppendText appends the result of [Format].
 func AppendText(b []byte, v Value, zone *time.Location) []byte {
 	switch v.Kind {
 	case Null:

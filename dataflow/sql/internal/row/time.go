@@ -25,7 +25,7 @@ const (
 	endDates      = 2145042906 // 5874898-01-01
 )
 
-// ClockRemedy says what to use instead of the current time.
+// ClockRemedy names the alternatives to the current time.
 const ClockRemedy = "a result must not depend on when it is computed; " +
 	"use recent(table, interval) for the latest rows, or a column with the row's time"
 
@@ -282,7 +282,7 @@ func appendClock(b []byte, micros uint64) []byte {
 
 var infinities = [...]string{"-infinity", "", "infinity"}
 
-// appendTime appends a time in the style of JSON if the separator is 'T', and else in that of SQL.
+// appendTime appends a time in the style of JSON if the separator is 'T', and of SQL otherwise.
 func appendTime(b []byte, v Value, zone *time.Location, separator byte) []byte {
 	if sign := v.Infinity(); sign != 0 {
 		return append(b, infinities[1+sign]...)

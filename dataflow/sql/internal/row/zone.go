@@ -61,7 +61,7 @@ func Zone(name string) (*time.Location, error) {
 	return nil, fmt.Errorf("time zone %.60q not recognized; use a name such as Europe/Paris", name)
 }
 
-// ZoneIn is like [Zone], but an abbreviation means what it does in the script's zone: CST is China's in Asia/Shanghai.
+// ZoneIn is like [Zone], but an abbreviation is resolved in the script's zone: CST is China's in Asia/Shanghai.
 func ZoneIn(name string, script *time.Location) (*time.Location, error) {
 	if script != nil && abbreviations[strings.ToLower(name)] != 0 {
 		for _, month := range []time.Month{time.January, time.July} {

@@ -63,7 +63,7 @@ func (b *bag) set(c dataflow.Scope, h *head, i int64, e entry) {
 	}
 }
 
-// add adds the weight of an entry to that of its row, and returns the weight that the bag has had.
+// add adds the weight of an entry to its row, and returns the bag's previous weight.
 func (b *bag) add(c dataflow.Scope, e entry) (before int64) {
 	h, i := b.head(c), int64(0)
 	before, h.Weight = h.Weight, h.Weight+e.Weight

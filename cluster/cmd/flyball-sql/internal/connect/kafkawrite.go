@@ -54,7 +54,7 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 }
 
 // A noRefill is a topic that must not get all rows a second time. The sink does not know the keys that it has written,
-// so it could not delete those that are gone.
+// so it could not delete stale rows.
 type noRefill string
 
 func (topic noRefill) Check(_ context.Context, t operator.Trial) error {

@@ -139,7 +139,7 @@ type Site struct {
 	compiled       any // from pattern and flags; it is safe for concurrent use
 }
 
-// cached returns the result of compile, which it calls only if the pattern or the flags are not those of the last call.
+// cached returns the result of compile, which it calls only if the pattern or the flags changed since the last call.
 func cached[T any](c *Site, pattern, flags string, compile func() T) T {
 	if c.compiled == nil || c.pattern != pattern || c.flags != flags {
 		c.compiled, c.pattern, c.flags = compile(), pattern, flags
@@ -155,7 +155,7 @@ func (c *Site) Check(err error) {
 	}
 }
 
-// Limit throws if a value may not have so many bytes.
+// Limit throws if a size in bytes exceeds the limit for values.
 func (c *Site) Limit(size int64) {
 	if size > row.MaxSize {
 		c.Check(row.ErrSize)

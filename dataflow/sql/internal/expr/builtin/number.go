@@ -121,7 +121,7 @@ func (c *Site) float(f float64, mayBeInf, mayBeZero bool) value {
 		f = float64(float32(f))
 	}
 	if math.IsNaN(f) {
-		f = math.NaN() // processors differ in its bits, and a retraction must have those of its row
+		f = math.NaN() // processors differ in its bits, and a retraction must equal its row
 	}
 	c.need(mayBeInf || !math.IsInf(f, 0), "value out of range: overflow")
 	c.need(mayBeZero || f != 0, "value out of range: underflow")

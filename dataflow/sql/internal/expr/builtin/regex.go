@@ -17,7 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// What a function needs of a match. The more it needs, the more patterns would differ between RE2 and PostgreSQL.
+// The detail needed of a match. The more it needs, the more patterns would differ between RE2 and PostgreSQL.
 const (
 	forTest = iota
 	forBounds
@@ -30,7 +30,7 @@ const maxPattern = 32 << 10
 // A regex is a regular expression of PostgreSQL, translated to RE2.
 type regex struct {
 	*regexp.Regexp
-	// later matches any character and then the expression as a group. It lets ^ see what precedes a search.
+	// later matches any character and then the expression as a group. It lets ^ see the preceding text.
 	later   *regexp.Regexp
 	refusal [forGroups + 1]error
 }
@@ -131,7 +131,7 @@ func (c *Site) regexFlags(flags string) (prefix string, hasLines bool) {
 	return prefix + "(?s)", false
 }
 
-// toRE2 translates a regular expression, and refuses what RE2 lacks or would read in another way.
+// toRE2 translates a regular expression, and refuses syntax that RE2 lacks or would read in another way.
 func (c *Site) toRE2(pattern, flags string) string {
 	if len(pattern) > maxPattern {
 		fault.Refuse(c.At, "a regular expression of more than 32 KiB", "split it")

@@ -17,7 +17,7 @@ import (
 type scanner struct {
 	*Site
 	text, template, rest string
-	// spare is the number of spaces and separators that the text had since the last field, less those of the template.
+	// spare is the number of spaces and separators that the text had since the last field, minus the template's.
 	spare int
 
 	year, month, day, hour, minute, second, millis, micros, half int
