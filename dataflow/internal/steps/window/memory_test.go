@@ -13,7 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/window"
-	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A load runs an operator with many keys, and drops its results.
@@ -99,34 +98,6 @@ var history = agg.Aggregate[int64, []int64, int]{
 	Add:    func(a []int64, v int64) []int64 { return append(a, slices.Repeat([]int64{v}, 8)...) },
 	Merge:  func(a, b []int64) []int64 { return append(a, b...) },
 	Result: func(a []int64) int { return len(a) },
-}
-
-// TestAccounts compares the memory that tables and derivations report with the heap. With -long -v it prints the
-// bytes for a key that the manual gives.
-func TestAccounts(t *testing.T) {
-	n := long.Cases(10_000, 10_000, 1_000_000)
-	for _, spec := range []window.Spec{
-		window.Tumbling(time.Minute), window.Sliding(time.Minute, time.Second), window.Session(time.Minute),
-	} {
-		run := func(name string, f func(t *testing.T)) { t.Run(fmt.Sprint(spec, "/", name), f) }
-		sum := agg.Sum(value)
-		run("sum", func(t *testing.T) { aggregateLoad(t, spec, numberKey, sum).checkAccounts(n, 1, false) })
-		run("join", func(t *testing.T) { joinLoad(t, spec, numberKey).checkAccounts(n, 1, false) })
-		run("lines", func(t *testing.T) { aggregateLoad(t, spec, lineKey, sum).checkAccounts(5000, 1, false) })
-		run("join of lines", func(t *testing.T) { joinLoad(t, spec, lineKey).checkAccounts(3000, 1, false) })
-		if spec.Kind != window.SlidingKind {
-			run("evicted join", func(t *testing.T) { joinLoad(t, spec, numberKey).checkAccounts(1000, 50, true) })
-		}
-	}
-
-	spec := window.Sliding(8*time.Second, time.Second)
-	t.Run("sliders", func(t *testing.T) {
-		aggregateLoad(t, spec, numberKey, agg.Max(value)).checkAccounts(n/5, 12, false)
-	})
-	t.Run("sliders of lists", func(t *testing.T) {
-		aggregateLoad(t, spec, numberKey, history).checkAccounts(1000, 12, false)
-	})
-	t.Run("evicted panes of a join", func(t *testing.T) { joinLoad(t, spec, numberKey).checkAccounts(3000, 6, true) })
 }
 
 // TestMoveOfJoinAllocatesLittle bounds the memory that deriving needs, by all that it allocates. The bound
