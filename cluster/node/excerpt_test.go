@@ -24,15 +24,17 @@ func runWithExcerpts(t *testing.T, copies int) (tc *testCluster, others []string
 	tc.run("a", "x")
 	tc.awaitReady()
 	tc.awaitOutput("x")
-	for _, name := range tc.names {
-		s := tc.nodes[name].job("x").currentStore()
-		if _, err := s.Load(s.List()[len(s.List())-1].ID); errors.Is(err, snapshot.ErrExcerpt) {
-			others = append(others, name)
+	tc.await("two nodes have excerpts", func() (bool, any) {
+		others = nil
+		for _, name := range tc.names {
+			s := tc.nodes[name].job("x").currentStore()
+			kept := s.List()
+			if _, err := s.Load(kept[len(kept)-1].ID); errors.Is(err, snapshot.ErrExcerpt) {
+				others = append(others, name)
+			}
 		}
-	}
-	if len(others) != 2 {
-		tc.fatal("the nodes %v have excerpts, want two", others)
-	}
+		return len(others) == 2, others
+	})
 	return tc, others, change
 }
 
