@@ -16,7 +16,7 @@ import (
 // Config configures a flow that [Start] runs. The zero value of each field means its default.
 //
 // The fields from State on are the flags of the command run with the same names: DropState is -drop-state. They have
-// the same defaults and pass the same checks. docs/flags.md describes them in full.
+// the same defaults and pass the same checks. docs/reference/flags.md describes them in full.
 type Config struct {
 	// Name names the job in logs, metrics, spans and the console. Jobs that run at the same time with one Registerer
 	// need different names. Default the flow's name.

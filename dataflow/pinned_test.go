@@ -34,7 +34,7 @@ func inHours(k numbers) dataflow.Windowed[int64, int64] {
 
 func always(int64) bool { return true }
 
-// pinningVerbs has the verbs of the table in docs/large-state.md, by the beginning of their rows. The steps whose
+// pinningVerbs has the verbs of the table in docs/operating/large-state.md, by the beginning of their rows. The steps whose
 // names begin with "step" count. Each key has one record on the left, and ten keys have one on the right.
 var pinningVerbs = map[string]func(l, r numbers){
 	"`Upsert`, `Fold`": func(l, _ numbers) { rowsOf(l, "step") },
@@ -184,7 +184,7 @@ func (b *bench) memory() (bytes int64) {
 
 // TestMemoryOfVerbsAsDocumented evicts all state of each verb. The remaining memory must agree with the manual.
 func TestMemoryOfVerbsAsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/large-state.md")
+	page, err := os.ReadFile("../docs/operating/large-state.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -75,7 +75,7 @@ func TestManualFlags(t *testing.T) {
 	}
 	general, _, _ := strings.Cut(help.String(), "Other:\n")
 
-	page := string(read(t, "../docs/flags.md"))
+	page := string(read(t, "../docs/reference/flags.md"))
 	flags := flagLine.FindAllStringSubmatch(general, -1)
 	if len(flags) < 20 {
 		t.Fatalf("found %d flags in the help text:\n%s", len(flags), help.String())
@@ -86,7 +86,7 @@ func TestManualFlags(t *testing.T) {
 			return strings.HasPrefix(line, "| ") && strings.Contains(line, name) && strings.Contains(line, value)
 		})
 		if row < 0 {
-			t.Errorf("docs/flags.md has no row for %s with the default %q", name, value)
+			t.Errorf("docs/reference/flags.md has no row for %s with the default %q", name, value)
 		}
 	}
 }
@@ -96,12 +96,12 @@ var sentMetric = regexp.MustCompile(`\b(?:send\(m, "|NewDesc\("flyball_)(\w+)"`)
 
 // TestManualMetrics finds each metric in the manual.
 func TestManualMetrics(t *testing.T) {
-	page := string(read(t, "../docs/metrics.md"))
+	page := string(read(t, "../docs/reference/metrics.md"))
 	metrics := 0
 	for _, match := range sentMetric.FindAllStringSubmatch(sources(t, "../cluster"), -1) {
 		metrics++
 		if !regexp.MustCompile("flyball_(task_|state_)?" + match[1] + "`").MatchString(page) {
-			t.Errorf("docs/metrics.md does not have %s", match[1])
+			t.Errorf("docs/reference/metrics.md does not have %s", match[1])
 		}
 	}
 	if metrics < 40 {
@@ -113,7 +113,7 @@ func TestManualMetrics(t *testing.T) {
 func TestManualMessages(t *testing.T) {
 	source := sources(t, "../cluster") + sources(t, "../actors") + sources(t, "../dataflow")
 	rows := 0
-	for line := range strings.Lines(string(read(t, "../docs/messages.md"))) {
+	for line := range strings.Lines(string(read(t, "../docs/reference/messages.md"))) {
 		message, ok := strings.CutPrefix(line, "| `")
 		if !ok {
 			continue
@@ -123,7 +123,7 @@ func TestManualMessages(t *testing.T) {
 		for part := range strings.SplitSeq(message, "…") {
 			// Parts shorter than this say nothing of their own.
 			if part = strings.Trim(part, " ()"); len(part) > 5 && !strings.Contains(source, part) {
-				t.Errorf("docs/messages.md explains %q, but no message contains %q", message, part)
+				t.Errorf("docs/reference/messages.md explains %q, but no message contains %q", message, part)
 			}
 		}
 	}

@@ -11,7 +11,7 @@
 //     source and a sink in memory. [FailAt] injects a failure. [RunExample] runs a
 //     flow in an Example, which has no testing.T.
 //   - [TestSource], [TestGrowing], [TestOrder], [TestSink] and [TestRewind] are
-//     conformance tests for your sources and sinks. The file docs/connectors.md
+//     conformance tests for your sources and sinks. The file docs/connectors/custom.md
 //     explains how to write these.
 //
 // A stage is a function that takes streams and passes its output to [Expect]:

@@ -6,6 +6,6 @@
 //   - [PostJSON] sends records to an [Endpoint] when their checkpoint is durable, in order for each key, and with an
 //     idempotency key that is the same after any restart.
 //
-// Both directions know the signatures of Standard Webhooks. The files docs/http.md and docs/http-post.md have the
+// Both directions know the signatures of Standard Webhooks. The files docs/connectors/http.md and docs/connectors/http-post.md have the
 // guarantees, answers and limits.
 package http

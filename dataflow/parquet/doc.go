@@ -35,5 +35,5 @@
 //   - date: a time is written as the date in its own zone.
 //   - decimal(PRECISION,SCALE): a string, a number or a type with a text form is written as a decimal.
 //
-// The file docs/parquet.md has a table of all conversions.
+// The file docs/connectors/parquet.md has a table of all conversions.
 package parquet

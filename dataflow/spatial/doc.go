@@ -1,5 +1,5 @@
 // Package spatial processes streams of records that have a place, in the plane or on the Earth. The page
-// docs/spatial.md is its manual.
+// docs/background/spatial.md is its manual.
 //
 // A [Space] says where records are expected. One call places the records of a stream in it:
 //

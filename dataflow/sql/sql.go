@@ -7,7 +7,7 @@
 //	sql.Input(s, "bids", bids, sql.Time("at"))
 //	totals := sql.Table[string, Total](s, "totals", `SELECT category, sum(price) AS total FROM bids GROUP BY 1`)
 //
-// The program flyball-sql runs scripts without Go. The dialect is in docs/sql-dialect.md.
+// The program flyball-sql runs scripts without Go. The dialect is in docs/reference/sql-dialect.md.
 //
 // # Types
 //

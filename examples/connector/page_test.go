@@ -38,7 +38,7 @@ type Params struct {
 
 // TestPage compares the Go code in the manual with this package.
 func TestPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/connectors.md")
+	text, err := os.ReadFile("../../docs/connectors/custom.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,12 +63,12 @@ func TestPage(t *testing.T) {
 			found = found || strings.Contains(code, blocks[i])
 		}
 		if !found {
-			t.Errorf("docs/connectors.md shows code that no file of this package has:\n%s", blocks[i])
+			t.Errorf("docs/connectors/custom.md shows code that no file of this package has:\n%s", blocks[i])
 		}
 	}
 	for _, name := range []string{"source.go", "sink.go"} {
 		if !strings.Contains(string(text), "```go\n"+files[name]+"```\n") {
-			t.Errorf("docs/connectors.md does not show the whole of %s", name)
+			t.Errorf("docs/connectors/custom.md does not show the whole of %s", name)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/golden"
 )
 
-// TestQuakes runs the program on its sample, and compares the summary and the map, which docs/spatial.md shows.
+// TestQuakes runs the program on its sample, and compares the summary and the map, which docs/background/spatial.md shows.
 func TestQuakes(t *testing.T) {
 	for _, parallelism := range []int{3, 1} {
 		var stdout, stderr bytes.Buffer
@@ -44,7 +44,7 @@ func TestNamesStayText(t *testing.T) {
 
 // TestManualCode finds each line of Go in the manual in the program, or in the test of the recipe for fleets.
 func TestManualCode(t *testing.T) {
-	manual, errManual := os.ReadFile("../../docs/spatial.md")
+	manual, errManual := os.ReadFile("../../docs/background/spatial.md")
 	program, errProgram := os.ReadFile("main.go")
 	recipe, errRecipe := os.ReadFile("../../test/system/spatial/fleet_test.go")
 	if err := errors.Join(errManual, errProgram, errRecipe); err != nil {
@@ -54,7 +54,7 @@ func TestManualCode(t *testing.T) {
 		code, _, _ := strings.Cut(block, "```")
 		for line := range strings.Lines(code) {
 			if !strings.Contains(string(program)+string(recipe), line) {
-				t.Errorf("docs/spatial.md shows a line that no program has: %s", line)
+				t.Errorf("docs/background/spatial.md shows a line that no program has: %s", line)
 			}
 		}
 	}

@@ -1,5 +1,5 @@
 // Command service is an ordinary HTTP service with a flow inside. It has its own flags, signals, log, routes, login and
-// metrics. docs/embedding.md explains it.
+// metrics. docs/guides/embedding.md explains it.
 //
 //	ADMIN_PASSWORD=secret go run ./examples/service
 //	curl localhost:8080/visits/home

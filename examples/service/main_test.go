@@ -14,9 +14,9 @@ func TestManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, block := range markdown.Code(t, "../../docs/embedding.md", "go") {
+	for _, block := range markdown.Code(t, "../../docs/guides/embedding.md", "go") {
 		if !strings.Contains(markdown.Unindent(string(source)), markdown.Unindent(block)) {
-			t.Errorf("docs/embedding.md shows code that the program does not have:\n%s", block)
+			t.Errorf("docs/guides/embedding.md shows code that the program does not have:\n%s", block)
 		}
 	}
 }

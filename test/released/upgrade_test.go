@@ -17,7 +17,7 @@ import (
 	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
-// TestUpgrade replaces the nodes of a release's cluster one by one with today's, as docs/deploying.md says, while a job
+// TestUpgrade replaces the nodes of a release's cluster one by one with today's, as the manual says, while a job
 // runs. Each line of its input must be counted once. Nodes of both builds list and delete the savepoints of a stopped
 // job meanwhile, for which they ask each other.
 func TestUpgrade(t *testing.T) {

@@ -7,7 +7,7 @@
 //	flyball-sql node -data ./data               take part in a cluster
 //	flyball-sql submit -apply job.sql           start or update the job "job" on a cluster
 //
-// It has the flags and the other commands of every Flyball program. The tutorial is docs/sql.md.
+// It has the flags and the other commands of every Flyball program. The tutorial is docs/start/sql.md.
 package main
 
 import (

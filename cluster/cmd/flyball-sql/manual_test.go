@@ -15,7 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/markdown"
 )
 
-// TestTutorial follows docs/sql.md. A block of SQL is appended to the file that its first line names. A block without
+// TestTutorial follows docs/start/sql.md. A block of SQL is appended to the file that its first line names. A block without
 // a language has lines that the commands before it print, or the program that keeps running.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
@@ -24,7 +24,7 @@ func TestTutorial(t *testing.T) {
 	var running *process
 	var command, out string
 	var err error
-	for _, b := range markdown.Blocks(t, root+"/docs/sql.md") {
+	for _, b := range markdown.Blocks(t, root+"/docs/start/sql.md") {
 		text := local.Replace(b.Text)
 		if err != nil && !strings.Contains(text, program+": ") {
 			t.Fatalf("%s: %v\n%s", command, err, out)
@@ -73,7 +73,7 @@ func lacking(got, want string) string {
 func TestFlinkPage(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	u.write("job.sql", strings.Join(markdown.Code(t, root+"/docs/sql-flink.md", "sql")[1:], "")) // the first is Flink's
+	u.write("job.sql", strings.Join(markdown.Code(t, root+"/docs/reference/sql-flink.md", "sql")[1:], "")) // the first is Flink's
 	u.run(0, "plan job.sql")
 }
 

@@ -1,4 +1,4 @@
-# A cluster of three nodes. Set the image and the sizes, and make the two Secrets first: see docs/kubernetes.md.
+# A cluster of three nodes. Set the image and the sizes, and make the two Secrets first: see docs/operating/kubernetes.md.
 
 # Names for the nodes. A node needs the others to become ready, so it has its name before that.
 apiVersion: v1

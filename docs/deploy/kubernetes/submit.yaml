@@ -1,4 +1,4 @@
-# Submits a flow to the cluster of cluster.yaml. It may be repeated: see docs/kubernetes.md.
+# Submits a flow to the cluster of cluster.yaml. It may be repeated: see docs/operating/kubernetes.md.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,4 +1,4 @@
-# Alerts for Prometheus; see docs/metrics.md. Test changes with: promtool test rules alerts_test.yaml
+# Alerts for Prometheus; see docs/reference/metrics.md. Test changes with: promtool test rules alerts_test.yaml
 #
 # Call the scrape job "flyball", or change FlyballDown. Give each cluster a scrape job of its own, and leave
 # honor_labels off: Prometheus then turns the label job of a node's metrics into exported_job.

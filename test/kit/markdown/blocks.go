@@ -2,6 +2,7 @@
 package markdown
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -10,9 +11,15 @@ import (
 // Block is the text between two lines of three backquotes.
 type Block struct {
 	Language string // the word after the opening backquotes; empty for the output of a program
+	File     string // the word after the language, if any
 	Text     string // whole lines
+	Page     string // path of the Markdown file
+	Section  string // the last heading of the second level
 	Line     int    // of the opening backquotes, from 1
 }
+
+// Place returns the page and the line, for messages.
+func (b Block) Place() string { return fmt.Sprintf("%s:%d", strings.TrimLeft(b.Page, "./"), b.Line) }
 
 // Blocks returns the blocks of a file, in order.
 func Blocks(t testing.TB, path string) (blocks []Block) {
@@ -21,17 +28,20 @@ func Blocks(t testing.TB, path string) (blocks []Block) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inside, n := false, 0
+	inside, section, n := false, "", 0
 	for line := range strings.Lines(string(page)) {
 		n++
-		language, isFence := strings.CutPrefix(strings.TrimSpace(line), "```")
+		info, isFence := strings.CutPrefix(strings.TrimSpace(line), "```")
 		switch {
 		case isFence && inside:
 			inside = false
 		case isFence:
-			inside, blocks = true, append(blocks, Block{Language: language, Line: n})
+			language, file, _ := strings.Cut(info, " ")
+			inside, blocks = true, append(blocks, Block{language, file, "", path, section, n})
 		case inside:
 			blocks[len(blocks)-1].Text += line
+		case strings.HasPrefix(line, "## "):
+			section = strings.TrimSpace(line[3:])
 		}
 	}
 	if inside {

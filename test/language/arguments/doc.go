@@ -1,3 +1,3 @@
 // Package arguments changes each argument and option of the verbs between two runs, and checks that the change has the
-// effect that docs/changing.md names.
+// effect that docs/guides/changing.md names.
 package arguments

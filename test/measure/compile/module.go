@@ -4,7 +4,7 @@
 //	make measure NAME=compile
 //	make measure NAME=compile FLAGS='-base HEAD -program tutorial -top 20'
 //
-// The programs are the first flow of docs/tutorial.md, and the packages of test/released/testdata/programs. Flyball's
+// The programs are the first flow of docs/start/first-flow.md, and the packages of test/released/testdata/programs. Flyball's
 // own packages are built beforehand and do not count. The flag -top lists the generic types and functions that have the
 // most code in each program.
 package main
@@ -23,7 +23,7 @@ import (
 
 const (
 	flyball  = "github.com/flyball-stream/flyball"
-	tutorial = "tutorial" // name of the program of docs/tutorial.md
+	tutorial = "tutorial" // name of the program of docs/start/first-flow.md
 )
 
 // A module is a user's module with all programs, which requires one version of Flyball.
@@ -86,14 +86,14 @@ func copyPrograms(dir, checkout string) error {
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(checkout, "test/released/testdata/programs"))); err != nil {
 		return err
 	}
-	page, err := os.ReadFile(filepath.Join(checkout, "docs/tutorial.md"))
+	page, err := os.ReadFile(filepath.Join(checkout, "docs/start/first-flow.md"))
 	if err != nil {
 		return err
 	}
 	_, rest, _ := bytes.Cut(page, []byte("```go\n"))
 	source, _, found := bytes.Cut(rest, []byte("```"))
 	if !found {
-		return errors.New("docs/tutorial.md has no block of Go code")
+		return errors.New("docs/start/first-flow.md has no block of Go code")
 	}
 	return errors.Join(os.Mkdir(filepath.Join(dir, tutorial), 0o777),
 		os.WriteFile(filepath.Join(dir, tutorial, "main.go"), source, 0o666))

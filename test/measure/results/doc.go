@@ -1,4 +1,4 @@
-// Command results runs the measurements of docs/results.md, and writes their tables and charts there.
+// Command results runs the measurements of docs/background/results.md, and writes their tables and charts there.
 //
 //	make measure NAME=results IN=flights-3m.csv.gz
 //	make measure NAME=results FLAGS='-section kafka,failover -again'

@@ -24,7 +24,7 @@ func (v survey) publish(s section) error {
 	path := filepath.Join(dir, "results.md")
 	old, err := os.ReadFile(path)
 	if err != nil && v.quick {
-		old, err = os.ReadFile("docs/results.md")
+		old, err = os.ReadFile("docs/background/results.md")
 	}
 	report, reportErr := os.ReadFile(v.path(s.name, cmp.Or(s.report, output)))
 	if err := cmp.Or(err, reportErr); err != nil {

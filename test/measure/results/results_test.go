@@ -39,7 +39,7 @@ func commit(t *testing.T) {
 // TestResume follows two sections through changes of a repository. Section a fails until there is a README.
 func TestResume(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const command, page = `printf %s >>out/ran && printf '| x |\n|---|\n| 1 |\n'`, "docs/results.md"
+	const command, page = `printf %s >>out/ran && printf '| x |\n|---|\n| 1 |\n'`, "docs/background/results.md"
 	two := []section{
 		{"a", 1, command + " && test -e README.md", "a", "A", "", tables}, {"b", 1, command, "b", "B", "", tables},
 	}
@@ -96,7 +96,7 @@ func TestSplice(t *testing.T) {
 // TestPage checks that the page has a part for each section.
 func TestPage(t *testing.T) {
 	for _, s := range append([]section{{name: "machine"}}, sections...) {
-		if _, err := splice(read("../../../docs/results.md"), s.name, ""); err != nil {
+		if _, err := splice(read("../../../docs/background/results.md"), s.name, ""); err != nil {
 			t.Error(err)
 		}
 	}

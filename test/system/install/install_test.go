@@ -23,7 +23,7 @@ func TestInstall(t *testing.T) {
 	t.Parallel()
 	repository := commitWorkingTree(t)
 	env := userEnv(t, repository)
-	commands := markdown.Code(t, root+"/docs/install.md", "sh")
+	commands := markdown.Code(t, root+"/docs/start/install.md", "sh")
 
 	// This user's go.mod has the manual's replace lines, and is older than the pins.
 	neighbor := filepath.Join(filepath.Dir(repository), "neighbor")
@@ -42,7 +42,7 @@ func TestInstall(t *testing.T) {
 
 	ways := way.FindAllStringSubmatch(strings.Join(commands, ""), -1)
 	if len(ways) != len(jobs) {
-		t.Errorf("docs/install.md has %d ways to install, want %d", len(ways), len(jobs))
+		t.Errorf("docs/start/install.md has %d ways to install, want %d", len(ways), len(jobs))
 	}
 	var pinned sync.Mutex // programs that require the same commit take turns, so that it is compiled once
 	for _, w := range ways {
@@ -123,7 +123,7 @@ func TestRelease(t *testing.T) {
 
 	u := newUser(t, t.TempDir(), userEnv(t, repository))
 	get := []string{"go", "get"}
-	for _, w := range way.FindAllStringSubmatch(read(t, root+"/docs/install.md"), -1) {
+	for _, w := range way.FindAllStringSubmatch(read(t, root+"/docs/start/install.md"), -1) {
 		get = append(get, w[1]+"@latest")
 	}
 	u.run(get[0], get[1:]...)

@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
-// jobs has the main job of each package and program that docs/install.md names.
+// jobs has the main job of each package and program that docs/start/install.md names.
 var jobs = map[string]func(*user){
 	module:                                   slowestRequests,
 	module + "/dataflow/kafka":               throughTopic,
@@ -34,7 +34,7 @@ var jobs = map[string]func(*user){
 }
 
 func slowestRequests(u *user) {
-	program := u.build(markdown.Code(u.t, root+"/docs/tutorial.md", "go")[0])
+	program := u.build(markdown.Code(u.t, root+"/docs/start/first-flow.md", "go")[0])
 	u.write("requests.csv", "time,page,ms\n2026-03-01T12:00:41Z,/cart,80\n2026-03-01T12:00:38Z,/cart,420\n")
 	u.run(program, "-state", "state")
 	u.expect(u.run("sh", "-c", "cat out/slowest-*.jsonl"),

@@ -22,7 +22,7 @@ var phrases = map[string]string{
 	"PostgreSQL": "without fee, and without a written agreement",
 }
 
-// TestLicenses compares the table in docs/licenses.md with the license files of the modules that programs link.
+// TestLicenses compares the table in docs/reference/licenses.md with the license files of the modules that programs link.
 func TestLicenses(t *testing.T) {
 	t.Parallel()
 	connectors, _ := filepath.Glob(root + "/dataflow/*/go.mod")
@@ -34,9 +34,9 @@ func TestLicenses(t *testing.T) {
 		table += rows(t, "`dataflow/"+filepath.Base(filepath.Dir(file))+"`", more)
 	}
 
-	page, err := os.ReadFile(root + "/docs/licenses.md")
+	page, err := os.ReadFile(root + "/docs/reference/licenses.md")
 	if err != nil || !strings.HasSuffix(string(page), "\n\n"+table) {
-		t.Errorf("docs/licenses.md must end with this table; error %v\n\n%s", err, table)
+		t.Errorf("docs/reference/licenses.md must end with this table; error %v\n\n%s", err, table)
 	}
 }
 

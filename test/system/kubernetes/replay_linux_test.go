@@ -21,7 +21,7 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// TestReplay follows docs/kubernetes.md while a job runs: it installs the cluster, scales it out and in, updates it to
+// TestReplay follows docs/operating/kubernetes.md while a job runs: it installs the cluster, scales it out and in, updates it to
 // another program, and replaces a volume. Each line of the input must be counted once.
 func TestReplay(t *testing.T) {
 	c := &controller{platform: newPlatform(t), manifests: readManifests(t)}
@@ -99,7 +99,7 @@ func (c *controller) createSecrets() {
 		for flag; do cp "${flag#--from-file=}" "$dir"; done
 	}
 	`
-	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(read(c.t, checkout+"/docs/kubernetes.md"))
+	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(read(c.t, checkout+"/docs/operating/kubernetes.md"))
 	cmd := exec.CommandContext(c.ctx, "sh", "-ec", kubectl+block[1])
 	cmd.Dir = c.dir
 	if out, err := cmd.CombinedOutput(); err != nil {

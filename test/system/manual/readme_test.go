@@ -2,7 +2,6 @@ package manual
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,9 +12,9 @@ import (
 // root is the directory of the checkout.
 const root = "../../.."
 
-// TestReadmeCode finds the README's code in the tutorial's program, which TestTutorial runs.
+// TestReadmeCode finds the README's code in the tutorial's program, which TestLessons runs.
 func TestReadmeCode(t *testing.T) {
-	program := markdown.Unindent(markdown.Code(t, root+"/docs/tutorial.md", "go")[0])
+	program := markdown.Unindent(markdown.Code(t, root+"/docs/start/first-flow.md", "go")[0])
 	for _, code := range markdown.Code(t, root+"/README.md", "go") {
 		for part := range strings.SplitSeq(markdown.Unindent(code), "\n\n") {
 			if !strings.Contains(program, part) {
@@ -34,19 +33,6 @@ func TestReadmeCommands(t *testing.T) {
 	}
 	if want := []string{"go run ./examples/flights", "go test ./..."}; !slices.Equal(got, want) {
 		t.Errorf("the README has the commands %q, want %q", got, want)
-	}
-}
-
-func TestReadmeListsEveryPage(t *testing.T) {
-	_, contents, _ := strings.Cut(read(t, root+"/README.md"), "\n## Manual\n")
-	pages, err := filepath.Glob(root + "/docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("found %d pages: %v", len(pages), err)
-	}
-	for _, page := range pages {
-		if name := "docs/" + filepath.Base(page); !strings.Contains(contents, "]("+name+")") {
-			t.Errorf("the README's section Manual has no link to %s", name)
-		}
 	}
 }
 

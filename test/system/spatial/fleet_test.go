@@ -17,7 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/spatial/geojson"
 )
 
-// This file has the recipe for fleets in docs/spatial.md.
+// This file has the recipe for fleets in docs/background/spatial.md.
 
 type Fix struct {
 	Time     time.Time

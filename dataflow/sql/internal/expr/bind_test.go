@@ -128,7 +128,7 @@ func BenchmarkHotPath(b *testing.B) {
 }
 
 func TestManualNamesEachFunction(t *testing.T) {
-	text, err := os.ReadFile("../../../../docs/sql-functions.md")
+	text, err := os.ReadFile("../../../../docs/reference/sql-functions.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 const (
 	splitRemedy = "compute a part of it in a view"
 	jsonRemedy  = "use jsonb with its operators, such as -> and ->>, and functions, such as jsonb_build_object"
-	manual      = "docs/sql-functions.md"
+	manual      = "docs/reference/sql-functions.md"
 )
 
 // A hints table has remedies by lists of names.
