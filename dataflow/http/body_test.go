@@ -25,6 +25,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 type verb[T any] = func(
@@ -52,7 +53,7 @@ func listenTo[T any](
 	t *testing.T, l http.Listener, read verb[T], opts ...dataflow.ReadOption[http.Webhook[T]],
 ) (address string, stop func() []http.Webhook[T]) {
 	out := dataflowtest.NewCollected[http.Webhook[T]]()
-	l.Address, l.Timeout, l.Gather = freeAddress(t), 3*time.Minute, 1
+	l.Address, l.Timeout, l.Gather = port.Reserve(t), 3*time.Minute, 1
 	j := start(t, actors.Config{Parallelism: 1, CheckpointInterval: time.Hour}, func(g *dataflow.Graph) {
 		dataflow.Write(read(g, "in", l, opts...), "out", out.Sink())
 	})
@@ -215,7 +216,7 @@ func numbers(from, n int) string {
 // fails within requests.
 func TestWholeRequests(t *testing.T) {
 	const senders, size = 4, 5 * operator.BatchSize / 2
-	l, out := http.Listener{Address: freeAddress(t), Gather: 1}, dataflowtest.NewCollected[event]()
+	l, out := http.Listener{Address: port.Reserve(t), Gather: 1}, dataflowtest.NewCollected[event]()
 	var hasFailed [senders]atomic.Bool
 	j := start(t, actors.Config{Hosts: 2, Parallelism: 2, CheckpointInterval: time.Hour}, func(g *dataflow.Graph) {
 		dataflow.Write(dataflow.Map(http.ReadJSONValues[event](g, "in", l), "body", func(h hook) event {
@@ -248,7 +249,7 @@ func TestWholeRequests(t *testing.T) {
 // TestDividedRequest resumes from an offset within a request, as after a checkpoint that could not wait.
 func TestDividedRequest(t *testing.T) {
 	const size, id = 2*operator.BatchSize + 1, `a "b"`
-	l := http.Listener{Address: freeAddress(t), Timeout: time.Hour, Gather: 1}
+	l := http.Listener{Address: port.Reserve(t), Timeout: time.Hour, Gather: 1}
 	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) { http.ReadJSONValues[event](g, "in", l) })
 	starter, _ := operator.As[operator.Starter](s)
 	must(t, starter.Start(t.Context(), operator.Trial{}.Site()))

@@ -8,11 +8,12 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestLatency sends two requests. The second waits in the source until the time to gather has passed, which counts.
 func TestLatency(t *testing.T) {
-	l := http.Listener{Address: freeAddress(t), Timeout: 3 * time.Minute, Gather: 300 * time.Millisecond}
+	l := http.Listener{Address: port.Reserve(t), Timeout: 3 * time.Minute, Gather: 300 * time.Millisecond}
 	var least time.Duration // until the step before the sink
 	j := start(t, actors.Config{Dir: t.TempDir()}, func(g *dataflow.Graph) {
 		dataflowtest.Collect(dataflow.Map(http.ReadJSON[event](g, "in", l), "clock", func(h hook) int64 {

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestPython sends an event through the Python package of Standard Webhooks, and back into a flow.
@@ -34,7 +35,7 @@ func TestPython(t *testing.T) {
 		http.PostJSON(dataflowtest.FromSlice(g, "in", []event{want}), "out", to, keyOf)
 	})
 
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	stop := listen(t, "", http.Listener{Address: address, Secret: secretFile(t, key)})
 	runPython(t, <-requests, "testdata/peer.py", key, "http://"+address)
 	if got := stop(); len(got) != 1 || got[0].Body != want || got[0].ID != "msg_1" {

@@ -27,26 +27,10 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 type hook = http.Webhook[event]
-
-// freeAddress returns an address on loopback whose port was free a moment ago. The port is below those that the system
-// gives to connections, and the host is not that of other tests where the system allows it.
-func freeAddress(t *testing.T) string {
-	for range 200 {
-		for _, host := range []string{"127.0.80.1", "127.0.0.1"} {
-			if l, err := net.Listen("tcp", fmt.Sprint(host, ":", 21000+ports.Add(1))); err == nil {
-				l.Close()
-				return l.Addr().String()
-			}
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
-}
-
-var ports atomic.Int64
 
 var oneShot = &nethttp.Client{Transport: &nethttp.Transport{DisableKeepAlives: true}}
 
@@ -104,7 +88,7 @@ func listen(t *testing.T, dir string, l http.Listener) (stop func() []hook) {
 }
 
 func TestRequests(t *testing.T) {
-	a, dir := freeAddress(t), t.TempDir()
+	a, dir := port.Reserve(t), t.TempDir()
 	l := http.Listener{Address: a, MaxBody: 100, Headers: "X-Event, X-Other"}
 	stop := listen(t, dir, l)
 	wantStatus(t, "an ID", post(a, `{"N":1}`, "Idempotency-Key", "a", "x-event", "p\xfcsh"), 202)
@@ -148,7 +132,7 @@ func TestSignatures(t *testing.T) {
 		return []string{"webhook-id", key, "webhook-timestamp", at,
 			"webhook-signature", "v1a,AAAA v1," + encode(hmacOf(key, key+"."+at+"."+body))}
 	}
-	a := freeAddress(t)
+	a := port.Reserve(t)
 	keys := "whsec_" + encode([]byte("old")) + "\nwhsec_" + encode([]byte("newer"))
 	stop := listen(t, "", http.Listener{Address: a, Secret: secretFile(t, keys)})
 	wantStatus(t, "the old key", post(a, body, standard("old", 0)...), 202)
@@ -165,7 +149,7 @@ func TestSignatures(t *testing.T) {
 	}
 
 	const header = "X-Hub-Signature-256"
-	a, signature := freeAddress(t), fmt.Sprintf("sha256=%x", hmacOf("a key", body))
+	a, signature := port.Reserve(t), fmt.Sprintf("sha256=%x", hmacOf("a key", body))
 	listen(t, "", http.Listener{
 		Address: a, Secret: secretFile(t, "a key\n"), SignatureHeader: header, Token: secretFile(t, "t"),
 	})
@@ -197,7 +181,7 @@ func openReader(t *testing.T, l http.Listener) dataflow.Reader[hook] {
 
 // TestAnswerFollowsCheckpoint fills a reader with two requests, of which a checkpoint gets one.
 func TestAnswerFollowsCheckpoint(t *testing.T) {
-	a := freeAddress(t)
+	a := port.Reserve(t)
 	r := openReader(t, http.Listener{Address: a, MaxBody: 100, MaxPending: 40 << 10, Timeout: time.Hour})
 	var answers [2]chan int
 	var offsets [2][]byte
@@ -219,7 +203,7 @@ func TestAnswerFollowsCheckpoint(t *testing.T) {
 // TestAddressFollowsSplit ends an attempt of a cluster by a failure, and the next one by a move of its split.
 func TestAddressFollowsSplit(t *testing.T) {
 	t.Parallel()
-	l := http.Listener{Address: freeAddress(t)}
+	l := http.Listener{Address: port.Reserve(t)}
 	s, err := startSource(t, l, operator.Site{Host: "a"})
 	must(t, err)
 	attempt := func(moves bool) {
@@ -246,7 +230,7 @@ func TestAddressFollowsSplit(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	a := freeAddress(t)
+	a := port.Reserve(t)
 	defer openReader(t, http.Listener{Address: a, Timeout: 100 * time.Millisecond}).Close()
 	await(t, "503 without a checkpoint", func() bool { return post(a, `{}`) == 503 }) // a late body gets 408
 
@@ -263,7 +247,7 @@ func TestRejectionIsLogged(t *testing.T) {
 	log, err := os.CreateTemp(t.TempDir(), "")
 	must(t, err)
 	defer log.Close()
-	l := http.Listener{Address: freeAddress(t)}
+	l := http.Listener{Address: port.Reserve(t)}
 	s, err := startSource(t, l, operator.Site{Log: slog.New(slog.NewTextHandler(log, nil))})
 	must(t, err)
 	r, err := s.Open(t.Context(), operator.Split{}, nil)
@@ -308,7 +292,7 @@ func TestRejections(t *testing.T) {
 		{l: http.Listener{RefuseReusedIDs: true}, body: `{"N":1}`, header: key, answer: "503 "},
 	} {
 		var log strings.Builder
-		c.l.Address, c.l.Timeout = freeAddress(t), time.Nanosecond
+		c.l.Address, c.l.Timeout = port.Reserve(t), time.Nanosecond
 		s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) { http.ReadJSON[event](g, "in", c.l) })
 		starter, _ := operator.As[operator.Starter](s)
 		must(t, starter.Start(t.Context(), operator.Site{
@@ -338,7 +322,7 @@ func TestRejections(t *testing.T) {
 }
 
 func TestSourceRefuses(t *testing.T) {
-	l := http.Listener{Address: freeAddress(t)}
+	l := http.Listener{Address: port.Reserve(t)}
 	s, err := startSource(t, l, operator.Site{Restored: 3, Kept: []uint64{3, 5}})
 	wantError(t, err, "set AllowGaps")
 	back := operator.Trial{Restored: 3, Kept: []uint64{3, 5}}
@@ -358,7 +342,7 @@ func TestSourceRefuses(t *testing.T) {
 }
 
 func TestArrivalTimeAdvances(t *testing.T) {
-	l := http.Listener{Address: freeAddress(t), Remember: -1}
+	l := http.Listener{Address: port.Reserve(t), Remember: -1}
 	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) {
 		http.ReadJSON(g, "in", l, http.ArrivalTime[event]())
 	})
@@ -384,7 +368,7 @@ func TestArrivalTimeAdvances(t *testing.T) {
 func TestFlowToFlow(t *testing.T) {
 	const n = 100
 	key, out := secretFile(t, "whsec_a2V5"), dataflowtest.NewCollected[event]()
-	l := http.Listener{Address: freeAddress(t), Secret: key, Gather: 1}
+	l := http.Listener{Address: port.Reserve(t), Secret: key, Gather: 1}
 	var hasFailed atomic.Bool
 	cfg := actors.Config{Hosts: 2, Parallelism: 3, CheckpointInterval: time.Hour}
 	in := start(t, cfg, func(g *dataflow.Graph) {
@@ -437,7 +421,7 @@ func (r timeless) Read(ctx context.Context, in *operator.Intake[hook]) error {
 
 func TestSourceKit(t *testing.T) {
 	dataflowtest.TestGrowing(t, func(t *testing.T) dataflowtest.Input[hook] {
-		l := http.Listener{Address: freeAddress(t), Remember: -1, Timeout: time.Hour}
+		l := http.Listener{Address: port.Reserve(t), Remember: -1, Timeout: time.Hour}
 		return dataflowtest.Input[hook]{
 			Source: func() dataflow.Source[hook] {
 				verb := func(g *dataflow.Graph) { http.ReadJSON[event](g, "in", l) }

@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/kafka/internal/kafkatest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/secret"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // Ports of further addresses of the broker that tests use; see test/servers/kafka.sh.
@@ -142,13 +143,9 @@ func TestErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
 
-	at := func(l net.Listener) Cluster { return Cluster{Brokers: []string{l.Addr().String()}} }
+	gone := port.Reserve(t)
+	at := func(address string) Cluster { return Cluster{Brokers: []string{address}} }
 	for name, test := range map[string]struct {
 		cluster   Cluster
 		topic     string
@@ -168,7 +165,7 @@ func TestErrors(t *testing.T) {
 		"needless TLS":       {encrypted, topic, false, []string{topic, "may want no TLS"}},
 		"TLS without user":   {trusted, topic, false, []string{topic, "user"}},
 		"nobody listens":     {at(gone), topic, false, []string{topic, "addresses"}},
-		"nobody answers":     {at(silent), topic, false, []string{topic, "addresses"}},
+		"nobody answers":     {at(silent.Addr().String()), topic, false, []string{topic, "addresses"}},
 		"unresolved address": {Cluster{Brokers: []string{"not a name:9092"}}, topic, false, []string{topic, "address"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -276,14 +273,9 @@ func TestDeletedTopic(t *testing.T) {
 // instead of waiting, and the error names the step.
 func TestFirstStart(t *testing.T) {
 	t.Parallel()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	c := Cluster{Brokers: []string{gone.Addr().String()}}
+	c := Cluster{Brokers: []string{port.Reserve(t)}}
 	began := time.Now()
-	err = run(t, dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+	err := run(t, dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		dataflowtest.Collect(ReadFunc(g, "orders-in", c.Topic("orders"), valueOf), "out")
 	}))
 	t.Logf("%.1f s: %v", time.Since(began).Seconds(), err)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 var (
@@ -18,7 +20,7 @@ var (
 
 // storeBucket leaves the bucket of a flow that was killed after a savepoint, and no state directory.
 func storeBucket(t *testing.T) {
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	prepare(t, "windows")
 	if err := os.Mkdir(bucketDir, 0o777); err != nil {
 		t.Fatal(err)

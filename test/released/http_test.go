@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/authority"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestHTTP asks programs and nodes for all routes of earlier releases, and runs the commands that ask them. Their
@@ -50,7 +51,7 @@ func askAll(t *testing.T) metrics {
 
 func askProgram(t *testing.T, m metrics) {
 	t.Helper()
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	p := suite("run", "-flow", "numbers", "-quiet", "-out", "http/out/x", "-state", "http/state", "-interval", "300ms",
 		"-http", address).start(t)
 	p.awaitCheckpoints(t, 2, "http")
@@ -62,7 +63,7 @@ func askProgram(t *testing.T, m metrics) {
 
 func askNode(t *testing.T, m metrics) {
 	t.Helper()
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	n := suite("node", "-name", "one", "-listen", address, "-data", "node", "-log-level", "error").start(t)
 	n.await(t, "the node is ready", func() bool { return succeeds(address, "/readyz") })
 	out := filepath.Join(place, "job", "x")
@@ -95,7 +96,7 @@ func askWith(t *testing.T, flag, address string, commands ...string) {
 // scrapeWindows adds the metrics that only flows with event times and late records have, and nodes with a certificate.
 func scrapeWindows(t *testing.T, m metrics) {
 	t.Helper()
-	alone, node, ca := freeAddress(t), freeAddress(t), authority.New(t)
+	alone, node, ca := port.Reserve(t), port.Reserve(t), authority.New(t)
 	cert, key := ca.Issue(t, "one")
 	n := second("node", "-name", "one", "-listen", node, "-data", "secure", "-ca", ca.Path, "-cert", cert, "-key", key,
 		"-token", "word").start(t)
@@ -122,7 +123,7 @@ func scrapeWindows(t *testing.T, m metrics) {
 // askTable reads a row of a served table. Its flow has a disk and a bucket, which have metrics of their own.
 func askTable(t *testing.T, m metrics) {
 	t.Helper()
-	address, dir := freeAddress(t), t.TempDir()
+	address, dir := port.Reserve(t), t.TempDir()
 	p := third("-flow", "trades", "-n", "1000000000", "-rate", "100", "-out", filepath.Join(dir, "out", "x"),
 		"-state", filepath.Join(dir, "state"), "-interval", "300ms", "-http", address,
 		"-memory", "4GiB", "-disk", "1GiB", "-copies-url", "file://"+t.TempDir()).start(t)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -182,17 +181,6 @@ func (r *process) signal(t *testing.T, s syscall.Signal) int {
 		t.Fatal(err)
 	}
 	return r.code(t)
-}
-
-// freeAddress returns an address on the loopback interface at which nothing listens.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // head returns the beginning of a long text.

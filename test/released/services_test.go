@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/port"
 	testprogram "github.com/flyball-stream/flyball/test/kit/program"
 )
 
@@ -82,7 +83,7 @@ func (r *process) sendWebhook(t *testing.T, address string, id int) {
 // outboxes.
 func TestServices(t *testing.T) {
 	t.Parallel()
-	url, hooks := pgserver.Database(t), fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
+	url, hooks := pgserver.Database(t), port.Reserve(t)
 	pgserver.SQL(t, url, "CREATE TABLE received (id int8 PRIMARY KEY, n int8)",
 		"CREATE TABLE copied (LIKE received INCLUDING ALL)", "CREATE TABLE archived (LIKE received)")
 	rows := func(table string) string { return pgserver.SQL(t, url, "TABLE "+table+" ORDER BY id") }

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
@@ -118,7 +120,7 @@ func TestStates(t *testing.T) {
 // goOnFollowing lets a log grow and rotate while its flow is down, resumes the flow, and drains it.
 func goOnFollowing(t *testing.T) {
 	t.Helper()
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	log := filepath.Join(place, "follow", "in", "app.log")
 	write(t, log, os.O_APPEND, lines("more", 100))
 	if err := os.Rename(log, log+".1"); err != nil {

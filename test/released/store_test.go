@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // pace slows a flow down, so that it is in the middle of its work after some checkpoints.
@@ -141,7 +143,7 @@ func storeState(t *testing.T, name, how string) {
 
 // storeSavepoint takes a savepoint, with later checkpoints behind it, and exports it.
 func storeSavepoint(t *testing.T) {
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	prepare(t, "windows")
 	flags := []string{"-interval", "250ms", "-parallelism", "2", "-http", address}
 	p := flow("windows", append(flags, pace["windows"]...)...).start(t)
@@ -173,7 +175,7 @@ func storeCluster(t *testing.T, c cluster, job string, signal syscall.Signal) {
 // storeTuned kills a program that was rescaled and tuned.
 func storeTuned(t *testing.T) {
 	prepare(t, "tuned")
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	p := flow("tuned", append([]string{"-tune", "on", "-http", address}, tunedFlags...)...).start(t)
 	p.awaitCheckpoints(t, 2, "tuned")
 	second("rescale", "-http", address, fmt.Sprint(rescaled)).run(t)

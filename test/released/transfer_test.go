@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 const fileName = "scan.bin"
@@ -115,7 +117,7 @@ func TestMiddleOfFile(t *testing.T) {
 		begun := r.unfinished()
 
 		total := resumeSender(t, r, proxy, sent)
-		address, file := freeAddress(t), filepath.Join(r.to, fileName)
+		address, file := port.Reserve(t), filepath.Join(r.to, fileName)
 		p = r.down(t, today, "-http", address).start(t)
 		p.await(t, "the file", func() bool { return exists(file) })
 		var read float64
@@ -176,7 +178,7 @@ func receiverState(t *testing.T, r route) string {
 // stopSender stops a sender while backpressure keeps it in the file. It returns the number of committed chunks.
 func stopSender(t *testing.T, r route, release version, proxy *brokerProxy) int {
 	t.Helper()
-	address := freeAddress(t)
+	address := port.Reserve(t)
 	proxy.hold(func(q brokerRequest) bool { return q.key() == produceKey && len(q) > chunkSize })
 	p := r.up(t, release, "-kafka-brokers", proxy.Address, "-interval", "5m", "-http", address).start(t)
 	p.await(t, "the first chunk", proxy.isHolding)
@@ -204,7 +206,7 @@ func stopSender(t *testing.T, r route, release version, proxy *brokerProxy) int 
 // resumeSender lets today's sender go on after some chunks, and returns the number of all.
 func resumeSender(t *testing.T, r route, proxy *brokerProxy, sent int) int {
 	t.Helper()
-	address, rest := freeAddress(t), float64(len(r.content)-sent*chunkSize)
+	address, rest := port.Reserve(t), float64(len(r.content)-sent*chunkSize)
 	p := r.up(t, today, "-kafka-brokers", proxy.Address, "-http", address).start(t)
 	p.await(t, "the end of the file", func() bool {
 		return measured(address, "flyball_step_events_total", `event="files"`) > 0
@@ -286,7 +288,7 @@ var connectorSeries = regexp.MustCompile(`(?m)^(flyball_step_\w+)\{([^}]*)\} `)
 // -store it stores those of a release.
 func TestConnectorMetrics(t *testing.T) {
 	t.Parallel()
-	r, bucket, up, down := newRoute(t, 1<<20), newBucket(t), freeAddress(t), freeAddress(t)
+	r, bucket, up, down := newRoute(t, 1<<20), newBucket(t), port.Reserve(t), port.Reserve(t)
 	sender := r.up(t, examined(), "-http", up).start(t)
 	receiver := r.downToBucket(t, examined(), objectStore(t), bucket, "-http", down).start(t)
 	receiver.await(t, "the object", func() bool { return client(t, "objects", objectStore(t), bucket) != "" })

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // tunedFlags give the tuner a linger time that it soon improves.
@@ -95,7 +96,7 @@ func TestTuned(t *testing.T) {
 	eachRelease(t, "tuned-kill", func(t *testing.T, archive string) {
 		occupy(t, "tuned")
 		unpack(t, archive, "tuned")
-		address := freeAddress(t)
+		address := port.Reserve(t)
 		flags := append([]string{"-tune", "advise", "-http", address}, tunedFlags...)
 		p := flow("tuned", flags...).with(resumes).start(t)
 		p.awaitCheckpoints(t, 1, "tuned")

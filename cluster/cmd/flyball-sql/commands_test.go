@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 func TestCommandLine(t *testing.T) {
@@ -28,7 +30,7 @@ func TestCommandLine(t *testing.T) {
 	u.run(1, "run a.sql", "n.csv", "on_error = 'drop'")
 
 	u.write("c.sql", table+"SELECT m FROM t;")
-	u.run(1, "submit c.sql -to "+freeAddress(t), "flyball-sql: c.sql:2:8") // before any request
+	u.run(1, "submit c.sql -to "+port.Reserve(t), "flyball-sql: c.sql:2:8") // before any request
 }
 
 const salesScript = `
@@ -103,7 +105,7 @@ func TestKills(t *testing.T) {
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	addresses := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+	addresses := []string{port.Reserve(t), port.Reserve(t), port.Reserve(t)}
 	all := strings.Join(addresses, ",")
 	var node *process
 	for i, address := range addresses {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -190,13 +189,6 @@ func (u *user) rows(table string) (rows []string) {
 		}
 	}
 	return rows
-}
-
-func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // awaitPage returns the body of a URL without its scheme, once that has the status 200.

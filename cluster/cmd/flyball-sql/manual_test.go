@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/markdown"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestTutorial follows docs/start/sql.md. A block of SQL is appended to the file that its first line names. A block without
@@ -20,7 +21,7 @@ import (
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	local := strings.NewReplacer("localhost:8080", freeAddress(t), "localhost:7400", freeAddress(t))
+	local := strings.NewReplacer("localhost:8080", port.Reserve(t), "localhost:7400", port.Reserve(t))
 	var running *process
 	var command, out string
 	var err error

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 var store = flag.String("store", "", "store the state of the scripts in test/released/testdata/sql under this name")
@@ -93,7 +95,7 @@ func (u *user) finish(parallelism int) string {
 	for _, file := range more {
 		u.append("in/"+filepath.Base(file), read(u.t, file))
 	}
-	address, script := freeAddress(u.t), read(u.t, u.dir, "job.sql")
+	address, script := port.Reserve(u.t), read(u.t, u.dir, "job.sql")
 	p := u.start(fmt.Sprint("run job.sql -state state -stop-timeout 3m -parallelism ", parallelism, " -http ", address))
 	p.awaitRows("progress", fmt.Sprint(2*half))
 	u.run(0, "savepoint -http "+address) // by now all sinks have committed

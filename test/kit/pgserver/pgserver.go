@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // Program returns the path of a program of PostgreSQL, such as pgbench.
@@ -103,7 +105,7 @@ func newServer(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{Dir: dir, Port: ReservePort(t), t: t}
+	s := &Server{Dir: dir, Port: port.Number(t), t: t}
 	t.Cleanup(func() {
 		s.Crash()
 		os.RemoveAll(dir)
@@ -114,27 +116,6 @@ func newServer(t testing.TB) *Server {
 		}
 	}
 	return s
-}
-
-// ReservePort returns a port that the kernel gives to nobody else during the test, also while the server is stopped.
-// A socket that is bound and does not listen holds it; SO_REUSEADDR lets the server bind it, too.
-func ReservePort(t testing.TB) int {
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { syscall.Close(fd) })
-	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
-		t.Fatal(err)
-	}
-	address, err := syscall.Getsockname(fd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return address.(*syscall.SockaddrInet4).Port
 }
 
 // owner returns the user nobody for root, as whom PostgreSQL refuses to run, and otherwise nil.

@@ -16,6 +16,15 @@ func Reserve(t testing.TB) string {
 	return fmt.Sprint("127.0.0.1:", Number(t))
 }
 
+// Several reserves n addresses.
+func Several(t testing.TB, n int) (addresses []string) {
+	t.Helper()
+	for range n {
+		addresses = append(addresses, Reserve(t))
+	}
+	return addresses
+}
+
 // Number is like [Reserve], but returns only the port.
 func Number(t testing.TB) int {
 	t.Helper()

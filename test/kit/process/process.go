@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -177,6 +178,12 @@ func (s *log) String() string {
 
 // Signal sends a signal. It returns an error if the process has ended.
 func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+
+// Ended reports whether the process has ended and nobody has waited for it yet. It is always false outside Linux.
+func (p *Process) Ended() bool {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
+	return bytes.Contains(status, []byte("State:\tZ"))
+}
 
 // Pid returns the ID of the process.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }

@@ -24,6 +24,8 @@ import (
 	"net/url"
 	"sync"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // A Proxy passes connections to a server. Only one goroutine may stop and start it.
@@ -64,7 +66,7 @@ func pass(to io.Writer, from io.Reader) { _, _ = io.Copy(to, from) }
 func start(t testing.TB, server string, ask, answer func(client, server net.Conn)) *Proxy {
 	t.Helper()
 	p := &Proxy{
-		Address: "127.0.0.1:0", t: t, ask: ask, answer: answer, server: server, conns: map[net.Conn]net.Conn{},
+		Address: port.Reserve(t), t: t, ask: ask, answer: answer, server: server, conns: map[net.Conn]net.Conn{},
 	}
 	p.Start()
 	t.Cleanup(p.Stop)
@@ -78,7 +80,6 @@ func (p *Proxy) Start() {
 	if err != nil {
 		p.t.Fatalf("start the proxy for %s: %v", p.Server(), err)
 	}
-	p.Address = l.Addr().String()
 	p.Block(false)
 	ctx, cancel := context.WithCancel(context.Background()) // cleanups of the test may still need the server
 	p.cancel = func() {
@@ -99,7 +100,7 @@ func (p *Proxy) Stop() {
 	p.running.Wait()
 }
 
-// Block closes all connections, and sets whether new ones are closed at once. Unlike Stop, it keeps the port.
+// Block closes all connections, and sets whether new ones are closed at once. Unlike Stop, it goes on listening.
 func (p *Proxy) Block(blocked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

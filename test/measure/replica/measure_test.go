@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestMain runs the command if a trial has started this program as another process.
@@ -56,18 +57,11 @@ func TestWays(t *testing.T) {
 
 // TestBackupIsMissing checks that a trial without its backup fails.
 func TestBackupIsMissing(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
 	for _, of := range sections {
 		for _, w := range of.ways() {
 			order := trial{
 				Section: of, Way: w, Block: 1000, Sync: 1000, Log: 1000, Checkpoints: 1, Interval: time.Millisecond,
-				Backup: l.Addr().String(),
+				Backup: port.Reserve(t),
 			}
 			if _, err := order.Try(t.Context()); w != diskWay && err == nil {
 				t.Errorf("%v: no error", order)

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 var (
@@ -68,17 +68,7 @@ func TestElastic(t *testing.T) {
 // loopback is a network without faults, on which nodes reach each other directly. It has their addresses.
 type loopback []string
 
-func newLoopback(t *testing.T, n int) (addresses loopback) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses
-}
+func newLoopback(t *testing.T, n int) loopback { return port.Several(t, n) }
 
 func (l loopback) listenOn(i int) (string, []string)   { return l[i], nil }
 func (l loopback) setListening(int, string)            {}

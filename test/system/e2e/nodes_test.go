@@ -96,7 +96,12 @@ func (c *testCluster) startNode(i int) {
 
 	p := process.StartUnder(c.t, child{Args: args, Trap: c.trap()}, 3*time.Hour, command...)
 	c.nodes[i] = p
+	began := time.Now()
 	p.Await(c.t, "the node's address", func() bool {
+		// A trap may kill a node just after it has logged its address, and the log takes a moment to arrive.
+		if time.Since(began) > time.Minute && p.Ended() {
+			c.t.Fatalf("node %s has ended at its start:\n%s", c.names[i], p.Said())
+		}
 		found := listens.FindStringSubmatch(p.Said())
 		if found != nil {
 			c.network.setListening(i, found[1])

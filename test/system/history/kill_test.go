@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/test/kit/port"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -176,27 +176,10 @@ func TestKilledProcess(t *testing.T) {
 	histories(t, state)
 }
 
-// freeAddresses returns addresses that no other test uses, because the nodes of a cluster keep theirs.
-func freeAddresses(t *testing.T, n int) (all []string) {
-	t.Helper()
-	for i := range n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.9.%d:0", i+1))
-		if err != nil { // only Linux has them all
-			l, err = net.Listen("tcp", "127.0.0.1:0")
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		all = append(all, l.Addr().String())
-	}
-	return all
-}
-
 // TestKilledLeader does the same to the leader of a job in a cluster, and then stops and forgets the job.
 func TestKilledLeader(t *testing.T) {
 	t.Parallel()
-	data, f, addresses := t.TempDir(), faults(t.TempDir()), freeAddresses(t, 3)
+	data, f, addresses := t.TempDir(), faults(t.TempDir()), port.Several(t, 3)
 	names, nodes := []string{"a", "b", "c"}, make([]*child, 3)
 	startNode := func(i int) {
 		nodes[i] = start(t, "node", "-name", names[i], "-data", filepath.Join(data, names[i]), "-listen", addresses[i],

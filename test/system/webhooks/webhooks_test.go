@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	nethttp "net/http"
 	"net/http/httptest"
 	"os"
@@ -23,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/port"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -64,18 +64,6 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// freeAddress returns an address whose port is below those that the system gives to connections.
-func freeAddress(t *testing.T) string {
-	for range 1000 {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 22000+rand.IntN(9000))); err == nil {
-			l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
-}
-
 // A judge sends numbered webhooks, each until it is accepted, and receives them from the flow.
 type judge struct {
 	t       *testing.T
@@ -92,7 +80,7 @@ type judge struct {
 func newJudge(t *testing.T) *judge {
 	ctx, stop := context.WithCancel(t.Context())
 	j := &judge{t: t, stop: stop, bodies: map[string]event{}}
-	receiver, address := httptest.NewServer(j), freeAddress(t)
+	receiver, address := httptest.NewServer(j), port.Reserve(t)
 	t.Cleanup(func() { j.sending.Wait(); receiver.Close() })
 	j.flags = []string{"-hooks-address", address, "-hooks-gather", "5ms", "-out-url", receiver.URL}
 	for i := range senders {
@@ -198,7 +186,7 @@ func TestKills(t *testing.T) {
 
 func TestLostDisk(t *testing.T) {
 	j, dir := newJudge(t), t.TempDir()
-	addresses := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+	addresses := []string{port.Reserve(t), port.Reserve(t), port.Reserve(t)}
 	nodes := make([]*process.Process, len(addresses))
 	start := func(i int) {
 		nodes[i] = process.Start(t, []string{

@@ -5,7 +5,6 @@ package judge
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"path"
 	"path/filepath"
@@ -16,7 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
-	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 func execute(ctx context.Context, out io.Writer, args ...string) int {
@@ -83,7 +82,7 @@ func TestForgetDropsTheSlot(t *testing.T) {
 	stop()
 	run("0", append([]string{"forget", "-yes"}, local...)...)
 
-	address := fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
+	address := port.Reserve(t)
 	background(t, "node", "-name", "a", "-listen", address, "-data", t.TempDir())
 	await("job", func() bool {
 		return execute(t.Context(), t.Output(), append([]string{"submit", "-to", address, "-apply", "copy"},

@@ -20,6 +20,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/port"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -40,7 +41,7 @@ type team struct {
 
 func newTeam(t *testing.T, first release, r *rand.Rand) *team {
 	m := &team{release: first, t: t, rand: r, dir: t.TempDir()}
-	m.http = fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
+	m.http = port.Reserve(t)
 	m.use(pgserver.Start(t))
 	m.exec(fmt.Sprintf(schema, *orders))
 	m.openShop()

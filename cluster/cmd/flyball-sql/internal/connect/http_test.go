@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 // TestHTTP takes rows from requests, posts them, and serves their sums.
@@ -22,7 +22,7 @@ func TestHTTP(t *testing.T) {
 		fmt.Fprintf(p, "%s %s\n", r.Header.Get("Authorization"), body)
 	}))
 	t.Cleanup(receiver.Close)
-	address := fmt.Sprint("127.0.0.1:", pgserver.ReservePort(t))
+	address := port.Reserve(t)
 	p.add("token", "t")
 	p.must(p.start(fmt.Sprintf(`
 		CREATE TABLE t (city text, n numeric(5,2), at timestamp)
