@@ -17,7 +17,7 @@ import (
 
 // publish writes the tables and charts of a section that is done. A quick survey writes to a copy of the page.
 func (v survey) publish(s section) error {
-	dir := "docs"
+	dir := "docs/background"
 	if v.quick {
 		dir = v.path()
 	}
@@ -96,9 +96,6 @@ func (v survey) draw(name, dir string, parts map[string]string) error {
 	switch name {
 	case "flink":
 		return flinkChart(parts[name]).Draw(filepath.Join(dir, "flink.svg"))
-	case "governor":
-		return cmp.Or(governorChart(parts[name], "throughput").Draw(filepath.Join(dir, "governor-throughput.svg")),
-			governorChart(parts[name], "p99 latency").Draw(filepath.Join(dir, "governor-p99.svg")))
 	case "governor-due":
 		return copyFile(filepath.Join(dir, "governor.svg"), v.path(name, "latency-running.svg"))
 	case "tune":
@@ -125,18 +122,6 @@ func flinkChart(table string) measure.Picture {
 	}
 	place := func(d measure.Dot) int { return strings.Index(queries, strings.Fields(d.Label)[0]) }
 	slices.SortStableFunc(p.Dots, func(a, b measure.Dot) int { return place(a) - place(b) })
-	return p
-}
-
-func governorChart(table, column string) measure.Picture {
-	p := measure.Picture{Title: "The governor's " + column + " ÷ another policy's", Width: 860, Height: 280, Level: 1}
-	colors := map[string]measure.Color{"PID": measure.Blue, "fixed": measure.Orange}
-	for _, r := range measure.ReadRows(table) {
-		against, _, _ := strings.Cut(r["against"], " ")
-		if !strings.Contains(r["operator"], "mean") {
-			p.Dots = append(p.Dots, dot(r["operator"]+", "+against, r[column], colors[against]))
-		}
-	}
 	return p
 }
 

@@ -23,7 +23,7 @@ test('the overview and the timeline of a shop whose warehouse is slow', async ({
 	await page.goto(server.url);
 	await expect(page.getByTestId('sentence')).toContainText('"warehouse" is slow');
 	await expect(page.getByTestId('event').first()).toBeVisible();
-	await page.screenshot({ path: `${docs}console.png` });
+	await page.screenshot({ path: `${docs}operating/console.png` });
 
 	await server.kill();
 	programs.trouble('');
@@ -33,7 +33,7 @@ test('the overview and the timeline of a shop whose warehouse is slow', async ({
 	await page.goto(server.url);
 	await openTab(page, 'Timeline');
 	await expect(page.getByTestId('gap')).toBeVisible();
-	await page.screenshot({ path: `${docs}timeline.png` });
+	await page.screenshot({ path: `${docs}operating/timeline.png` });
 });
 
 test('the tuner', async ({ page, programs }) => {
@@ -53,5 +53,5 @@ test('the tuner', async ({ page, programs }) => {
 	await page.setViewportSize({ width: 1200, height: 1800 });
 	await page.goto(`${server.url}#timeline`);
 	await expect(page.getByTestId('event').first()).toBeVisible(); // the list moves what is below it
-	await page.getByRole('region', { name: 'Tuner' }).screenshot({ path: `${docs}tuning.png` });
+	await page.getByRole('region', { name: 'Tuner' }).screenshot({ path: `${docs}background/tuning.png` });
 });
