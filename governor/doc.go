@@ -58,6 +58,29 @@
 // only if a CPU was idle. A task with a channel between hosts has no time slices, and a
 // queue of most of its part of the goal.
 //
+// # Thresholds
+//
+// A source keeps up if its records arrived in the last ten seconds, or if it has lately had time to spare. A source
+// has time to spare if it is not held back and at least a quarter of its batches are not full. After 100 ms of that,
+// it counts as keeping up through two seconds of backlog; after more, through up to ten.
+//
+// While a job keeps up, a queue holds 100 ms of work and a firing, within -credits and -credit-bytes. Each task
+// writes at least 32 MiB of a checkpoint a second. A checkpoint is spread only above 30 % load, and not while a stop
+// or a full sink waits for it. Nor is it while a burst keeps the queues full, because there is no idle time then. A
+// channel between hosts keeps four batches of credit, unless batches are slow.
+//
+// Batches wait to fill, for at most -linger, while full batches come in, the receiver has work, or the process uses
+// over three quarters of its CPUs. They always wait if -linger is above its default, with micro-batches, and while
+// the tuner is on. Under load, a step of more than 16 subtasks waits -linger for every four receivers: 80 ms at
+// parallelism 64, but at most a tenth of -latency.
+//
+// While records wait and a checkpoint takes more than half of -interval, the governor lengthens the interval to twice
+// that time. Its waits for sinks, a bucket and the quorum do not count.
+//
+// A stall is no cost: a checkpoint, a call or a pause of a process that takes over 2 s, and over twice as long as
+// each of the two before it. The governor learns such a time only when it repeats. The tuner drops the trial that a
+// stall has hit, and a task that has stalled gives no key groups away.
+//
 // # Measurements by package actors
 //
 // Step is called once before a task runs and then in every control period, with:

@@ -42,4 +42,35 @@
 //
 // A shape is kept in each tile that its bounding box meets, unless it has many corners. Such a shape is kept in four
 // key groups of a further step, name/large, to which the tiles send the points and objects near it.
+//
+// A polygon is large if it has at least 32 corners, meets at least 3 tiles, and the product of the two is at least
+// 512. It takes about 80 bytes of state for each corner, or twice that if the record has a copy behind a pointer or
+// in a slice.
+//
+// # Geometry
+//
+// Coordinates in the plane may be up to ±1e100. Distances on the Earth are those on a sphere, within 0.6 % of the
+// ellipsoid. On the Earth, edges are straight in longitude and latitude, and a coordinate that is a little out of
+// range counts as the end of the range: by less than 0.001° for the corners of boxes and polygons, and by up to
+// 0.0001° for other points.
+//
+// A box or space whose west is greater than its east crosses the antimeridian. Circles may cross it and the poles.
+// With ShorterWay, a ring that circles the Earth encloses the nearer pole, in whichever direction it runs. If a hole
+// circles the Earth too, the polygon is the band between the two.
+//
+// Published outlines have small faults from rounding, so a ring may cross itself if the loops have less than about 2
+// % of the shape's area, and a multipolygon may have parts without area.
+//
+// # Formats
+//
+// A Shape is read from GeoJSON, WKT, EWKT, and WKB or EWKB in hexadecimal; [ParseWKB] takes bytes. Lines above 1 MiB
+// need file.MaxLine. Readers ignore altitudes, and the points and lines of a collection that has polygons.
+//
+// Sinks write GeoJSON in JSON, and WKT in CSV. A box is {"type":"Box","bbox":[172,-28,-170,-12]} or BOX(172 -28,-170
+// -12). A circle is {"type":"Circle","coordinates":[-156,20],"radius":500000} or CIRCLE(-156 20,500000).
+//
+// # Leaving and expiring
+//
+// When an object leaves an area, Crossings reports its last position inside. It does not say whether the object moved
+// or expired, or the area changed. At the end of the input, and on a drain, everything with an Until expires.
 package spatial

@@ -8,4 +8,15 @@
 //
 // Receivers drop chunks that come twice, so the way between the ends needs to deliver each chunk only
 // at least once.
+//
+// # Changing files
+//
+// A file has changed if its size or time of change differs. If only its inode or attributes differ, it is read, and
+// sent if its content is new. The directory may be a network drive: it is listed every ten seconds if the system
+// reports no changes.
+//
+// Give ReadDirectory the option [Withdraw] if files may be renamed or removed while they are sent. Receivers then
+// discard their chunks of that version.
+//
+// Files keep their times of change, up to the year 9999. The page docs/background/transfer.md has the other limits.
 package transfer

@@ -41,5 +41,11 @@
 // part of the model, and neither is [governor.Schedule]: checkpoints begin at the given
 // interval, or without a pause if they take longer. A job with a governor would take fewer.
 //
+// # Misses
+//
+// Misses are those of a cache of the most recently used entries, by Che's approximation. Keys are drawn
+// independently. A miss adds its CPU time. Each 64 records with any miss wait for the latency once, or for 4 KiB a
+// miss at the task's share of the bandwidth if that takes longer.
+//
 // Programs do not import this package; it belongs to the engine.
 package simulate

@@ -43,5 +43,36 @@
 // scale-up undoes a recent step at the same rate. Knobs stay in their ranges. The same configuration and samples give
 // the same settings.
 //
+// # Trials
+//
+// The cost is the latency, times the work for a record, times 1 + interval/1m. Work is the time that tasks are busy,
+// and a tenth of a task for each that exists; steps show it in seconds for each second (s/s). A gain must exceed 2 %
+// and about three standard errors. A measurement lasts at least four seconds and one checkpoint interval.
+//
+// A trial is rejected if it costs more, if its gain may be noise, or if it lowers the mean latency at the expense of
+// the p99. It is refused if the job could not change its parallelism, and aborted if a guard ends it.
+//
+// A guard ends a trial in the first control period whose p99 latency nears -latency or, without that goal, is four
+// times as high as before. So does a period that misses -recovery or -memory, or in which the use of CPUs over the
+// last ten seconds exceeds -tune-processors, and half a second of waiting input. Neither latency nor waiting input
+// ends a trial with more tasks; if the input outgrows it, the job keeps those tasks. Latency is counted from the
+// reading of a record, without time on the network. The p99 is an estimate, from the slowest task of each step.
+//
+// If a node lacks the memory, the tuner tries half the step, and asks for more after five minutes at the earliest. If
+// another change goes first, it pauses for 16 seconds. Both waits double with each refusal.
+//
+// While the rate of the input stays the same, the tuner does not return for ten minutes to settings that it has left,
+// unless input waits. Each time that it has to undo a step for that reason, the time doubles, up to four hours.
+//
+// # Restarts
+//
+// Each checkpoint keeps the accepted settings, the best settings for each rate, and the latest 32 steps. It never
+// keeps the settings of a trial. The list and the counts of trials begin again with each run and each leader.
+//
+// A job of a cluster keeps its mode through failures. When you start or submit a job, -tune sets the mode, so a
+// restart with -tune on resumes the trials that -undo has stopped. Without that flag the job keeps a mode from tune
+// -mode if its last run had no -tune either. Otherwise the tuner is off, and the job has the parallelism of its
+// flags.
+//
 // Programs do not import this package; it belongs to the engine.
 package tune

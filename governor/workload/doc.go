@@ -27,5 +27,19 @@
 // The method follows TrioStat (Daghistani, Aref and Ghafoor, SIGSPATIAL 2020) and SWARM (Daghistani, Aref, Ghafoor and
 // Mahmood, 2020) in its aims and its three statistics. The formulas are this package's own.
 //
+// # Thresholds
+//
+// A task looks at about 4,000 of its records in each round of half a second, whatever their rate, and counts them by
+// key group. Counts are halved after each round. The time that the task has worked, without checkpoints and waits for
+// other tasks, is divided among its groups by these counts.
+//
+// Groups move if the busiest task is more than 20 % above the mean for three rounds, or more than 50 % for one. A
+// balance that has begun goes on for one more round above 15 %. The cost of a move is a quarter of a second, and a
+// second for each 32 MiB of state. If another change has moved key groups since the measurement, the move is dropped.
+//
+// A key group does not return to a task for 30 seconds. A task gives nothing to one from which it has got work for 10
+// seconds, unless it is 50 % above the mean. When tasks have more than four partitions on average, cold partitions
+// merge with their neighbors along with the next move.
+//
 // Programs do not import this package; it belongs to the engine.
 package workload
