@@ -14,7 +14,7 @@
 //
 // A window is half-open, [start, end). It fires when the watermark reaches its end, because no earlier record is
 // expected then. It is dropped when the watermark reaches its end plus the allowed lateness. A record is late if all
-// of its windows have been dropped.
+// of its windows have been dropped. Watermarks are made at the sources and merged by the engine.
 //
 // # Guarantees
 //
@@ -45,5 +45,19 @@
 // event time of a result is the last instant of its window on the clock, or the watermark if that is later. It is
 // unrelated to the event times of the records, and never late for windows of event time downstream.
 //
-// Watermarks are made at the sources and merged by the engine.
+// # Early results
+//
+// AggregateEarly emits a [Revision] for each window that has changed, and one that is [OnTime] even if nothing has. With
+// [Global] it gives running totals at a limited rate. A record changes all of its sliding or cumulative windows, so each
+// of them is emitted, at the cost of merging all its slides. AggregateEarly does not take SplitHotKeys; use Combine for
+// hot keys.
+//
+// All revisions have the last instant of their window as event time. So a later step with InOrder or Expire holds early
+// ones until the window ends. WindowTable applies them at once, under their [ID]. Its table has no versions in event
+// time, so it does not suit AsOf.
+//
+// A second window would count each revision. This aggregate counts only the last one of each window, and none if that is
+// withdrawn:
+//
+//	total := agg.OfLatest(dataflow.Revision[string, int64].ID, agg.Sum(value))
 package window
