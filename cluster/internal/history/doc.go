@@ -9,6 +9,29 @@
 //	r.Start(history.Lead{Status: status, IsResting: job.IsResting})
 //	r.Stop("ended", job.Run(ctx))
 //
+// # Series
+//
+// A point has the minimum, mean and maximum of its samples. A job that keeps up and has no records is sampled every
+// five seconds. If the clock is set back, points that overlap are averaged. A job has these series:
+//
+//	read, written          records a second that sources read and sinks write
+//	dropped                records a second that are late, unreadable or refused
+//	lag                    seconds by which the watermark is behind the clock
+//	backlog                records that sources have yet to read, if they report that
+//	busy                   share of its time that the busiest subtask works
+//	memory, memory_bound   bytes that the leader's process holds, and that the job may use
+//	state, state_disk      bytes of keyed state in memory and in the spill file
+//	cpus                   CPUs in use
+//	checkpoint_age         seconds since the latest checkpoint
+//	checkpoint_duration    seconds that it took
+//
+// A vertex has in, out, busy, blocked, mean_busy, lag, state, entries and parallelism, under the name of its first
+// step. Any step has counter:NAME, as a rate, and gauge:NAME. A sample has at most 1000 series; counters are left out
+// first. A query returns at most 2000 points of a series, and 1000 events or checkpoints.
+//
+// The command history -o json prints one object with series, verdicts, gaps and events, or with runs for -checkpoints.
+// A point without a sample is null. Its flag -state also takes jobs/NAME in the directory of a node.
+//
 // # Files
 //
 // The directory has six streams, each with a limit of size and age: points of a second, of 10 seconds and of 5 minutes,
@@ -35,7 +58,8 @@
 // # Copies
 //
 // A [Sender] mirrors the segments to other nodes, whose stores keep them in copies/ORIGIN-NODE. ORIGIN is random, and
-// is in the file origin of the sender's directory. A copy is read only while its original is out of reach.
+// is in the file origin of the sender's directory. A copy is read only while its original is out of reach. A job that
+// does not run sends nothing. Actions that another node was asked for are copied only if it leads the job later.
 //
 // # No keys and no records
 //
