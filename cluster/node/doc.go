@@ -40,6 +40,79 @@
 // epoch. All nodes of a job run the same program, build the same plan, and read and write the same files, or the job is
 // refused with the step that differs.
 //
+// The following sections have the rules that docs/operating leaves out.
+//
+// # Timeouts
+//
+// The flag -network sets the tolerance: 10, 20 or 40 seconds. A silent Raft leader is replaced after a tenth of it,
+// and /readyz names a silent node after a fifth. A request or a replica may make no progress for twice the tolerance,
+// and a link lasts while it carries 128 KiB in that time. A replica or a request for state that runs out of time gets
+// twice as long at the next try, up to 16 times as long.
+//
+// A node counts only time in which it runs, so all processes may pause together for any time. A node that has ended
+// behind a proxy is lost after a fifth of the tolerance. One whose address has vanished counts as silent.
+//
+// The commands stop, savepoint and why wait 20 seconds for a job that is restarting; cancel needs only a quorum, and
+// submit waits for one. If the final checkpoint of submit -apply exceeds the old -stop-timeout, the job resumes from
+// the one before. With -apply, -from-state is used only if the job does not exist.
+//
+// # Readiness
+//
+// /readyz/node answers ok once the node has applied the Raft log and has its vote, if it is to have one. A later loss
+// of the quorum does not change that. A server that waits for others to begin a new cluster is ready too, so that the
+// next one is started.
+//
+// # Moves
+//
+// When the nodes have been the same for ten seconds and run one build, jobs move until:
+//
+//   - no job has more nodes than it can use;
+//   - no job has more than half of its nodes in one zone, rounded up, unless the nodes of other zones have twice
+//     their share of jobs;
+//   - nodes have about the same number of jobs for each CPU; and
+//   - a job's leader leads at most two jobs more than its other nodes.
+//
+// A node takes part in one such move at a time. A job stays if the move needs a restart, or if the other node refuses
+// it or has a whole CPU less free. Replicas follow within half a minute. Three servers vote in place of five if a
+// zone would otherwise have the majority.
+//
+// The changes of a job wait in one queue, with drains and joins first. A rescale replaces a waiting change of the
+// tuner, or a waiting rescale to another number, which gets failed_precondition. The tuner's changes are refused
+// during and after a rescale. At one switch, a task gets at most 32,768 windows or timers and 8 MiB of changes.
+//
+// After a loss, each task runs where most of its stored state is. The lost node's tasks go to its replacement, or
+// else first to the nodes with its replicas.
+//
+// # Disks
+//
+// A node whose disk was full is left out for 30 seconds, and twice as long each time that recurs within the hour. A
+// disk has failed if:
+//
+//   - a small file cannot be written, for another reason than a lack of space, memory or file descriptors. The node
+//     tries before it joins, every 4 seconds, and after each I/O error of a state directory;
+//   - a write of that file, of one in -spill-dir, or of the Raft log hangs for 1.5 times the tolerance. After a third
+//     of that time, /healthz and /readyz/node answer 503;
+//   - the Raft log has an I/O error or is damaged, or the term cannot be stored; or
+//   - a job has no restart left, and its state directory has had an I/O error within the last minute.
+//
+// A node whose part of the latest checkpoint is damaged refuses the job, if there are replicas. It is asked every 30
+// seconds, and agrees once there is a later checkpoint. The state of a stopped job is verified before it is copied.
+//
+// # Jobs that end processes
+//
+// A job fails after:
+//
+//   - 3 deaths less than an hour apart, if a goroutine that descends from it crashed or called log.Fatal, or if it
+//     was alone in a process that crashed or ran out of memory;
+//   - about 4 other crashes or deaths for lack of memory, each within 15 seconds of its start, or within 5 minutes if
+//     it completes no checkpoint; or
+//   - about 6 calls of os.Exit, each within 15 seconds of its start and before its second checkpoint, or in its
+//     first.
+//
+// Stops, partitions and the end of a machine count against no job. SIGKILL looks like os.Exit, so six kills in a row
+// fail a job if each comes just after its start and none while it is held back. A node calls debug.SetCrashOutput and
+// adds tracebacklabels=1 to GODEBUG. It recognizes the kernel's kills for lack of memory on Linux.
+//
 // # Elsewhere
 //
 // Package control keeps the cluster state, package member knows which nodes there are, and package place chooses nodes.

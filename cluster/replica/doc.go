@@ -27,6 +27,8 @@
 //     ones. [Receiver.Open] disconnects the sender before it opens the replica.
 //   - The receiver verifies its connected replicas once an hour. It removes a damaged one, and the sender fails.
 //
+// Verification reads at most 4 MiB a second.
+//
 // # Frames and certificates
 //
 // A sender sends frames: a header, and bytes that are to be written to a file. The receiver copies the bytes to the

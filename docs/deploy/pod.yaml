@@ -1,4 +1,4 @@
-# One process without a volume. It keeps its checkpoints in a bucket; see ../kubernetes.md.
+# One process without a volume. It keeps its checkpoints in a bucket; see docs/operating/kubernetes.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

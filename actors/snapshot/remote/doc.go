@@ -63,5 +63,23 @@
 // live segments of the emptiest ones join the upload. Older checkpoints keep those packs for a while, so the bucket
 // holds at most 2.5 times the kept checkpoints.
 //
+// # In operation
+//
+// docs/operating/buckets.md has the usual cases. These are the others:
+//
+//   - A request is given up after 20 seconds without a byte. A start fails after 15 to 20 seconds without an answer,
+//     and a stop waits 5 seconds to mark its checkpoint as committed.
+//   - A running flow uploads objects again that are missing, or in the classes GLACIER and DEEP_ARCHIVE, within an
+//     hour and when it stops. Listings do not show the archive tiers of Intelligent-Tiering.
+//   - The flag -from finds savepoints and the last -retain checkpoints. A savepoint that is deleted from the state
+//     directory leaves the bucket with the next checkpoint. One that is deleted from the bucket frees its space at
+//     the next start, or is uploaded again if the directory has it. The newest checkpoint cannot be deleted.
+//   - Commands other than delete need only the rights to list and get.
+//   - A node that cannot use the bucket is tried again each minute, which delays a checkpoint by up to 3 seconds, or
+//     20 if only its uploads hang. It needs the bucket itself once it leads the job.
+//   - A start waits for its first upload, and for the download of all savepoints. Each node uploads over one
+//     connection, and downloads over four, in ranges of up to 8 MiB. If a node is lost, the download begins again.
+//   - The leader needs about 200 bytes of memory for each segment of a checkpoint.
+//
 // The package belongs to the engine: programs do not import it.
 package remote
