@@ -29,26 +29,89 @@
 //			file.WriteJSON(counts, "out", p.Out)
 //		})
 //
-// The verbs, by purpose:
-//
-//	in and out     Read, Write, Through
-//	each record    Map, Filter, FilterMap, FlatMap, TryMap, Retime, Branch, Union
-//	services       Call, CallBatch
-//	side inputs    Lookup, LookupWith, Refresh, Share, Consult
-//	each key       KeyBy, KeepKey, Rolling, Top, Improving, Dedupe
-//	own code       Process, Connect, OutputOf
-//	in order       Sort, Over, and Find of package pattern
-//	windows        Window, WindowAll, Combine, Aggregate, AggregateEarly, Late
-//	joins          Join and CoGroup (by window), Within (by interval), AsOf (by version),
-//	               Attach (one to many), Match (many to many)
-//	tables         Upsert, Fold, WindowTable, TableOf
-//	on tables      MapRows, Regroup, JoinTables, JoinBy, Rank, Serve
-//	release        Latest, at each checkpoint or at the end
-//	distribution   Rebalance, Broadcast
+// # Verbs
 //
 // The arguments of a verb are the stream, the step's name, the function or
 // aggregate to apply, and options, in this order. Checkpoints, metrics, errors
 // and logs identify the step by its name.
+//
+// Read and write:
+//
+//   - [Read] adds a source.
+//   - [Write] adds a sink.
+//   - [Through] adds a sink that also emits records, such as receipts.
+//
+// Transform records:
+//
+//   - [Map] turns each record into another.
+//   - [Filter] keeps the records that pass a test.
+//   - [FilterMap] maps and filters in one step.
+//   - [FlatMap] turns each record into any number of records.
+//   - [TryMap] maps records, and sends failures to a second stream.
+//   - [Retime] sets each record's event time.
+//   - [Branch] splits a stream by conditions.
+//   - [Union] merges streams of one type.
+//   - [Rebalance] spreads records evenly over the next step's subtasks.
+//   - [Broadcast] copies each record to all of the next step's subtasks.
+//
+// Enrich records:
+//
+//   - [Call] calls a service for each record, concurrently, and keeps the order.
+//   - [CallBatch] does the same with several records in each request.
+//   - [Lookup] finds each record's row in an in-memory table.
+//   - [LookupWith] is [Lookup] with options.
+//   - [Refresh] reloads a lookup table periodically.
+//   - [Share] lets [Lookup] use a table that changes.
+//   - [Consult] shows your function each record with a whole table, such as rules.
+//
+// Keep state for each key:
+//
+//   - [KeyBy] groups records by a key.
+//   - [KeepKey] restores the key after a keyed step, without moving records.
+//   - [Rolling] emits a running aggregate after each record.
+//   - [Top] keeps the n greatest records, and emits changes of rank.
+//   - [Improving] passes a record if it beats all earlier ones.
+//   - [Dedupe] passes a key's first record, and drops repeats for a time.
+//   - [Latest] thins out updates by releasing only each key's last record.
+//   - [Process] runs your own code with state and timers.
+//   - [Connect] is [Process] for two streams.
+//   - [OutputOf] returns a processor's side output.
+//
+// Aggregate by window:
+//
+//   - [Window] divides a keyed stream into windows of time.
+//   - [WindowAll] does the same for a stream without keys.
+//   - [Aggregate] emits a result for each key when its window closes.
+//   - [AggregateEarly] also emits results while the window is open.
+//   - [Combine] pre-aggregates records before they travel to their key's subtask.
+//   - [Late] returns the records that came too late for their window.
+//
+// Join streams:
+//
+//   - [Join] pairs records with the same key and window.
+//   - [CoGroup] gives your function both sides' records for each key and window.
+//   - [Within] pairs records that are close in event time (interval join).
+//   - [AsOf] joins each record with a table's row at that time (temporal join).
+//   - [Attach] joins one record to many, whenever they arrive.
+//   - [Match] joins many records to many, whenever they arrive.
+//
+// Process in order (for sequences, see package pattern):
+//
+//   - [Sort] emits each key's records in order of event time.
+//   - [Over] aggregates each record with those before it, as in a moving average.
+//
+// Maintain tables:
+//
+//   - [Upsert] makes a table of each key's last record.
+//   - [Fold] makes a table of each key's aggregate.
+//   - [WindowTable] makes a table of the results of [AggregateEarly].
+//   - [TableOf] makes a table of updates that your own step emits.
+//   - [MapRows] maps and filters rows.
+//   - [Regroup] aggregates rows by another key.
+//   - [JoinTables] joins two tables on their keys.
+//   - [JoinBy] joins two tables on a foreign key.
+//   - [Rank] keeps the first n rows of each group.
+//   - [Serve] lets clients look up rows over HTTP.
 //
 // # Event time and order
 //

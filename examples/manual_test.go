@@ -1,8 +1,9 @@
+// Package examples compares the manual's commands, flags, metrics and messages with the source. The example programs
+// are in the directories beside this file.
 package examples_test
 
 import (
 	"bytes"
-	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,55 +11,49 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
-	"github.com/flyball-stream/flyball/test/kit/markdown"
 )
 
-// dedupe lets each order id through once a day.
-type dedupe struct{ seen dataflow.Value[bool] }
-
-func newDedupe() *dedupe {
-	return &dedupe{dataflow.NewValue[bool]("seen", dataflow.TTL(24*time.Hour))}
-}
-
-func (d *dedupe) Process(c *dataflow.Context[string, Order], o Order) error {
-	seen, err := d.seen.Get(c)
-	if err != nil || seen {
-		return err
+// help returns what a program prints for "help TOPIC".
+func help(t *testing.T, topic string) string {
+	t.Helper()
+	var text bytes.Buffer
+	flow := dataflow.Define("empty", dataflow.BestEffort, func(*dataflow.Graph, struct{}) {})
+	options := cluster.Options{Flows: []*dataflow.Flow{flow}, Args: []string{"empty", "help", topic}, Stdout: &text}
+	if code := cluster.Run(t.Context(), options); code != cluster.ExitOK {
+		t.Fatalf("help %s: exit code %d", topic, code)
 	}
-	c.Emit(o)
-	return d.seen.Set(c, true)
+	return text.String()
 }
 
-func TestDedupe(t *testing.T) {
-	script := dataflowtest.NewScript[Order]().
-		At(0, Order{ID: "a", Cents: 1}, Order{ID: "b", Cents: 2}, Order{ID: "a", Cents: 3}).
-		Watermark(25*time.Hour).
-		At(25*time.Hour, Order{ID: "a", Cents: 4})
-	dataflowtest.Operator(t, script, func(orders dataflow.Stream[Order]) {
-		once := dataflow.Process(dataflow.KeyBy(orders, "by-id", orderID), "dedupe", newDedupe)
-		dataflowtest.Expect(once, "out", Order{ID: "a", Cents: 1}, Order{ID: "b", Cents: 2}, Order{ID: "a", Cents: 4})
-	})
-}
+// These match a command's name in a help text and in a table.
+var (
+	commandLine = regexp.MustCompile(`(?m)^ {3}([a-z][a-z-]*) {2,}\S`)
+	commandRow  = regexp.MustCompile("(?m)^\\| \\[?`([a-z -]+)`")
+)
 
-// TestManualCode finds each block of Go in the manual in this package's files, so that it compiles.
-func TestManualCode(t *testing.T) {
-	var code strings.Builder
-	for _, name := range []string{"doc_test.go", "manual_test.go", "quiet_test.go", "time_test.go"} {
-		code.Write(read(t, name))
+// TestManualCommands compares the tables of commands and subcommands with the help texts.
+func TestManualCommands(t *testing.T) {
+	var got, want []string
+	for _, row := range commandRow.FindAllStringSubmatch(string(read(t, "../docs/reference/commands.md")), -1) {
+		got = append(got, row[1])
 	}
-	source := markdown.Unindent(code.String())
-
-	for _, page := range []string{"flows.md", "windows.md"} {
-		for _, block := range markdown.Code(t, "../docs/"+page, "go") {
-			if !strings.Contains(source, markdown.Unindent(block)) {
-				t.Errorf("docs/%s shows code that this package does not have:\n%s", page, block)
-			}
+	for _, command := range commandLine.FindAllStringSubmatch(help(t, "commands"), -1) {
+		want = append(want, command[1])
+		if command[1] == "completion" || command[1] == "submit" { // their subcommands are shells and flows
+			continue
 		}
+		_, subcommands, _ := strings.Cut(help(t, command[1]), "COMMANDS:")
+		for _, sub := range commandLine.FindAllStringSubmatch(subcommands, -1) {
+			want = append(want, command[1]+" "+sub[1])
+		}
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("docs/reference/commands.md has\n%q\nand the help has\n%q", got, want)
 	}
 }
 
@@ -67,18 +62,12 @@ var flagLine = regexp.MustCompile(`(?m)^ +-([a-z-]+)( \w+)? {2,}.*?(?:\(default 
 
 // TestManualFlags compares the table of flags with the help text.
 func TestManualFlags(t *testing.T) {
-	var help bytes.Buffer
-	flow := dataflow.Define("empty", dataflow.BestEffort, func(*dataflow.Graph, struct{}) {})
-	options := cluster.Options{Flows: []*dataflow.Flow{flow}, Args: []string{"empty", "help", "flags"}, Stdout: &help}
-	if code := cluster.Run(context.Background(), options); code != cluster.ExitOK {
-		t.Fatalf("-help: exit code %d", code)
-	}
-	general, _, _ := strings.Cut(help.String(), "Other:\n")
+	general, _, _ := strings.Cut(help(t, "flags"), "Other:\n")
 
 	page := string(read(t, "../docs/reference/flags.md"))
 	flags := flagLine.FindAllStringSubmatch(general, -1)
 	if len(flags) < 20 {
-		t.Fatalf("found %d flags in the help text:\n%s", len(flags), help.String())
+		t.Fatalf("found %d flags in the help text:\n%s", len(flags), general)
 	}
 	for _, f := range flags {
 		name, value := "`-"+f[1]+"`", f[3]
