@@ -50,6 +50,10 @@
 // [Position] stores a record's place in the record: the number of its file and the offset of its
 // line. The place is a unique key, and an order that does not depend on how the files were read.
 //
+// A flow warns of a struct whose fields JSON cannot see, and of fields that none of the first thousand records
+// sets. A pointer, or a field with omitempty, gets that warning only if the input has a similar key, such as user
+// for UserID. So do all fields in format.JSON and format.JSONLines, because their connectors may set fields, too.
+//
 // # Lines that are not records
 //
 // Lines end in \n or \r\n, and a byte order mark is skipped. If the first line of CSV ends in a lone
@@ -93,6 +97,8 @@
 // With [Follow] the source reads files as they grow and as they appear, and the flow never ends. A
 // line is a record once its line end was written. While no file has a record, the command why shows
 // what the source waits for. If there is no file at the start, the source logs a warning.
+//
+// Followed CSV must have no title above its header.
 //
 // A followed file is identified by its inode, its creation time if the file system has one, and its
 // first record. Each read compares the first 4 KiB and the bytes before the position to check that
@@ -164,6 +170,10 @@
 // This writes out/bids/dt=2015-07-15/hm=00-00/bids-<generation>-<checkpoint>-<subtask>.jsonl and so
 // on. Hidden files are in out/bids itself, so that a directory appears together with its first
 // file. The files of a checkpoint appear one after another, each complete.
+//
+// [Partition] and [WriteJSONTo] escape % and the names that readers would skip: .a becomes %2Ea. Readers do not
+// skip _name=value. If a source skips files that are named like a sink's output, it logs their directory. Rename
+// that, or give it as the path of another source.
 //
 // A record that cannot be encoded, or whose partition has too long a name, fails the flow, unless
 // [dataflow.OnRefused] drops it. No part of it is written.

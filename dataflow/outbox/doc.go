@@ -16,4 +16,21 @@
 //   - else to files in the state directory, if the flow runs in one process.
 //
 // Otherwise they stay in memory, since another node could not read the files, and the flow fails at 128 MiB.
+//
+// A memory goal lowers the 8 MiB to no less than 256 KiB. The flow reserves four times that size for each subtask.
+// The counters filled and spilled_bytes show early checkpoints and spills.
+//
+// # Optional interfaces
+//
+// A destination may also implement:
+//
+//   - [operator.Starter], to connect and get the Site.
+//   - [operator.Claimer], to refuse a restart from an older checkpoint.
+//   - [operator.Checker], to refuse a start before anything has changed, or ask for a fill. [Peek] shows for which
+//     place and header a token was written.
+//   - [operator.GroupMember], to get the batches of several sinks in one call.
+//   - [Headed], to learn how an earlier version of the flow has encoded a piece.
+//
+// The outbox is built on [operator.GroupCommitter], [operator.Progressor] and [operator.Filler], which any sink may
+// use. Saved progress is in the state directory, and a bucket gets it when the attempt stops or fails.
 package outbox

@@ -35,5 +35,33 @@
 //   - date: a time is written as the date in its own zone.
 //   - decimal(PRECISION,SCALE): a string, a number or a type with a text form is written as a decimal.
 //
-// The file docs/connectors/parquet.md has a table of all conversions.
+// The file docs/connectors/parquet.md has a table of conversions. In addition:
+//
+//   - A [16]byte called UUID is written as a UUID. Floats also read FLOAT16.
+//   - A decimal has up to 38 digits. A value that would need rounding is refused.
+//   - A MAP can be read as a slice of struct{ Key K; Value V }. A key that a map has twice is refused.
+//   - A column without values fits any field that may be null: pandas writes one that has only NaN as DOUBLE.
+//
+// # Times and durations
+//
+// The unit nanos covers the years 1678 to 2261. Dates and INT96 are always read in UTC.
+//
+// Parquet has no type for durations, so Arrow and Spark name the unit in the footer. Files with different units may
+// share a directory. A field that is a number gets the integer as it is. Written files name the unit in
+// ARROW:schema: pyarrow, pandas and Polars read durations, and DuckDB reads BIGINT.
+//
+// Spark's old calendar is Julian before 15 October 1582. Spark uses it in the rebase mode LEGACY, and always did
+// before version 3.0, or 3.1 for INT96. If the footer shows that calendar:
+//
+//   - Dates, and times written in UTC, get the date that Spark shows. A 29 February that only the Julian calendar
+//     has is refused.
+//   - Times written in another zone are refused before 1900, because Spark has shifted them by its own table of
+//     zones.
+//   - Times in a file that names no zone are refused before 15 October 1582.
+//
+// # Pages and row groups
+//
+// The source reads pages of both versions, and verifies checksums. The sink writes pages of version 1, with
+// checksums, and a dictionary for strings that repeat. A row group has up to 16 MiB before compression, and less
+// under a memory goal. It has statistics, but no page indexes or Bloom filters.
 package parquet

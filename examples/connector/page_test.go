@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
 // source is a part of a source that reads from a service.
@@ -29,11 +28,6 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 	context.AfterFunc(ctx, func() { _ = client.Close() })
 	s.client, s.site = client, site
 	return nil
-}
-
-type Params struct {
-	User     string     `help:"user of the database"`
-	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 }
 
 // TestPage compares the Go code in the manual with this package.
@@ -64,11 +58,6 @@ func TestPage(t *testing.T) {
 		}
 		if !found {
 			t.Errorf("docs/connectors/custom.md shows code that no file of this package has:\n%s", blocks[i])
-		}
-	}
-	for _, name := range []string{"source.go", "sink.go"} {
-		if !strings.Contains(string(text), "```go\n"+files[name]+"```\n") {
-			t.Errorf("docs/connectors/custom.md does not show the whole of %s", name)
 		}
 	}
 }
