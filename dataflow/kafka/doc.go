@@ -54,4 +54,54 @@
 //
 // A flow can go back to an earlier checkpoint if it writes to a new topic. To write to the same
 // topic again, set the field RepeatFrom of the [Cluster].
+// That is not needed if the sink has written nothing since the checkpoint, and has run in one process
+// under the same name.
+//
+// # Connections
+//
+// All connections of a process share one OAuth token. It is renewed when a connection needs it and half
+// of its lifetime has passed. While the endpoint is down, the old token is used until it expires.
+//
+// To read from a replica in the same rack, brokers need broker.rack and replica.selector.class. All
+// hosts of a job use the same rack. If only some brokers are down, a start waits up to 30 seconds for
+// the others to take over.
+//
+// # Details of sources
+//
+// If no topic matches a pattern at the first start, the flow warns and waits. With [UntilEnd], [Latest]
+// or [Committed] it fails. [UntilEnd] ends before a transaction that is open when the flow begins.
+// [SkipExpired] does not apply to an offset beyond the end of a partition.
+//
+// dataflow.Advance moves a partition's watermark only while the partition is at its end, so neither
+// behind an open transaction nor in an outage.
+//
+// The latency since arrival counts from a record's timestamp, which the producer may have set to an
+// event time. To count from the broker's clock, give the topic message.timestamp.type=LogAppendTime.
+// Records without a timestamp and sources with [UntilEnd] are not counted.
+//
+// In [ReadChanges], a time without a zone counts as UTC. A string field gets 12.50 for a decimal,
+// 2026-03-04 for a date, RFC 3339 for a timestamp, 17:05:06.5 for a time and 0011 for bits. A value
+// that its field cannot hold, such as infinity or NaN, is handled by dataflow.OnError.
+//
+// If partitions that the flow is not reading fill a source's buffer, their records are fetched again
+// later. A buffer can be exceeded for a moment by a batch or record larger than a quarter of it, and by
+// one fetch after the records of an uncompressed topic have become much smaller.
+//
+// # Details of sinks
+//
+// An empty key is a key; a nil key is none. A sink notices new partitions within 30 seconds, and each
+// subtask changes over at a checkpoint, or at once with [AtLeastOnce]. A sink may change to
+// [AtLeastOnce] between two runs. If it has waited for brokers for longer than [Timeout], the flow
+// restarts from its last checkpoint.
+//
+// A sink checks each record against the topic's max.message.bytes, cleanup.policy and limits on
+// timestamps. Sizes count before compression. If the topic has its own compression.type, the sink
+// leaves 1.6% for the broker, because data that does not compress grows. If the configuration changes,
+// the flow restarts once.
+//
+// [Heal] writes each record to its old partition. After an outage longer than
+// transactional.id.expiration.ms, one healed record of each transaction has the header flyball-healed.
+// If -memory leaves no room for Heal, the sink exceeds its buffer, and the log warns of it.
+//
+// For some seconds after a broker starts, [Cluster.Transactions] may be incomplete.
 package kafka
