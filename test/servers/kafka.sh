@@ -5,6 +5,7 @@
 #                                   addresses; port 19092 and one broker by default
 #   kafka.sh stop DIR               stop them
 #   kafka.sh restart DIR            stop them and start them again with their data
+#   kafka.sh libs DIR               install Kafka once, and print the directory of its jars, for $KAFKA_LIBS
 #
 # It needs Java 17 and Maven, which downloads Kafka. The data goes with the next start.
 #
@@ -15,7 +16,7 @@
 # authority has signed. The users alice and bob have their names as passwords, by any mechanism, and may do what ACLs
 # allow them.
 set -euo pipefail
-command=${1:?start, stop or restart} dir=${2:?a directory} port=${3:-19092} brokers=${4:-1}
+command=${1:?start, stop, restart or libs} dir=${2:?a directory} port=${3:-19092} brokers=${4:-1}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 mkdir -p "$dir" && cd "$dir"
 
@@ -146,6 +147,12 @@ each() {
 		)
 	done
 }
+
+if [[ $command == libs ]]; then
+	install
+	echo "$PWD/libs"
+	exit 0
+fi
 
 # Brokers that stop together lose their quorum, and would wait for it for minutes.
 signal=TERM

@@ -3,9 +3,9 @@
 #
 #   with.sh DIR COMMAND...
 #
-# The command gets $KAFKA_BROKERS, $OBJECT_STORES, $POSTGRES_URL, $POSTGRES_PROGRAMS, $OPENMSISTREAM,
-# $CONFLUENT_PYTHON, $PYARROW_PYTHON and $WEBHOOKS_PYTHON. Servers whose variable is not set are installed below DIR,
-# started, and stopped at the end.
+# The command gets $KAFKA_BROKERS, $KAFKA_LIBS, $OBJECT_STORES, $POSTGRES_URL, $POSTGRES_PROGRAMS, $OPENMSISTREAM,
+# $CONFLUENT_PYTHON, $PYARROW_PYTHON, $WEBHOOKS_PYTHON and $DOCKER_COMPOSE. Servers whose variable is not set are
+# installed below DIR, started, and stopped at the end.
 set -euo pipefail
 dir=${1:?a directory}
 shift
@@ -36,6 +36,8 @@ WEBHOOKS_PYTHON=${WEBHOOKS_PYTHON:-$("$here/webhooks.sh" "$dir/webhooks")}
 OPENMSISTREAM=${OPENMSISTREAM:-$("$here/openmsistream.sh" "$dir/openmsistream")}
 CONFLUENT_PYTHON=${CONFLUENT_PYTHON:-$("$here/confluent.sh" "$dir/confluent")}
 PYARROW_PYTHON=${PYARROW_PYTHON:-$("$here/pyarrow.sh" "$dir/pyarrow")}
-export KAFKA_BROKERS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS
-export OPENMSISTREAM CONFLUENT_PYTHON PYARROW_PYTHON WEBHOOKS_PYTHON
+KAFKA_LIBS=${KAFKA_LIBS:-$("$here/kafka.sh" libs "$dir/kafka")}
+DOCKER_COMPOSE=${DOCKER_COMPOSE:-$("$here/compose.sh" "$dir/compose")}
+export KAFKA_BROKERS KAFKA_LIBS OBJECT_STORES POSTGRES_URL POSTGRES_PROGRAMS
+export OPENMSISTREAM CONFLUENT_PYTHON PYARROW_PYTHON WEBHOOKS_PYTHON DOCKER_COMPOSE
 "$@"

@@ -26,10 +26,16 @@ const marker = "\x1e"
 // prelude ends the script at a command that fails, unless the page says so. Status 137 comes from waiting for a process
 // that was killed. SIGTERM says that the test has died, and ends the script's process group.
 //
-// The workspace stands for go get, which package install tests.
+// The workspace stands for go get and go mod tidy, which package install tests.
 const prelude = `trap '[[ $? = 137 ]] || { echo "failed: $BASH_COMMAND"; exit 1; }' ERR
 trap 'kill -9 0' TERM
-go() { if [[ $1 = get ]]; then shift; command go list "${@%@*}" >/dev/null; else command go "$@"; fi; }
+go() {
+	case $* in
+	'get '*) shift; command go list "${@%@*}" >/dev/null ;;
+	'mod tidy') ;;
+	*) command go "$@" ;;
+	esac
+}
 `
 
 // A reader follows pages of the manual in an empty directory.
@@ -52,8 +58,7 @@ func (r reader) play(t *testing.T, blocks []markdown.Block) {
 	}
 	commands := script(t, blocks)
 	if !strings.Contains(commands, "go mod init") {
-		commands = "mkdir flow && cd flow\ngo mod init example.com/flow\ngo work init . ../flyball " +
-			strings.Join(append([]string{""}, r.modules...), " ../flyball/") + "\n" + commands
+		commands = "mkdir flow && cd flow\ngo mod init example.com/flow\n" + r.workspace() + commands
 	}
 	printed := map[string]string{} // by the place of the block
 	for _, part := range strings.Split(bash(t, dir, prelude+r.setup+commands), marker)[1:] {
@@ -74,6 +79,15 @@ func (r reader) play(t *testing.T, blocks []markdown.Block) {
 	if compared == 0 {
 		t.Error("the page shows no output")
 	}
+}
+
+// workspace returns the commands that join the page's module with those of the checkout.
+func (r reader) workspace() string {
+	if len(r.modules) == 0 {
+		return "go work init . ../flyball\n"
+	}
+	return fmt.Sprintf("(cd -P ../flyball && test/kit/workspace \"$OLDPWD/go.work\" . %s)\ngo work use .\n",
+		strings.Join(r.modules, " "))
 }
 
 // ownAddress matches the addresses at which the programs of the manual listen.

@@ -1,0 +1,80 @@
+//go:build servers && linux
+
+package manual
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/markdown"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
+)
+
+// The addresses of the servers in the manual's Compose files.
+const (
+	pageBroker   = "localhost:9092"
+	pageDatabase = "postgres://postgres@localhost:5432/postgres"
+)
+
+// TestLessonsWithServers follows the pages that need a server or a connector's module:
+//
+//	test/servers/with.sh ~/.cache/flyball/servers go test -tags servers ./test/system/manual -run WithServers
+func TestLessonsWithServers(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"KAFKA_BROKERS", "KAFKA_LIBS", "POSTGRES_PROGRAMS", "DOCKER_COMPOSE"} {
+		if os.Getenv(name) == "" {
+			t.Fatalf("%s is not set; run the test with test/servers/with.sh", name)
+		}
+	}
+	modules, docker := otherModules(t), read(t, "testdata/docker.bash")
+	for page, blocks := range lessons(t, true) {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			database := pgserver.Database(t)
+			reader{
+				modules: modules,
+				setup:   fmt.Sprintf("PAGE_DATABASE='%s'\n%s", database, docker),
+				local:   append(uniqueTopics(blocks), pageBroker, os.Getenv("KAFKA_BROKERS"), pageDatabase, database),
+			}.play(t, blocks)
+		})
+	}
+}
+
+// otherModules returns the modules below the root. With all of them, a page's workspace selects the same versions as
+// that of the Makefile, so the two share the build cache.
+func otherModules(t *testing.T) (dirs []string) {
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
+		switch dir, base := path.Split(name); {
+		case base == "testdata", base == "web", base == "out":
+			return fs.SkipDir
+		case base == "go.mod" && dir != "":
+			dirs = append(dirs, path.Clean(dir))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dirs
+}
+
+// topicName matches a topic in a command or in Go, up to the end of its name.
+var topicName = regexp.MustCompile(`(--topic |Kafka\.Topic\(")[\w-]+`)
+
+// uniqueTopics returns replacements that give a page its own topics. Transactional IDs need none, because they have the
+// ID of the flow's state.
+func uniqueTopics(blocks []markdown.Block) (pairs []string) {
+	suffix := "-" + strings.ToLower(rand.Text())
+	for _, b := range blocks {
+		for _, topic := range topicName.FindAllString(b.Text, -1) {
+			pairs = append(pairs, topic, topic+suffix)
+		}
+	}
+	return pairs
+}
