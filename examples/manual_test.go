@@ -1,5 +1,3 @@
-// Package examples compares the manual's commands, flags, metrics and messages with the source. The example programs
-// are in the directories beside this file.
 package examples_test
 
 import (

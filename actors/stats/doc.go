@@ -23,5 +23,10 @@
 // The package is pure: it neither measures nor changes anything. Equal jobs get equal answers, and among tasks that are
 // similarly busy it always names the same one.
 //
+// A watermark that withholds nothing is only a note. A reader counts as stuck only if it waits for a lock, decodes a
+// line or computes an event time, and the process has at most 1,000 goroutines. The past of findings begins anew with
+// each leader. A finding is logged after 3 s, with title, cause, step, evidence and remedy, and as gone after 15 s
+// without it. Bottlenecks and fills have the level info.
+//
 // The package belongs to the engine: programs do not import it.
 package stats

@@ -25,5 +25,20 @@
 // meanwhile. It removes everything before it returns, also after an error or when its context has ended. It does not
 // begin unless it leaves at least as much disk space free as it takes.
 //
+// # Reading a report
+//
+// A checkpoint is timed until it is durable in the tier; up to 10 MB it is the median of three. A restore from a
+// bucket includes the download. Misses are timed in up to 100 MB of state, a fifth of it in memory. CPU time is that
+// of the whole process, including a node's jobs. Caches of a hypervisor, a device or a server are not noticed.
+//
+// In JSON, times are seconds. waited is the part in which the task was blocked, and queued that in which it waited
+// for a CPU. After an error the command goes on with the next tier, prints what it has, and exits with 1.
+//
+// # Scratch files
+//
+// They are below .flyball-tiers-ID in a directory, and flyball-tiers-ID/ in a bucket. A later measurement of the
+// place removes the files of a killed process: in a directory after a minute, and in a bucket after a day. A node
+// cleans its own directory when it starts. A new flow refuses a state directory that has only such files.
+//
 // The package belongs to the engine: programs do not import it.
 package tiers

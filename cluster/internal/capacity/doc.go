@@ -46,5 +46,13 @@
 // The package measures nothing. Take service times from a trial run, for example from the metric
 // flyball_task_service_rate. Package governor/simulate documents the simulation.
 //
+// An entry takes its encoded size and 55 bytes in memory, and 6 bytes if it is evicted.
+//
+// A measured tier has the wait of a miss alone as its latency, and the CPU time of a miss among 64. Its bandwidth
+// follows from what those still wait. One task shows that badly, so set bandwidth for a flow with many.
+//
+// Checkpoints and restores lie on a line through the smallest and the largest measurement, without the waits for a
+// CPU. The column CHECKPOINT is for the changes of one interval. A restore that must evict takes more.
+//
 // The package belongs to the engine: programs do not import it.
 package capacity

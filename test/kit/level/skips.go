@@ -27,7 +27,7 @@ var excuses = []excuse{
 	{Message: "connections never break", Why: "the contract has a part that does not apply to this network"},
 	{Message: "the source is not replayable", Why: "the test kit has a part that does not apply to this source"},
 	{Package: "dataflow/kafka", Test: "TestFailover", Message: "needs three brokers",
-		Why: "it is run by hand; docs/connectors/kafka.md has the command"},
+		Why: "it is run by hand; CONTRIBUTING.md has the command"},
 	{Package: "dataflow/objects", Test: "TestWriteOnly", Message: "the server has one access key",
 		Why: "the other store runs this test"},
 

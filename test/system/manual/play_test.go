@@ -38,6 +38,9 @@ go() {
 }
 `
 
+// finding matches an entry that a flow logs only if it runs for some seconds, as it may on a busy machine.
+var finding = regexp.MustCompile(`(?m)^.*\bWARN\b.*\bfinding\b.*\n`)
+
 // A reader follows pages of the manual in an empty directory.
 type reader struct {
 	modules []string // directories of the checkout that join the root module in the workspace
@@ -63,7 +66,7 @@ func (r reader) play(t *testing.T, blocks []markdown.Block) {
 	printed := map[string]string{} // by the place of the block
 	for _, part := range strings.Split(bash(t, dir, prelude+r.setup+commands), marker)[1:] {
 		place, text, _ := strings.Cut(part, "\n")
-		printed[place] = text
+		printed[place] = finding.ReplaceAllString(text, "")
 	}
 
 	compared := 0
