@@ -36,7 +36,7 @@ func built(t *testing.T) {
 		binaries, module = dir, filepath.Join(dir, "module")
 		err := errors.Join(os.RemoveAll(place), os.MkdirAll(place, 0o777),
 			newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",
-				"dataflow/parquet", "dataflow/postgres"))
+				"dataflow/parquet", "dataflow/postgres", "dataflow/sql"))
 		if err != nil {
 			return err
 		}
