@@ -128,6 +128,6 @@
 //
 // # See also
 //
-// Package actors runs flows, and packages cluster/node and cluster/link connect nodes. docs/operating/clusters.md explains how
-// to operate a cluster.
+// Package actors runs flows, and packages cluster/node and cluster/link connect nodes. docs/operating/clusters.md
+// explains how to operate a cluster.
 package cluster

@@ -34,8 +34,8 @@ func inHours(k numbers) dataflow.Windowed[int64, int64] {
 
 func always(int64) bool { return true }
 
-// pinningVerbs has the verbs of the table in docs/operating/large-state.md, by the beginning of their rows. The steps whose
-// names begin with "step" count. Each key has one record on the left, and ten keys have one on the right.
+// pinningVerbs has the verbs of the table in docs/operating/large-state.md, by the beginning of their rows. The steps
+// whose names begin with "step" count. Each key has one record on the left, and ten keys have one on the right.
 var pinningVerbs = map[string]func(l, r numbers){
 	"`Upsert`, `Fold`": func(l, _ numbers) { rowsOf(l, "step") },
 	"the same with `Expire`": func(l, _ numbers) {

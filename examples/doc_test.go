@@ -1,9 +1,5 @@
-// Package examples holds code of the manual, so that it
-// compiles and does what the text says. The programs are in the directories
-// beside this file.
-//
-//	go test ./examples
-//	go run ./examples/flights
+// Package examples tests small flows through the public API, and compares the manual's commands, flags, metrics and
+// messages with the source. The example programs are in the directories beside this file.
 package examples_test
 
 import (

@@ -6,8 +6,8 @@
 //   - [PostJSON] sends records to an [Endpoint] when their checkpoint is durable, in order for each key, and with an
 //     idempotency key that is the same after any restart.
 //
-// Both directions know the signatures of Standard Webhooks. The files docs/connectors/http.md and docs/connectors/http-post.md have the
-// guarantees, answers and limits.
+// Both directions know the signatures of Standard Webhooks. The files docs/connectors/http.md and
+// docs/connectors/http-post.md have the guarantees, answers and limits.
 //
 // # Limits of a listener
 //

@@ -21,7 +21,8 @@ func keyed(name, query string) string {
 	return fmt.Sprintf("CREATE TABLE %s WITH (connector = 'mem', key = 'k') AS %s;\n", name, query)
 }
 
-// TestDeploy has the rows of the table in docs/reference/sql-changing.md. Each script gets rows before and after the change.
+// TestDeploy has the rows of the table in docs/reference/sql-changing.md. Each script gets rows before and after the
+// change.
 func TestDeploy(t *testing.T) {
 	t.Parallel()
 	const sums, joined = "SELECT k, sum(v) FROM u GROUP BY k", "SELECT k, sum(u.v * t.v) FROM u JOIN t USING (k) "

@@ -47,17 +47,17 @@
 //
 // # Early results
 //
-// AggregateEarly emits a [Revision] for each window that has changed, and one that is [OnTime] even if nothing has. With
-// [Global] it gives running totals at a limited rate. A record changes all of its sliding or cumulative windows, so each
-// of them is emitted, at the cost of merging all its slides. AggregateEarly does not take SplitHotKeys; use Combine for
-// hot keys.
+// AggregateEarly emits a [Revision] for each window that has changed, and one that is [OnTime] even if nothing has.
+// With [Global] it gives running totals at a limited rate. A record changes all of its sliding or cumulative windows,
+// so each of them is emitted, at the cost of merging all its slides. AggregateEarly does not take SplitHotKeys; use
+// Combine for hot keys.
 //
 // All revisions have the last instant of their window as event time. So a later step with InOrder or Expire holds early
 // ones until the window ends. WindowTable applies them at once, under their [ID]. Its table has no versions in event
 // time, so it does not suit AsOf.
 //
-// A second window would count each revision. This aggregate counts only the last one of each window, and none if that is
-// withdrawn:
+// A second window would count each revision. This aggregate counts only the last one of each window, and none if that
+// is withdrawn:
 //
 //	total := agg.OfLatest(dataflow.Revision[string, int64].ID, agg.Sum(value))
 package window

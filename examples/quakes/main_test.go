@@ -14,7 +14,8 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/golden"
 )
 
-// TestQuakes runs the program on its sample, and compares the summary and the map, which docs/background/spatial.md shows.
+// TestQuakes runs the program on its sample, and compares the summary and the map, which docs/background/spatial.md
+// shows.
 func TestQuakes(t *testing.T) {
 	for _, parallelism := range []int{3, 1} {
 		var stdout, stderr bytes.Buffer

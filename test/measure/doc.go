@@ -25,9 +25,9 @@
 // command hand with programs that have the guarantees of flows. Command replica compares replicas of state on another
 // node with calls that carry one block each. Command balance compares a spatial flow that balances itself with a static
 // grid. Command spill measures state that is larger than memory, and command tiers the error of predictions for it.
-// Commands flink and kafka compare Flyball with Apache Flink. Command results runs the others for docs/background/results.md.
-// Command idle measures jobs without input. Command sql compares SQL with Go flows and with Flink SQL. Their
-// documentation has the details:
+// Commands flink and kafka compare Flyball with Apache Flink. Command results runs the others for
+// docs/background/results.md. Command idle measures jobs without input. Command sql compares SQL with Go flows and with
+// Flink SQL. Their documentation has the details:
 //
 //	go doc -C test/measure ./replica
 //

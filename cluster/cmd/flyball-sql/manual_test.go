@@ -16,8 +16,8 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
-// TestTutorial follows docs/start/sql.md. A block of SQL is appended to the file that its first line names. A block without
-// a language has lines that the commands before it print, or the program that keeps running.
+// TestTutorial follows docs/start/sql.md. A block of SQL is appended to the file that its first line names. A block
+// without a language has lines that the commands before it print, or the program that keeps running.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
@@ -74,7 +74,8 @@ func lacking(got, want string) string {
 func TestFlinkPage(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	u.write("job.sql", strings.Join(markdown.Code(t, root+"/docs/reference/sql-flink.md", "sql")[1:], "")) // the first is Flink's
+	scripts := markdown.Code(t, root+"/docs/reference/sql-flink.md", "sql")[1:] // the first is Flink's
+	u.write("job.sql", strings.Join(scripts, ""))
 	u.run(0, "plan job.sql")
 }
 

@@ -4,9 +4,9 @@
 //	make measure NAME=compile
 //	make measure NAME=compile FLAGS='-base HEAD -program tutorial -top 20'
 //
-// The programs are the first flow of docs/start/first-flow.md, and the packages of test/released/testdata/programs. Flyball's
-// own packages are built beforehand and do not count. The flag -top lists the generic types and functions that have the
-// most code in each program.
+// The programs are the first flow of docs/start/first-flow.md, and the packages of test/released/testdata/programs.
+// Flyball's own packages are built beforehand and do not count. The flag -top lists the generic types and functions
+// that have the most code in each program.
 package main
 
 import (

@@ -22,7 +22,8 @@ var phrases = map[string]string{
 	"PostgreSQL": "without fee, and without a written agreement",
 }
 
-// TestLicenses compares the table in docs/reference/licenses.md with the license files of the modules that programs link.
+// TestLicenses compares the table in docs/reference/licenses.md with the license files of the modules that programs
+// link.
 func TestLicenses(t *testing.T) {
 	t.Parallel()
 	connectors, _ := filepath.Glob(root + "/dataflow/*/go.mod")

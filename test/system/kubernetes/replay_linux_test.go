@@ -21,8 +21,8 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// TestReplay follows docs/operating/kubernetes.md while a job runs: it installs the cluster, scales it out and in, updates it to
-// another program, and replaces a volume. Each line of the input must be counted once.
+// TestReplay follows docs/operating/kubernetes.md while a job runs: it installs the cluster, scales it out and in,
+// updates it to another program, and replaces a volume. Each line of the input must be counted once.
 func TestReplay(t *testing.T) {
 	c := &controller{platform: newPlatform(t), manifests: readManifests(t)}
 	first, second := c.buildImages()
@@ -99,7 +99,8 @@ func (c *controller) createSecrets() {
 		for flag; do cp "${flag#--from-file=}" "$dir"; done
 	}
 	`
-	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(read(c.t, checkout+"/docs/operating/kubernetes.md"))
+	page := read(c.t, checkout+"/docs/operating/kubernetes.md")
+	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(page)
 	cmd := exec.CommandContext(c.ctx, "sh", "-ec", kubectl+block[1])
 	cmd.Dir = c.dir
 	if out, err := cmd.CombinedOutput(); err != nil {
