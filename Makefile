@@ -55,7 +55,7 @@ IN :=
 OLD :=
 # SERVERS is the directory in which servers are installed.
 SERVERS ?= $(HOME)/.cache/flyball/servers
-# VERSION is the number of a release, such as v0.5.0.
+# VERSION is the number of a release, such as v0.6.0.
 VERSION :=
 # RECORD is a file to which each level appends its result.
 RECORD :=
@@ -151,8 +151,8 @@ stress measure:
 pin: ## Commit the versions at which the modules require each other, so that they install from this branch
 	test/kit/pin
 
-release: ## Make the release VERSION=v0.5.0: date the changelog, pin the modules to it, and tag them
-	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.5.0" >&2; exit 2; }
+release: ## Make the release VERSION=v0.6.0: date the changelog, pin the modules to it, and tag them
+	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.6.0" >&2; exit 2; }
 	test/kit/pin "$(VERSION)"
 
 data: ## Recut the sample of flights from IN=flights-3m.csv.gz
