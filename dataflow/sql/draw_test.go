@@ -57,6 +57,7 @@ var grammar = map[string][]string{
 	"intagg": {
 		"count(*) <filter>", "count(<int>)", "count(DISTINCT <num>) <filter>", "min(<int>)", "max(<int>) <filter>",
 		"sum(<int>)::bigint", "bool_and(<test>)::int", "(array_agg(@.a ORDER BY @.b <dir>, @.a))[2]",
+		"sum(6 / @.a) FILTER (WHERE @.a <> 0)::bigint",
 	},
 	"numagg":  {"sum(<num>) <filter>", "sum(DISTINCT @.n)", "round(avg(<int>), 3)", "max(<num>)", "round(var_pop(@.n), 2)"},
 	"textagg": {"min(<text>)", "max(@.s)", "string_agg(@.s, '' ORDER BY @.s <dir>)", "string_agg(DISTINCT @.s, ',')"},
@@ -73,6 +74,7 @@ var grammar = map[string][]string{
 		"<int> <op> ANY (SELECT %.b FROM <from> % <related % @>)", "@.n <op> ALL (SELECT %.a FROM <from> % <related % @>)",
 		"(@.a, @.s) <not> IN (SELECT %.b, %.s FROM <from> % <where % @>)", "<int> <op> <scalar>", "(<sub> OR <test>)",
 		"@.a <not> IN (SELECT max(%.a) FROM <from> % <keyed % @>)", "@.a IN (SELECT count(*) FROM <from> % <keyed % @> GROUP BY %.s)",
+		"(CASE WHEN @.a <> 0 THEN 4 / @.a <not> IN (SELECT %.b FROM <from> % <related % @>) ELSE <sub> END)",
 	},
 	"set":  {"UNION", "UNION ALL", "UNION ALL", "EXCEPT", "EXCEPT ALL", "INTERSECT", "INTERSECT ALL"},
 	"rank": {"row_number() OVER (<by> ORDER BY <order>)", "rank() OVER (<by> ORDER BY <int> <dir>)", "dense_rank() OVER (<by> ORDER BY @.n <dir>)"},

@@ -174,14 +174,25 @@ func (b *block) later(p parts, column *expr.Expr, args []*expr.Expr, add func(ar
 }
 
 // attach adds the operators of the deferred parts of expressions.
-func (b *block) attach(all ...*expr.Expr) {
-	needed := rel.ColumnsOf(all...)
+func (b *block) attach(all ...*expr.Expr) { b.attachSome(rel.ColumnsOf(all...), all) }
+
+// attachSome is attach for the parts with some columns.
+func (b *block) attachSome(needed rel.Columns, all []*expr.Expr) {
 	for _, d := range b.deferred {
-		if add := d.add; add != nil && needed[d.column.Column] {
-			d.add = nil
-			b.attach(d.args...)
-			add(d.args)
+		add := d.add
+		if add == nil || !needed[d.column.Column] {
+			continue
 		}
+		d.add = nil
+		var guard []*expr.Expr
+		if d.part == subqueries {
+			guard = b.guardOf(d.column, all)
+			b.attachSome(rel.ColumnsOf(guard...), all)
+		}
+		b.attach(apply(d.args, func(e *expr.Expr) *expr.Expr { return b.when(guard, e) })...)
+		rows := b.node
+		add(d.args)
+		b.guardSubquery(guard, b.node, rows)
 	}
 }
 
