@@ -24,11 +24,12 @@ var phrases = []struct{ inGo, inSQL string }{
 	// Changed scripts.
 	{"undo the change, or discard that with -drop-state",
 		"undo the change, choose another -name for new state, or submit once with -drop-state, after which the " +
-			"query counts streams from now on and tables in full"},
+			"query counts streams from now on and stored rows in full; a changed table in files or Kafka starts empty"},
 	{"Undo the change, or resume with the program that took the checkpoint.",
 		"Undo the change, start with new state, or start once with -drop-state."},
 	{"-drop-state discards what is listed: such state starts empty, and output",
-		"The listed queries then count streams from now on and tables in full, and listed output"},
+		"The listed queries then count streams from now on and stored rows in full. A listed table in files or Kafka " +
+			"is not read again: it starts empty, and so do the results that depend on it. Listed output"},
 	{"if the step has another name now, give it dataflow.Alias(%q)", "its query is gone, renamed or changed%.0s"},
 	{"if the step has another name now, give it dataflow.ReadAlias(%q)",
 		"its table is renamed, or no query reads it%.0s"},

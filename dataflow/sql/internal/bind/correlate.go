@@ -126,7 +126,7 @@ func (c *Catalog) lateral(kind rel.JoinKind, left, right *rel.Node, on []*expr.E
 		fallthrough
 	case right.IsConstant():
 		fault.Refuse(right.At, "this LEFT JOIN LATERAL with a condition",
-			"write ON true, and test the condition with CASE")
+			"write ON true and no WHERE, and test the condition with CASE")
 	}
 	n, cond := c.decorrelate(right)
 	return (&rel.Node{Kind: rel.Join, Join: kind, At: right.At, Cond: append(cond, on...)}).On(left, n)
