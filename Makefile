@@ -79,6 +79,8 @@ build: ## Compile every package, and the commands into bin/
 LEVEL = go run ./test/kit/level -record "$(RECORD)"
 # The cache of results does not know of programs that tests build, nor of servers.
 TEST := -count=1 -timeout 20m -parallel 4
+# Tests of releases and of the installation compile the engine for several versions: 20 minutes with an empty cache.
+BUILDING := -timeout 40m
 # When the address of a server changes, hashicorp/raft reads its unchanged ID without the lock, so that package is left
 # out. By default a process waits a second at its end.
 RACE := -race -tags invariants -gcflags=github.com/hashicorp/raft=-race=false
@@ -108,7 +110,7 @@ connectors: $(WORKSPACE) ## Test the connectors on real servers; needs Java, Mav
 		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./...') \
 		$(foreach m,$(SQL),'go test -C $m $(TEST) ./...') \
 		'go test -C test/measure -tags servers $(TEST) ./...' \
-		then 'go test -tags servers $(TEST) ./...'
+		then 'go test -tags servers $(TEST) $(BUILDING) ./...'
 
 race: ## Run the short tests of packages that share memory under the race detector, with checked invariants
 	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)' \
