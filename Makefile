@@ -5,7 +5,7 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 .DEFAULT_GOAL := help
 
-# CONNECTORS are the modules whose tests use servers, the slowest first. A new connector is entered here alone.
+# CONNECTORS are the modules whose tests use servers, the slowest first. Enter a new connector here and in go.work.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
 	dataflow/parquet test/lake examples/regions dataflow/registry
 
@@ -15,23 +15,34 @@ SQL := dataflow/sql cluster/cmd/flyball-sql
 # MODULES are the directories of all Go modules. The console's sources have a go.mod only to stay out of the root's.
 MODULES = $(patsubst %/go.mod,%,$(shell find . \( -name testdata -o -name web -o -name out \) -prune -o -name go.mod -print))
 
-# importers lists the packages of the root module in whose fields $(1) go list has an import that matches $(2).
+# importers lists the packages $(3) in whose field $(1) go list has an import that matches $(2).
 importers = $(shell go list -e -tags system -f '{{.ImportPath}} {{range $(1)}}{{.}} {{end}}' $(3) | awk '/$(2) / { print $$1 }')
 
-# RACED are the packages that `race` tests: the engine, whatever else shares memory, and flows that use both.
-RACED = ./actors/... ./cluster/... $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... \
-	./dataflow/codec/... ./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... \
-	./dataflow/transfer/... ./examples/fraud ./examples/shop ./test/system/why ./test/language/calls
+# packages expands patterns to directories, such as ./actors/host.
+packages = $(patsubst github.com/flyball-stream/flyball/%,./%,$(shell go list -e -find -tags system,servers $(1)))
 
-# UNSHARED packages start no goroutine, so `race` checks only their invariants and pointers.
+# RACED are the packages that `race` tests: those of the engine in which goroutines share the most memory. The deep
+# tier has the others.
+RACED := ./actors ./actors/host ./actors/internal/task ./actors/snapshot ./cluster/link ./cluster/replica \
+	./cluster/internal/control ./cluster/internal/member
+
+# RACED_NODE are the tests of cluster/node that `race` runs, one for each activity of a node. Under the detector they
+# wait in real time.
+RACED_NODE := JobLife Rescale Drain RollingBuild NodeRestarts LeaderChanges StateOutlivesDisks BucketOutlivesCluster \
+	CloseDuringSubmission NothingOutlivesClose ManyRequestsAtOnce StreamThroughAnotherNode InspectThroughAnyNode \
+	TableThroughAnyNode Failure
+
+# tests returns the pattern of -run for some tests, which are named without the prefix Test.
+tests = ^Test($(shell echo $(1) | tr ' ' '|'))$$
+
+# UNSHARED packages start no goroutine, so `race` checks only their pointers.
 UNSHARED := ./dataflow/state/...
 
-# LONG are the packages whose tests run more cases with the flag -long.
-LONG = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(field),test\/kit\/long,./...)))
+# long lists those of the packages $(1) whose tests run more cases with the flag -long.
+long = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(field),test\/kit\/long,$(1))))
 
 # Tools are run at these versions and stay out of go.mod.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-BUF := github.com/bufbuild/buf/cmd/buf@v1.75.0
 ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
@@ -39,12 +50,15 @@ BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
 # WEB has the sources of the console. Npm writes WEB_TOOLS when it has installed their tools.
 WEB := cluster/console/web
 WEB_TOOLS := $(WEB)/node_modules/.package-lock.json
+BUF := $(WEB)/node_modules/.bin/buf
 
 # The command line may set the following variables.
 
-# NAME selects what `stress` and `measure` run, and FLAGS are passed on to it.
+# NAME selects what `deep`, `stress` and `measure` run. The last two pass FLAGS on to it.
 NAME :=
 FLAGS :=
+# BASE is the branch or commit with which `deep` compares the working tree.
+BASE := origin/main
 # N is the number of faults or seeds of `stress`, SEED the first seed, and TIME a duration. Each NAME has its defaults.
 N :=
 SEED := 1
@@ -59,73 +73,91 @@ SERVERS ?= $(HOME)/.cache/flyball/servers
 VERSION :=
 # RECORD is a file to which each level appends its result.
 RECORD :=
+# TOOLCHAIN is the version of Go for tests. Programs that others reach need it (docs/operating/deploying.md), although
+# go.mod asks for less.
+TOOLCHAIN := go1.26.9
+
+# All checks build in one environment, so that daily work and the gate share the build cache.
+#
+#   -tags=invariants   every test checks the engine's invariants
+#   -trimpath          checkouts share compiled packages
+#   -buildvcs=false    a checkout that belongs to another user cannot be stamped
+#   -dwarf=false       saves a sixth of the compiler's time
+#   -toolexec          the compiler collects less garbage; tests must not get GOGC
+#   -vet=off           lint runs vet
+#   CGO_ENABLED=0      as in the Dockerfile; only the race detector gets cgo
+CHECK_FLAGS := $(shell go env GOFLAGS) -tags=invariants -trimpath -buildvcs=false -gcflags=all=-dwarf=false \
+	'-toolexec=env GOGC=400' -vet=off -timeout=20m
+CHECKS := env lint test race system connectors deep stress
+$(CHECKS) deep/% stress/%: export GOFLAGS := $(CHECK_FLAGS)
+$(CHECKS) deep/% stress/%: export GOTOOLCHAIN := $(TOOLCHAIN)
+$(CHECKS) deep/% stress/%: export CGO_ENABLED := 0
+
+# Programs and measurements check no invariants, even in a shell that has the variables of `make env`.
+build measure: export GOFLAGS := $(shell go env GOFLAGS) -tags=
 
 # list prints the targets that match a pattern with their comments.
 list = awk -F ':.*\#\# ' '/^$(1)[a-z-]+:.*\#\# / { sub(/.*\//, "", $$1); printf "%-16s %s\n", $$1, $$2 }' Makefile
 
-.PHONY: help build test system connectors race lint vuln generate console servers stress measure pin release data
+.PHONY: help build $(CHECKS) vuln generate console servers measure pin release data
 
 help: ## List the targets
 	@$(call list,)
 
 build: ## Compile every package, and the commands into bin/
 	@mkdir -p bin
-	for m in $(MODULES); do go build -C $$m -o /dev/null ./...; done
+	go build work
 	go list -f '{{if eq .Name "main"}}{{.ImportPath}}{{end}}' ./... | xargs go build -o bin/
 	go build -C test/measure -o "$(CURDIR)/bin/measure/" ./...
 
-# The levels of tests. `go doc ./test/kit/level` explains the commands.
+env: ## Print the environment of the checks; after eval "$(make -s env)", go test shares their build cache
+	@for name in GOFLAGS GOTOOLCHAIN CGO_ENABLED; do printf 'export %s=%q\n' $$name "$${!name}"; done
+
+# The levels of the gate, in the order of .ci/run. `go doc ./test/kit/level` explains the commands.
 
 LEVEL = go run ./test/kit/level -record "$(RECORD)"
+WITH_SERVERS = test/servers/with.sh "$(SERVERS)"
 # The cache of results does not know of programs that tests build, nor of servers.
-TEST := -count=1 -timeout 20m -parallel 4
-# Tests of releases and of the installation compile the engine for several versions: 20 minutes with an empty cache.
-BUILDING := -timeout 40m
+TEST := -count=1 -parallel 4
 # When the address of a server changes, hashicorp/raft reads its unchanged ID without the lock, so that package is left
 # out. By default a process waits a second at its end.
-RACE := -race -tags invariants -gcflags=github.com/hashicorp/raft=-race=false
+RACE := -race -gcflags=github.com/hashicorp/raft=-race=false
 export GORACE ?= atexit_sleep_ms=0
 
-# WORKSPACE joins the root module and those that require it. With -trimpath the build cache has a package once for each
-# version of its module, even a replaced one. In a workspace they have no versions, so the engine is compiled once.
-WORKSPACE := bin/all.work
-.PHONY: $(WORKSPACE)
-$(WORKSPACE):
-	@test/kit/workspace "$(CURDIR)/$@" $(MODULES)
+lint: $(WEB_TOOLS) ## Check format, the house rules, links, schemas, workflows, the console, modules, vet and staticcheck
+	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) test/kit/lint $(MODULES)
 
-test: ## Run the quick tests
-	go test ./...
+test: ## Run go test ./... with checked invariants
+	$(LEVEL) test 'go test ./...'
+
+race: ## Run short tests of the engine under the race detector; needs gcc
+	$(LEVEL) race 'go test $(RACE) -short $(RACED)' \
+		then 'go test $(RACE) -short -run $(call tests,$(RACED_NODE)) ./cluster/node' \
+		'go test -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
 
 system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
 	$(LEVEL) system \
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
-		'go test -C test/measure ./...' \
 		'go test -C test/draw/lake $(TEST) .' \
-		'go test -C test/system/kubernetes -tags system $(TEST) .' \
 		'go test -tags system $(TEST) ./test/system/why -run TestComputing -long' \
 		'go test ./actors -short -hosts 3 -scatter'
 
-connectors: $(WORKSPACE) ## Test the connectors on real servers; needs Java, Maven, micromamba and Python
-	test/servers/with.sh "$(SERVERS)" $(LEVEL) -workspace "$(CURDIR)/$(WORKSPACE)" connectors \
-		$(foreach m,$(CONNECTORS),'go test -C $m $(RACE) $(TEST) ./...') \
-		$(foreach m,$(SQL),'go test -C $m $(TEST) ./...') \
-		'go test -C test/measure -tags servers $(TEST) ./...' \
-		then 'go test -tags servers $(TEST) $(BUILDING) ./...'
+connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba and Python
+	@$(WITH_SERVERS) $(LEVEL) connectors \
+		$(foreach m,$(CONNECTORS) $(SQL),'go test -C $m $(TEST) ./...') \
+		'go test -tags servers $(TEST) $(filter-out $(BUILDS_RELEASES),$(call packages,./...))'
 
-race: ## Run the short tests of packages that share memory under the race detector, with checked invariants
-	$(LEVEL) race 'go test $(RACE) -short -timeout 20m $(RACED)' \
-		'go test -tags invariants -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
+include test/deep.mk
 
-lint: $(WEB_TOOLS) $(WORKSPACE) ## Check format, vet, staticcheck, schemas, generated code, the console, workflows, other platforms and the house rules
-	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) WORKSPACE="$(CURDIR)/$(WORKSPACE)" \
-		test/kit/lint $(MODULES)
+deep: ## Run a part of the deep tier: NAME=upgrade, NAME=changed [BASE=origin/main] or NAME=all; without NAME, list the parts
+	@$(DEEP) -base "$(BASE)" $(if $(NAME),run $(NAME),list)
 
 vuln: ## Look for known vulnerabilities in the code that users get; asks vuln.go.dev
 	GOBIN="$(CURDIR)/bin/tools" go install $(GOVULNCHECK)
 	for m in $(filter-out ./test/%,$(MODULES)); do bin/tools/govulncheck -C $$m $(FLAGS) ./...; done
 
-generate: ## Regenerate Go from the schemas in proto/
-	go run $(BUF) generate --template proto/buf.gen.yaml
+generate: $(WEB_TOOLS) ## Regenerate Go from the schemas in proto/; needs Node 20.19
+	$(BUF) generate --template proto/buf.gen.yaml
 
 console: $(WEB_TOOLS) ## Format the sources of the console, and build cluster/console/dist from them; needs Node 20.19
 	npm --prefix $(WEB) run -s format
@@ -153,8 +185,9 @@ stress measure:
 pin: ## Commit the versions at which the modules require each other, so that they install from this branch
 	test/kit/pin
 
-release: ## Make the release VERSION=v0.6.0: date the changelog, pin the modules to it, and tag them
+release: ## Make the release VERSION=v0.6.0 once the deep tier has passed: date the changelog, pin the modules to it, and tag them
 	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.6.0" >&2; exit 2; }
+	@$(DEEP) verify
 	test/kit/pin "$(VERSION)"
 
 data: ## Recut the sample of flights from IN=flights-3m.csv.gz
@@ -167,7 +200,6 @@ NEEDS_IN = [[ -n "$(IN)" ]] || { echo "set IN to the path of the full file of fl
 
 TAGS := system
 stress/%: TAGS := system,invariants
-stress/%: export GOFLAGS += -tags=invariants
 SEARCH = go test -tags $(TAGS) -count=1 -timeout 0
 E2E = $(SEARCH) -v ./test/system/e2e -seed=$(SEED)
 MANY = $(or $(N),500)
@@ -198,7 +230,7 @@ stress/spill: ## With state on disk: N (50) kills, two failed reads and a move f
 	$(E2E) -run 'TestSpill' -trials=$(or $(N),50) $(FLAGS)
 
 stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cluster 5 times, each with all disks deleted
-	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
+	$(WITH_SERVERS) go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
 
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
@@ -246,7 +278,7 @@ stress/leaders: ## Change the leader of a cluster N (40) times while a job runs
 	$(SEARCH) -v ./cluster/node -run 'TestLeaderChanges$$' -leaders=$(or $(N),40) $(FLAGS)
 
 stress/long: ## Run all cases of the tests that run only some by default
-	$(SEARCH) $(LONG) -long $(FLAGS)
+	$(SEARCH) $(call long,./...) -long $(FLAGS)
 
 stress/fuzz: ## Fuzz every target for TIME (5s)
 	@grep -rHo --include='*_test.go' --exclude-dir=testdata '^func Fuzz[A-Za-z0-9_]*' . | sort -u \
@@ -324,7 +356,7 @@ measure/tiers: ## Compare simulate, calibrated at 100 MB, with runs at 1 GB, in 
 	$(call program,tiers) $(FLAGS)
 
 measure/resume: ## Compare resuming from a bucket with a plain download plus a local restore, on real stores
-	test/servers/with.sh "$(SERVERS)" go test -C examples/orders -run '^$$' -bench Resume -benchtime 3x . $(FLAGS)
+	$(WITH_SERVERS) go test -C examples/orders -run '^$$' -bench Resume -benchtime 3x . $(FLAGS)
 
 measure/governor: ## Compare no policy, Spark's PID and the governor, in out/governor (two hours)
 	$(call program,governor) -in "$(IN)" $(FLAGS)

@@ -108,14 +108,25 @@ func (v version) transfer(t *testing.T, args ...string) program {
 	return program{path: file, args: args}
 }
 
+// emptyGoMod is the go.mod of a user's module without requirements.
+const emptyGoMod = "module released\n\ngo 1.26.0\n"
+
+// copyPrograms replaces dir with a copy of a directory in testdata.
+func copyPrograms(dir, programs string) error {
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	return os.CopyFS(dir, os.DirFS(filepath.Join("testdata", programs)))
+}
+
 // newModule makes dir a user's module with the programs of a directory in testdata. As the manual of the second release
 // says, it requires v0.0.0 of the root module and of the connectors, and replaces each of them with its directory.
 func newModule(dir, programs, source string, connectors ...string) error {
-	files := os.DirFS(filepath.Join("testdata", programs))
-	if err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, files)); err != nil {
+	if err := copyPrograms(dir, programs); err != nil {
 		return err
 	}
-	text, sums := "module released\n\ngo 1.26.0\n", []byte(nil)
+	text := emptyGoMod
+	var sums []byte
 	for _, m := range append([]string{"."}, connectors...) {
 		name := path.Join(rootModule, m)
 		text += fmt.Sprintf("\nrequire %s v0.0.0\n\nreplace %s => %q\n", name, name, filepath.Join(source, m))

@@ -25,7 +25,7 @@ var (
 	binaries, module string
 )
 
-// built compiles the programs as their users do: in a module of their own that requires Flyball.
+// built compiles the programs as their users do: in a module of their own.
 func built(t *testing.T) {
 	t.Helper()
 	source, dir := examined().source(t), filepath.Join(examined().cache(t), "programs")
@@ -34,9 +34,7 @@ func built(t *testing.T) {
 			return fmt.Errorf("lock the directory of the tests: %w", err)
 		}
 		binaries, module = dir, filepath.Join(dir, "module")
-		err := errors.Join(os.RemoveAll(place), os.MkdirAll(place, 0o777),
-			newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",
-				"dataflow/parquet", "dataflow/postgres", "dataflow/sql"))
+		err := errors.Join(os.RemoveAll(place), os.MkdirAll(place, 0o777), writePrograms(source))
 		if err != nil {
 			return err
 		}
@@ -49,9 +47,32 @@ func built(t *testing.T) {
 	})
 }
 
-// inModule runs a command in the module of the programs, whose go.mod it may complete.
+// writePrograms writes the module of the programs. Today's joins the checkout's workspace, and so shares compiled
+// packages with the other tests. That of a release requires the modules in source.
+func writePrograms(source string) error {
+	if examined() != today {
+		return newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",
+			"dataflow/parquet", "dataflow/postgres", "dataflow/sql")
+	}
+	if err := copyPrograms(module, "programs"); err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(module, "go.mod"), []byte(emptyGoMod), 0o666); err != nil {
+		return err
+	}
+	if err := testprogram.CopyWorkspace(module); err != nil {
+		return err
+	}
+	_, err := output(module, "go", "work", "use", ".")
+	return err
+}
+
+// inModule runs a command in the module of the programs. Outside a workspace, the command may complete the go.mod.
 func inModule(name string, args ...string) (string, error) {
-	flags := "GOFLAGS=" + os.Getenv("GOFLAGS") + " -mod=mod -buildvcs=false"
+	flags := "GOFLAGS=" + os.Getenv("GOFLAGS") + " -buildvcs=false"
+	if examined() != today {
+		flags += " -mod=mod"
+	}
 	return output(module, "env", append([]string{flags, name}, args...)...)
 }
 

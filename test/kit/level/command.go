@@ -42,6 +42,21 @@ func (c command) with(args ...string) command {
 	return slices.Concat(c[:at], args, c[at:])
 }
 
+// keepingTags returns the command with the tags of goflags added to each of its -tags flags.
+func (c command) keepingTags(goflags string) command {
+	inherited := command(strings.Fields(goflags)).value("-tags")
+	if inherited == "" {
+		return c
+	}
+	tagged := slices.Clone(c)
+	for i, arg := range c {
+		if strings.HasPrefix(arg, "-tags=") || i > 0 && c[i-1] == "-tags" {
+			tagged[i] += "," + inherited
+		}
+	}
+	return tagged
+}
+
 // checking is the tag that turns checks on, and selects no tests.
 const checking = "invariants"
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 const suite = "go test -C testdata/suite -count=1 -vet=off "
@@ -29,6 +28,9 @@ func TestVerdicts(t *testing.T) {
 		{"timeout", "test", suite + "-timeout 2s -parallel 2 ./hangs", false,
 			[]string{"test timed out", "hangs.TestHangs(", "FAIL  suite/hangs"}},
 		{"listed skip", "race", suite + "./skips", true, []string{"1 passed, 0 failed, 1 skipped"}},
+		{"listed skip in a part", "race-node", suite + "./skips", true, []string{"1 skipped"}},
+		{"part without its test", "upgrade", suite + "./good", false,
+			[]string{"test/released.TestUpgrade has not passed"}},
 		{"other skip", "test", suite + "./skips", false, []string{"suite/skips.TestSkips/all was skipped"}},
 		{"no test", "test", suite + "-run TestNone ./good", false, []string{"no test has run"}},
 		{"unknown flag", "test", suite + "./good -none", false, []string{"flag provided but not defined"}},
@@ -59,22 +61,18 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// TestWorkspace runs a test that builds only in the workspace, and fails if it sees that.
-func TestWorkspace(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, fstest.MapFS{
-		"all.work": {Data: []byte("go 1.26.0\nuse ./a\nuse ./b\n")},
-		"a/go.mod": {Data: []byte("module a\n")},
-		"b/go.mod": {Data: []byte("module b\n")},
-		"b/b.go":   {Data: []byte("package b\n")},
-		"a/a_test.go": {Data: []byte(`package a; import (_ "b"; "os"; "testing")
-			func TestAlone(t *testing.T) { if os.Getenv("GOWORK") != "" { t.Fail() } }`)},
-	}); err != nil {
-		t.Fatal(err)
-	}
-	args := []string{"-workspace", filepath.Join(dir, "all.work"), "test", "go test -C " + dir + "/a -vet=off ."}
-	if passed, err := run(t.Context(), args, t.Output()); !passed || err != nil {
-		t.Errorf("got passed %v and error %v", passed, err)
+// TestTagsOfGOFLAGSAreKept runs a test that exists only with the tag invariants, by a command that names another tag.
+func TestTagsOfGOFLAGSAreKept(t *testing.T) {
+	goflags := os.Getenv("GOFLAGS")
+	for inherited, want := range map[string]bool{"invariants": true, "": false} {
+		t.Setenv("GOFLAGS", goflags+" -tags="+inherited)
+		for _, tags := range []string{"-tags dear", "-tags=dear"} {
+			var out strings.Builder
+			_, err := run(t.Context(), []string{"system", suite + tags + " -run TestChecked ./tagged"}, &out)
+			if ran := strings.Contains(out.String(), "suite/tagged.TestChecked"); ran != want || err != nil {
+				t.Errorf("%s with %q in GOFLAGS: the test has run: %v; error %v\n%s", tags, inherited, ran, err, &out)
+			}
+		}
 	}
 }
 
@@ -107,6 +105,9 @@ func TestOrderAndRecord(t *testing.T) {
 	got, err := readResults(file)
 	if err != nil || len(got) != 2 || got[1].Level != "second" || len(got[0].Tests) != 2 ||
 		!slices.Equal(got[0].Problems, []string{"suite/bad.TestWrong failed"}) {
-		t.Errorf("got results %+v and error %v, want both levels and the failure of the first", got, err)
+		t.Fatalf("got results %+v and error %v, want both levels and the failure of the first", got, err)
+	}
+	if first := got[0]; first.CPUSeconds <= 0 || len(first.Packages) != 1 || first.Packages[0].Package != "suite/bad" {
+		t.Errorf("got %+v, want the CPU time and one run of suite/bad", first)
 	}
 }

@@ -7,11 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log"
 	"maps"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,10 +18,28 @@ import (
 
 // A result is what has happened in a level. The level has passed if there are no problems.
 type result struct {
-	Level    string
-	Seconds  float64
-	Tests    []test // with subtests
-	Problems []string
+	Level      string
+	Seconds    float64
+	CPUSeconds float64 // of the commands and their children, without servers
+	Tests      []test  // with subtests
+	Packages   []packageRun
+	Problems   []string
+}
+
+// A packageRun is a run of a package's test binary. Its time excludes compiling and linking.
+type packageRun struct {
+	Level   string
+	Package string
+	Seconds float64
+}
+
+// add adds another result to r.
+func (r *result) add(other result) {
+	r.Seconds += other.Seconds
+	r.CPUSeconds += other.CPUSeconds
+	r.Tests = append(r.Tests, other.Tests...)
+	r.Packages = append(r.Packages, other.Packages...)
+	r.Problems = append(r.Problems, other.Problems...)
 }
 
 func (r *result) problem(format string, args ...any) {
@@ -133,6 +149,7 @@ func (w *watcher) endPackage(pkg, outcome string, seconds float64) {
 		w.endTest(test{pkg, name, fail, 0})
 	}
 	delete(w.logs, pkg)
+	w.Packages = append(w.Packages, packageRun{w.Level, pkg, seconds})
 
 	tests := slices.DeleteFunc(slices.Clone(w.Tests), func(t test) bool { return t.Package != pkg })
 	failed := slices.ContainsFunc(tests, func(t test) bool { return t.Outcome == fail })
@@ -159,11 +176,12 @@ func (r *result) slowest(n int) (all []test) {
 	return all
 }
 
-func (r *result) duration() time.Duration { return time.Duration(r.Seconds+0.5) * time.Second }
+// rounded returns a duration of whole seconds.
+func rounded(seconds float64) time.Duration { return time.Duration(seconds+0.5) * time.Second }
 
 // print prints the time, the slowest tests, the problems and the numbers of tests.
 func (r *result) print(out *log.Logger) {
-	out.Printf("\n%s took %v", r.Level, r.duration())
+	out.Printf("\n%s took %v", r.Level, rounded(r.Seconds))
 	for _, t := range r.slowest(10) {
 		out.Printf("%8.1fs  %s", t.Seconds, t)
 	}
@@ -193,85 +211,4 @@ func readResults(file string) (all []result, err error) {
 		}
 	}
 	return all, err
-}
-
-// pages are those that name the tests of invariants. One of them may be missing.
-var pages = []string{"test/INVARIANTS.md", "ARCHITECTURE.md"}
-
-// summarize prints and judges the results in a file. Its last line has the numbers of all tests.
-func summarize(out *log.Logger, file string) (passed bool, err error) {
-	levels, err := readResults(file)
-	if err != nil {
-		return false, err
-	}
-	all, proven, named := result{}, map[string]bool{}, 0
-	for _, r := range levels {
-		out.Printf("%-12s %8v  %s", r.Level, r.duration(), count(r.Tests))
-		all.Seconds, all.Tests = all.Seconds+r.Seconds, append(all.Tests, r.Tests...)
-		for _, p := range r.Problems {
-			all.problem("%s: %s", r.Level, p)
-		}
-		r.addProven(proven)
-	}
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-		for _, name := range namedTests(string(text)) {
-			if named++; !proven[name] {
-				all.problem("all: %s names %s, which has passed in no level", page, name)
-			}
-		}
-	}
-	if named == 0 {
-		return false, fmt.Errorf("none of %s names a test; run level in the root of the repository", pages)
-	}
-
-	out.Printf("%-12s %8v", "all", all.duration())
-	for _, p := range all.Problems {
-		out.Print("FAIL  ", p)
-	}
-	out.Print(count(all.Tests))
-	return len(all.Problems) == 0, nil
-}
-
-// addProven adds the test functions that have passed, and their packages. A test whose subtests were all skipped has
-// shown nothing.
-func (r *result) addProven(to map[string]bool) {
-	parents := map[string]bool{}
-	for _, t := range r.Tests {
-		for name := path.Dir(t.Name); name != "." && name != "/"; name = path.Dir(name) {
-			parents[t.Package+"."+name] = true
-		}
-	}
-	for _, t := range r.Tests {
-		if t.Outcome == pass && !parents[t.String()] {
-			to[t.Package], to[t.Package+"."+t.top()] = true, true
-		}
-	}
-}
-
-var (
-	codeSpan  = regexp.MustCompile("`[^`]+`")
-	testName  = regexp.MustCompile(`[\w/]+\.(Test|Fuzz)[A-Z_]\w*`)
-	directory = regexp.MustCompile("`([a-z0-9/-]+)`")
-)
-
-// namedTests returns the tests that a page of Markdown names, sorted. A name is the directory of a package, a dot and
-// a test or fuzz target. In a table whose last column is "tests", a directory alone stands for its package.
-func namedTests(page string) (names []string) {
-	inTable := false
-	for line := range strings.Lines(page) {
-		names = append(names, testName.FindAllString(strings.Join(codeSpan.FindAllString(line, -1), ""), -1)...)
-		row, isRow := strings.CutSuffix(strings.TrimSpace(line), "|")
-		last := strings.TrimSpace(row[strings.LastIndex(row, "|")+1:])
-		if inTable = isRow && (inTable || last == "tests"); inTable {
-			for _, m := range directory.FindAllStringSubmatch(last, -1) {
-				names = append(names, m[1])
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }

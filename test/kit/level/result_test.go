@@ -11,7 +11,8 @@ import (
 )
 
 func TestSummary(t *testing.T) {
-	const page = "| invariant | tests |\n|---|---|\n| `why` answers | `a.TestA`, `b/c` |\n"
+	const page = "| invariant | tests |\n|---|---|\n| `why` answers | `a.TestA`, `b/c` |\n" +
+		"| a part of the deep tier runs it | `test/released.TestUpgrade` |\n"
 	a, c := test{"a", "TestA", pass, 1}, test{"b/c", "TestC", pass, 1}
 	skipped, part := test{"a", "TestA/x/y", skip, 0}, test{"a", "TestA/z", pass, 0}
 	tests := []struct {
@@ -71,6 +72,14 @@ func TestSlowest(t *testing.T) {
 	got := r.slowest(2)
 	if fmt.Sprint(got) != "[a.TestB b.TestA]" || got[0].Seconds != 5 {
 		t.Errorf("got %#v, want a.TestB with 5 s and b.TestA", got)
+	}
+}
+
+func TestSlowestPackages(t *testing.T) {
+	r := result{Packages: []packageRun{{"test", "a", 2}, {"test", "b", 1}, {"race", "a", 3}}}
+	want := []packageRun{{"race", "a", 3}, {"test", "a", 2}}
+	if got := r.slowestPackages(2); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

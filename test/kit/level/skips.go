@@ -9,7 +9,7 @@ import (
 
 // An excuse lets tests be skipped. Fields that are not set match all tests.
 type excuse struct {
-	Level   string
+	Level   string // also covers the parts of the deep tier that are named Level-…
 	Package string // its directory
 	Test    string // a pattern of path.Match for the name of the test function
 	Message string // a part of what the test logs
@@ -36,8 +36,6 @@ var excuses = []excuse{
 		Why: "permissions do not bind root"},
 	{Package: "test/system/e2e", Message: "only root may mount", NotRoot: true,
 		Why: "full disks and power cuts need file systems of their own"},
-	{Package: "test/system/kubernetes", Message: "only root may make network namespaces", NotRoot: true,
-		Why: "each pod has an address and a root directory of its own"},
 
 	{Package: "actors/snapshot", Message: "the kernel does not support cachestat", Why: "it came with Linux 6.5"},
 	{Package: "dataflow/file", Message: "the file system does not give inodes again",
@@ -49,7 +47,6 @@ var excuses = []excuse{
 	{Package: "test/system/e2e", Test: "TestSpillMoves", Why: "make stress NAME=spill runs it"},
 	{Package: "test/system/e2e", Test: "TestWideCost", Why: "make measure NAME=wide runs it"},
 	{Package: "dataflow/http", Test: "TestShipper*", Why: "make stress NAME=shippers runs it"},
-	{Package: "test/system/install", Test: "TestRelease", Why: "it is a step of each release; see CONTRIBUTING.md"},
 	{Package: "test/released", Test: "TestStore", Why: "it stores the state of a release"},
 	{Package: "test/measure/balance", Test: "TestSurvey", Why: "make measure NAME=balance-virtual runs it"},
 	{Package: "test/measure/bench", Test: "TestMemory", Why: "make measure NAME=memory runs it"},
@@ -65,6 +62,7 @@ func maySkip(level string, t test, log string) bool {
 
 func (e excuse) covers(level string, t test, log string, root bool) bool {
 	named, _ := path.Match(e.Test, t.top()) // a test checks the patterns
-	return (e.Level == "" || e.Level == level) && (e.Package == "" || e.Package == t.Package) &&
+	family, _, _ := strings.Cut(level, "-")
+	return (e.Level == "" || e.Level == family) && (e.Package == "" || e.Package == t.Package) &&
 		(e.Test == "" || named) && strings.Contains(log, e.Message) && !(e.NotRoot && root)
 }

@@ -39,6 +39,9 @@ func TestInstall(t *testing.T) {
 	if lost := lostPins(t, repository); len(lost) > 0 {
 		t.Errorf("pin has left %q", lost)
 	}
+	if out, err := runPin(t, repository); err != nil || !strings.Contains(out, "The pins are up to date") {
+		t.Fatalf("a second pin: %v; want no commit\n%s", err, out)
+	}
 
 	ways := way.FindAllStringSubmatch(strings.Join(commands, ""), -1)
 	if len(ways) != len(jobs) {
@@ -67,7 +70,8 @@ func TestInstall(t *testing.T) {
 		t.Parallel()
 		run(t, neighbor, env, "go", "mod", "tidy")
 		// With these flags the build shares compiled packages with the programs of test/released.
-		run(t, neighbor, append(slices.Clip(env), "GOFLAGS=-modcacherw -trimpath -buildvcs=false"), "go", "build")
+		flags := "GOFLAGS=" + os.Getenv("GOFLAGS") + " -modcacherw -trimpath -buildvcs=false"
+		run(t, neighbor, append(slices.Clip(env), flags), "go", "build")
 	})
 	t.Run("in the clone", func(t *testing.T) {
 		t.Parallel()
@@ -90,6 +94,7 @@ func testClone(t *testing.T, repository string) {
 			}
 		}
 	}
+	run(t, repository, offline, "go", "mod", "graph") // reads the go.mod of each pinned version
 	if changes := git(t, repository, "status", "--porcelain", "--ignored"); changes != "" {
 		t.Errorf("the clone has changed:\n%s", changes)
 	}

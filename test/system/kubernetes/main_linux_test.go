@@ -19,7 +19,8 @@ func TestMain(m *testing.M) {
 	if os.Getuid() != 0 || os.Getenv(isolated) != "" {
 		os.Exit(m.Run())
 	}
-	download := exec.Command("go", "-C", checkout, "mod", "download") // the namespace has no way to a proxy
+	// The namespace has no way to a proxy. Unlike go mod download, go list fetches only what the root module needs.
+	download := exec.Command("go", "list", "-C", checkout, "-deps", "-f", `{{""}}`, "./...")
 	tests := exec.Command(os.Args[0], os.Args[1:]...)
 	tests.Env = append(os.Environ(), isolated+"=1")
 	tests.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}

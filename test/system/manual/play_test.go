@@ -18,6 +18,7 @@ import (
 
 	"github.com/flyball-stream/flyball/test/kit/markdown"
 	"github.com/flyball-stream/flyball/test/kit/port"
+	"github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // marker begins the line that the script prints before each sh block. The block's place follows.
@@ -43,9 +44,9 @@ var finding = regexp.MustCompile(`(?m)^.*\bWARN\b.*\bfinding\b.*\n`)
 
 // A reader follows pages of the manual in an empty directory.
 type reader struct {
-	modules []string // directories of the checkout that join the root module in the workspace
-	setup   string   // commands before those of the pages
-	local   []string // pairs of a text on the pages and its replacement, such as the address of a server
+	allModules bool     // the page's workspace has all modules of the checkout, and not only the root
+	setup      string   // commands before those of the pages
+	local      []string // pairs of a text on the pages and its replacement, such as the address of a server
 }
 
 // play gives the commands of some blocks, and compares what they print with the blocks of output.
@@ -61,7 +62,7 @@ func (r reader) play(t *testing.T, blocks []markdown.Block) {
 	}
 	commands := script(t, blocks)
 	if !strings.Contains(commands, "go mod init") {
-		commands = "mkdir flow && cd flow\ngo mod init example.com/flow\n" + r.workspace() + commands
+		commands = r.newModule(t, dir) + commands
 	}
 	printed := map[string]string{} // by the place of the block
 	for _, part := range strings.Split(bash(t, dir, prelude+r.setup+commands), marker)[1:] {
@@ -84,13 +85,21 @@ func (r reader) play(t *testing.T, blocks []markdown.Block) {
 	}
 }
 
-// workspace returns the commands that join the page's module with those of the checkout.
-func (r reader) workspace() string {
-	if len(r.modules) == 0 {
-		return "go work init . ../flyball\n"
+// newModule prepares a directory below dir for a page that does not make its own module. It returns the commands that
+// make the module there, in a workspace with the checkout.
+func (r reader) newModule(t *testing.T, dir string) string {
+	const commands = "cd flow\ngo mod init example.com/flow\n"
+	module := filepath.Join(dir, "flow")
+	if err := os.Mkdir(module, 0o777); err != nil {
+		t.Fatal(err)
 	}
-	return fmt.Sprintf("(cd -P ../flyball && test/kit/workspace \"$OLDPWD/go.work\" . %s)\ngo work use .\n",
-		strings.Join(r.modules, " "))
+	if !r.allModules {
+		return commands + "go work init . ../flyball\n"
+	}
+	if err := program.CopyWorkspace(module); err != nil {
+		t.Fatal(err)
+	}
+	return commands + "go work use .\n"
 }
 
 // ownAddress matches the addresses at which the programs of the manual listen.

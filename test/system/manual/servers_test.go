@@ -5,9 +5,7 @@ package manual
 import (
 	"crypto/rand"
 	"fmt"
-	"io/fs"
 	"os"
-	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,36 +30,18 @@ func TestLessonsWithServers(t *testing.T) {
 			t.Fatalf("%s is not set; run the test with test/servers/with.sh", name)
 		}
 	}
-	modules, docker := otherModules(t), read(t, "testdata/docker.bash")
+	docker := read(t, "testdata/docker.bash")
 	for page, blocks := range lessons(t, true) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			database := pgserver.Database(t)
 			reader{
-				modules: modules,
-				setup:   fmt.Sprintf("PAGE_DATABASE='%s'\n%s", database, docker),
-				local:   append(uniqueTopics(blocks), pageBroker, os.Getenv("KAFKA_BROKERS"), pageDatabase, database),
+				allModules: true,
+				setup:      fmt.Sprintf("PAGE_DATABASE='%s'\n%s", database, docker),
+				local:      append(uniqueTopics(blocks), pageBroker, os.Getenv("KAFKA_BROKERS"), pageDatabase, database),
 			}.play(t, blocks)
 		})
 	}
-}
-
-// otherModules returns the modules below the root. With all of them, a page's workspace selects the same versions as
-// that of the Makefile, so the two share the build cache.
-func otherModules(t *testing.T) (dirs []string) {
-	err := fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
-		switch dir, base := path.Split(name); {
-		case base == "testdata", base == "web", base == "out":
-			return fs.SkipDir
-		case base == "go.mod" && dir != "":
-			dirs = append(dirs, path.Clean(dir))
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dirs
 }
 
 // topicName matches a topic in a command or in Go, up to the end of its name.

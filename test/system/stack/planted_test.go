@@ -14,6 +14,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 	"github.com/flyball-stream/flyball/test/draw"
 )
 
@@ -78,7 +79,11 @@ func buildWith(t *testing.T, patch string) (program string) {
 		t.Fatal(err)
 	}
 	program = filepath.Join(dir, "stack.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags=system", "-ldflags=-s -w",
+	tags := "-tags=system"
+	if invariants.Enabled {
+		tags += ",invariants"
+	}
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", tags, "-ldflags=-s -w",
 		"-overlay", filepath.Join(dir, "overlay.json"), "-o", program)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with %s: %v\n%s", patch, err, out)

@@ -1,0 +1,146 @@
+# The deep tier: checks that are too slow for the gate. The Makefile includes this file, and `make deep` lists its parts.
+#
+# A part has an entry in PARTS, a summary in about.NAME, the paths that call for it in paths.NAME, and a target
+# deep/NAME. Paths are git's pathspecs, in which * also matches a slash.
+
+DEEP = go run ./test/kit/deep $(foreach p,$(PARTS),-part "$p|$(about.$p)|$(paths.$p)")
+PARTS :=
+
+# PART runs commands as a level that has the part's name.
+PART = $(LEVEL) $(@F)
+# With an empty cache, some tests compile the engine for several versions.
+SLOW := $(TEST) -timeout 1h
+
+# Earlier releases and the installation.
+
+# BUILDS_RELEASES are the packages whose tests with the tag servers run here and not in the gate.
+BUILDS_RELEASES := ./test/released ./test/system/install
+UPGRADES = $(call tests,Upgrade HistoryIsIgnored)
+
+PARTS += upgrade
+about.upgrade := Upgrade clusters of earlier releases node by node, and roll a process back
+paths.upgrade := proto actors/message actors/snapshot actors/wire cluster/link cluster/replica cluster/internal/control \
+	cluster/internal/history cluster/internal/member cluster/internal/stores dataflow/codec test/released
+deep/upgrade:
+	$(PART) 'go test -tags servers $(SLOW) -run $(UPGRADES) ./test/released'
+
+PARTS += released
+about.released := Resume the transactions and uploads that earlier releases have left open on servers
+paths.released := actors/restore actors/snapshot dataflow/codec dataflow/http dataflow/internal/container \
+	dataflow/kafka dataflow/objects dataflow/outbox dataflow/parquet dataflow/postgres dataflow/transfer \
+	cluster/cmd/flyball-transfer test/released
+deep/released:
+	$(WITH_SERVERS) $(PART) 'go test -tags servers $(SLOW) -skip $(UPGRADES) ./test/released'
+
+PARTS += install
+about.install := Pin and release in a scratch repository, and install each module from it
+paths.install := *go.mod go.work docs/start/install.md test/kit/pin test/system/install
+deep/install:
+	$(WITH_SERVERS) $(PART) 'go test -tags servers $(SLOW) ./test/system/install -long'
+
+# Other builds and modules.
+
+# Nobody runs these programs, so they need neither optimization nor symbols.
+UNOPTIMIZED := '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w' -tags= -o /dev/null
+
+PARTS += platforms
+about.platforms := Compile for Linux on arm64, macOS and Windows
+paths.platforms := $(foreach s,linux nolinux unix darwin bsd windows amd64 arm64 other,*_$s.go) *.s *go.mod \
+	actors/spill/unlink.go dataflow/codec/prefetch.go
+deep/platforms:
+	GOOS=linux GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
+	GOOS=darwin GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
+	GOOS=windows GOARCH=amd64 go build $(UNOPTIMIZED) ./cluster/cmd/flyball-transfer
+
+PARTS += plain
+about.plain := Run go test ./... and kill a flow, in the build that users get: without invariants
+paths.plain := dataflow/invariants dataflow/internal/raw dataflow/state
+deep/plain:
+	GOFLAGS+=" -tags=" $(PART) 'go test -count=1 ./...' \
+		then 'go test -tags system $(TEST) -run $(call tests,Crash) ./test/system/e2e'
+
+PARTS += measure
+about.measure := Test the programs that measure, and compare their rows with those of Flink
+paths.measure := test/measure test/kit/nexmark docs/background/results.md
+deep/measure:
+	$(WITH_SERVERS) $(PART) 'go test -C test/measure $(TEST) ./...' 'go test -C test/measure -tags servers $(TEST) ./...'
+
+PARTS += kubernetes
+about.kubernetes := Decode the manifests, and replay them with processes as pods; needs root
+paths.kubernetes := docs/deploy docs/operating/kubernetes.md test/system/kubernetes
+deep/kubernetes:
+	$(PART) 'go test -C test/system/kubernetes -tags system $(TEST) .'
+
+# The race detector, for all that `make race` leaves out.
+
+# raced runs the short tests of some packages under the race detector.
+raced = @$(PART) 'go test $(RACE) -count=1 -short $(filter-out $(RACED) $(2),$(call packages,$(1)))'
+
+PARTS += race-node
+about.race-node := Run all tests of nodes under the race detector
+paths.race-node := cluster/node
+deep/race-node:
+	$(call raced,./cluster/node,)
+
+PARTS += race-engine
+about.race-engine := Run the other packages of actors and cluster under the race detector
+paths.race-engine := actors cluster/*.go :!cluster/node :!cluster/cmd/flyball-*
+deep/race-engine:
+	$(call raced,./actors/... ./cluster/... ./test/system/why,./cluster/node)
+
+# RACED_FLOWS are the packages of dataflow that share memory, and flows that use them.
+RACED_FLOWS = $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... ./dataflow/codec/... \
+	./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... ./dataflow/transfer/... \
+	./examples/fraud ./examples/shop ./test/language/calls
+
+PARTS += race-dataflow
+about.race-dataflow := Run the verbs and the connectors of the root module under the race detector
+paths.race-dataflow := dataflow $(addprefix :!,$(filter dataflow/%,$(CONNECTORS) $(SQL)))
+deep/race-dataflow:
+	$(call raced,$(RACED_FLOWS),)
+
+# connector_part defines the part $(1) for the module $(2).
+define connector_part
+PARTS += $(1)
+about.$(1) := Test the module on real servers under the race detector
+paths.$(1) := $(2)
+deep/$(1):
+	$$(WITH_SERVERS) $$(PART) 'go test -C $(2) $$(RACE) $$(TEST) ./...'
+endef
+$(foreach m,$(CONNECTORS),$(eval $(call connector_part,race-$(notdir $m),$m)))
+
+# More cases.
+
+PARTS += long
+about.long := Run all cases of the tests of packages, which run only some by default
+paths.long := test/kit/long
+deep/long:
+	go test -tags system,invariants $(SLOW) $(filter-out $(call long,./test/system/...),$(call long,./...)) -long
+
+PARTS += long-system
+about.long-system := Run all cases of the tests in test/system
+paths.long-system := test/kit/long
+deep/long-system:
+	go test -tags system,invariants $(SLOW) $(call long,./test/system/...) -long
+
+PARTS += planted
+about.planted := Check that the simulator finds each planted bug
+paths.planted := test/system/stack/*.go test/system/stack/testdata/planted test/kit/simnet
+deep/planted:
+	$(MAKE) stress/planted N=100 SEED=1 FLAGS=-replays=0
+
+# NEW_SEED depends on the day, so that weekly runs play other seeds. The commands print it.
+NEW_SEED = $(shell date -u +%y%j)000
+
+PARTS += seeds
+about.seeds := Play new seeds: 500 drawn runs, and 50 clusters in the simulator
+paths.seeds := test/draw test/system/stack/*.go
+deep/seeds:
+	$(MAKE) stress/draw N=500 SEED=$(NEW_SEED) FLAGS=
+	$(MAKE) stress/stack N=50 SEED=$(NEW_SEED) FLAGS=
+
+.PHONY: $(addprefix deep/,$(PARTS)) deep-names
+
+# deep-names gives the weekly workflow its matrix.
+deep-names:
+	@printf '%s\n' $(PARTS)
