@@ -1,4 +1,4 @@
-# The checks that need no root and no servers. .ci/run has all levels of tests.
+# The checks that need no root and no servers. .ci/run has the whole gate, and deep.yml the deep tier.
 name: CI
 
 on:
