@@ -64,13 +64,17 @@ const checking = "invariants"
 func plan(ctx context.Context, lines []string) (all []command, err error) {
 	for _, line := range lines {
 		c := command(strings.Fields(line))
-		switch tags := c.value("-tags"); {
+		tags := c.value("-tags")
+		if c.isTest() {
+			c = c.keepingTags(os.Getenv("GOFLAGS"))
+		}
+		switch {
 		case len(c) == 0:
 			return nil, fmt.Errorf("command %q is empty", line)
 		case !c.isTest() || tags == "" || tags == checking || c.value("-run") != "":
 			all = append(all, c)
 		default:
-			some, err := c.byPackage(ctx, tags)
+			some, err := c.byPackage(ctx, c.value("-tags"))
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", c, err)
 			}

@@ -76,6 +76,16 @@ func TestTagsOfGOFLAGSAreKept(t *testing.T) {
 	}
 }
 
+// TestPlanHasTagsOfGOFLAGS checks that no command is planned for tests that the tags of GOFLAGS exclude.
+func TestPlanHasTagsOfGOFLAGS(t *testing.T) {
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags=invariants")
+	const line = "go test -C ../../.. -tags system ./dataflow/invariants ./test/kit/level"
+	commands, err := plan(t.Context(), []string{line})
+	if err != nil || len(commands) != 1 {
+		t.Errorf("got the commands %q and error %v, want one for test/kit/level", commands, err)
+	}
+}
+
 func TestRefusedCommands(t *testing.T) {
 	for command, want := range map[string]string{
 		suite + "-tags none ./...":           "no test is in a file with the tag none",
