@@ -88,7 +88,7 @@ TOOLCHAIN := go1.26.9
 #   CGO_ENABLED=0      as in the Dockerfile; only the race detector gets cgo
 CHECK_FLAGS := $(shell go env GOFLAGS) -tags=invariants -trimpath -buildvcs=false -gcflags=all=-dwarf=false \
 	'-toolexec=env GOGC=400' -vet=off -timeout=20m
-CHECKS := env lint test race system connectors deep stress
+CHECKS := env lint test race system connectors deep stress release
 $(CHECKS) deep/% stress/%: export GOFLAGS := $(CHECK_FLAGS)
 $(CHECKS) deep/% stress/%: export GOTOOLCHAIN := $(TOOLCHAIN)
 $(CHECKS) deep/% stress/%: export CGO_ENABLED := 0
@@ -99,7 +99,7 @@ build measure: export GOFLAGS := $(shell go env GOFLAGS) -tags=
 # list prints the targets that match a pattern with their comments.
 list = awk -F ':.*\#\# ' '/^$(1)[a-z-]+:.*\#\# / { sub(/.*\//, "", $$1); printf "%-16s %s\n", $$1, $$2 }' Makefile
 
-.PHONY: help build $(CHECKS) vuln generate console servers measure pin release data
+.PHONY: help build $(CHECKS) vuln generate console servers measure pin data
 
 help: ## List the targets
 	@$(call list,)
@@ -187,6 +187,7 @@ pin: ## Commit the versions at which the modules require each other, so that the
 
 release: ## Make the release VERSION=v0.6.0 once the deep tier has passed: date the changelog, pin the modules to it, and tag them
 	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.6.0" >&2; exit 2; }
+	@test/kit/pin -n "$(VERSION)"
 	@$(DEEP) verify
 	test/kit/pin "$(VERSION)"
 

@@ -1,7 +1,7 @@
 # The deep tier: checks that are too slow for the gate. The Makefile includes this file, and `make deep` lists its parts.
 #
 # A part has an entry in PARTS, a summary in about.NAME, the paths that call for it in paths.NAME, and a target
-# deep/NAME. Paths are git's pathspecs, in which * also matches a slash.
+# deep/NAME. Paths are git's pathspecs, in which * also matches a slash. A summary must not contain " or |.
 
 DEEP = go run ./test/kit/deep $(foreach p,$(PARTS),-part "$p|$(about.$p)|$(paths.$p)")
 PARTS :=
@@ -19,14 +19,15 @@ UPGRADES = $(call tests,Upgrade HistoryIsIgnored)
 
 PARTS += upgrade
 about.upgrade := Upgrade clusters of earlier releases node by node, and roll a process back
-paths.upgrade := proto actors/message actors/snapshot actors/wire cluster/link cluster/replica cluster/internal/control \
-	cluster/internal/history cluster/internal/member cluster/internal/stores dataflow/codec test/released
+paths.upgrade := go.mod proto actors/message actors/snapshot actors/wire cluster/link cluster/node cluster/replica \
+	cluster/internal/control cluster/internal/history cluster/internal/member cluster/internal/stores \
+	dataflow/codec dataflow/internal/stored dataflow/state test/released
 deep/upgrade:
 	$(PART) 'go test -tags servers $(SLOW) -run $(UPGRADES) ./test/released'
 
 PARTS += released
 about.released := Resume the transactions and uploads that earlier releases have left open on servers
-paths.released := actors/restore actors/snapshot dataflow/codec dataflow/http dataflow/internal/container \
+paths.released := go.mod actors/restore actors/snapshot dataflow/codec dataflow/http dataflow/internal/container \
 	dataflow/kafka dataflow/objects dataflow/outbox dataflow/parquet dataflow/postgres dataflow/transfer \
 	cluster/cmd/flyball-transfer test/released
 deep/released:
@@ -46,7 +47,7 @@ UNOPTIMIZED := '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w' -tags= -o /dev
 PARTS += platforms
 about.platforms := Compile for Linux on arm64, macOS and Windows
 paths.platforms := $(foreach s,linux nolinux unix darwin bsd windows amd64 arm64 other,*_$s.go) *.s *go.mod \
-	actors/spill/unlink.go dataflow/codec/prefetch.go
+	actors/spill/unlink.go dataflow/codec/prefetch.go cluster/cmd/flyball-transfer/*.go
 deep/platforms:
 	GOOS=linux GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
 	GOOS=darwin GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
@@ -71,20 +72,20 @@ paths.kubernetes := docs/deploy docs/operating/kubernetes.md test/system/kuberne
 deep/kubernetes:
 	$(PART) 'go test -C test/system/kubernetes -tags system $(TEST) .'
 
-# The race detector, for all that `make race` leaves out.
+# The race detector, for concurrent packages that `make race` leaves out. `make stress NAME=sql` has SQL.
 
 # raced runs the short tests of some packages under the race detector.
 raced = @$(PART) 'go test $(RACE) -count=1 -short $(filter-out $(RACED) $(2),$(call packages,$(1)))'
 
 PARTS += race-node
-about.race-node := Run all tests of nodes under the race detector
+about.race-node := Run all short tests of nodes under the race detector
 paths.race-node := cluster/node
 deep/race-node:
 	$(call raced,./cluster/node,)
 
 PARTS += race-engine
 about.race-engine := Run the other packages of actors and cluster under the race detector
-paths.race-engine := actors cluster/*.go :!cluster/node :!cluster/cmd/flyball-*
+paths.race-engine := actors cluster/*.go test/system/why :!cluster/node :!cluster/cmd/flyball-*
 deep/race-engine:
 	$(call raced,./actors/... ./cluster/... ./test/system/why,./cluster/node)
 
@@ -95,7 +96,8 @@ RACED_FLOWS = $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataf
 
 PARTS += race-dataflow
 about.race-dataflow := Run the verbs and the connectors of the root module under the race detector
-paths.race-dataflow := dataflow $(addprefix :!,$(filter dataflow/%,$(CONNECTORS) $(SQL)))
+paths.race-dataflow := dataflow examples/fraud examples/shop test/language/calls \
+	$(addprefix :!,$(filter dataflow/%,$(CONNECTORS) $(SQL)))
 deep/race-dataflow:
 	$(call raced,$(RACED_FLOWS),)
 
@@ -111,17 +113,20 @@ $(foreach m,$(CONNECTORS),$(eval $(call connector_part,race-$(notdir $m),$m)))
 
 # More cases.
 
+# all_cases runs the tagged and untagged tests of some packages with -long.
+all_cases = $(PART) 'go test -tags system $(SLOW) -run . $(1) -long'
+
 PARTS += long
 about.long := Run all cases of the tests of packages, which run only some by default
 paths.long := test/kit/long
 deep/long:
-	go test -tags system,invariants $(SLOW) $(filter-out $(call long,./test/system/...),$(call long,./...)) -long
+	$(call all_cases,$(filter-out $(call long,./test/system/... ./test/kit/...),$(call long,./...)))
 
 PARTS += long-system
 about.long-system := Run all cases of the tests in test/system
 paths.long-system := test/kit/long
 deep/long-system:
-	go test -tags system,invariants $(SLOW) $(call long,./test/system/...) -long
+	$(call all_cases,$(call long,./test/system/...))
 
 PARTS += planted
 about.planted := Check that the simulator finds each planted bug

@@ -48,7 +48,7 @@ func built(t *testing.T) {
 }
 
 // writePrograms writes the module of the programs. Today's joins the checkout's workspace, and so shares compiled
-// packages with the other tests. That of a release requires the modules in source.
+// packages with the other tests. For an earlier release, it requires the modules in source.
 func writePrograms(source string) error {
 	if examined() != today {
 		return newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",

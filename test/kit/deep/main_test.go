@@ -93,11 +93,16 @@ func TestRefusals(t *testing.T) {
 	newRepository(t)
 	expect(t, "run a c", "", `unknown NAME "c"`)
 	expect(t, "-part c|Third| list", "", "a part needs")
-	expect(t, "-base none run changed", "", "set BASE")
+	expect(t, "-base none run changed", "", "BASE=COMMIT")
 	list := expect(t, "-base none list", "", "")
-	if !strings.Contains(list, "*go.mod") || !strings.Contains(list, "set BASE") {
+	if !strings.Contains(list, "*go.mod") || !strings.Contains(list, "BASE=COMMIT") {
 		t.Errorf("want the parts and the remedy in\n%s", list)
 	}
+
+	t.Setenv("MAKEFLAGS", "ir --no-print-directory")
+	expect(t, "run a", "", "make -i")
+	t.Setenv("MAKEFLAGS", "r --no-print-directory")
+	expect(t, "run a", "a", "")
 }
 
 func TestReleaseNeedsAllParts(t *testing.T) {

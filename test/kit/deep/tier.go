@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func (t *tier) names() (names []string) {
 func (t *tier) calledFor() (names []string, err error) {
 	fork, err := git("merge-base", "--end-of-options", t.base, "HEAD")
 	if err != nil {
-		return nil, fmt.Errorf("find the changes since %s: %w; set BASE to the commit before your change", t.base, err)
+		return nil, fmt.Errorf("find the changes since %s: %w; name their parent with make deep BASE=COMMIT", t.base, err)
 	}
 	for _, p := range t.parts {
 		changed, err := hasChanged(fork, p.paths)
@@ -100,6 +101,9 @@ func wrap(words []string, width int) (lines []string) {
 
 // run runs the parts that the arguments select. It goes on after a failure.
 func (t *tier) run(args []string) error {
+	if makeIgnoresErrors() {
+		return errors.New("a part cannot fail under make -i; leave the flag out, all parts run anyway")
+	}
 	names, err := t.selectParts(args)
 	if err != nil {
 		return err
@@ -127,6 +131,12 @@ func (t *tier) run(args []string) error {
 		return fmt.Errorf("these parts have failed: %s", strings.Join(failed, " "))
 	}
 	return nil
+}
+
+// makeIgnoresErrors reports whether make runs with -i. The first word of MAKEFLAGS has its flags of one letter.
+func makeIgnoresErrors() bool {
+	letters, _, _ := strings.Cut(os.Getenv("MAKEFLAGS"), " ")
+	return !strings.ContainsAny(letters, "-=") && strings.Contains(letters, "i")
 }
 
 // selectParts returns the names of the parts to run.
