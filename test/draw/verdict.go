@@ -106,8 +106,26 @@ func (r *run) mayHave(f stats.Finding, now time.Duration) bool {
 	case stats.Dropped:
 		return in != nil && (in.Has("MaxBehind") || in.Has("MaxAhead")) ||
 			slices.ContainsFunc(r.Outputs, func(o Output) bool { return o.Has("RefuseOn") })
+	case stats.AllDropped:
+		// In a short period, nearly all records may by chance be rare.
+		return f.Name == "failed" && f.Count >= f.Total-1 && f.Count <= r.countRare(stepOf(f.Step), now)
 	case stats.RecurringRestarts:
 		return r.hasEvent("fail")
 	}
 	return false
+}
+
+// countRare returns how many records that [try] refuses have reached a step by now.
+func (r *run) countRare(step string, now time.Duration) (n int64) {
+	at := slices.IndexFunc(r.Steps, func(s Step) bool { return s.Name == step })
+	models, err := r.evaluate(now)
+	if at < 0 || err != nil {
+		return 0
+	}
+	for _, e := range models[r.Steps[at].Inputs[0]].events {
+		if !isCommon(e) {
+			n++
+		}
+	}
+	return n
 }
