@@ -101,11 +101,7 @@ func DecodeRecord[T any](record []byte, v *T) error {
 // decodeValue decodes the uncompressed part of a record.
 func decodeValue[T any](b []byte, v *T) error {
 	text, value, _ := bytes.Cut(b, []byte("\n"))
-	schema, err := codec.ParseSchema(string(text))
-	if err != nil {
-		return err
-	}
-	d, err := codec.Reader[T](schema)
+	d, err := decoderFor[T](text)
 	if err != nil {
 		return err
 	}
@@ -117,6 +113,19 @@ func decodeValue[T any](b []byte, v *T) error {
 		}
 	}
 	return err
+}
+
+// decoderFor returns the decoder for a stored schema. It compiles one only for the schema of another release, because
+// that takes longer than decoding a usual manifest.
+func decoderFor[T any](text []byte) (codec.Decoder[T], error) {
+	if c, err := codec.For[T](); err == nil && c.Schema().String() == string(text) {
+		return c, nil
+	}
+	schema, err := codec.ParseSchema(string(text))
+	if err != nil {
+		return nil, err
+	}
+	return codec.Reader[T](schema)
 }
 
 // writeRecord writes a file with the record of a value, in one step; see [volume.Disk.WriteFile].

@@ -56,7 +56,7 @@ func (c Config) withDefaults() Config {
 	if c.MemoryBytes <= 0 {
 		c.MemoryBytes = 64 << 20
 	}
-	c.volumeBytes = cmp.Or(c.volumeBytes, 16<<20)
+	c.volumeBytes = cmp.Or(c.volumeBytes, defaultVolumeBytes)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.disk.Failed = c.DiskFailed
 	return c
@@ -290,3 +290,9 @@ func (s *Store) indexCheckpoints() error {
 	x.recount()
 	return nil
 }
+
+var defaultVolumeBytes int64 = 16 << 20
+
+// UseSmallVolumes makes all stores reserve less space. It is for the TestMain of a package that starts thousands of
+// jobs on tmpfs, where a reservation allocates memory.
+func UseSmallVolumes() { defaultVolumeBytes = 2 << 20 }

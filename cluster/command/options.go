@@ -55,10 +55,10 @@ type Options struct {
 	// began, SIGHUP.
 	Interrupts <-chan os.Signal
 
-	signals bool                                          // signals of the process are interrupts if Interrupts is nil
-	engine  func(*plan.Graph, actors.Config) (job, error) // creates the job; default actors.New
-	now     func() time.Time                              // default the wall clock
-	machine func() memory.Machine                         // available memory; default thisMachine
+	signals bool                  // signals of the process are interrupts if Interrupts is nil
+	engine  any                   // a newJob; default actors.New
+	now     func() time.Time      // default the wall clock
+	machine func() memory.Machine // available memory; default thisMachine
 
 	keyboard func() io.Reader // for answers to questions, nil without a terminal
 	faults   func(string)     // see WithFaults
@@ -119,3 +119,6 @@ func (o Options) check() error {
 	}
 	return nil
 }
+
+// A newJob creates a job. If Options named the type, each program would compile the generic types of the whole engine.
+type newJob = func(*plan.Graph, actors.Config) (job, error)

@@ -60,7 +60,8 @@ func (a *app) compileFlow() (*plan.Plan, error) {
 func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	m := a.machine()
 	c = runner.Config{
-		Plan: p, Engine: a.config(), NewJob: a.engine, Arguments: a.arguments(), Available: m.Available(), Now: a.now,
+		Plan: p, Engine: a.config(), NewJob: a.engine.(newJob), Arguments: a.arguments(),
+		Available: m.Available(), Now: a.now,
 	}
 	if err := m.CheckGoal(c.Engine.Goals.Memory); err != nil {
 		return c, &usageError{err}

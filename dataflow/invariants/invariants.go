@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 )
 
@@ -62,9 +63,32 @@ func Catch(f func()) (message string) {
 // Field checks that a value of type whole has a part of the given type at an offset: itself, a field or an element, at
 // any depth. Without the tag it does nothing.
 func Field(whole reflect.Type, offset uintptr, part reflect.Type) {
-	if Enabled && !has(whole, offset, part) {
-		Failf("%v has no %v at offset %d", whole, part, offset)
+	if Enabled {
+		checkField(field{whole, part, offset})
 	}
+}
+
+type field struct {
+	whole, part reflect.Type
+	offset      uintptr
+}
+
+// checkedFields has the fields that have passed. Each key group of each table asks about the same ones.
+var checkedFields = struct {
+	sync.Mutex
+	set map[field]bool
+}{set: map[field]bool{}}
+
+func checkField(f field) {
+	checkedFields.Lock()
+	defer checkedFields.Unlock()
+	if checkedFields.set[f] {
+		return
+	}
+	if !has(f.whole, f.offset, f.part) {
+		Failf("%v has no %v at offset %d", f.whole, f.part, f.offset)
+	}
+	checkedFields.set[f] = true
 }
 
 func has(t reflect.Type, offset uintptr, part reflect.Type) bool {

@@ -44,12 +44,16 @@ type pool struct {
 	fullBytes   int          // memory of a full batch
 	hasPointers bool         // keys or records must be measured, and cleared on release
 
-	codecs  func() (*link, error) // compileLink, called once
-	smaller sync.Map              // the shapes of [Smaller], by their bytes
+	codecs func() (*link, error) // compileLink, called once
+
+	// smaller has the shapes of [Smaller], by their bytes. Every flow would compile the generic code of a sync.Map.
+	smaller   map[int]Shape
+	smallerMu sync.Mutex
 }
 
 func newPool(newBatch func() Batch, scatter scatterFunc) *pool {
 	p := &pool{View: ViewOf(newBatch()), newBatch: newBatch, scatter: scatter, fullBytes: BatchBytes}
+	p.smaller = map[int]Shape{}
 	p.fixed, p.valueSizer = int(p.Value.Size())+8, codec.SizerOf(p.Value.Reflect())
 	if p.Key != nil {
 		p.fixed, p.keySizer = p.fixed+int(p.Key.Size())+keyOverhead, codec.SizerOf(p.Key.Reflect())

@@ -46,13 +46,14 @@ func Smaller(s Shape, bytes int) Shape {
 	b := s.New()
 	defer b.Release()
 	full := (*header)(reflect.ValueOf(b).UnsafePointer()).pool
-	small, ok := full.smaller.Load(bytes)
-	if !ok {
+	full.smallerMu.Lock()
+	defer full.smallerMu.Unlock()
+	if full.smaller[bytes] == nil {
 		p := newPool(full.newBatch, full.scatter)
 		p.fullBytes, p.limit = bytes, max(1, min(p.limit, bytes/p.fixed))
-		small, _ = full.smaller.LoadOrStore(bytes, &shape{p})
+		full.smaller[bytes] = &shape{p}
 	}
-	return small.(Shape)
+	return full.smaller[bytes]
 }
 
 // New returns an empty batch.

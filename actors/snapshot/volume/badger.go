@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"runtime/debug"
 	"sync/atomic"
@@ -53,7 +54,7 @@ func badgerOptions(dir string, capacity, memtable int64) badger.Options {
 
 // openBadger opens a database. If badger.Open fails, it may return an unusable database besides the error, and a read
 // from it would never return. openBadger returns nil instead.
-func (d Disk) openBadger(o badger.Options) (db *badger.DB, err error) {
+func openBadger(d Disk, o badger.Options) (db *badger.DB, err error) {
 	err = d.callBadger("badger open", o.ValueDir, func() (err error) {
 		db, err = badger.Open(o)
 		return err
@@ -68,15 +69,19 @@ func (d Disk) openBadger(o badger.Options) (db *badger.DB, err error) {
 type writer struct {
 	disk   Disk
 	dir    string
-	db     *badger.DB
+	db     io.Closer    // see dbOf
 	mapped mapping      // memory mapping of the value log; it stays in place until db is closed
 	read   atomic.Int64 // bytes read since the mapping was last released, roughly
 }
 
+// dbOf returns the database of a writer. If a field or a method named its type, each package that can reach a Volume
+// would compile Badger's generic caches.
+func dbOf(w *writer) *badger.DB { return w.db.(*badger.DB) }
+
 func (w *writer) write(recs []Record) error {
 	defer w.mapped.release()
 	return w.disk.callBadger("badger commit", w.dir, func() error {
-		txn := w.db.NewTransaction(true)
+		txn := dbOf(w).NewTransaction(true)
 		defer txn.Discard()
 		for _, r := range recs {
 			if err := txn.Set(r.Key, r.Value); err != nil {
@@ -89,7 +94,7 @@ func (w *writer) write(recs []Record) error {
 
 // sync makes both logs durable.
 func (w *writer) sync() error {
-	if err := w.db.Sync(); err != nil {
+	if err := dbOf(w).Sync(); err != nil {
 		return err
 	}
 	return errors.Join(
@@ -97,7 +102,7 @@ func (w *writer) sync() error {
 }
 
 func (w *writer) get(key, buf []byte) ([]byte, error) {
-	err := w.db.View(func(txn *badger.Txn) error {
+	err := dbOf(w).View(func(txn *badger.Txn) error {
 		item, err := txn.Get(key)
 		if err != nil {
 			return err
@@ -120,7 +125,7 @@ func (w *writer) get(key, buf []byte) ([]byte, error) {
 }
 
 func (w *writer) eachKey(f func(key []byte)) error {
-	return w.db.View(func(txn *badger.Txn) error {
+	return dbOf(w).View(func(txn *badger.Txn) error {
 		it := txn.NewIterator(badger.IteratorOptions{})
 		defer it.Close()
 		for it.Rewind(); it.Valid(); it.Next() {
@@ -139,7 +144,7 @@ const closeTimeout = 5 * time.Second
 // When Badger closes, it first writes its memtable to a table file through a memory mapping. Nothing needs that table,
 // but the write would end the process with SIGBUS if the disk were full. So closeBadger first removes the ballast file,
 // whose only purpose is to keep that space free.
-func (v *Volume) closeBadger(db *badger.DB) bool {
+func (v *Volume) closeBadger(db io.Closer) bool {
 	err := v.disk.RemoveAll(v.workPath(ballastName))
 	if err == nil {
 		done := make(chan error, 1)

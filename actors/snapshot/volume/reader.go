@@ -19,7 +19,7 @@ import (
 // process, and only Badger would know when the pages may be released.
 type reader struct {
 	disk   Disk
-	keys   *table.Table
+	keys   any // a *table.Table; dbOf has the reason
 	values *os.File
 }
 
@@ -57,7 +57,7 @@ func (r *reader) close() error { return r.values.Close() }
 
 // get appends the value of the latest record with the given key to buf.
 func (r *reader) get(key, buf []byte) ([]byte, error) {
-	it := r.keys.NewIterator(table.NOCACHE)
+	it := r.keys.(*table.Table).NewIterator(table.NOCACHE)
 	defer it.Close()
 	it.Seek(y.KeyWithTs(key, math.MaxUint64))
 	if !it.Valid() || !bytes.Equal(y.ParseKey(it.Key()), key) {
@@ -98,7 +98,7 @@ func (r *reader) readValue(e logEntry, key, buf []byte) ([]byte, error) {
 
 // eachKey calls f once for every key. A key that was written several times has several entries, one after the other.
 func (r *reader) eachKey(f func(key []byte)) error {
-	it := r.keys.NewIterator(table.NOCACHE)
+	it := r.keys.(*table.Table).NewIterator(table.NOCACHE)
 	defer it.Close()
 	var last []byte
 	for it.Rewind(); it.Valid(); it.Next() {

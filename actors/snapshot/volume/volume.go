@@ -98,7 +98,7 @@ func Create(d Disk, dir string, capacity, memtable int64, log *slog.Logger) (v *
 		return nil, err
 	}
 
-	db, err := d.openBadger(badgerOptions(v.workPath(""), capacity, memtable).WithValueDir(dir))
+	db, err := openBadger(d, badgerOptions(v.workPath(""), capacity, memtable).WithValueDir(dir))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 	"unsafe"
@@ -263,7 +264,7 @@ func (w *handleFinder) fail(path string, err error) {
 }
 
 func (w *handleFinder) walk(v reflect.Value, path string) {
-	if !v.IsValid() || !holdsHandles(v.Type(), map[reflect.Type]bool{}) {
+	if !v.IsValid() || !mayHoldHandles(v.Type()) {
 		return
 	}
 	if isHandleType(v.Type()) {
@@ -313,6 +314,19 @@ func isHandleType(t reflect.Type) bool {
 	}
 	f, ok := t.FieldByName("cell")
 	return ok && len(f.Index) == 1 && f.Type.Implements(reflect.TypeFor[cell]())
+}
+
+// handleHolders caches the results of mayHoldHandles by type.
+var handleHolders sync.Map
+
+// mayHoldHandles is holdsHandles with a cache, because a processor may point to a client with hundreds of types.
+func mayHoldHandles(t reflect.Type) bool {
+	holds, ok := handleHolders.Load(t)
+	if !ok {
+		holds = holdsHandles(t, map[reflect.Type]bool{})
+		handleHolders.Store(t, holds)
+	}
+	return holds.(bool)
 }
 
 // holdsHandles reports whether a value of type t can contain or point to a handle. Seen has

@@ -28,9 +28,9 @@ type heldInput struct {
 	*processorInput
 	table *state.Table // from ticket to a struct of event time, key and record
 	young *state.Log   // of table, by the Seq of the tickets
-	queue *state.TimeIndex[struct{}]
-	seq   uint64    // of the next ticket, unless key groups with later ones have come
-	rows  *heldRows // nil unless the records are the updates of a table
+	queue timeIndex    // of tickets
+	seq   uint64       // of the next ticket, unless key groups with later ones have come
+	rows  *heldRows    // nil unless the records are the updates of a table
 
 	entry                   *raw.Type
 	scratch                 unsafe.Pointer // an entry outside the table
@@ -136,14 +136,14 @@ func keyLayout(t reflect.Type) string {
 
 // add stores record i of a batch until a time.
 func (h *heldInput) add(in *operator.UntypedKeyed, i int, at operator.Timestamp) {
-	t := ticket{Hash: in.Hashes[i], Seq: max(h.seq, h.queue.NextOrder())}
+	t := ticket{Hash: in.Hashes[i], Seq: max(h.seq, ticketsIn(h.queue).NextOrder())}
 	h.seq = t.Seq + 1
 
 	*(*operator.Timestamp)(h.scratch) = at
 	h.Key.Copy(unsafe.Add(h.scratch, h.keyOffset), h.Key.At(in.Keys, i))
 	h.Value.Copy(unsafe.Add(h.scratch, h.recordOffset), h.Value.At(in.Values, i))
 	h.young.Put(t.Seq, unsafe.Pointer(&t), t.EntryHash(), h.scratch)
-	h.queue.Push(state.Due{At: int64(at), Order: t.Seq, Hash: t.Hash}, struct{}{})
+	ticketsIn(h.queue).Push(state.Due{At: int64(at), Order: t.Seq, Hash: t.Hash}, struct{}{})
 	if h.rows != nil {
 		h.rows.add(t.Hash, h.Value.At(in.Values, i), at)
 	}
@@ -168,10 +168,10 @@ func (h *heldInput) take(t ticket) operator.Timestamp {
 // earliest returns the input with the first record before a time, or nil.
 func (o *sorter) earliest(before int64) (first *heldInput) {
 	for _, h := range o.inputs {
-		if h == nil || !h.queue.IsDue(before-1) {
+		if h == nil || !ticketsIn(h.queue).IsDue(before-1) {
 			continue
 		}
-		if x := h.queue.First(); x != nil && x.At < before {
+		if x := ticketsIn(h.queue).First(); x != nil && x.At < before {
 			first, before = h, x.At
 		}
 	}
@@ -184,9 +184,9 @@ func (o *sorter) earliest(before int64) (first *heldInput) {
 func (o *sorter) takeDue(s *Scope, before operator.Timestamp) []dueRecord {
 	o.due = o.due[:0]
 	for h := o.earliest(int64(before)); h != nil; h = o.earliest(int64(before)) {
-		x, _ := h.queue.Pop(int64(before))
+		x, _ := ticketsIn(h.queue).Pop(int64(before))
 		o.due = append(o.due, dueRecord{ticket{Hash: x.Hash, Seq: x.Order}, h})
-		if len(o.due) == state.LocateSize || h.queue.Len() == 0 {
+		if len(o.due) == state.LocateSize || ticketsIn(h.queue).Len() == 0 {
 			break
 		}
 	}

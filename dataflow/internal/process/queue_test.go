@@ -48,7 +48,7 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 			x.set(s, i, 0)
 			x.delete(s, i-10)
 		}
-		if n, live := x.queue.Len(), x.table.Len(); live != 10 || n > 2*live+slack+1 {
+		if n, live := timersIn(x.queue).Len(), x.table.Len(); live != 10 || n > 2*live+slack+1 {
 			t.Errorf("a queue of %d for %d timers", n, live)
 		}
 	})
@@ -63,7 +63,7 @@ func TestDerivedQueuesStaySmall(t *testing.T) {
 			v.store(s.entry, s.hash, unsafe.Pointer(new(int)))
 			v.expiry.clear(s.entry, s.hash)
 		}
-		if n := max(v.expiry.queue.Len(), v.expiry.later.starts.Len()); n > slack+3 {
+		if n := max(deadlinesIn(v.expiry.queue).Len(), deadlinesIn(v.expiry.later.starts).Len()); n > slack+3 {
 			t.Errorf("a queue of %d for no deadline", n)
 		}
 	})

@@ -57,8 +57,8 @@ type timers struct {
 	// and a checkpoint that contains timers is refused.
 	table *state.Table // of setting
 	keys  *entryKeys
-	queue *state.TimeIndex[key]
-	holds *state.TimeIndex[hold] // for processing time, whose timers the watermark waits for
+	queue timeIndex // of timers
+	holds timeIndex // for processing time, whose timers the watermark waits for
 	// deferred holds timers that are due but wait for the next call; see popDue.
 	deferred []timer
 	// repeats counts, by sequence number, the timers in a row that each set the next one without
@@ -116,7 +116,7 @@ func (t *timers) entry(k *key, hash uint64, at int64) (unsafe.Pointer, uint64) {
 // nextSeq returns the sequence number of the next timer.
 func (t *timers) nextSeq() uint64 {
 	if t.table != nil {
-		t.seq = max(t.seq, t.queue.NextOrder())
+		t.seq = max(t.seq, timersIn(t.queue).NextOrder())
 	}
 	return t.seq
 }
@@ -140,16 +140,16 @@ func (t *timers) set(s *Scope, at operator.Timestamp, repeats int) {
 	if repeats > 0 {
 		t.repeats[due.Order] = repeats
 	}
-	if !t.queue.Lists(due) {
+	if !timersIn(t.queue).Lists(due) {
 		return
 	}
 	k := s.key.clone()
 	if t.holds != nil {
 		stored.Held = s.EventNow
-		t.holds.Push(state.Due{At: int64(s.EventNow), Order: due.Order, Hash: s.hash}, hold{k, due.At})
+		holdsIn(t.holds).Push(state.Due{At: int64(s.EventNow), Order: due.Order, Hash: s.hash}, hold{k, due.At})
 	}
 	if created {
-		t.queue.Push(due, k)
+		timersIn(t.queue).Push(due, k)
 	}
 }
 
@@ -175,11 +175,11 @@ func (t *timers) next() operator.Timestamp {
 	if t.table == nil {
 		return operator.MaxTimestamp
 	}
-	for x := t.queue.First(); x != nil; x = t.queue.First() {
+	for x := timersIn(t.queue).First(); x != nil; x = timersIn(t.queue).First() {
 		if t.find(&x.Item, x.Due) != nil {
 			return operator.Timestamp(x.At)
 		}
-		t.queue.Pop(x.At)
+		timersIn(t.queue).Pop(x.At)
 	}
 	return operator.MaxTimestamp
 }
@@ -190,18 +190,18 @@ func (t *timers) earliestHold() operator.Timestamp {
 	if t.holds == nil {
 		return operator.MaxTimestamp
 	}
-	for x := t.holds.First(); x != nil; x = t.holds.First() {
+	for x := holdsIn(t.holds).First(); x != nil; x = holdsIn(t.holds).First() {
 		if t.find(&x.Item.key, state.Due{At: x.Item.at, Order: x.Order, Hash: x.Hash}) != nil {
 			return operator.Timestamp(x.At)
 		}
-		t.holds.Pop(x.At)
+		holdsIn(t.holds).Pop(x.At)
 	}
 	return operator.MaxTimestamp
 }
 
 // isDue reports whether the queue may have a timer for the time upto or earlier.
 func (t *timers) isDue(upto operator.Timestamp) bool {
-	return t.table != nil && t.queue.IsDue(int64(upto))
+	return t.table != nil && timersIn(t.queue).IsDue(int64(upto))
 }
 
 // popDue removes and returns the earliest timer that is due at the time upto and has a
@@ -209,7 +209,7 @@ func (t *timers) isDue(upto operator.Timestamp) bool {
 // number are set aside until requeueDeferred.
 func (t *timers) popDue(upto operator.Timestamp, seq uint64) (first timer, held operator.Timestamp, ok bool) {
 	for t.isDue(upto) {
-		if first, ok = t.queue.Pop(int64(upto)); !ok {
+		if first, ok = timersIn(t.queue).Pop(int64(upto)); !ok {
 			break
 		}
 		set := t.find(&first.Item, first.Due)
@@ -229,7 +229,7 @@ func (t *timers) popDue(upto operator.Timestamp, seq uint64) (first timer, held 
 // requeueDeferred puts the timers that popDue has set aside back into the queue.
 func (t *timers) requeueDeferred() {
 	for _, x := range t.deferred {
-		t.queue.Push(x.Due, x.Item)
+		timersIn(t.queue).Push(x.Due, x.Item)
 	}
 	t.deferred = t.deferred[:0]
 }
@@ -253,7 +253,7 @@ func (t *timers) fetch(s *Scope, upto operator.Timestamp) {
 	}
 	var keys, entries [state.LocateSize]uint64
 	n := 0
-	for x := range t.queue.Upcoming(int64(upto), state.LocateSize) {
+	for x := range timersIn(t.queue).Upcoming(int64(upto), state.LocateSize) {
 		keys[n], entries[n] = x.Hash, state.SubHash(x.Hash, uint64(x.At))
 		n++
 	}

@@ -21,7 +21,7 @@ type expiry struct {
 	scope  *Scope
 	keys   *entryKeys
 	table  *state.Table // of Timestamp
-	queue  *deadlines
+	queue  deadlines
 	ahead  [state.LocateSize]uint64 // hashes of the entries that are fetched
 }
 
@@ -29,7 +29,7 @@ type expiry struct {
 // so most deadlines are outdated when they come up. They wait in buckets without an order, which
 // is cheaper than a heap.
 type (
-	deadlines = state.TimeIndex[raw.Box]
+	deadlines = timeIndex
 	deadline  = state.Timed[raw.Box]
 )
 
@@ -37,7 +37,7 @@ type (
 const bucketsPerTTL = 16
 
 // newDeadlines returns the queue of a table that has the function Due.
-func newDeadlines(h *Handle, b *state.Backend, keys *entryKeys, table *state.Table) *deadlines {
+func newDeadlines(h *Handle, b *state.Backend, keys *entryKeys, table *state.Table) deadlines {
 	return state.NewTimeIndex(b, state.IndexSpec[raw.Box]{
 		Table: table, Width: max(1, int64(h.ttl/bucketsPerTTL)),
 		Item: func(entry, _ unsafe.Pointer) raw.Box { return keys.box(entry) },
@@ -91,7 +91,7 @@ func (e *expiry) now() operator.Timestamp {
 // isLive reports whether the current life of an entry has not expired for the record in progress.
 // An expired entry may still be in its table, because older records still see it.
 func (e *expiry) isLive(entry unsafe.Pointer, hash uint64) bool {
-	if e.queue.Next() > int64(e.now()) { // no entry has an earlier deadline than the queue
+	if deadlinesIn(e.queue).Next() > int64(e.now()) { // no entry has an earlier deadline than the queue
 		return true
 	}
 	until := (*operator.Timestamp)(e.table.Get(entry, hash))
@@ -111,18 +111,18 @@ func (e *expiry) extend(entry unsafe.Pointer, hash uint64, at operator.Timestamp
 }
 
 // push adds an entry to a queue.
-func (e *expiry) push(q *deadlines, entry unsafe.Pointer, hash uint64, at operator.Timestamp) {
-	if due := (state.Due{At: int64(at), Hash: hash}); q.Lists(due) {
-		q.Push(due, e.keys.box(entry))
+func (e *expiry) push(q deadlines, entry unsafe.Pointer, hash uint64, at operator.Timestamp) {
+	if due := (state.Due{At: int64(at), Hash: hash}); deadlinesIn(q).Lists(due) {
+		deadlinesIn(q).Push(due, e.keys.box(entry))
 	}
 }
 
 // next returns a time that is not after any deadline, nor after the start of any later life.
 func (e *expiry) next() operator.Timestamp {
 	if e.later == nil {
-		return operator.Timestamp(e.queue.Next())
+		return operator.Timestamp(deadlinesIn(e.queue).Next())
 	}
-	return operator.Timestamp(min(e.queue.Next(), e.later.starts.Next()))
+	return operator.Timestamp(min(deadlinesIn(e.queue).Next(), deadlinesIn(e.later.starts).Next()))
 }
 
 // expire removes the entries that have expired at the time now.
@@ -135,8 +135,8 @@ func (e *expiry) expire(now operator.Timestamp) {
 
 // drain calls f for the deadlines of a table's queue up to the time now. It may also call f for
 // later ones, which f must push again.
-func (e *expiry) drain(q *deadlines, of *state.Table, now operator.Timestamp, f func(*deadline, operator.Timestamp)) {
-	q.Drain(int64(now), func(some []deadline) {
+func (e *expiry) drain(q deadlines, of *state.Table, now operator.Timestamp, f func(*deadline, operator.Timestamp)) {
+	deadlinesIn(q).Drain(int64(now), func(some []deadline) {
 		hashes := e.ahead[:0]
 		for i := range some {
 			if d := &some[i]; d.At <= int64(now) || !of.HasEvicted() {
@@ -152,7 +152,7 @@ func (e *expiry) drain(q *deadlines, of *state.Table, now operator.Timestamp, f 
 			if d := &some[i]; d.At <= int64(now) || !of.HasEvicted() {
 				f(d, now)
 			} else { // a look at its entry now would mean a second read from the disk
-				q.Push(d.Due, d.Item)
+				deadlinesIn(q).Push(d.Due, d.Item)
 			}
 		}
 	})
@@ -178,7 +178,7 @@ func (e *expiry) check(d *deadline, now operator.Timestamp) {
 	case until == nil: // the entry was deleted
 	case *until > now:
 		d.At = int64(*until)
-		e.queue.Push(d.Due, d.Item)
+		deadlinesIn(e.queue).Push(d.Due, d.Item)
 	default:
 		e.table.Delete(entry, d.Hash)
 		e.cell.remove(entry, d.Hash)
@@ -225,7 +225,7 @@ type life struct {
 type laterLives struct {
 	table  *state.Table // of slices of lives
 	life   *raw.Type
-	starts *deadlines // has the start of each entry's first life, and outdated times
+	starts deadlines // has the start of each entry's first life, and outdated times
 }
 
 func openLaterLives(h *Handle, b *state.Backend, keys *entryKeys) (l *laterLives, err error) {
@@ -425,7 +425,7 @@ func (e *expiry) promote(d *deadline, now operator.Timestamp) {
 		x := later[0]
 		if x.from > now {
 			d.At = int64(x.from)
-			e.later.starts.Push(d.Due, d.Item)
+			deadlinesIn(e.later.starts).Push(d.Due, d.Item)
 			return
 		}
 		e.cell.adopt(entry, d.Hash, x.values)

@@ -6,7 +6,7 @@ import "github.com/flyball-stream/flyball/dataflow/operator"
 func (m *Operator) Due() operator.Timestamp {
 	event, at := &m.s.eventClock, operator.MaxTimestamp
 	if event.timers.table != nil {
-		at = operator.Timestamp(event.timers.queue.Next())
+		at = operator.Timestamp(timersIn(event.timers.queue).Next())
 	}
 	for _, e := range event.expiries {
 		at = min(at, e.next())
@@ -14,7 +14,7 @@ func (m *Operator) Due() operator.Timestamp {
 	if m.sorter != nil {
 		for _, in := range m.sorter.inputs {
 			if in != nil {
-				at = min(at, operator.Timestamp(in.queue.Next()))
+				at = min(at, operator.Timestamp(ticketsIn(in.queue).Next()))
 			}
 		}
 	}
