@@ -20,11 +20,15 @@ import (
 
 // A Job is a flow that runs inside a service. [Start] makes one. Any goroutine may call its methods.
 type Job struct {
-	runner  *runner.Runner
+	runner  any // see runnerOf
 	handler http.Handler
 	over    chan struct{} // closed when err is final
 	err     error
 }
+
+// runnerOf returns the runner of a job. If a field named its type, each package that names Job would compile the
+// generic types of the whole engine.
+func runnerOf(j *Job) *runner.Runner { return j.runner.(*runner.Runner) }
 
 // Start runs a flow in this process until its input ends or ctx does. In the second case the job stops with a final
 // checkpoint; [Job.Wait] waits for that.
@@ -60,7 +64,7 @@ func Start(ctx context.Context, flow *dataflow.Flow, params any, c Config) (*Job
 	c.Name = cmp.Or(c.Name, flow.Name())
 	j, err := start(ctx, e, &c)
 	if err != nil {
-		return nil, explained(err, e.Describe(err))
+		return nil, withRemedy(e, err)
 	}
 	return j, nil
 }
@@ -85,9 +89,6 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 		if m.Err != nil {
 			m.Attrs = append(m.Attrs, "err", m.Err)
 		}
-		if m.Level < slog.LevelWarn { // the logger rephrases the others
-			m.Text = rephrase(m.Text)
-		}
 		log.Log(context.Background(), m.Level, m.Text, m.Attrs...)
 	}
 	tracing.Add(&run.Engine, c.TracerProvider, run.Plan.Graph.Flow, c.Name)
@@ -97,7 +98,8 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 	}
 
 	e.Guard.AnyHost = true
-	server, unregister := r.NewServer(api.Config{Guard: e.Guard, IsEmbedded: true, Rephrase: rephrase}), func() {}
+	server := r.NewServer(api.Config{Guard: e.Guard, IsEmbedded: true, Annotate: withFields})
+	unregister := func() {}
 	if c.Registerer != nil {
 		if unregister, err = server.Register(c.Registerer); errors.Is(err, api.ErrNameTaken) {
 			err = fmt.Errorf("job %q: %w; give each its own Config.Name", c.Name, err)
@@ -124,7 +126,7 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 		defer close(j.over)
 		defer unregister()
 		if err := r.Wait(); err != nil {
-			j.err = explained(err, e.Describe(err))
+			j.err = withRemedy(e, err)
 		}
 	}()
 	if err := r.AwaitStart(); err != nil {
@@ -160,13 +162,13 @@ func (j *Job) Savepoint(ctx context.Context, label string) (uint64, error) {
 	if err := report.CheckLabel(label); err != nil {
 		return 0, fmt.Errorf("take savepoint: %w", err)
 	}
-	return j.runner.Job().Savepoint(ctx, label)
+	return runnerOf(j).Job().Savepoint(ctx, label)
 }
 
 // Drain ends the input of the flow: open windows and timers fire, results are committed, and the flow is finished, also
 // for later starts. It returns like [Job.Wait], or when ctx ends; the drain then goes on.
 func (j *Job) Drain(ctx context.Context) error {
-	j.runner.Drain()
+	runnerOf(j).Drain()
 	select {
 	case <-j.over:
 		return j.err
@@ -187,7 +189,7 @@ var ErrUnavailable = actors.ErrNoAnswer
 func (j *Job) Row(ctx context.Context, table string, key, row any) (found bool, err error) {
 	waiting, cancel := context.WithTimeout(ctx, api.RowTime)
 	defer cancel()
-	found, err = actors.InspectorOf(j.runner.Job().(*actors.Job)).ReadValue(waiting, table, key, row)
+	found, err = actors.InspectorOf(runnerOf(j).Job().(*actors.Job)).ReadValue(waiting, table, key, row)
 	if err != nil && ctx.Err() != nil {
 		return false, ctx.Err()
 	}

@@ -25,7 +25,7 @@ func (o *Options) openBlobs(address string) (_ blob.Store, name string, err erro
 			"the environment")
 	case openers[u.Scheme] == nil && u.Scheme == "s3":
 		return nil, "", errors.New(`this program has no client for s3://; import dataflow/objects, and set Blobs: ` +
-			`map[string]blob.Opener{"s3": objects.Blobs} in cluster.Options`)
+			`map[string]blob.Opener{"s3": objects.Blobs} in cluster.Options or cluster.Config`)
 	case openers[u.Scheme] == nil:
 		return nil, "", fmt.Errorf("this program has no client for %s://, only for %s://", u.Scheme,
 			strings.Join(slices.Sorted(maps.Keys(openers)), "://, "))

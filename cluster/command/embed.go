@@ -29,8 +29,8 @@ type Embedded struct {
 	Guard access.Guard
 	// Unset has the parameters that are zero although their tags have other defaults.
 	Unset []string
-	// Describe returns the text of an error of the run, with its remedy.
-	Describe func(error) string
+	// Describe returns the text of an error of the run, and the remedy to append to it.
+	Describe func(error) (cause, remedy string)
 }
 
 // Embed checks and compiles a run as the command run does. It reads no variables of Flyball.
@@ -49,6 +49,11 @@ func Embed(e Embedding) (r Embedded, err error) {
 		return r, err
 	}
 
+	defer func() {
+		if _, namesFlags := errors.AsType[*usageError](err); namesFlags {
+			err = fmt.Errorf("%w (for cluster.Start, a flag is the field of Config with its name)", err)
+		}
+	}()
 	p, err := a.compileFlow()
 	if err != nil {
 		return r, err
@@ -59,9 +64,9 @@ func Embed(e Embedding) (r Embedded, err error) {
 	if r.Run.Engine.SharesProcess = !e.ControlsGC; e.ControlsGC {
 		r.Run.Engine.Memory = memory.NewController(a.machine(), a.Env)
 	}
-	r.Describe = func(err error) string {
-		text, _ := a.describeError(err)
-		return text
+	r.Describe = func(err error) (cause, remedy string) {
+		cause, remedy, _ = a.describeError(err)
+		return cause, remedy
 	}
 	s := &a.settings
 	r.Guard, err = newGuard(token, access.Limits{ViewToken: s.ViewToken, Inspect: s.Inspect, ReadOnly: s.ReadOnly})

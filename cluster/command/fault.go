@@ -33,43 +33,45 @@ func (a *app) printError(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	text, code := a.describeError(err)
-	a.printMessage(slog.LevelError, fmt.Sprintf("%s: %s", a.name(), text))
+	cause, advice, code := a.describeError(err)
+	a.printMessage(slog.LevelError, fmt.Sprintf("%s: %s", a.name(), cause+advice))
 	return code
 }
 
-// describeError returns the text of err with a remedy, and the exit code.
-func (a *app) describeError(err error) (text string, code int) {
-	text = err.Error()
+// describeError returns the two parts of the text of err, and the exit code. Only the cause may quote the user's data.
+func (a *app) describeError(err error) (cause, advice string, code int) {
+	cause = err.Error()
 	if errors.Is(err, actors.ErrUnfinished) {
-		next := runner.NextStart(a.settings.State)
-		return fmt.Sprintf("%s; %s; -stop-timeout allows more time", text, next), ExitAborted
+		return cause + "; " + runner.NextStart(a.settings.State), "; -stop-timeout allows more time", ExitAborted
 	}
 	if errors.Is(err, errAborted) {
-		return text, ExitAborted
+		return cause, "", ExitAborted
 	}
 	if _, usage := errors.AsType[*usageError](err); usage {
-		return fmt.Sprintf("%s\nRun \"%s -help\" for the flags.", text, a.called), ExitUsage
+		return cause, fmt.Sprintf("\nRun \"%s -help\" for the flags.", a.called), ExitUsage
 	}
 
 	if errors.Is(err, syscall.EADDRINUSE) {
-		text += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
+		advice += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
 	}
 	if refused, ok := errors.AsType[*restore.Error](err); ok {
-		text += "\nNeither state nor output has changed. " +
+		advice += "\nNeither state nor output has changed. " +
 			remedy.Say("Undo the change, or resume with the program that took the checkpoint.")
 		if !slices.ContainsFunc(refused.Refusals, func(r restore.Refusal) bool { return r.IsFinal }) {
-			text += " " + remedy.Say("-drop-state discards what is listed: such state starts empty, and output") +
+			advice += " " + remedy.Say("-drop-state discards what is listed: such state starts empty, and output") +
 				" that was prepared but is not visible yet is lost."
 		}
 	}
 	task, isTask := errors.AsType[*message.TaskError](err)
 	if isTask {
-		text += a.describeTaskError(task)
+		cause += a.describePanic(task)
+		if remedy := task.Remedy(); remedy != "" {
+			advice += "\n" + remedy
+		}
 	} else if a.isStateDiskFull(err) {
-		text += "\nFree some space for the state directory, or move it to a larger disk (-state), and run again."
+		advice += "\nFree some space for the state directory, or move it to a larger disk (-state), and run again."
 	}
-	return text + a.describeTakenNames(), ExitFailure
+	return cause, advice + a.describeTakenNames(), ExitFailure
 }
 
 // describeTakenNames names the flags of Flyball whose names the flow has taken, because a remedy may advise them.
@@ -94,19 +96,17 @@ func (a *app) isStateDiskFull(err error) bool {
 	return !isOfFile || strings.Contains(file.Path, a.settings.State)
 }
 
-// describeTaskError returns the stack of a panic in the flow's code and the remedy of the failure. It omits the
-// engine's part of the stack unless the log level is debug.
-func (a *app) describeTaskError(task *message.TaskError) (text string) {
-	if stack := strings.TrimSpace(string(task.Stack())); stack != "" {
-		if a.settings.LogLevel != "debug" {
-			stack = flowFrames.ReplaceAllString(stack, "$1")
-		}
-		text = "\n\n" + stack + "\n"
+// describePanic returns the stack of a panic in the flow's code, or "". It omits the engine's part of the stack unless
+// the log level is debug.
+func (a *app) describePanic(task *message.TaskError) string {
+	stack := strings.TrimSpace(string(task.Stack()))
+	if stack == "" {
+		return ""
 	}
-	if remedy := task.Remedy(); remedy != "" {
-		text += "\n" + remedy
+	if a.settings.LogLevel != "debug" {
+		stack = flowFrames.ReplaceAllString(stack, "$1")
 	}
-	return text
+	return "\n\n" + stack + "\n"
 }
 
 const modulePath = "github.com/flyball-stream/flyball"

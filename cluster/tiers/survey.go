@@ -3,10 +3,10 @@ package tiers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
@@ -69,8 +69,10 @@ func Measure(ctx context.Context, s Survey) *Report {
 		}
 		t := p.Describe()
 		err := s.measure(ctx, p, &t, fmt.Sprintf("tier %d of %d, %s", i+1, len(s.Places), t.Name))
-		if err != nil {
-			t.Error = strings.ReplaceAll(err.Error(), context.Canceled.Error(), "interrupted")
+		if errors.Is(err, context.Canceled) {
+			t.Error = "interrupted: " + err.Error()
+		} else if err != nil {
+			t.Error = err.Error()
 		}
 		t.addNotes()
 		r.Tiers = append(r.Tiers, t)

@@ -19,7 +19,6 @@ var errorTextReaders = map[string]string{
 	"plaintext.explainTime":     "package time",
 	"postgres.absence":          "PostgreSQL",
 	"schemas.serverError":       "encoding/json",
-	"tiers.Measure":             "package context",
 	"volume.isAny":              "Badger",
 
 	// These work with any wording.

@@ -36,8 +36,8 @@ type Guard struct {
 	Hosts []string
 	// AnyHost leaves that check to the server in front of the guard, which knows its names.
 	AnyHost bool
-	// Rephrase adapts the reasons of refusals, which name flags. It may be nil.
-	Rephrase func(string) string
+	// Annotate appends a note to the reasons of refusals, which name flags. It may be nil.
+	Annotate func(string) string
 }
 
 // Limits has the settings that give some clients less than all rights.
@@ -61,8 +61,8 @@ func (g Guard) Handler(h http.Handler) http.Handler {
 
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		grant, err := g.admit(req, hosts)
-		if g.Rephrase != nil {
-			grant, err = grant.rephrased(err, g.Rephrase)
+		if g.Annotate != nil {
+			grant, err = grant.annotated(err, g.Annotate)
 		}
 		isProbe := req.URL.Path == "/healthz" || req.URL.Path == "/readyz" || req.URL.Path == "/readyz/node"
 		if err != nil && !isProbe {

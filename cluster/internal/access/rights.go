@@ -59,13 +59,13 @@ func (g Grant) refuseAll(code connect.Code, why string) (Grant, error) {
 	return g, connect.NewError(code, errors.New(why))
 }
 
-// rephrased returns the grant and the error of refuseAll, which may be nil, with other texts.
-func (g Grant) rephrased(err error, rephrase func(string) string) (Grant, error) {
+// annotated returns the grant and the error of refuseAll, which may be nil, with other texts.
+func (g Grant) annotated(err error, annotate func(string) string) (Grant, error) {
 	if err != nil {
-		return g.refuseAll(connect.CodeOf(err), rephrase(g.refusals[View]))
+		return g.refuseAll(connect.CodeOf(err), annotate(g.refusals[View]))
 	}
 	for r, why := range g.refusals {
-		g.refusals[r] = rephrase(why)
+		g.refusals[r] = annotate(why)
 	}
 	return g, nil
 }

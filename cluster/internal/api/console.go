@@ -89,7 +89,7 @@ func (s services) GetOverview(ctx context.Context, q *nodev1.GetOverviewRequest)
 	m = withoutPasswords(m)
 	o := overview.Of(m)
 	for _, f := range o.Findings {
-		f.Remedy = s.server.Rephrase(f.Remedy)
+		f.Remedy = s.server.Annotate(f.Remedy)
 	}
 	return &nodev1.GetOverviewResponse{Overview: o, Job: m.Job, Submission: submissionOf(m.Job)}, nil
 }

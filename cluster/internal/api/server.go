@@ -39,8 +39,8 @@ type Config struct {
 	// IsEmbedded says that a service has started the flow. The service has no commands of Flyball, and serves its own
 	// metrics.
 	IsEmbedded bool
-	// Rephrase adapts remedies and refusals, which name flags. It may be nil.
-	Rephrase func(string) string
+	// Annotate appends a note to remedies and refusals, which name flags. It may be nil.
+	Annotate func(string) string
 	// Log gets the errors of connections. It may be nil.
 	Log *slog.Logger
 }
@@ -62,9 +62,9 @@ func New(c Config) *Server {
 	if c.Tiers == nil {
 		c.Tiers = nodev1connect.UnimplementedTierServiceHandler{}
 	}
-	c.Guard.Rephrase = c.Rephrase
-	if c.Rephrase == nil {
-		c.Rephrase = func(text string) string { return text }
+	c.Guard.Annotate = c.Annotate
+	if c.Annotate == nil {
+		c.Annotate = func(text string) string { return text }
 	}
 	s := &Server{Config: c}
 	if !c.IsEmbedded {

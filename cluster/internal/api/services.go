@@ -124,7 +124,6 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 // explain returns the answer of the command why. It begins with the sentence of the overview.
 func (s *Server) explain(m *nodev1.Status) (text, json string) {
 	o := overview.Of(m)
-	text, json = report.Explain(status.Stats(m),
+	return report.Explain(status.Stats(m),
 		report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence, Record: overview.RecordOf(m)})
-	return s.Rephrase(text), json
 }
