@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/nearmiss"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -25,6 +27,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 		g.orderTables()
 		g.checkEventTimes()
 		g.warnUnconsumed()
+		g.warnNearMisses()
 		g.warnKeyedCopies()
 		g.markSecrets()
 	}
@@ -92,6 +95,26 @@ func (g *Graph) warnUnconsumed() {
 				g.warn(s.Name, s.At, fmt.Sprintf("no step consumes the records of its output %d", port))
 			}
 		}
+	}
+}
+
+// warnNearMisses adds warnings about optional methods of sources and sinks that will never be called.
+func (g *Graph) warnNearMisses() {
+	for _, s := range g.plan.Steps {
+		role := operator.RoleSink
+		if s.Source != nil {
+			role = operator.RoleSource
+		}
+		for _, w := range role.NearMisses(s.End()) {
+			g.warn(s.Name, s.At, w)
+		}
+	}
+}
+
+// warnIfNearMiss adds a warning if a value almost implements an optional interface.
+func (g *Graph) warnIfNearMiss(step string, value any, optional reflect.Type) {
+	if w := nearmiss.Explain(reflect.TypeOf(value), optional); w != "" {
+		g.Warn(step, w)
 	}
 }
 

@@ -3,6 +3,7 @@ package dataflow
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -61,6 +62,7 @@ func LookupWith[T any, K comparable, V, U any](
 	err = about("key", err)
 
 	if s.g.Need(name, "table to look up in", side) {
+		warnOfSide(s.g, name, side, (*interface{ In(*Graph) Side[K, V] })(nil))
 		if in, ok := side.(interface{ In(*Graph) Side[K, V] }); ok {
 			side = in.In(s.g)
 		}
@@ -89,6 +91,18 @@ func addLookup(in port, s *plan.Step, side any, newLookup func() operator.Operat
 	return in.g.add(s, []port{in}, opts)
 }
 
+// warnOfSide warns of optional methods of a side that will never be called. In points to the interface with its method
+// In.
+func warnOfSide(g *Graph, step string, side, in any) {
+	if r, ok := side.(refreshed); ok {
+		side = r.refreshes()
+	}
+	if !isNil(side) {
+		g.warnIfNearMiss(step, side, reflect.TypeOf(in).Elem())
+		g.warnIfNearMiss(step, side, reflect.TypeFor[interface{ Validate() error }]())
+	}
+}
+
 func checkSide(side any) error {
 	if v, ok := side.(interface{ Validate() error }); ok {
 		return about("table", v.Validate())
@@ -114,6 +128,8 @@ type refreshedSide[K comparable, V any] struct {
 
 func (r refreshedSide[K, V]) refreshEvery() time.Duration { return r.every }
 
+func (r refreshedSide[K, V]) refreshes() any { return r.Side }
+
 func (r refreshedSide[K, V]) In(g *Graph) Side[K, V] {
 	if in, ok := r.Side.(interface{ In(*Graph) Side[K, V] }); ok && !isNil(in) {
 		r.Side = in.In(g)
@@ -124,7 +140,10 @@ func (r refreshedSide[K, V]) In(g *Graph) Side[K, V] {
 func (r refreshedSide[K, V]) Validate() error { return checkRefresh(r.Side, r.every) }
 
 // A refreshed is a [Side] that Refresh has returned.
-type refreshed interface{ refreshEvery() time.Duration }
+type refreshed interface {
+	refreshEvery() time.Duration
+	refreshes() (side any)
+}
 
 func checkRefresh(side any, every time.Duration) error {
 	switch side.(type) {

@@ -215,6 +215,8 @@ func inspect(g *Graph, s *plan.Step, new func() any, types processorTypes) {
 			want, _ := m.interfaceType.MethodByName(m.name)
 			errs = append(errs, fmt.Errorf("method %s would never be called: it is not a %v",
 				m.name, want.Type))
+		} else {
+			g.warnIfNearMiss(step, first, m.interfaceType)
 		}
 	}
 

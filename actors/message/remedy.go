@@ -19,7 +19,7 @@ func (e *TaskError) Remedy() string {
 	}
 	if e.Kind == Input {
 		return remedy.Say("Part of the input is not a record. Fix the input or the flow and rerun.") + " " +
-			remedy.DropBad + "."
+			remedy.Say(remedy.DropBad) + "."
 	}
 	if errors.As(e.Err, new(*fs.PathError)) || errors.As(e.Err, new(syscall.Errno)) {
 		return remedies[e.Kind].system

@@ -23,6 +23,8 @@ type reader struct {
 	restarts   bool          // the text starts again after the buffered lines
 }
 
+var _ operator.Reopener = (*reader)(nil)
+
 // newReader returns a reader that is at the first line of an input.
 func (s *source) newReader(ctx context.Context, in *input, resumed bool) (*reader, error) {
 	d := s.newDecoder(&s.cfg)

@@ -40,6 +40,19 @@ type sink struct {
 	site           operator.Site // of the current attempt
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Claimer
+	operator.Describer
+	operator.Keeper
+	operator.Located
+	operator.ResourceWriter
+	operator.Sharded
+	operator.Starter
+	operator.TokenChecker
+} = (*sink)(nil)
+
 func newSink(step, path, ext string, encode func(*sinkConfig) encoder) *sink {
 	s := &sink{step: step, ext: ext, newEncoder: encode}
 	s.cfg.openFiles = defaultOpenFiles

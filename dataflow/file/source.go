@@ -32,6 +32,24 @@ type source struct {
 	followed   func() *follow.Files                       // creates the Files at the first call, after the options were applied
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Catcher
+	operator.Checker
+	operator.Committer
+	operator.Describer
+	operator.Located
+	operator.Omitter
+	operator.Poller
+	operator.Pruner
+	operator.ResourceReader
+	operator.Restorer
+	operator.Resumer
+	operator.SplitDescriber
+	operator.Starter
+	operator.Unordered
+} = (*source)(nil)
+
 // standard is the path of standard input and output.
 const standard = "-"
 

@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -107,9 +108,7 @@ func describe(f any, extension string) lines.Codec {
 	if checker, ok := operator.As[Checker](f); ok {
 		c.CannotWrite, c.CannotRead = checker.CheckAppend(), checker.CheckDecode()
 	}
-	if starter, ok := operator.As[operator.Starter](f); ok {
-		c.Start = starter.Start
-	}
+	c.Start = func(ctx context.Context, site operator.Site) error { return operator.RoleFormat.Start(ctx, site, f) }
 	c.Checker, _ = operator.As[operator.Checker](f)
 	if j, ok := operator.As[*jsonFormat](f); ok {
 		c.Columns = plaintext.MemberNames(j.record)

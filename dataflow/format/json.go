@@ -31,6 +31,8 @@ type jsonFormat struct {
 	warned   sync.Once
 }
 
+var _ operator.Starter = (*jsonFormat)(nil)
+
 // Start warns of fields that JSON leaves out, and begins to look for fields that the input never sets.
 func (f *jsonFormat) Start(_ context.Context, site operator.Site) error {
 	if site.Log == nil || site.AtEnd == nil { // no attempt runs

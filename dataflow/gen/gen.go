@@ -85,6 +85,8 @@ type source struct {
 	rate   float64 // records per second; 0 for no limit
 }
 
+var _ operator.Unordered = (*source)(nil)
+
 func newSource(count int64) *source {
 	if count < 0 {
 		count = math.MaxInt64

@@ -32,6 +32,11 @@ type poster struct {
 	client *client
 }
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*poster)(nil)
+
 // options apply to all requests of an attempt, also to those for the records of an earlier version of the flow.
 type options struct {
 	to        Endpoint
@@ -78,6 +83,13 @@ func (p *poster) Check(ctx context.Context, t operator.Trial) error {
 
 // committed is the destination of an outbox.
 type committed struct{ *poster }
+
+var _ interface {
+	operator.Checker
+	operator.Claimer
+	operator.Starter
+	outbox.Headed
+} = committed{}
 
 func (p committed) Header() []byte { return p.layout.encode() }
 

@@ -68,6 +68,13 @@ type reader struct {
 	hasLeft  bool // the split has moved or been drained
 }
 
+var _ interface {
+	operator.Acknowledger
+	operator.Advancer
+	operator.Continuer
+	operator.Urger
+} = (*reader)(nil)
+
 // now returns a time that does not go back with the clock. The caller holds the lock.
 func (r *reader) now() time.Time {
 	if now := time.Now().UTC(); now.After(r.latest) {

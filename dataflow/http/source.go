@@ -26,6 +26,15 @@ type source struct {
 	site operator.Site // of the attempt
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Endless
+	operator.Pacer
+	operator.SplitDescriber
+	operator.Starter
+} = (*source)(nil)
+
 // formatParts are the optional parts of the format of bodies.
 type formatParts struct {
 	start   func(context.Context, operator.Site) error

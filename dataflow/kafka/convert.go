@@ -69,10 +69,8 @@ func convertAfter[T any](encode func(T, *Record) error, c Converter) func(T, *Re
 // startAll starts the formats and converters that need it.
 func startAll(ctx context.Context, at operator.Site, all ...any) error {
 	for _, v := range all {
-		if s, ok := operator.As[operator.Starter](v); ok {
-			if err := s.Start(ctx, at); err != nil {
-				return err
-			}
+		if err := operator.RoleFormat.Start(ctx, at, v); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -85,7 +85,7 @@ func (r *reading) findGrown(topics kadm.TopicDetails, known catalog) (grown []st
 			hasNew = hasNew || !ok
 			if id := idOf(t); ok && id != "" && p.ID != "" && id != p.ID {
 				return nil, operator.Permanent(fmt.Errorf("topic %q was deleted and created again since the flow "+
-					"began to read it; to read the new one from its start, %s", t.Topic, remedy.StartAnew))
+					"began to read it; to read the new one from its start, %s", t.Topic, remedy.Say(remedy.StartAnew)))
 			}
 		}
 		if hasNew {

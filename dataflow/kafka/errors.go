@@ -64,7 +64,7 @@ func clusterError(action string, c Cluster, err error) error {
 func connectionError(at string, c Cluster, err error) error {
 	if isCertificateError(err) {
 		return operator.Permanent(fmt.Errorf("%s: %w; give the authority that signed the brokers' certificates (%s)",
-			at, err, remedy.BrokerCA))
+			at, err, remedy.Say(remedy.BrokerCA)))
 	}
 	if strings.Contains(err.Error(), "tls alert") { // the client has no type for this error
 		return operator.Permanent(fmt.Errorf("%s: %w; connect by TLS", at, err))

@@ -18,7 +18,7 @@ func (f *feed) explain(ctx context.Context, err error) error {
 	if lost, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
 		return operator.Permanent(fmt.Errorf("read %v: the broker has lost records that the flow had read: it has "+
 			"them up to %d, and the flow was at %d. Check the topic's replication. To begin again, %s",
-			f.partition, lost.ResetTo, lost.ConsumedTo, remedy.StartAnew))
+			f.partition, lost.ResetTo, lost.ConsumedTo, remedy.Say(remedy.StartAnew)))
 	}
 
 	if _, ok := errors.AsType[*deletedError](err); ok {
@@ -51,7 +51,7 @@ func (f *feed) explain(ctx context.Context, err error) error {
 func errBeyondEnd(p partition, at, end int64) error {
 	return operator.Permanent(fmt.Errorf("read %v: the flow continues at offset %d, but the partition ends at %d. "+
 		"The position is from another cluster, or the brokers have lost records. Check the brokers' addresses. "+
-		"To begin again, %s", p, at, end, remedy.StartAnew))
+		"To begin again, %s", p, at, end, remedy.Say(remedy.StartAnew)))
 }
 
 // A deletedError is the error for a topic that no longer exists.
@@ -63,9 +63,9 @@ type deletedError struct {
 
 // Error names the topic and the remedy.
 func (e *deletedError) Error() string {
-	advice := remedy.StartAnew
+	advice := remedy.Say(remedy.StartAnew)
 	if e.isMatched {
-		advice = "use the " + remedy.SkipExpired
+		advice = "use the " + remedy.Say(remedy.SkipExpired)
 	}
 	return fmt.Sprintf("topic %q does not exist any more at %s; to continue without its records, %s", e.topic,
 		e.cluster.addresses(), advice)
@@ -81,7 +81,7 @@ type expiredError struct {
 func (e *expiredError) Error() string {
 	return fmt.Sprintf("read %v: the flow continues at offset %d, but the topic starts at %d. The records between "+
 		"have expired (retention.ms, retention.bytes). To continue without them, use the %s",
-		e.partition, e.at, e.first, remedy.SkipExpired)
+		e.partition, e.at, e.first, remedy.Say(remedy.SkipExpired))
 }
 
 // countDeleted counts a partition whose topic was deleted, and the records that it is known to have had

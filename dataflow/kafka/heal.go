@@ -52,7 +52,7 @@ func (s *sink[T]) resolveEnding(ctx context.Context, k token, running bool) erro
 		return operator.Permanent(fmt.Errorf("%d records of checkpoint %d are lost: the broker aborted their "+
 			"transaction, which was open for longer than %v ("+remedy.Say("kafka.Timeout")+
 			") or ended by hand, and the checkpoint lacks them"+remedy.Say(" (kafka.Heal)")+
-			". To go on without them, %s", k.Records, k.Checkpoint, s.timeout, remedy.StartAnew))
+			". To go on without them, %s", k.Records, k.Checkpoint, s.timeout, remedy.Say(remedy.StartAnew)))
 	}
 
 	if err := writeAgain(ctx, client, k, producer); err != nil {
@@ -155,7 +155,7 @@ func (s *sink[T]) findEnding(ctx context.Context, k token, producer int64) (endi
 		return endUnknown, operator.Permanent(fmt.Errorf("cannot tell whether %d records of checkpoint %d were "+
 			"committed: their transaction is over, and %s/%d no longer shows how it ended (offset %d). If they are "+
 			"not in the topic, they are lost. To go on, %s",
-			k.Records, k.Checkpoint, k.Last.Topic, k.Last.Partition, k.Last.Offset, remedy.StartAnew))
+			k.Records, k.Checkpoint, k.Last.Topic, k.Last.Partition, k.Last.Offset, remedy.Say(remedy.StartAnew)))
 	}
 	return trail.end, nil
 }

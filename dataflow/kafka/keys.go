@@ -55,6 +55,11 @@ func WithKeyFormat[K, T any](f RecordFormat[K, T], key func(T) K) Encoding[T] {
 // formats are the formats of one step.
 type formats []any
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = formats{}
+
 // Start starts the formats that need a service.
 func (f formats) Start(ctx context.Context, at operator.Site) error { return startAll(ctx, at, f...) }
 

@@ -31,6 +31,15 @@ type sink[T any] struct {
 	healed   map[string]bool // writers whose earlier transactions were written again
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Claimer
+	operator.Expirer
+	operator.Starter
+	operator.TokenChecker
+} = (*sink[any])(nil)
+
 func newSink[T any](w writing, encode func(T, *Record) error) dataflow.Sink[T] {
 	o := newOutage(site{})
 	return &sink[T]{

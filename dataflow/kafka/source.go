@@ -55,6 +55,19 @@ type source[T any] struct {
 	consumer   *consumer // of the attempt; without an attempt, of all readers, and nil if there are none
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Catcher
+	operator.Checker
+	operator.Committer
+	operator.Endless
+	operator.Poller
+	operator.Restorer
+	operator.Resumer
+	operator.SplitDescriber
+	operator.Starter
+} = (*source[any])(nil)
+
 // Start creates the only client of this host, which ends with ctx, and checks that the topic can be
 // read.
 func (s *source[T]) Start(ctx context.Context, at operator.Site) error {
@@ -118,7 +131,7 @@ func (r *reading) Resumes(held []operator.Committed) error {
 		}
 		if !selected.has(p.Topic) {
 			return fmt.Errorf("the checkpoint has positions in topic %q, and the flow now reads %q; keep that topic "+
-				"among those of the source, or %s to begin anew", p.Topic, r.topic, remedy.StartAnew)
+				"among those of the source, or %s to begin anew", p.Topic, r.topic, remedy.Say(remedy.StartAnew))
 		}
 	}
 	return nil

@@ -192,5 +192,6 @@ func (c *commit) lostError(files []transfer.File) error {
 	return operator.Permanent(fmt.Errorf("%d of %d files of checkpoint %d are not in %s, and their uploads have "+
 		"expired: %s. Let the store keep uploads for longer than the flow may be down (a lifecycle rule, or "+
 		"stale_uploads_expiry in MinIO). To go on without these files, use the %s; then send them again",
-		len(files), len(c.token.Objects), c.token.Checkpoint, c.bucket, strings.Join(paths, ", "), remedy.SkipLost))
+		len(files), len(c.token.Objects), c.token.Checkpoint, c.bucket, strings.Join(paths, ", "),
+		remedy.Say(remedy.SkipLost)))
 }

@@ -195,7 +195,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 	case isAltered:
 		return "let it pass objects and ranges as they are stored, or use another endpoint", true
 	case isCertificate:
-		return c.either("give the authority that signed the store's certificate ("+remedy.StoreCA+")",
+		return c.either("give the authority that signed the store's certificate ("+remedy.Say(remedy.StoreCA)+")",
 			"name the authority that signed the store's certificate in AWS_CA_BUNDLE"), true
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "the store wants no TLS: begin the endpoint with http://", true
@@ -215,7 +215,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 	case code == "AuthorizationHeaderMalformed", code == "InvalidRegion", code == "PermanentRedirect",
 		c.forCheckpoints && answer.Region != "" && answer.Region != c.region && answer.status/100 != 5:
 		region := cmp.Or(answer.Region, "that of the bucket")
-		return c.either("set the region to "+region+" ("+remedy.Region+")",
+		return c.either("set the region to "+region+" ("+remedy.Say(remedy.Region)+")",
 			"add region="+cmp.Or(answer.Region, "REGION")+" to the query of the URL") + ", and use its endpoint", true
 	case c.forCheckpoints && isRefusal(err):
 		return "choose another prefix", true
@@ -231,7 +231,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 }
 
 func (c *client) encryptionSetting() string {
-	return c.either("("+remedy.Encryption+")", "(encryption= in the URL)")
+	return c.either("("+remedy.Say(remedy.Encryption)+")", "(encryption= in the URL)")
 }
 
 // keyRemedy returns the advice for a refusal of the access key, or for a missing permission.
@@ -239,15 +239,17 @@ func (c *client) keyRemedy(answer *answerError) string {
 	isKey, origin := slices.Contains(keyRefusals, answer.Code), c.keys.origin
 	switch {
 	case origin == "":
-		return c.either("allow anonymous requests, or give an access key, a role or a profile ("+remedy.AccessKey+")",
+		return c.either(
+			"allow anonymous requests, or give an access key, a role or a profile ("+remedy.Say(remedy.AccessKey)+")",
 			"no key was found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_SHARED_CREDENTIALS_FILE or "+
 				"AWS_WEB_IDENTITY_TOKEN_FILE")
 	case isKey && !c.forCheckpoints && !c.keys.changes:
 		return cmp.Or(map[string]string{
-			"InvalidAccessKeyId":    "check the access key (" + remedy.AccessKey + ")",
-			"SignatureDoesNotMatch": "check the secret of the access key (" + remedy.SecretKey + ")",
-			"ExpiredToken":          "renew the temporary credentials and their token (" + remedy.SessionToken + ")",
-		}[answer.Code], "check the session token ("+remedy.SessionToken+")")
+			"InvalidAccessKeyId":    "check the access key (" + remedy.Say(remedy.AccessKey) + ")",
+			"SignatureDoesNotMatch": "check the secret of the access key (" + remedy.Say(remedy.SecretKey) + ")",
+			"ExpiredToken": "renew the temporary credentials and their token (" +
+				remedy.Say(remedy.SessionToken) + ")",
+		}[answer.Code], "check the session token ("+remedy.Say(remedy.SessionToken)+")")
 	case answer.Code == "ExpiredToken":
 		return "renew the key in " + origin
 	case isKey:

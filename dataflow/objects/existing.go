@@ -102,5 +102,5 @@ func (o *object) takenError(at existing) error {
 		advice = "the access key may not read whose it is; allow s3:GetObject and s3:ListBucket"
 	}
 	return fmt.Errorf("file %q: %w %q; %s, or let the sink replace it by running %s",
-		o.Path, errTaken, o.Key, advice, remedy.ReplaceOthers)
+		o.Path, errTaken, o.Key, advice, remedy.Say(remedy.ReplaceOthers))
 }

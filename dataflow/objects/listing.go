@@ -29,6 +29,11 @@ type listing struct {
 	progress atomic.Pointer[progress] // likewise
 }
 
+var _ interface {
+	operator.ResourceReader
+	operator.Starter
+} = (*listing)(nil)
+
 func (l *listing) String() string { return fmt.Sprintf("%q in %v", l.prefix, l.bucket) }
 
 func (l *listing) Start(ctx context.Context, site operator.Site) error {

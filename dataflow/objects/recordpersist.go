@@ -27,6 +27,8 @@ type recordTransaction struct {
 	isEmpty bool
 }
 
+var _ operator.Remainder = (*recordTransaction)(nil)
+
 // Remainder implements [operator.Remainder]. A transaction that only marks periods is empty if a later one can do so.
 func (t *recordTransaction) Remainder() (open []byte, isEmpty bool) { return t.open, t.isEmpty }
 

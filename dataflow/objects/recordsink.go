@@ -33,6 +33,18 @@ type recordSink struct {
 	joined  []*recordToken // committed tokens, whose joined objects still have their pieces
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Claimer
+	operator.GroupCommitter
+	operator.Keeper
+	operator.ResourceWriter
+	operator.Sharded
+	operator.Starter
+	operator.TokenChecker
+} = (*recordSink)(nil)
+
 // Sharded returns true: each writer has its own objects.
 func (s *recordSink) Sharded() bool { return true }
 

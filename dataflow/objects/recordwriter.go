@@ -29,6 +29,8 @@ type recordWriter struct {
 	failure error // of a transaction; later ones would name pieces that are missing
 }
 
+var _ operator.BarrierPreparer = (*recordWriter)(nil)
+
 // A collection has the records between two barriers.
 type collection struct {
 	spool  *container.Spool

@@ -19,6 +19,16 @@ type sink struct {
 	session atomic.Pointer[session] // of the current attempt
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Claimer
+	operator.Keeper
+	operator.Sharded
+	operator.Starter
+	operator.TokenChecker
+} = (*sink)(nil)
+
 // Delivery returns Transactional.
 func (s *sink) Delivery() operator.Delivery { return operator.Transactional }
 

@@ -121,8 +121,8 @@ type settings struct {
 func (s Store) connect(env func(string) string, stall time.Duration, forCheckpoints bool) (*client, error) {
 	c := &client{settings: settings{region: s.Region, addressing: s.Addressing, forCheckpoints: forCheckpoints}}
 	if strings.Contains(s.Endpoint, "@") { // plans and logs would show the password
-		return nil, errors.New(c.either("the endpoint of the store contains a user; use "+remedy.AccessKey+" and "+
-			remedy.SecretKey, errKeyInURL.Error()))
+		return nil, errors.New(c.either("the endpoint of the store contains a user; use "+
+			remedy.Say(remedy.AccessKey)+" and "+remedy.Say(remedy.SecretKey), errKeyInURL.Error()))
 	}
 	if s.Addressing != "" && s.Addressing != "path" && s.Addressing != "virtual" {
 		return nil, fmt.Errorf("addressing %q; want path or virtual", s.Addressing)

@@ -94,7 +94,7 @@ func (t *transaction) upload(u *upload) error {
 // refusal describes the store's refusal of an object.
 func (o *object) refusal(err error) error {
 	return fmt.Errorf("file %q: the store does not accept an object with the key %q: %w; rename the file, or %s",
-		o.Path, o.Key, err, remedy.AvoidKey)
+		o.Path, o.Key, err, remedy.Say(remedy.AvoidKey))
 }
 
 // uploadParts reads each part twice: once to compute hashes, and once to send it, usually from the

@@ -34,7 +34,7 @@ func (w *writer) WriteEmit(
 	for i, f := range b.Values {
 		key := w.prefix + w.key(f)
 		if err := checkKey(key); err != nil {
-			err = fmt.Errorf("file %q: %w; rename the file, or %s", f.Path, err, remedy.AvoidKey)
+			err = fmt.Errorf("file %q: %w; rename the file, or %s", f.Path, err, remedy.Say(remedy.AvoidKey))
 			if err := w.session.site.Refuse(f, err); err != nil {
 				return err
 			}

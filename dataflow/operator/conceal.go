@@ -63,7 +63,7 @@ func ConcealQuoted(err error) error {
 
 // latestInput returns the piece of input that a reader is at, or nil. The reader may have panicked.
 func latestInput(in Reader) (input []byte) {
-	if r, ok := As[interface{ Origin() Origin }](in); ok {
+	if r, ok := As[originReader](in); ok {
 		_ = Call(func() error { input = r.Origin().Raw; return nil }) // it may panic again
 	}
 	return input

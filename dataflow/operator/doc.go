@@ -25,6 +25,25 @@
 //		return out.Emit(0, b)
 //	}
 //
+// # Optional interfaces of connectors
+//
+// The engine looks for these interfaces with [As]:
+//
+//   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
+//     [Keeper], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
+//     [Restorer], [Resumer], [SplitDescriber], [Starter], [Unordered]
+//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], and a method Origin() Origin
+//   - sink: [Buffered], [Checker], [Claimer], [Describer], [Expirer], [Forgetter], [GroupCommitter], [GroupMember],
+//     [Keeper], [Located], [Progressor], [ResourceWriter], [Sharded], [Starter], [TokenChecker]
+//   - writer: [BarrierPreparer], [Filler]
+//   - transaction: [Remainder]
+//   - format: [Checker], [Starter], and format.Checker
+//   - destination: outbox.Headed, outbox.Store, and the interfaces of a sink
+//
+// A method that almost implements one is never called, and the flow warns of it. To let the compiler check, write
+//
+//	var _ operator.Committer = (*source)(nil)
+//
 // # Guarantees
 //
 // Only one goroutine at a time calls an operator, so an operator needs no locks.

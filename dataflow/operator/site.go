@@ -109,23 +109,6 @@ type Forgetter interface {
 	Forget(ctx context.Context, r Recovery) error
 }
 
-// As returns the connector as a T, or the first connector that it wraps and that is
-// a T. A connector that wraps another one has a method Unwrap() any. The engine
-// uses As to find the optional interfaces of a connector.
-func As[T any](connector any) (T, bool) {
-	for {
-		if t, ok := connector.(T); ok {
-			return t, true
-		}
-		u, ok := connector.(interface{ Unwrap() any })
-		if !ok {
-			var none T
-			return none, false
-		}
-		connector = u.Unwrap()
-	}
-}
-
 // IsLocated reports whether a source or sink is [Located] and its data is bound to
 // this machine.
 func IsLocated(connector any) bool {

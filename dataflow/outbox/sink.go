@@ -30,6 +30,15 @@ type sink struct {
 	files  *files // store, unless the destination is one
 }
 
+var _ interface {
+	operator.Buffered
+	operator.GroupCommitter
+	operator.Keeper
+	operator.Progressor
+	operator.Starter
+	operator.TokenChecker
+} = (*sink)(nil)
+
 // Unwrap lets the engine find the optional interfaces of the destination.
 func (s *sink) Unwrap() any { return s.to }
 
@@ -50,10 +59,8 @@ func (s *sink) Keeps() []operator.Kept {
 }
 
 func (s *sink) Start(ctx context.Context, site operator.Site) error {
-	if starter, ok := operator.As[operator.Starter](s.to); ok {
-		if err := starter.Start(ctx, site); err != nil {
-			return err
-		}
+	if err := operator.RoleDestination.Start(ctx, site, s.to); err != nil {
+		return err
 	}
 	s.site = site
 	if h, ok := operator.As[Headed](s.to); ok {

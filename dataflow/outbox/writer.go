@@ -24,6 +24,8 @@ type writer struct {
 	held int    // bytes in the pieces of open
 }
 
+var _ operator.Filler = (*writer)(nil)
+
 const piecesInLimit = 8
 
 // pieceBytes returns the size at which a piece ends.

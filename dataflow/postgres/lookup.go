@@ -89,6 +89,11 @@ type lookupClient struct {
 	sessions *sessions
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Starter
+} = (*lookupClient)(nil)
+
 //go:noinline
 func newLookupClient(g *dataflow.Graph, name string, in Index, key, row reflect.Type) *lookupClient {
 	k, keyErr := keyOf(key, in.Key)

@@ -42,6 +42,13 @@ type reader struct {
 	refused  operator.Origin
 }
 
+var _ interface {
+	operator.Acknowledger
+	operator.Advancer
+	operator.Continuer
+	operator.Urger
+} = (*reader)(nil)
+
 func newReader(s *source, slot string, at *position.Position) *reader {
 	r := &reader{
 		survey: survey{source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto},

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
@@ -35,6 +36,16 @@ type sink struct {
 	hasLedger atomic.Bool
 	opening   opening // Claim sets it, and commits use it
 }
+
+var _ interface {
+	operator.Checker
+	operator.Claimer
+	operator.GroupMember
+	operator.ResourceWriter
+	operator.Starter
+	outbox.Headed
+	outbox.Store
+} = (*sink)(nil)
 
 // Resource keeps two sinks from deleting each other's rows.
 func (s *sink) Resource() string {

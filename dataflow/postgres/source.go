@@ -37,6 +37,20 @@ type source struct {
 	requests atomic.Pointer[requests] // of the reader on this host, or nil
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Catcher
+	operator.Checker
+	operator.Endless
+	operator.Forgetter
+	operator.Rereader
+	operator.Reserver
+	operator.Restorer
+	operator.Resumer
+	operator.SplitDescriber
+	operator.Starter
+} = (*source)(nil)
+
 func newSource(db Database) *source {
 	return &source{
 		db: db, transactionWait: 10 * time.Second, rangeRows: 1_000_000, sweepRows: 250_000, reviewPeriod: time.Minute,

@@ -3,9 +3,9 @@ package remedy
 // Phrases has a program's own words for arguments of [Say]. The program sets it before it builds a flow.
 var Phrases map[string]string
 
-// Say returns the program's words for a phrase that advises Go, or else the phrase. That must be a literal, so no name
-// or value of a user is ever replaced. It may be part of a format; the other words then have the same verbs. A test of
-// flyball-sql compares its words with all calls.
+// Say returns the program's words for a phrase that advises Go, or else the phrase. That must be a constant, so no
+// name or value of a user is ever replaced. It may be part of a format; the other words then have the same verbs. A
+// test of flyball-sql compares its words with all calls.
 func Say(phrase string) string {
 	if own, ok := Phrases[phrase]; ok {
 		return own

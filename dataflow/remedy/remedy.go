@@ -1,11 +1,11 @@
-// Package remedy has the words by which errors and warnings advise a setting. They name options in Go. A program whose
-// users have flags instead, such as flyball-transfer, assigns its own words before it runs a flow.
+// Package remedy has the phrases by which errors and warnings advise a setting. They name options in Go. A program
+// whose users have flags instead, such as flyball-transfer, sets [Phrases] before it runs a flow.
 //
-// Released modules of connectors read these variables, so none may be removed.
+// The constants are arguments for [Say]. Released modules of connectors use them, so none may be removed.
 package remedy
 
 // Options, as in "use the option kafka.SkipExpired".
-var (
+const (
 	Decrypt     = "option chunks.Decrypt"
 	Encrypt     = "option chunks.Encrypt"
 	Exclude     = "option transfer.Exclude"
@@ -18,10 +18,10 @@ var (
 )
 
 // Bare names of options and of fields.
-var (
+const (
 	DecryptName  = "chunks.Decrypt"
 	IncludeName  = "transfer.Include"
-	BrokerCA     = "CA"
+	BrokerCA     = "Cluster.CA"
 	StoreCA      = "CA"
 	AccessKey    = "AccessKey"
 	Encryption   = "Encryption"
@@ -31,7 +31,7 @@ var (
 )
 
 // Parts of sentences.
-var (
+const (
 	AddDecrypt    = "give the source the option chunks.Decrypt"
 	AvoidKey      = "choose another key with objects.KeyFunc"
 	DropBad       = "dataflow.OnError can drop bad records or send them to a stream"

@@ -116,13 +116,13 @@ func Poll(d time.Duration) dataflow.ReadOption[Chunk] {
 //
 // A pattern includes hidden and unfinished files if it has their mark, as ".z*" and "*.tmp" have.
 func Include(patterns ...string) dataflow.ReadOption[Chunk] {
-	return optionCalled(remedy.Include, func(s *directory) error { return s.cfg.Names.Include(patterns...) })
+	return optionCalled(remedy.Say(remedy.Include), func(s *directory) error { return s.cfg.Names.Include(patterns...) })
 }
 
 // Exclude leaves out files and directories that match one of the patterns. See [Include]
 // for their syntax. Exclude takes precedence over Include.
 func Exclude(patterns ...string) dataflow.ReadOption[Chunk] {
-	return optionCalled(remedy.Exclude, func(s *directory) error { return s.cfg.Names.Exclude(patterns...) })
+	return optionCalled(remedy.Say(remedy.Exclude), func(s *directory) error { return s.cfg.Names.Exclude(patterns...) })
 }
 
 // Hidden also sends files whose names mark them as hidden or unfinished; see [ReadDirectory].

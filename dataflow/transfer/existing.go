@@ -25,7 +25,7 @@ func (s *store) checkExisting(file File) (reason, err error) {
 		return nil, nil
 	case err == nil:
 		return fmt.Errorf("another file is already at %q; move it away, or let the sink replace it with the %s",
-			at, remedy.Replace), nil
+			at, remedy.Say(remedy.Replace)), nil
 	case reasonFor(err) != nil:
 		return reasonFor(err), nil
 	}
@@ -52,7 +52,7 @@ func reasonFor(err error) error {
 	switch {
 	case isInTheWay(err):
 		return fmt.Errorf("%w; a file and a directory have the same name: remove the older one, or let the sink "+
-			"rename it with the %s", err, remedy.Replace)
+			"rename it with the %s", err, remedy.Say(remedy.Replace))
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w; let the process read and write there", err)
 	case isBadPath(err):

@@ -29,7 +29,7 @@ func (d *directory) checkJournal(path string, site operator.Site, resumes bool) 
 	if d.cfg.NewOnly {
 		return operator.Permanent(errors.New("the journal of sent files is not in the state directory, so " +
 			"transfer.NewOnly cannot tell which files are new; start once without that option to send all files, or " +
-			remedy.StartAnew + " to send none of those that exist now"))
+			remedy.Say(remedy.StartAnew) + " to send none of those that exist now"))
 	}
 	site.Count("journals lost", 1)
 	site.Log.Warn("the journal of sent files is not in the state directory; all files are sent again, as new versions")

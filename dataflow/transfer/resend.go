@@ -14,7 +14,7 @@ import (
 // Resend sends the files that match one of the patterns as new versions, although they have not
 // changed. It applies once each time that the program starts. See [Include] for the patterns.
 func Resend(patterns ...string) dataflow.ReadOption[Chunk] {
-	return optionCalled(remedy.Resend, func(d *directory) error {
+	return optionCalled(remedy.Say(remedy.Resend), func(d *directory) error {
 		d.resending.hasPatterns = d.resending.hasPatterns || len(patterns) > 0
 		return d.resending.patterns.Include(patterns...)
 	})

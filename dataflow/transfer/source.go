@@ -41,6 +41,19 @@ type directory struct {
 	attempt *attempt
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Committer
+	operator.Keeper
+	operator.Located
+	operator.ResourceReader
+	operator.Restorer
+	operator.Resumer
+	operator.SplitDescriber
+	operator.Starter
+} = (*directory)(nil)
+
 func newDirectory(dir string) *directory {
 	cfg := scan.Config{Dir: dir, Settle: defaultQuietPeriod, Poll: defaultPoll, ChunkSize: defaultChunkSize}
 	return &directory{cfg: cfg, newWatch: scan.NewWatch}
@@ -246,11 +259,11 @@ func (d *directory) Resumes(positions []operator.Committed) error {
 		}
 		if dir := absolute(d.cfg.Dir); l.Dir != dir {
 			return fmt.Errorf("the checkpoint is from a run that reads the directory %q, but it is now %q; restore "+
-				"the directory, or %s to send all files of the new one", l.Dir, dir, remedy.RenameStep)
+				"the directory, or %s to send all files of the new one", l.Dir, dir, remedy.Say(remedy.RenameStep))
 		}
 		if p.Done && !d.untilEnd {
 			return errors.New("the checkpoint is from a run that ended by transfer.UntilEnd, so no more files would " +
-				"be sent; add the option again, or " + remedy.RenameStep + " to send all files")
+				"be sent; add the option again, or " + remedy.Say(remedy.RenameStep) + " to send all files")
 		}
 	}
 	return nil

@@ -32,6 +32,16 @@ type store struct {
 	claim  string // file in the state directory that says that hidden exists; see checkMounted
 }
 
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Describer
+	operator.Forgetter
+	operator.Keeper
+	operator.ResourceWriter
+	operator.Starter
+} = (*store)(nil)
+
 // Start is called on each host of the flow.
 func (s *store) Start(_ context.Context, site operator.Site) error {
 	s.site, s.outage = site, remote.NewOutage(site.Wait)

@@ -25,6 +25,11 @@ type reports[T any] struct {
 	site operator.Site // of the attempt
 }
 
+var _ interface {
+	operator.Claimer
+	operator.Starter
+} = (*reports[any])(nil)
+
 func (r *reports[T]) Start(_ context.Context, site operator.Site) error {
 	r.site = site
 	return nil

@@ -211,7 +211,7 @@ func (s *Set) refuse(step *plan.Step, record any, err error) error {
 	err = step.Conceal(operator.Conceal(err, record))
 	if step.OnRefused != plan.Drop {
 		return operator.Permanent(operator.Errorf("%s is refused: %w%s", operator.Quote(record), err,
-			remedy.DropRefused))
+			remedy.Say(remedy.DropRefused)))
 	}
 	s.Counters.Add(step.Name, "dropped", 1)
 	if bin := s.Drops.Bin(step.Name, message.Refused); bin.Takes() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -179,6 +180,8 @@ type stage struct {
 	watermark operator.Timestamp   // of the input
 	announced operator.Timestamp   // watermark of the output; lower while the operator holds records back
 	groups    *operator.GroupTimes // key groups that were ahead of the watermark in the checkpoint
+
+	checkTransaction sync.Once // for near misses of the first transaction
 }
 
 // receive processes a batch of the previous step. Only the head of a chain has several input ports.

@@ -235,6 +235,7 @@ func (c *checkpoints) prepareSink(s *stage, b message.Barrier) error {
 	if err != nil || p == nil {
 		return err
 	}
+	s.checkTransaction.Do(func() { warnOfNearMisses(c.task.env, s.step, operator.RoleTransaction, p) })
 	x := &transaction{step: s.step.Name, sink: s.step.Sink, prepared: p}
 	_, x.mayStayOpen = operator.As[operator.BarrierPreparer](s.sink)
 	c.transactions = append(c.transactions, x)

@@ -157,6 +157,7 @@ func (s *source) read(ctx context.Context, r *reader, from message.Split) {
 		return
 	}
 
+	s.checkReader.Do(func() { warnOfNearMisses(s.env, s.step, operator.RoleReader, in) })
 	acknowledger, awaitAcknowledged := s.newAcknowledger(r, in)
 	f.openCost, f.acknowledger = reopenCost(in), acknowledger
 	hasEnded := s.fetchAll(ctx, r, in, f)

@@ -235,6 +235,7 @@ func (t *Task) openSink(s *stage) error {
 		s.sink = nil // Close must not close it
 		return message.AtStep(fmt.Errorf("open sink: %w", err), s.step.Name, message.Sink)
 	}
+	warnOfNearMisses(e, s.step, operator.RoleWriter, s.sink)
 	s.emitter, _ = s.sink.(operator.Emitter)
 	if f, ok := operator.As[operator.Filler](s.sink); ok {
 		s.written = func() { t.checkpoints.reportFilled(s.step.Name, f) }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/internal/channel"
@@ -59,6 +60,8 @@ type source struct {
 	emitted    emitted
 	captured   uint64 // latest checkpoint whose barrier the source has sent
 	hasRead    bool   // it has emitted input that a restart from its offsets would not read again
+
+	checkReader sync.Once // for near misses of the first reader
 }
 
 // life says what a source still emits. It only advances:

@@ -4,14 +4,19 @@ import "github.com/flyball-stream/flyball/dataflow/remedy"
 
 // adviseSQL makes errors, warnings and findings name the options of tables instead of those in Go.
 func adviseSQL() {
-	remedy.SkipExpired, remedy.BrokerCA, remedy.StoreCA = "option skip_expired = true", "tls_ca", "tls_ca"
-	remedy.AccessKey, remedy.SecretKey, remedy.SessionToken = "access_key", "secret_key", "session_token"
-	remedy.Region, remedy.Encryption = "region", "encryption"
-	remedy.StartAnew = startAnew
-	remedy.DropBad = "The table's option on_error = 'drop' counts and skips such rows"
-	remedy.DropRefused = "; to go on without such rows, give the table the option on_error = 'drop'"
-
-	remedy.Phrases = map[string]string{}
+	remedy.Phrases = map[string]string{
+		remedy.SkipExpired:  "option skip_expired = true",
+		remedy.BrokerCA:     "tls_ca",
+		remedy.StoreCA:      "tls_ca",
+		remedy.AccessKey:    "access_key",
+		remedy.SecretKey:    "secret_key",
+		remedy.SessionToken: "session_token",
+		remedy.Region:       "region",
+		remedy.Encryption:   "encryption",
+		remedy.StartAnew:    startAnew,
+		remedy.DropBad:      "The table's option on_error = 'drop' counts and skips such rows",
+		remedy.DropRefused:  "; to go on without such rows, give the table the option on_error = 'drop'",
+	}
 	for _, p := range phrases {
 		remedy.Phrases[p.inGo] = p.inSQL
 	}
@@ -19,7 +24,7 @@ func adviseSQL() {
 
 const startAnew = "give the table another name and start once with -drop-state"
 
-// phrases has the words for each argument of [remedy.Say]. The verb %.0s leaves an operand out.
+// phrases has the words for each literal argument of [remedy.Say]. The verb %.0s leaves an operand out.
 var phrases = []struct{ inGo, inSQL string }{
 	// Changed scripts.
 	{"undo the change, or discard that with -drop-state",

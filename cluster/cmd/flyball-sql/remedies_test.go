@@ -71,8 +71,10 @@ func goNames(f *ast.File, say func(string)) (names []string) {
 		}
 		call, isCall := n.(*ast.CallExpr)
 		if isCall && slices.Contains(sayers, types.ExprString(call.Fun)) {
-			phrase, _ := stringOf(call.Args[0])
-			say(phrase)
+			if !strings.HasPrefix(types.ExprString(call.Args[0]), "remedy.") { // go-only.txt has the constants
+				phrase, _ := stringOf(call.Args[0])
+				say(phrase)
+			}
 			return false
 		}
 		text, isString := stringOf(n)

@@ -25,6 +25,11 @@ type Directory struct {
 	IsText    bool // sinks do not escape underscores for the format; see [PlainDir]
 }
 
+var _ interface {
+	operator.ResourceReader
+	operator.Starter
+} = Directory{}
+
 // DirectorySource returns the source of a package for the files at a path.
 func DirectorySource(g *dataflow.Graph, name, path, pkg string, f *Format) *Source {
 	if path == "" || path == "-" {

@@ -68,6 +68,8 @@ type reader struct {
 	values  []string // of the source's partitions
 }
 
+var _ operator.Reopener = (*reader)(nil)
+
 func (s *Source) open(split operator.Split, offset []byte) (*reader, error) {
 	p, err := parsePayload(split)
 	if err != nil {

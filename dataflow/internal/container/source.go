@@ -82,6 +82,23 @@ type Source struct {
 	notes               notes
 }
 
+var _ interface {
+	operator.Buffered
+	operator.CachedLister
+	operator.Catcher
+	operator.Checker
+	operator.Committer
+	operator.Omitter
+	operator.Poller
+	operator.Pruner
+	operator.ResourceReader
+	operator.Restorer
+	operator.Resumer
+	operator.SplitDescriber
+	operator.Starter
+	operator.Unordered
+} = (*Source)(nil)
+
 // A Partition sets a field of records to a value in the path of their file.
 type Partition struct {
 	Name string

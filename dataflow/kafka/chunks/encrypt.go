@@ -58,6 +58,11 @@ type encrypter struct {
 	keySecret  [sha256.Size]byte
 }
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*encrypter)(nil)
+
 func newEncrypter(recipients []string) *encrypter {
 	e := &encrypter{
 		recipients: sync.OnceValues(func() ([]age.Recipient, error) { return parseRecipients(recipients) }),
@@ -113,6 +118,11 @@ type decrypter struct {
 	identities func() ([]age.Identity, error)
 }
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*decrypter)(nil)
+
 func newDecrypter(identity secret.Ref) *decrypter {
 	return &decrypter{sync.OnceValues(func() ([]age.Identity, error) { return parseIdentities(identity) })}
 }
@@ -136,7 +146,7 @@ func (d *decrypter) Convert(r *kafka.Record) error {
 	switch {
 	case !ok:
 		return errors.New("the record is not encrypted, so anyone could have written it; the sender needs the " +
-			remedy.Encrypt)
+			remedy.Say(remedy.Encrypt))
 	case string(format) != encryptedFormat:
 		return operator.Permanent(fmt.Errorf("%s: the encrypted record has format %q, and this program reads "+
 			"format %s; update the program", placeOf(r), format, encryptedFormat))
@@ -146,7 +156,7 @@ func (d *decrypter) Convert(r *kafka.Record) error {
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted for other recipients; add the public key of "+
 			"this identity, which age-keygen -y prints, to the %s of the sender, or give %s the identity of one of "+
-			"the recipients", placeOf(r), remedy.Encrypt, remedy.DecryptName))
+			"the recipients", placeOf(r), remedy.Say(remedy.Encrypt), remedy.Say(remedy.DecryptName)))
 	}
 	if err != nil {
 		return fmt.Errorf("decrypt: %w", err)
@@ -164,7 +174,7 @@ func checkDecrypted(r *kafka.Record) error {
 	if _, encrypted := headerOf(r, encryptedName); !encrypted {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted; %s", placeOf(r), remedy.AddDecrypt))
+	return operator.Permanent(fmt.Errorf("%s: the chunk is encrypted; %s", placeOf(r), remedy.Say(remedy.AddDecrypt)))
 }
 
 // parseEncrypted replaces the key, headers and value of r by the decrypted ones, which share the
@@ -193,7 +203,7 @@ func parseRecipients(texts []string) (all []age.Recipient, err error) {
 		if file, ok := strings.CutPrefix(text, "@"); ok {
 			content, err := os.ReadFile(file)
 			if err != nil {
-				return nil, operator.Permanent(fmt.Errorf("%s: read recipients: %w", remedy.Encrypt, err))
+				return nil, operator.Permanent(fmt.Errorf("%s: read recipients: %w", remedy.Say(remedy.Encrypt), err))
 			}
 			from, text = file, string(content)
 		}
@@ -201,13 +211,13 @@ func parseRecipients(texts []string) (all []age.Recipient, err error) {
 		some, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil { // the error does not show the text, which may be a secret key by mistake
 			return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; want public keys, age1…, or @FILE",
-				remedy.Encrypt, from, err))
+				remedy.Say(remedy.Encrypt), from, err))
 		}
 		all = append(all, some...)
 	}
 	if len(all) == 0 {
-		return nil, operator.Permanent(errors.New(remedy.Encrypt + " has no recipient; give a public key, age1…, " +
-			"which age-keygen prints"))
+		return nil, operator.Permanent(errors.New(remedy.Say(remedy.Encrypt) + " has no recipient; give a " +
+			"public key, age1…, which age-keygen prints"))
 	}
 	return all, nil
 }
@@ -220,11 +230,11 @@ func parseIdentities(from secret.Ref) ([]age.Identity, error) {
 		err = errors.New("the identity is empty")
 	}
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("%s: %w; %s", remedy.Decrypt, err, advice))
+		return nil, operator.Permanent(fmt.Errorf("%s: %w; %s", remedy.Say(remedy.Decrypt), err, advice))
 	}
 	identities, err := age.ParseIdentities(strings.NewReader(text))
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; %s", remedy.Decrypt, from, err, advice))
+		return nil, operator.Permanent(fmt.Errorf("%s: %s: %w; %s", remedy.Say(remedy.Decrypt), from, err, advice))
 	}
 	return identities, nil
 }

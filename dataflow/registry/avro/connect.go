@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/avro/atype"
 
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/registry"
 	"github.com/flyball-stream/flyball/dataflow/registry/internal/schemas"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -33,6 +34,11 @@ type connectFormat struct {
 	schemas.Format
 	known schemas.Cache[translation] // by ID of the schema
 }
+
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*connectFormat)(nil)
 
 // A translation decodes the values of one schema, without their logical types.
 type translation struct {

@@ -28,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/registry"
 	"github.com/flyball-stream/flyball/dataflow/registry/internal/schemas"
 )
@@ -96,6 +97,11 @@ func schemaOf[T any](o options) (s *avro.Schema, err error) {
 
 // A typedFormat implements Format.
 type typedFormat[T any] struct{ recordFormat }
+
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*typedFormat[any])(nil)
 
 func (f *typedFormat[T]) Append(dst []byte, v *T) ([]byte, error) { return f.append(dst, v) }
 func (f *typedFormat[T]) Decode(data []byte, v *T) error          { return f.decode(data, v) }

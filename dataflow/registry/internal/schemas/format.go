@@ -26,6 +26,11 @@ type Format struct {
 	version atomic.Pointer[Version] // nil before it is known
 }
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*Format)(nil)
+
 // A Version is the schema in the registry with which a sink writes.
 type Version struct {
 	Header []byte // the start of each value

@@ -21,6 +21,8 @@ type Debezium struct {
 	after, before *JSON // of the old row only the key is sure to be there
 }
 
+var _ operator.Starter = (*Debezium)(nil)
+
 // NewDebezium returns the decoder for a table.
 func NewDebezium(t *connector.Table) *Debezium {
 	if len(t.Key) == 0 {

@@ -25,6 +25,8 @@ type JSON struct {
 	envelopes *connect.Unwrapper // its conversions return rows; nil if the table has a column for the payload
 }
 
+var _ operator.Starter = (*JSON)(nil)
+
 type jsonColumn struct {
 	column
 	isDebezium bool

@@ -145,7 +145,8 @@ func (s *Scanner) endFirst(l *listing) {
 	}
 	if l.hidden > 0 {
 		s.Site.Log.Warn("files or directories with hidden or temporary names are left out; to send them, name them in "+
-			remedy.IncludeName+", or use the "+remedy.Hidden, "count", l.hidden, "first", l.firstHidden)
+			remedy.Say(remedy.IncludeName)+", or use the "+remedy.Say(remedy.Hidden),
+			"count", l.hidden, "first", l.firstHidden)
 	}
 	close(s.listed)
 }

@@ -24,6 +24,11 @@ type topic struct {
 	parts    []any
 }
 
+var _ interface {
+	operator.Checker
+	operator.Starter
+} = (*topic)(nil)
+
 func topicOf(t *connector.Table) *topic {
 	o := t.Options
 	o.Required("brokers", "localhost:9092")

@@ -57,6 +57,8 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 // so it could not delete stale rows.
 type noRefill string
 
+var _ operator.Checker = noRefill{}
+
 func (topic noRefill) Check(_ context.Context, t operator.Trial) error {
 	if !t.IsRefilled {
 		return nil
