@@ -20,7 +20,8 @@ type keepingUp struct {
 }
 
 func (k keepingUp) Step(o *governor.Observation, d *governor.Decision) {
-	if k.Policy.Step(o, d); o.Records == 0 {
+	k.Policy.Step(o, d)
+	if o.Records == 0 {
 		return
 	}
 	k.all.Add(1)

@@ -58,7 +58,8 @@ func (r *pulseReader) Read(ctx context.Context, in *operator.Intake[int]) error 
 	if r.failAfter > 0 && time.Since(r.opened) >= r.failAfter {
 		return errPulse
 	}
-	if r.next++; !r.isQuiet {
+	r.next++
+	if !r.isQuiet {
 		in.Append(int(r.next), operator.MinTimestamp)
 	}
 	return ctx.Err()
@@ -101,7 +102,8 @@ func TestCheckOfAbsentService(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				cfg := pulseState(t)
-				if cfg.DropState = true; c.back {
+				cfg.DropState = true
+				if c.back {
 					cfg.From = 5
 				}
 				var isBack atomic.Bool

@@ -44,7 +44,8 @@ func (s *shop) sell(n int) {
 	for range n {
 		i := len(cues)
 		e := ev{Key: i * 7 % shopOrders, At: int64(i), N: i * 13 % 101}
-		if s.orders[e.Key] = e.N; e.N == 0 {
+		s.orders[e.Key] = e.N
+		if e.N == 0 {
 			delete(s.orders, e.Key)
 		}
 		cues = append(cues, cue{ev: e})
@@ -255,7 +256,8 @@ func TestFillAfterGoingBack(t *testing.T) {
 		r := s.start(release)
 		time.Sleep(5 * time.Second)
 		savepoint, err := r.Savepoint(t.Context(), "good")
-		if r.end(true); err != nil {
+		r.end(true)
+		if err != nil {
 			t.Fatal(err)
 		}
 		orders, cues := maps.Clone(s.orders), s.source.splits["all"]
@@ -269,7 +271,8 @@ func TestFillAfterGoingBack(t *testing.T) {
 		s.cfg.From, out.committed, out.rows = 0, 0, map[int]int{-1: 1}
 		s.deploy(release)
 		s.want(out, orders)
-		if s.deploy(release); out.fills != 2 {
+		s.deploy(release)
+		if out.fills != 2 {
 			t.Errorf("got %d fills, want 2", out.fills)
 		}
 	})
@@ -340,7 +343,8 @@ func TestAsOfKeepsWaitingRecords(t *testing.T) {
 				dataflow.Write(dataflow.AsOf(byID, "join", rows, func(_ ev, n int, _ bool) (int, bool) { return n, true }),
 					"log", log)
 			})
-			if time.Sleep(12 * time.Second); factor == 2 {
+			time.Sleep(12 * time.Second)
+			if factor == 2 {
 				r.Drain()
 			}
 			r.end(factor == 1)

@@ -25,7 +25,8 @@ type location struct {
 func (at location) startOf(name string, index int, start message.Start) message.Start {
 	start.Stores = maps.Clone(start.Stores)
 	for store, names := range at.replicas {
-		if start.Stores[store] = names[index%len(names)]; slices.Contains(names, name) {
+		start.Stores[store] = names[index%len(names)]
+		if slices.Contains(names, name) {
 			start.Stores[store] = name
 		}
 	}
@@ -109,7 +110,8 @@ func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (location, error
 		if _, ok := at.hosts[store]; ok {
 			continue
 		}
-		if lost = append(lost, store); keepers[store] == nil {
+		lost = append(lost, store)
+		if keepers[store] == nil {
 			return location{}, operator.Permanent(fmt.Errorf("restore checkpoint %d: a part of the state of step %q "+
 				"is in the state directory %s, which none of the flow's %d hosts has; %w",
 				m.ID, slices.Collect(parts[store].Refs())[0].Step, store, len(names), errScattered))

@@ -78,7 +78,8 @@ func (m *mirror) CommitAll(_ context.Context, checkpoint uint64, outputs []opera
 			return err
 		}
 		for _, u := range updates {
-			if m.rows[u.Key] = u.After; u.Kind == dataflow.Deleted {
+			m.rows[u.Key] = u.After
+			if u.Kind == dataflow.Deleted {
 				delete(m.rows, u.Key)
 			}
 			if o.Fill.ID != 0 {

@@ -44,7 +44,8 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose
 	}
-	if r.Damaged = p.damage; err != nil {
+	r.Damaged = p.damage
+	if err != nil {
 		r.Refusals = []error{err}
 		return r, err
 	}

@@ -84,7 +84,8 @@ type quietSource struct {
 }
 
 func (s quietSource) Committed(_ context.Context, id uint64, _ []operator.Committed) error {
-	if s.job.notices.Add(1); id > s.job.confirmed.Load() {
+	s.job.notices.Add(1)
+	if id > s.job.confirmed.Load() {
 		s.t.Errorf("the source hears of checkpoint %d, which is not confirmed", id)
 	}
 	return nil

@@ -31,7 +31,8 @@ func TestBoundOfPart(t *testing.T) {
 		for _, e := range p.Edges {
 			for _, from := range a.Vertices[e.From.ID].Tasks {
 				for _, to := range a.Vertices[e.To.ID].Tasks {
-					if ends[from.Host]++; to.Host != from.Host {
+					ends[from.Host]++
+					if to.Host != from.Host {
 						ends[to.Host]++
 					}
 					most = max(most, ends[from.Host], ends[to.Host])

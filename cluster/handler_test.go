@@ -98,7 +98,8 @@ func TestHandlerRights(t *testing.T) {
 			})
 			for _, r := range c.requests {
 				w := ask(proxied, r.line, r.headers...)
-				if wantAll(t, w.Body.String(), r.says); w.Code != r.code {
+				wantAll(t, w.Body.String(), r.says)
+				if w.Code != r.code {
 					t.Errorf("%s with %q: got %d %s, want %d", r.line, r.headers, w.Code, w.Body, r.code)
 				}
 			}

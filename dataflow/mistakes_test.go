@@ -22,7 +22,8 @@ func warningsWith(t *testing.T, f *dataflow.Flow, text string) (all []string) {
 	}
 	for _, w := range g.Warnings {
 		if strings.Contains(w.Text, text) {
-			if all = append(all, w.String()); !strings.HasSuffix(w.At.File, "mistakes_test.go") {
+			all = append(all, w.String())
+			if !strings.HasSuffix(w.At.File, "mistakes_test.go") {
 				t.Errorf("the warning is not at the user's line: %v", w)
 			}
 		}

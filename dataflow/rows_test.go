@@ -104,10 +104,12 @@ func (p printedRows) apply(b operator.Batch) {
 func wire(t *testing.T, g *plan.Graph, hasDisk bool) (all []*wired) {
 	for _, s := range g.Steps {
 		w, cfg := &wired{}, state.Config{Step: s.Name, Groups: 4, Owned: state.AllGroups(4)}
-		if all = append(all, w); s.New == nil {
+		all = append(all, w)
+		if s.New == nil {
 			continue
 		}
-		if w.op = s.New(); s.HasRows {
+		w.op = s.New()
+		if s.HasRows {
 			w.rows = printedRows{}
 		}
 		if hasDisk {
@@ -144,7 +146,8 @@ func (k keptBatches) check(t *testing.T, step string, want printedRows) {
 		got.apply(b)
 		for i, u := range reflect.ValueOf(b).Elem().FieldByName("Values").Seq2() {
 			at := b.Stamps()[i.Int()]
-			if n++; u.FieldByName("Kind").Interface() != dataflow.Inserted || at != operator.MinTimestamp {
+			n++
+			if u.FieldByName("Kind").Interface() != dataflow.Inserted || at != operator.MinTimestamp {
 				t.Fatalf("step %s emits %v at %v", step, u, at)
 			}
 			if row, ok := u.FieldByName("After").Interface().([]int64); ok {

@@ -78,11 +78,13 @@ func TestBacklogOfSenders(t *testing.T) {
 		{Records: 1, KeepsUp: true}, {Records: 1},
 	}}
 	var b backlog
-	if b.observe(&obs, 0); b.keepsUp {
+	b.observe(&obs, 0)
+	if b.keepsUp {
 		t.Error("the task keeps up, although a sender does not")
 	}
 	obs.Channels[1].Records = 0
-	if b.observe(&obs, 0); !b.keepsUp {
+	b.observe(&obs, 0)
+	if !b.keepsUp {
 		t.Error("a sender without records counts as overloaded")
 	}
 }

@@ -18,7 +18,8 @@ type firings struct {
 const firingSpan = 5 * time.Second
 
 func (f *firings) observe(obs *Observation) {
-	if f.elapsed += obs.Period; obs.Firing <= 0 {
+	f.elapsed += obs.Period
+	if obs.Firing <= 0 {
 		return
 	}
 	if f.elapsed > firingSpan {

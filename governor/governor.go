@@ -113,7 +113,8 @@ func (g *Governor) learn(obs *Observation) {
 	g.flow.observe(obs)
 	g.backlog.observe(obs, g.sourceRate)
 	g.firings.observe(obs)
-	if g.writing += obs.Period; !c.Writing {
+	g.writing += obs.Period
+	if !c.Writing {
 		g.writing = 0
 	}
 	// A short queue can also keep a task from being saturated: its sender then waits for one receiver after the other.

@@ -65,7 +65,8 @@ func (f *filler) unfilledSink(step int) string {
 		}) {
 			continue
 		}
-		if isBehind[i] = true; s.Sink != nil && !x.isFilled && !x.isNew {
+		isBehind[i] = true
+		if s.Sink != nil && !x.isFilled && !x.isNew {
 			return s.Name
 		}
 	}
@@ -127,7 +128,8 @@ func (f *filler) apply(m *snapshot.Manifest) *snapshot.Manifest {
 	id, isNeeded := newID(), f.isNeeded()
 	for i := range m.Steps {
 		r, x, before := &m.Steps[i], f.courses[i], f.manifest.Step(m.Steps[i].Name)
-		if r.Renewal = before.Renewal; x.isEmpty || x.isLossy {
+		r.Renewal = before.Renewal
+		if x.isEmpty || x.isLossy {
 			r.Renewal = newID()
 		}
 		r.Passes = isNeeded && x.passes

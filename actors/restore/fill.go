@@ -86,7 +86,8 @@ func (f *filler) decide() {
 		f.courses, f.dropped, f.lost = make([]course, len(f.graph.Steps)), map[content]bool{}, nil
 		for i, s := range f.graph.Steps { // each comes after its inputs
 			x, in := f.courseOf(s), f.inputOf(s)
-			if x.origin = s.Name; in.isStale && (x.why == in.why || givesKeys(s)) {
+			x.origin = s.Name
+			if in.isStale && (x.why == in.why || givesKeys(s)) {
 				x.origin = in.origin
 			}
 			f.courses[i] = x

@@ -25,7 +25,8 @@ func (l lineage) before(step string, ends func(step string) bool) (all []string)
 			if slices.Contains(all, in.Step) {
 				continue
 			}
-			if all = append(all, in.Step); !ends(in.Step) {
+			all = append(all, in.Step)
+			if !ends(in.Step) {
 				left = append(left, in.Step)
 			}
 		}

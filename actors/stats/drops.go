@@ -49,7 +49,8 @@ func (j *judge) findDrops() {
 		if j.isLeapt(d.Step, d.Name) || slices.ContainsFunc(j.Findings, isSame) {
 			continue
 		}
-		if f.Total += d.Count; d.Count > f.Count {
+		f.Total += d.Count
+		if d.Count > f.Count {
 			f.Step, f.Name, f.Count, f.Lasted = d.Step, d.Name, d.Count, d.Ago
 		}
 	}

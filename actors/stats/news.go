@@ -46,7 +46,8 @@ func (n *News) Update(s Job) (came, gone []Notice) {
 			i, n.open = len(n.open), append(n.open, x)
 		}
 		open := &n.open[i]
-		if open.last = now; !open.isTold && now.Sub(open.first) >= comeTime {
+		open.last = now
+		if !open.isTold && now.Sub(open.first) >= comeTime {
 			if f.Kind == HotKey {
 				f.Private = "one key"
 			}

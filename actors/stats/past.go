@@ -149,7 +149,8 @@ func (t *Tracker) observeDrops(s *Job) {
 		}
 		if slices.Contains(recordCounters, k.Name) {
 			p := entry(&t.periods, k)
-			if p.add(t.now, n, s.inputOf(k.Step)); p.isLoss() && counts.stood() < lossTime {
+			p.add(t.now, n, s.inputOf(k.Step))
+			if p.isLoss() && counts.stood() < lossTime {
 				s.Past.Losses = append(s.Past.Losses, Loss{k.Step, k.Name, p.last.count, p.last.received})
 			}
 		}
@@ -163,7 +164,8 @@ func (t *Tracker) observeGrowth(s *Job) {
 		k := roomKey{r.Limit, r.Host}
 		rooms[k] = cmp.Or(t.rooms[k], &series{})
 		rooms[k].add(t.now, -r.Free)
-		if r.Growth = rooms[k].rate(); r.left() < rooms[k].stood().Seconds() { // at that rate it would be used up
+		r.Growth = rooms[k].rate()
+		if r.left() < rooms[k].stood().Seconds() { // at that rate it would be used up
 			r.Growth = 0
 		}
 	}
@@ -172,7 +174,8 @@ func (t *Tracker) observeGrowth(s *Job) {
 	var most float64
 	for _, step := range s.StateBySteps() {
 		sizes := entry(&t.states, step.Step)
-		if sizes.add(t.now, step.size()); sizes.rate() > most {
+		sizes.add(t.now, step.size())
+		if sizes.rate() > most {
 			most, s.Past.Growing = sizes.rate(), step.Step
 		}
 	}

@@ -24,7 +24,8 @@ func newTimeline() *timeline {
 
 func (l *timeline) pass(d time.Duration, each func()) {
 	for range d / time.Second {
-		if l.now = l.now.Add(time.Second); each != nil {
+		l.now = l.now.Add(time.Second)
+		if each != nil {
 			each()
 		}
 		l.tracker.Observe(l.now, &l.Job)

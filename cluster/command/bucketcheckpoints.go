@@ -66,7 +66,8 @@ func (a *app) verifyInBucket(ctx context.Context, id uint64) error {
 	read := &counter{}
 	done := a.showProgress("reading the checkpoint", read)
 	err = b.Verify(ctx, s, id, func(n int) { read.bytes.Add(int64(n)) })
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return fmt.Errorf("verify checkpoint %d: %w", id, err)
 	}
 	return a.printOutcome(id, "is intact")
@@ -115,7 +116,8 @@ func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Stor
 	read := &counter{}
 	done := a.showProgress("downloading the checkpoint", read)
 	store, err := b.Copy(ctx, s, id, dir, func(p remote.Progress) { read.bytes.Store(p.Done) })
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return fmt.Errorf("download checkpoint %d: %w", id, err)
 	}
 	return errors.Join(f(store), store.Close())

@@ -61,7 +61,8 @@ func Embed(e Embedding) (r Embedded, err error) {
 	if r.Run, err = a.runConfig(p); err != nil {
 		return r, err
 	}
-	if r.Run.Engine.SharesProcess = !e.ControlsGC; e.ControlsGC {
+	r.Run.Engine.SharesProcess = !e.ControlsGC
+	if e.ControlsGC {
 		r.Run.Engine.Memory = memory.NewController(a.machine(), a.Env)
 	}
 	r.Describe = func(err error) (cause, remedy string) {

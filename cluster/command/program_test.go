@@ -51,7 +51,8 @@ func TestOwnLogIsJSON(t *testing.T) {
 
 	chosen := slog.New(slog.DiscardHandler)
 	slog.SetDefault(chosen)
-	if Main(o); slog.Default() != chosen {
+	Main(o)
+	if slog.Default() != chosen {
 		t.Error("Main has replaced the program's logger")
 	}
 }

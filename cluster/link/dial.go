@@ -70,7 +70,8 @@ func (c connPair) close() {
 // connect opens both connections of a link, to resume a session or, with 0, to begin one.
 func (p *peer) connect(ctx context.Context, session uint64) (conns connPair, err error) {
 	hello := p.network.hello(p.name, p.network.pairs.Add(1), false)
-	if hello.Session = session; session == 0 {
+	hello.Session = session
+	if session == 0 {
 		hello.Session = hello.Pair
 	}
 	if conns.control, err = p.openSoon(ctx, hello); err != nil {

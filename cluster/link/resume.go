@@ -84,7 +84,8 @@ func (s *session) search(ctx context.Context) error {
 		}
 
 		wait := backoff.Next()
-		if rejected += wait; !wasAccepted {
+		rejected += wait
+		if !wasAccepted {
 			rejected = 0
 		}
 		env.Wait(ctx, wait)

@@ -109,7 +109,8 @@ func startCopying(e *epoch) (stop func(isLast bool)) {
 	ending, end := context.WithCancel(context.Background())
 	go func() { // the node does not wait for it, because the disk may hang
 		defer end()
-		if s.Run(running); ending.Err() == nil {
+		s.Run(running)
+		if ending.Err() == nil {
 			s.Update(ending)
 		}
 	}()

@@ -84,7 +84,8 @@ func (q *inquest) begin(n *Node) {
 	}
 	if n.OwnsProcess {
 		stop, why := q.recorder.Capture()
-		if err = errors.Join(err, why); why == nil {
+		err = errors.Join(err, why)
+		if why == nil {
 			q.stopCapture = stop
 		}
 	}

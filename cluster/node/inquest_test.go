@@ -59,7 +59,8 @@ func (p *plague) configure(c *Config) {
 		}
 		if !isDead.Swap(true) {
 			d := p.deathOf(c.Link.Name)
-			if d.hasEnded = end; !p.isSilent {
+			d.hasEnded = end
+			if !p.isSilent {
 				d.output = append([]byte("panic: a fault in a library\n\n"), debug.Stack()...)
 			}
 			p.dying <- d

@@ -85,7 +85,8 @@ func TestGoalIsForAPart(t *testing.T) {
 		for cfg.Goals.Memory = 64 << 20; !fits(3); {
 			cfg.Goals.Memory += 1 << 20
 		}
-		if cfg.Goals.Memory += 8 << 20; fits(2) {
+		cfg.Goals.Memory += 8 << 20
+		if fits(2) {
 			t.Fatal("the goal is enough for two nodes")
 		}
 		tc.startAll(tc.withConfig(func(c *actors.Config) { c.Goals.Memory = cfg.Goals.Memory }))

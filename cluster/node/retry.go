@@ -42,7 +42,8 @@ func (x retrier) run() {
 				}
 			}
 		}
-		if logged = refusals; len(refusals) > 0 {
+		logged = refusals
+		if len(refusals) > 0 {
 			_ = pauses.Pause(n.ctx)
 			continue
 		}

@@ -85,7 +85,8 @@ func (e rescaler) Reserve(ctx context.Context, parallelism int) error {
 	}
 	n, hosts, cfg := e.job.node, e.flow.Hosts(), e.built.config
 	d := division{len(hosts), true}
-	if cfg.Parallelism = parallelism; parallelism != e.flow.Parallelism() {
+	cfg.Parallelism = parallelism
+	if parallelism != e.flow.Parallelism() {
 		d = division{nodes: expectedNodes(e.committed(), n.width(p), n.reachableNodes())}
 	}
 	if err = d.reserve(e.job, e.built.graph, cfg); err != nil {

@@ -146,7 +146,8 @@ func TestPauseIsNoHang(t *testing.T) {
 	if err := w.run(ctx, nil); !errors.Is(err, errHangs) || w.now <= deadlineTicks {
 		t.Errorf("got %v after %d ticks, want a hang after the whole deadline", err, w.now)
 	}
-	if done(); w.stall() != nil {
+	done()
+	if w.stall() != nil {
 		t.Error("the write has returned, and still stalls the node")
 	}
 }

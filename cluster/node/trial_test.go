@@ -109,7 +109,8 @@ type quietReader struct {
 
 func (r quietReader) Read(ctx context.Context, f *operator.Fetch) error {
 	for r.isQuiet != nil && r.isQuiet.Load() {
-		if env.Wait(ctx, 100*time.Millisecond); ctx.Err() != nil {
+		env.Wait(ctx, 100*time.Millisecond)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}

@@ -119,7 +119,8 @@ func formValue(q *Request, add func([]byte) error) error {
 		if !utf8.ValidString(name + "=" + strings.Join(values, "&")) {
 			return fmt.Errorf("the field %.50q is not UTF-8", name)
 		}
-		if object[name] = values; len(values) == 1 {
+		object[name] = values
+		if len(values) == 1 {
 			object[name] = values[0]
 		}
 	}

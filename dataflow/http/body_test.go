@@ -237,7 +237,8 @@ func TestWholeRequests(t *testing.T) {
 	must(t, j.stop())
 	got, seen := out.Values(), map[int64]bool{}
 	for i, e := range got {
-		if seen[e.N] = true; e.N%size != int64(i%size) {
+		seen[e.N] = true
+		if e.N%size != int64(i%size) {
 			t.Fatalf("record %d is %d", i, e.N)
 		}
 	}

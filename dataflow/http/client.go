@@ -229,7 +229,8 @@ func (c *client) newRequest(ctx context.Context, m *message, accessToken string)
 		q.Header.Set("Content-Type", cmp.Or(q.Header.Get("Content-Type"), m.contentType))
 	}
 	q.Header.Set("Idempotency-Key", m.id)
-	if token = cmp.Or(accessToken, token); c.to.TokenHeader != "" {
+	token = cmp.Or(accessToken, token)
+	if c.to.TokenHeader != "" {
 		q.Header.Set(c.to.TokenHeader, token)
 	} else if token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)

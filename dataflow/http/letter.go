@@ -50,7 +50,8 @@ func DeadLetters(dir string) PostOption {
 // call it at the same time.
 func DeadLetterFunc(keep func(context.Context, DeadLetter) error) PostOption {
 	return postOption(func(p *poster) {
-		if p.keep = keep; keep == nil {
+		p.keep = keep
+		if keep == nil {
 			p.mistake = errors.New("option DeadLetterFunc: the function is nil")
 		}
 	})

@@ -42,7 +42,8 @@ func (s *issuer) do(f func()) {
 func (s *issuer) issue(w nethttp.ResponseWriter, q *nethttp.Request) {
 	s.asked++
 	id, secret, _ := q.BasicAuth()
-	if secret, _ = url.QueryUnescape(secret); s.wantsForm {
+	secret, _ = url.QueryUnescape(secret)
+	if s.wantsForm {
 		id, secret = q.PostFormValue("client_id"), q.PostFormValue("client_secret")
 	}
 	asks := fmt.Sprint(q.PostFormValue("grant_type"), ",", q.PostFormValue("scope"), ",", q.PostFormValue("audience"))
@@ -138,7 +139,8 @@ func TestRefusalOmitsToken(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := &issuer{expiresIn: "60", isLocked: true, denial: 403}
 		err := s.start(t, 1, http.RefuseOn(403)).wait()
-		if wantError(t, err, "403 Forbidden"); strings.Contains(err.Error(), "hush") {
+		wantError(t, err, "403 Forbidden")
+		if strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -85,7 +85,8 @@ func TestRoute(t *testing.T) {
 		mux := nethttp.NewServeMux()
 		mux.HandleFunc("PUT /v%2F1/{id}/row", func(_ nethttp.ResponseWriter, q *nethttp.Request) {
 			id := q.PathValue("id")
-			if got = append(got, id); q.URL.RawQuery != "key=k&q="+url.QueryEscape(id) {
+			got = append(got, id)
+			if q.URL.RawQuery != "key=k&q="+url.QueryEscape(id) {
 				t.Errorf("%q has the query %q", id, q.URL.RawQuery)
 			}
 		})
@@ -139,7 +140,8 @@ func TestChangeOfOptions(t *testing.T) {
 			j := start(t, cfg, postAll(upTo(5), to, before.opts...))
 			time.Sleep(time.Minute)
 			j.Cancel()
-			if _ = j.wait(); len(got) != 2 {
+			_ = j.wait()
+			if len(got) != 2 {
 				t.Fatalf("the first run has sent %q", got)
 			}
 			most = 100
@@ -286,7 +288,8 @@ func TestRefusedRecordKeepsSecret(t *testing.T) {
 			users := dataflowtest.FromSlice(g, "in", []user{{"ada", "hush"}})
 			http.PostJSON(users, "out", to, func(u user) string { return u.Name })
 		}).wait()
-		if wantError(t, err, "is refused"); strings.Contains(err.Error(), "hush") {
+		wantError(t, err, "is refused")
+		if strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v", err)
 		}
 	})

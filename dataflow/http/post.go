@@ -42,7 +42,8 @@ func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T)
 		s.Graph().Fail(name, errRoute(reflect.TypeFor[T]()))
 	}
 	encode := func(dst []byte, v *T) (_ []byte, err error) {
-		if dst = appendKey(dst, key(*v)); route != nil {
+		dst = appendKey(dst, key(*v))
+		if route != nil {
 			if dst, err = p.appendTarget(dst, route(*v)); err != nil {
 				return dst, err
 			}
@@ -127,7 +128,8 @@ const (
 // repetition in the body of a 400. It gets the first MiB of the body. Several goroutines call it at the same time.
 func Judge(judge func(Answer) Verdict) PostOption {
 	return postOption(func(p *poster) {
-		if p.judge = judge; judge == nil {
+		p.judge = judge
+		if judge == nil {
 			p.mistake = errors.New("option Judge: the function is nil")
 		}
 	})

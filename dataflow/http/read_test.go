@@ -210,7 +210,8 @@ func TestAddressFollowsSplit(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r, err := s.Open(ctx, operator.Split{}, nil)
 		must(t, err)
-		if cancel(); moves {
+		cancel()
+		if moves {
 			must(t, r.(operator.Acknowledger).Acknowledge(t.Context(), r.Offset()))
 		}
 		must(t, r.Close())

@@ -44,7 +44,8 @@ func stringsAt(message []byte, path ...protowire.Number) (all []string, err erro
 			_, _, tag := protowire.ConsumeTag(message)
 			inner, _ := protowire.ConsumeBytes(message[tag:])
 			found, err := stringsAt(inner, path[1:]...)
-			if all = append(all, found...); err != nil {
+			all = append(all, found...)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -64,7 +65,8 @@ func TestShipperOpenTelemetry(t *testing.T) {
 	must(t, exporter.Run())
 	var got strings.Builder
 	for _, w := range stop() {
-		if fmt.Fprintln(&got, w.Body); w.Header["Content-Encoding"] != "gzip" {
+		fmt.Fprintln(&got, w.Body)
+		if w.Header["Content-Encoding"] != "gzip" {
 			t.Fatalf("got %+v", w)
 		}
 	}

@@ -60,7 +60,8 @@ func (r *reading) checkPositions(
 			ctx, cancel := context.WithTimeout(ctx, answerTime)
 			has.starts, has.ends, err = listRanges(ctx, admin, p.Topic)
 			cancel()
-			if listed[p.Topic] = has; err != nil {
+			listed[p.Topic] = has
+			if err != nil {
 				return clusterError("list the positions of topic "+p.Topic, r.cluster, err)
 			}
 		}

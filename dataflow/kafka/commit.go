@@ -84,7 +84,8 @@ func (s *sink[T]) endByToken(ctx context.Context, k token, running bool) error {
 	if mustRepeat && len(k.kept) == 0 {
 		return operator.Permanent(fmt.Errorf("%d records of checkpoint %d would be out of order: an earlier "+
 			"transaction was written again, and the checkpoint does not have the records of this one"+
-			remedy.Say(" (kafka.Heal)")+". To go on without them, %s", k.Records, k.Checkpoint, remedy.Say(remedy.StartAnew)))
+			remedy.Say(" (kafka.Heal)")+". To go on without them, %s", k.Records, k.Checkpoint,
+			remedy.Say(remedy.StartAnew)))
 	}
 
 	client, err := s.cluster.connect(kgo.WithHooks(s.hook()))

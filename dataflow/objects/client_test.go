@@ -319,7 +319,8 @@ func TestStoreAnswers(t *testing.T) {
 		store := library(t, b.Store)
 		put := func(t *testing.T, key string, plain []byte, isPacked bool) specimen {
 			o, options := specimen{key: key, stored: plain, plain: plain}, minio.PutObjectOptions{}
-			if options.DisableContentSha256 = true; isPacked {
+			options.DisableContentSha256 = true
+			if isPacked {
 				o.stored, options.ContentEncoding = packed(plain), "gzip"
 			}
 			info, err := store.PutObject(t.Context(), b.Name, key, bytes.NewReader(o.stored), int64(len(o.stored)),

@@ -194,7 +194,8 @@ func (c *calendar) endAudit() {
 	for len(c.Closed) > 0 && !c.Closed[0].Before.After(all.Before) {
 		all.Newest, c.Closed = later(all.Newest, c.Closed[0].Newest), c.Closed[1:]
 	}
-	if c.Audit = nil; !all.Before.IsZero() {
+	c.Audit = nil
+	if !all.Before.IsZero() {
 		c.Closed = slices.Insert(c.Closed, 0, all)
 	}
 }

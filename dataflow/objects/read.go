@@ -40,7 +40,8 @@ func Read[T any](
 // finishSource checks the options of a source against each other.
 func finishSource(g *dataflow.Graph, name string, s *container.Source) {
 	l := s.Store.(*listing)
-	if l.ignoresLogs = s.IgnoresLogs; l.dating != nil && !s.Grows() {
+	l.ignoresLogs = s.IgnoresLogs
+	if l.dating != nil && !s.Grows() {
 		g.Fail(name, errors.New("option objects.ByDate: the source lists only once; add objects.Follow"))
 	}
 }

@@ -139,7 +139,8 @@ func (d *driver) settle(when string, want []string) (most int) {
 		d.round(func() bool { return true })
 		most = max(most, len(d.state))
 	}
-	if slices.Sort(d.read); !slices.Equal(d.read, slices.Sorted(slices.Values(want))) {
+	slices.Sort(d.read)
+	if !slices.Equal(d.read, slices.Sorted(slices.Values(want))) {
 		d.t.Fatalf("%s: got %d objects, want %d:\n%q", when, len(d.read), len(want), d.read)
 	}
 	return most

@@ -31,7 +31,8 @@ func isConcealed(err error) bool {
 //go:noinline
 func Conceal(err error, record any) error {
 	var secrets render.Secrets
-	if secrets.Add(reflect.ValueOf(record)); err == nil || secrets.IsEmpty() {
+	secrets.Add(reflect.ValueOf(record))
+	if err == nil || secrets.IsEmpty() {
 		return err
 	}
 	text, _ := Redact(err)

@@ -34,7 +34,8 @@ func TestConceal(t *testing.T) {
 		t.Error("an error without secrets was changed")
 	}
 	keyed := &Keyed[string, account]{Keys: []string{"ann/sesame"}}
-	if keyed.Values = []account{a}; keyed.KeyText(0) != "ann/***" {
+	keyed.Values = []account{a}
+	if keyed.KeyText(0) != "ann/***" {
 		t.Errorf("the key is shown as %q", keyed.KeyText(0))
 	}
 }

@@ -183,7 +183,8 @@ func TestHiddenPartitions(t *testing.T) {
 	for _, v := range out.Values() {
 		got = append(got, v.Name)
 	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }

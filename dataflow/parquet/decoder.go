@@ -77,7 +77,8 @@ type decoder struct {
 // open returns a decoder of records with the shape.
 func (s *shape) open(in *io.SectionReader, at container.Position, zone *time.Location) (container.Decoder, error) {
 	return open(in, at, func(d *decoder, root *node) (filler, error) {
-		if d.zone = zone; s.hasDuration() {
+		d.zone = zone
+		if s.hasDuration() {
 			if err := setDurationUnits(root, d.file); err != nil {
 				return nil, err
 			}

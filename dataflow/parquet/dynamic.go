@@ -108,7 +108,8 @@ func (d *decoder) mapGetter(entry *node) getter {
 	getKey, getValue := d.getterOf(entry.children[0]), d.getterOf(entry.children[1])
 	fill := forEach(entry, d.cursors[first:], func(unsafe.Pointer) {
 		key, ok := getKey().(string)
-		if m[key] = getValue(); !ok || !utf8.ValidString(key) {
+		m[key] = getValue()
+		if !ok || !utf8.ValidString(key) {
 			d.refuse(&shape{}, entry, errors.New("a key of the map is null, or not UTF-8"))
 		}
 	})

@@ -75,7 +75,8 @@ func TestResumeNarrow(t *testing.T) {
 		isKeeperBusy := false
 		for g, task := range before.Owners {
 			h := Holding{keyed, g, int(task), index[before.Tasks[task].Host], false, 1 + r.Int64N(1000)}
-			if isKeeperBusy = isKeeperBusy || h.Host == keeper; h.Host == left {
+			isKeeperBusy = isKeeperBusy || h.Host == keeper
+			if h.Host == left {
 				h.Host, h.IsReplica = keeper, true
 			}
 			held = append(held, h)

@@ -108,7 +108,8 @@ func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error)
 		if s.key == nil || b.Fill.IsFirst || isIdle || p.entry != s.entry {
 			continue
 		}
-		if p.enter, p.today = c.enterTable, p.Plan; p.Plan == nil || !bytes.Equal(b.Pieces[0].Header, s.Header()) {
+		p.enter, p.today = c.enterTable, p.Plan
+		if p.Plan == nil || !bytes.Equal(b.Pieces[0].Header, s.Header()) {
 			if p.today, err = apply.NewPlan(ctx, conn, s.encoder.Layout, i); err != nil {
 				return nil, err
 			}
@@ -124,7 +125,8 @@ func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart,
 	if isSuperseded && isUnfit(err) {
 		return nil
 	}
-	if p.entry = entry; plan == nil {
+	p.entry = entry
+	if plan == nil {
 		return err
 	}
 

@@ -132,7 +132,8 @@ func (c *commit) sweep(ctx context.Context, conn *pgx.Conn, s *sink) error {
 			if err == nil && !reflect.DeepEqual(now, status) {
 				err = errSwept
 			}
-			if now.Target.Phase = next; err == nil {
+			now.Target.Phase = next
+			if err == nil {
 				err = c.record(ctx, conn, p, status, now.Target)
 			}
 			return len(pieces) > 0, err

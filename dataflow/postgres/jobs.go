@@ -79,7 +79,8 @@ func (r *reader) pollHorizon() (err error) {
 		return err
 	}
 	awaits := !haveEnded && slices.ContainsFunc(r.bindings, awaitsHorizon)
-	if r.monitor.nameTransactions(awaits); awaits {
+	r.monitor.nameTransactions(awaits)
+	if awaits {
 		h.due = r.later(&h.pauses)
 		return nil
 	}

@@ -23,7 +23,8 @@ func (k KeyTime) Value() (driver.Value, error) { return k.Time(), nil }
 // Scan implements [database/sql.Scanner].
 func (k *KeyTime) Scan(value any) error {
 	t, ok := value.(time.Time)
-	if *k = KeyTime(t.UnixMicro()); !ok || !k.Time().Equal(t) {
+	*k = KeyTime(t.UnixMicro())
+	if !ok || !k.Time().Equal(t) {
 		return errors.New("the value is no finite date or timestamp; a string holds any column")
 	}
 	return nil

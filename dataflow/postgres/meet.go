@@ -145,7 +145,8 @@ func (r *reader) rankKeys(l *layout) error {
 			continue
 		}
 		l.readKeys(&c)
-		if add(l.newKey); len(c.Old) > 0 {
+		add(l.newKey)
+		if len(c.Old) > 0 {
 			add(l.oldKey)
 		}
 	}

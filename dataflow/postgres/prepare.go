@@ -234,7 +234,8 @@ func (r *reader) keepShape(b *binding, v verdict) {
 			"command reread, or "+remedy.Say("give the feed the option postgres.AutoReread"),
 			"table", b.table.SQL, "name", b.step)
 	}
-	if t.Shape = v.shape; !b.keepsRows { // it may have been read by ReadTable
+	t.Shape = v.shape
+	if !b.keepsRows { // it may have been read by ReadTable
 		t.Round = 0
 	}
 	r.at.Changed()

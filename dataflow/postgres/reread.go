@@ -85,7 +85,8 @@ func (r *reader) salvage(l *layout, op Op, key [][]byte) {
 			if at >= 0 && v.IsUnchanged && c.IsWhole {
 				v = c.Old[at]
 			}
-			if size += len(v.Text); v.IsUnchanged || column.decode(v.Text, row) != nil {
+			size += len(v.Text)
+			if v.IsUnchanged || column.decode(v.Text, row) != nil {
 				reflect.NewAt(column.field.Type, unsafe.Add(row, column.field.Offset)).Elem().SetZero()
 				missing = append(missing, column.Name)
 			}

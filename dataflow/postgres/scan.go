@@ -79,7 +79,8 @@ func (s *scan) add(values [][]byte) {
 func (s *scan) next() {
 	for i := range s.values {
 		n, width := binary.Uvarint(s.data)
-		if s.data, s.values[i] = s.data[width:], nil; n > 0 {
+		s.data, s.values[i] = s.data[width:], nil
+		if n > 0 {
 			s.values[i], s.data = s.data[:n-1:n-1], s.data[n-1:]
 		}
 	}
@@ -203,7 +204,8 @@ func (r *reader) refuseRange(s *scan, err error) error {
 func (r *reader) emitRange() {
 	s, t, before := r.scan, r.scan.progress, r.in.Len()
 	for len(s.data) > 0 && !r.isFull() {
-		if s.next(); t.EarlierRange(s.values) == nil {
+		s.next()
+		if t.EarlierRange(s.values) == nil {
 			r.emitRow(s.binding, s.values)
 		}
 	}

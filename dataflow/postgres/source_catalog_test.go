@@ -216,7 +216,8 @@ func TestMembers(t *testing.T) {
 		for _, m := range p.Members {
 			got = append(got, fmt.Sprint(m.SQL, " ", m.HasFilter, " ", m.Columns))
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s has %q, want %q", name, got, want)
 		}
 	}

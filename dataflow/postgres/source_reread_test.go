@@ -97,7 +97,8 @@ func TestCausesOfRereads(t *testing.T) {
 			}
 
 			change("1")
-			if f.start(); c.refusal != "" {
+			f.start()
+			if c.refusal != "" {
 				f.awaitFailure(c.refusal, "start with -reread", "AutoReread")
 			} else {
 				f.awaitThat("warning", func() bool { return f.counter("suspect_tables") > 0 && f.gauge("consistent") == 1 })

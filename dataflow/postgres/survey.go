@@ -58,7 +58,8 @@ func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
 			added = append(added, b)
 		}
 	}
-	if err = errors.Join(admit(added), err); v.publication == "" {
+	err = errors.Join(admit(added), err)
+	if v.publication == "" {
 		err = errors.Join(err, c.server.CheckPublish(p, tablesOf(added)))
 	}
 	if err == nil && (v.at.System == "" || v.lost != nil) && !v.mayBeBehind {

@@ -49,7 +49,8 @@ func (r *reader) mark(t *position.Table, c *changeHead) {
 	if c.op != sweep {
 		c.op = seen
 	}
-	if c.commit = 0; t.From == 0 { // the row of an earlier change may have vanished since
+	c.commit = 0
+	if t.From == 0 { // the row of an earlier change may have vanished since
 		c.commit = uint64(t.Round)<<32 | uint64(t.Swept)
 	}
 }

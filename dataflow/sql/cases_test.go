@@ -77,7 +77,8 @@ func TestInternalConsistency(t *testing.T) {
 			t.Fatalf("after %d transfers the total is %v", read, total)
 		}
 	}
-	if t.Logf("%d checkpoints", len(j.checkpoints())); read != *transfers {
+	t.Logf("%d checkpoints", len(j.checkpoints()))
+	if read != *transfers {
 		t.Errorf("%d transfers are read, want %d", read, *transfers)
 	}
 }

@@ -166,7 +166,8 @@ func TestDrawnQueries(t *testing.T) {
 	t.Parallel()
 	var compared, withRows atomic.Int64
 	t.Cleanup(func() {
-		if t.Logf("%d comparisons, %d with rows", compared.Load(), withRows.Load()); withRows.Load() < compared.Load()/2 {
+		t.Logf("%d comparisons, %d with rows", compared.Load(), withRows.Load())
+		if withRows.Load() < compared.Load()/2 {
 			t.Error("most results are empty")
 		}
 	})

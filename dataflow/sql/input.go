@@ -79,7 +79,8 @@ func InputTable[K comparable, V any](s *Stage, name string, in dataflow.Table[K,
 			updates := convert(in.Updates(), name+"/sql",
 				func(u *dataflow.Update[K, V], to *steps.Update, _ operator.Timestamp) {
 					b := key.load(make([]byte, 0, 256), unsafe.Pointer(&u.Key))
-					if to.Key, to.Kind = t.KeyOf(row.Row(b)), u.Kind; u.Kind != dataflow.Inserted {
+					to.Key, to.Kind = t.KeyOf(row.Row(b)), u.Kind
+					if u.Kind != dataflow.Inserted {
 						to.Before = row.Row(value.load(b, unsafe.Pointer(&u.Before)))
 					}
 					if u.Kind != dataflow.Deleted {

@@ -53,7 +53,8 @@ func (j *judge) load(x *transaction) {
 	for _, r := range x.records {
 		var values []string
 		for _, v := range r.Row.Values() {
-			if values = append(values, "NULL"); !v.IsNull() {
+			values = append(values, "NULL")
+			if !v.IsNull() {
 				values[len(values)-1] = "$$" + row.Format(v, time.UTC) + "$$"
 			}
 		}

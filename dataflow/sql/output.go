@@ -47,7 +47,8 @@ func Table[K comparable, V any](s *Stage, name, query string) dataflow.Table[K, 
 		}
 		s.output(name, query, key, value, rel.Kept, end{upsert: func(updates dataflow.Stream[steps.Update]) {
 			out = convert(updates, name, func(u *steps.Update, to *dataflow.Update[K, V], _ operator.Timestamp) {
-				if to.Kind = u.Kind; u.Kind != dataflow.Inserted {
+				to.Kind = u.Kind
+				if u.Kind != dataflow.Inserted {
 					value.store(unsafe.Pointer(&to.Before), key.store(unsafe.Pointer(&to.Key), u.Before))
 				}
 				if u.Kind != dataflow.Deleted {

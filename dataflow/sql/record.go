@@ -43,7 +43,8 @@ func (r record) index(name string) int {
 func tableOf(name string, key, value record) connector.Table {
 	t := connector.Table{Name: name, Step: name, Options: &connector.Options{}}
 	for i, f := range slices.Concat(key, value) {
-		if t.Columns = append(t.Columns, connector.Column{Name: f.Name, Type: f.Type}); i < len(key) {
+		t.Columns = append(t.Columns, connector.Column{Name: f.Name, Type: f.Type})
+		if i < len(key) {
 			t.Key = append(t.Key, i)
 		}
 	}

@@ -90,7 +90,8 @@ func (s *Stage) try(f func()) {
 	if err.IsSecret || mayBeSecret.MatchString(excerpt) {
 		excerpt = ""
 	}
-	if s.hasFailed = true; err.At.Script != nil {
+	s.hasFailed = true
+	if err.At.Script != nil {
 		b.At(err.At.Position())
 	}
 	s.g.Fail("", fmt.Errorf("%w%s", err.Err, excerpt))

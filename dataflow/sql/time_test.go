@@ -186,7 +186,8 @@ func TestLateRowsAndSilence(t *testing.T) {
 		return slices.ContainsFunc(w.prepared, func(x *transaction) bool { return x.table == "q" && x.isCommitted })
 	}))
 	w.compare("q", "1970-01-01 00:00:10+00|2")
-	if w.must(w.end()); counted(w, "late") != 1 {
+	w.must(w.end())
+	if counted(w, "late") != 1 {
 		t.Errorf("%d rows are counted as late, want 1", counted(w, "late"))
 	}
 }

@@ -99,7 +99,8 @@ func (w *world) start(script string) {
 	ctx, stop := context.WithCancel(context.Background())
 	job, err := actors.New(g, w.cfg)
 	done := make(chan error, 1)
-	if w.job, w.done, w.stop = job, done, stop; err != nil {
+	w.job, w.done, w.stop = job, done, stop
+	if err != nil {
 		done <- err
 		return
 	}
@@ -193,7 +194,8 @@ type bag map[string]int64
 func (b bag) add(values []row.Value, weight int64) {
 	var texts []string
 	for _, v := range values {
-		if texts = append(texts, "NULL"); !v.IsNull() {
+		texts = append(texts, "NULL")
+		if !v.IsNull() {
 			texts[len(texts)-1] = row.Format(row.Canonical(v), time.UTC)
 		}
 	}

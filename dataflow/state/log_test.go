@@ -62,7 +62,8 @@ func (h *holder) due(k heldKey, at int64) Due { return Due{at, k.Number, h.hash(
 func (h *holder) put(k heldKey, v heldValue) {
 	line, lent := []byte(k.Name+v.Text), k
 	lent.Name = unsafe.String(&line[0], len(k.Name))
-	if v.Counts = slices.Clone(v.Counts); !h.Keeps() {
+	v.Counts = slices.Clone(v.Counts)
+	if !h.Keeps() {
 		v.Text = unsafe.String(&line[len(k.Name)], len(v.Text))
 		defer clear(v.Counts)
 	}
@@ -175,7 +176,8 @@ func (x *logTrial) release() {
 		got, isYoung := x.get(k)
 		own := *got
 		own.Counts[0]++
-		if own.Marks++; isYoung {
+		own.Marks++
+		if isYoung {
 			got.Marks++
 		} else {
 			x.table.Put(unsafe.Pointer(&k), x.hash(k), unsafe.Pointer(&own))
@@ -212,7 +214,8 @@ func (x *logTrial) capture() {
 
 func (x *logTrial) encode() {
 	done, err := x.Encode(1 << x.r.IntN(10))
-	if x.must(err); !done {
+	x.must(err)
+	if !done {
 		return
 	}
 	x.store.publish(x.into.blocks)

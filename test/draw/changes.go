@@ -218,7 +218,8 @@ func (e *evolution) mayChange(name string) bool {
 // pickTables returns the names of n of some steps. One that is no table makes the flow invalid.
 func (e *evolution) pickTables(n int, from []Step) (names []string) {
 	for range n {
-		if names = append(names, ""); len(from) > 0 {
+		names = append(names, "")
+		if len(from) > 0 {
 			names[len(names)-1] = pick(e.r, from).Name
 		}
 	}

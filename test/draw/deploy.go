@@ -121,7 +121,9 @@ func (r *run) refuse() error {
 	}
 
 	err = r.start()
-	if r.Script, r.starts = good, r.starts+1; err != nil { // aliases alternate with the starts
+	r.Script = good
+	r.starts++ // aliases alternate with the starts
+	if err != nil {
 		return err
 	}
 	if !r.process.await(time.Minute) || !errors.As(r.process.err, new(*restore.Error)) {

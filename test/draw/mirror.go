@@ -65,10 +65,12 @@ func (m *mirror) CommitAll(_ context.Context, checkpoint uint64, outputs []opera
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	fill := outputs[0].Fill
-	if m.isFilling = fill.ID != 0 && !fill.IsLast; checkpoint <= m.committed {
+	m.isFilling = fill.ID != 0 && !fill.IsLast
+	if checkpoint <= m.committed {
 		return nil
 	}
-	if m.committed = checkpoint; fill.ID != 0 && !fill.IsFirst && fill.ID != m.lastFill {
+	m.committed = checkpoint
+	if fill.ID != 0 && !fill.IsFirst && fill.ID != m.lastFill {
 		m.lastFill, m.rows, m.fills = fill.ID, nil, m.fills+1
 	}
 	for _, token := range outputs[0].Tokens {

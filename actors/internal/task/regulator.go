@@ -87,7 +87,8 @@ func (r *regulator) control() {
 	if isDue {
 		r.census.dirty, r.census.all = r.task.chain.stateBytes()
 	}
-	if r.observe(r.task.env.Clock.Mono()); isDue {
+	r.observe(r.task.env.Clock.Mono())
+	if isDue {
 		r.task.recordState()
 	}
 	r.policy.Step(&r.observation, &r.decision)

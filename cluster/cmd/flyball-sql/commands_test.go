@@ -87,7 +87,8 @@ func TestKills(t *testing.T) {
 		p.awaitRows("totals", s.totals()...)
 		before := s.rows("totals")
 		p.await(func() string { // so that the kill comes while input is under way
-			if s.trade(); slices.Equal(s.rows("totals"), before) {
+			s.trade()
+			if slices.Equal(s.rows("totals"), before) {
 				return "the totals do not change"
 			}
 			return ""

@@ -115,7 +115,8 @@ func (u *user) start(args string) *process {
 	must(u.t, p.cmd.Start())
 	go func() { _ = p.cmd.Wait(); close(p.ended) }()
 	u.t.Cleanup(func() {
-		if p.kill(); u.t.Failed() || strings.Contains(p.said(), "DATA RACE") {
+		p.kill()
+		if u.t.Failed() || strings.Contains(p.said(), "DATA RACE") {
 			u.t.Errorf("%s has printed:\n%s", args, p.said())
 		}
 	})
@@ -137,7 +138,8 @@ func (p *process) stop() {
 
 func (p *process) wait() {
 	p.t.Helper()
-	if <-p.ended; !p.cmd.ProcessState.Success() {
+	<-p.ended
+	if !p.cmd.ProcessState.Success() {
 		p.t.Fatalf("the program has ended with %v", p.cmd.ProcessState)
 	}
 }
@@ -201,7 +203,8 @@ func (p *process) awaitPage(url string) (body string) {
 		}
 		defer r.Body.Close()
 		b, err := io.ReadAll(r.Body)
-		if body = string(b); err != nil || r.StatusCode != http.StatusOK {
+		body = string(b)
+		if err != nil || r.StatusCode != http.StatusOK {
 			return fmt.Sprintln(url, r.Status, body, err)
 		}
 		return ""

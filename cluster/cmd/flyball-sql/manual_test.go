@@ -39,7 +39,8 @@ func TestTutorial(t *testing.T) {
 		case b.Language == "sh":
 			var printed []byte
 			printed, err = u.shell(text).CombinedOutput()
-			if command, out = text, string(printed); err == nil && strings.Contains(text, "stop -http") {
+			command, out = text, string(printed)
+			if err == nil && strings.Contains(text, "stop -http") {
 				running.wait()
 				running = nil
 			}

@@ -76,7 +76,8 @@ func (u *user) keptSteps() string {
 	}
 	var names []string
 	for _, s := range plan.Start.Steps {
-		if names = append(names, s.Step+"\n"); s.Action != "keep" {
+		names = append(names, s.Step+"\n")
+		if s.Action != "keep" {
 			u.t.Errorf("a start would %s step %s: %s", s.Action, s.Step, s.Why)
 		}
 	}

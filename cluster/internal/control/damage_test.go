@@ -95,7 +95,8 @@ func TestAnyDamage(t *testing.T) {
 		must(t, err)
 		refused := 0
 		try := func(what string, content []byte) {
-			if must(t, os.WriteFile(path, content, 0o600)); content == nil {
+			must(t, os.WriteFile(path, content, 0o600))
+			if content == nil {
 				must(t, os.Remove(path))
 			}
 			got, err := readAll(dir)
@@ -123,7 +124,8 @@ func TestAnyDamage(t *testing.T) {
 			try(fmt.Sprint("blank at ", at), blank)
 		}
 		try("removed", nil)
-		if must(t, os.WriteFile(path, whole, 0o600)); refused == 0 {
+		must(t, os.WriteFile(path, whole, 0o600))
+		if refused == 0 {
 			t.Errorf("no damage of %s was found", path)
 		}
 	}
@@ -190,7 +192,8 @@ func TestDamageBeforeUpgrade(t *testing.T) {
 func replaceIn(t *testing.T, path, old, new string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	if must(t, err); !bytes.Contains(b, []byte(old)) {
+	must(t, err)
+	if !bytes.Contains(b, []byte(old)) {
 		t.Fatalf("%s has no %s", path, old)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)

@@ -21,7 +21,8 @@ func TestRestingJob(t *testing.T) {
 		r := NewRecorder(Open(Config{}), &actors.Events{})
 		began := time.Now()
 		r.Start(Lead{IsResting: func() bool { return true }, Status: func() *nodev1.Status {
-			if looks++; time.Since(began) > 12*time.Second {
+			looks++
+			if time.Since(began) > 12*time.Second {
 				count = 7
 			}
 			return &nodev1.Status{

@@ -56,7 +56,8 @@ type sentCopy struct {
 // Run updates the copies from time to time, until ctx ends.
 func (s *Sender) Run(ctx context.Context) {
 	for pause := time.Second; ; pause = copyInterval {
-		if env.Wait(ctx, pause); ctx.Err() != nil {
+		env.Wait(ctx, pause)
+		if ctx.Err() != nil {
 			return
 		}
 		s.Update(ctx)
@@ -73,7 +74,8 @@ func (s *Sender) Update(ctx context.Context) {
 		if c == nil {
 			c = &sentCopy{}
 		}
-		if s.copies[name] = c; s.Store.clock.Wall().Before(c.retryAt) {
+		s.copies[name] = c
+		if s.Store.clock.Wall().Before(c.retryAt) {
 			continue
 		}
 		if err := s.update(ctx, k, c); ctx.Err() != nil {
@@ -110,7 +112,8 @@ func (s *Sender) update(ctx context.Context, k Keeper, c *sentCopy) error {
 		c.origin, c.sizes = origin, map[string]int64{}
 		for _, f := range a.Files {
 			// After a power cut, this node may have lost the end of a file that the copy has, and written another one.
-			if c.sizes[f.Name] = 0; isSegment(f.Name) && tailOf(filepath.Join(dir, f.Name), f.Size) == f.Tail {
+			c.sizes[f.Name] = 0
+			if isSegment(f.Name) && tailOf(filepath.Join(dir, f.Name), f.Size) == f.Tail {
 				c.sizes[f.Name] = f.Size
 			}
 		}

@@ -75,7 +75,8 @@ func testSender(t *testing.T) {
 	if more := update("more", 100, 105); more == 0 || more > all/10 {
 		t.Errorf("5 samples took %d bytes, and 100 took %d", more, all)
 	}
-	if update("idle", 0, 0); k.requests > 0 {
+	update("idle", 0, 0)
+	if k.requests > 0 {
 		t.Errorf("%d requests without a change", k.requests)
 	}
 	update("old files are deleted", 3000, 3010)
@@ -83,7 +84,8 @@ func testSender(t *testing.T) {
 	k.err = errors.New("no answer")
 	update("lost answer", 3010, 3015)
 	f.sample(midnight+3015*second, "pause", 1)
-	if s.Update(t.Context()); k.requests != 1 {
+	s.Update(t.Context())
+	if k.requests != 1 {
 		t.Errorf("%d requests to a node that has failed", k.requests)
 	}
 	k.err = nil
@@ -105,7 +107,8 @@ func testSender(t *testing.T) {
 			t.Fatal(err)
 		}
 		restart()
-		if update("lost disk", 3100+i, 3101+i); len(k.Copies()) != min(int(i)+2, maxCopies) {
+		update("lost disk", 3100+i, 3101+i)
+		if len(k.Copies()) != min(int(i)+2, maxCopies) {
 			t.Errorf("%d copies after %d lost disks", len(k.Copies()), i+1)
 		}
 	}

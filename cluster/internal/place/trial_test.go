@@ -18,7 +18,8 @@ import (
 func tryingNodes(text string) []Node {
 	nodes := described(text)
 	for i, word := range strings.Fields(text) {
-		if nodes[i].Tries = !strings.Contains(word, "!"); strings.Contains(word, "*") {
+		nodes[i].Tries = !strings.Contains(word, "!")
+		if strings.Contains(word, "*") {
 			nodes[i].Build = "third"
 		}
 	}
@@ -164,7 +165,8 @@ func TestRetrier(t *testing.T) {
 		{"a+ b+ c", func(j *controlv1.Job) { j.Trial, j.Job.Build = tried("c", failed, 6).Trial, "old" }, ""},
 	} {
 		j := runningOn("a b", 3)
-		if j.Job.State, j.Job.Build = nodev1.Job_STATE_FAILED, "new"; c.edit != nil {
+		j.Job.State, j.Job.Build = nodev1.Job_STATE_FAILED, "new"
+		if c.edit != nil {
 			c.edit(j)
 		}
 		if got := Retrier(j, tryingNodes(c.nodes)); got != c.want {

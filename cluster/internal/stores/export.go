@@ -134,14 +134,16 @@ func (m *Manager) openSegments(
 		return nil, nil, errors.Join(fmt.Errorf("it does not know this checkpoint of job %q", q.Job), err)
 	}
 	s, err := m.config.Jobs.Store(q.Job), error(nil)
-	if end = func() error { return nil }; s == nil || s.ID() != q.Store {
+	end = func() error { return nil }
+	if s == nil || s.ID() != q.Store {
 		s, err = nil, errors.New("it has no such state directory")
 		m.eachStateDir(j, func(d place.StateDir, dir string) {
 			if d.Store == q.Store && err != nil { // a view does not disturb the sender of a replica
 				s, err = snapshot.View(snapshot.Config{Dir: dir, Flow: manifest.Flow, Logger: m.config.Log})
 			}
 		})
-		if end = s.Close; err != nil {
+		end = s.Close
+		if err != nil {
 			return nil, nil, err
 		}
 	}

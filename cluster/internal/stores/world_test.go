@@ -270,7 +270,8 @@ func (p *peer) Dial(ctx context.Context, node string) (net.Conn, error) {
 // linger waits for as long as the peer is slow, or until ctx ends.
 func (p *peer) linger(ctx context.Context) error {
 	var slowness time.Duration
-	if p.w.with(func() { slowness = p.slowness }); slowness == 0 {
+	p.w.with(func() { slowness = p.slowness })
+	if slowness == 0 {
 		return nil
 	}
 	env.Wait(ctx, slowness)

@@ -170,7 +170,8 @@ func (r *rows) apply(
 		}
 	}
 
-	if *r.kind = dataflow.Changed; before == nil {
+	*r.kind = dataflow.Changed
+	if before == nil {
 		*r.kind = dataflow.Inserted
 	} else if r.equal(before, after) {
 		return nil

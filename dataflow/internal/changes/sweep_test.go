@@ -60,7 +60,8 @@ func apply(t *testing.T, groups int, all []change) map[int]int {
 		if before, has := rows[u.Key]; before != u.Before || has == (u.Kind == dataflow.Inserted) {
 			t.Fatalf("%+v follows %v, %v", u, before, has)
 		}
-		if rows[u.Key] = u.After; u.Kind == dataflow.Deleted {
+		rows[u.Key] = u.After
+		if u.Kind == dataflow.Deleted {
 			delete(rows, u.Key)
 		}
 	}

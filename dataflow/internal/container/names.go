@@ -34,7 +34,8 @@ func IsHidden(path string) bool {
 func hiddenPart(path string) string {
 	end := 0
 	for e := range strings.SplitSeq(path, "/") {
-		if end += len(e) + 1; isHiddenName(e) {
+		end += len(e) + 1
+		if isHiddenName(e) {
 			return path[:end-1]
 		}
 	}

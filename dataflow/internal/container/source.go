@@ -363,7 +363,8 @@ func (s *Source) noteListing(
 ) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.splits, s.listedAt, s.isPartial = splits, time.Now(), isPartial; !isPartial {
+	s.splits, s.listedAt, s.isPartial = splits, time.Now(), isPartial
+	if !isPartial {
 		s.listBegan = began
 	}
 	if s.window() != nil { // a file that the listing lacks may be in the next, so only notes let go of files

@@ -50,7 +50,8 @@ func (r *Reader) addBlock(to Intake, size int) int {
 	block := r.Scanner.WholeLines(int(min(int64(min(size, free, plaintext.BlockBytes)), r.End-r.Scanner.Pos)))
 	room := min(bytes.Count(block, []byte{'\n'}), in.Room(), free/max(1, r.Add.RecordBytes))
 	b.pause = min(max(minPause, 2*b.pause), maxPause)
-	if b.left = b.pause; room < minLines {
+	b.left = b.pause
+	if room < minLines {
 		return 0
 	}
 	n, used := b.decoder.DecodeBlock(block, r.Add.Slots(to, room), room)

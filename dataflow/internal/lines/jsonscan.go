@@ -72,7 +72,8 @@ func (s *jsonScanner) pass(i int64) {
 
 // value returns the current value up to an offset, or only its beginning if it is too long.
 func (s *jsonScanner) value(to int64) (b []byte, isWhole bool) {
-	if s.pass(to); s.head != nil {
+	s.pass(to)
+	if s.head != nil {
 		return s.head, false
 	}
 	return s.buf[s.start-s.base : to-s.base], true

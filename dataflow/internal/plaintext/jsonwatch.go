@@ -128,7 +128,8 @@ func (o *object) see(text []byte) {
 		isKnown := false
 		for _, f := range o.fields {
 			if strings.EqualFold(f.name, key) {
-				if f.isSet, isKnown = true, true; f.inner != nil {
+				f.isSet, isKnown = true, true
+				if f.inner != nil {
 					f.inner.see(value)
 				}
 			}

@@ -14,7 +14,8 @@ func TestStops(t *testing.T) {
 		text, a, b := make([]byte, size), ",;\t\x01\x7f"[r.IntN(5)], "\","[r.IntN(2)]
 		var want []uint16
 		for at := range text {
-			if text[at] = byte(r.Uint32()); r.IntN(10) < density {
+			text[at] = byte(r.Uint32())
+			if r.IntN(10) < density {
 				text[at] = []byte{'\n', a, b}[r.IntN(3)]
 			}
 			if c := text[at]; c == '\n' || c == a || c == b {

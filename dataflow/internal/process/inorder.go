@@ -196,7 +196,8 @@ func (o *sorter) takeDue(s *Scope, before operator.Timestamp) []dueRecord {
 		n := 0
 		for i := range o.due {
 			r := &o.due[i]
-			if keys[i] = r.Hash; r.from == h && !h.young.Fetch(r.Seq) {
+			keys[i] = r.Hash
+			if r.from == h && !h.young.Fetch(r.Seq) {
 				entries[n] = r.EntryHash()
 				n++
 			}

@@ -63,7 +63,8 @@ func (o *rankOperator) Open(rt *operator.Runtime) error {
 		if slot := *(*int)(entry); slot > 0 {
 			s.key, slot = o.rows.keys.streamKey(entry), ParentSlot(slot, o.n)
 			s.hash = s.keys.hash(s.key)
-			if seen++; o.precedes(row, o.rows.get(s, unsafe.Pointer(&slot))) {
+			seen++
+			if o.precedes(row, o.rows.get(s, unsafe.Pointer(&slot))) {
 				err = ErrRankOrder
 			}
 		}

@@ -123,7 +123,8 @@ func CheckRows(processor any, key, result reflect.Type) (hasRows bool, err error
 		case h.rowOf == nil && !isUpdate(result, key, h.value):
 			err = fmt.Errorf("the processor emits %v; want dataflow.Update[%v, %v]", result, key, h.value)
 		}
-		if hasRows = true; err != nil {
+		hasRows = true
+		if err != nil {
 			return false, fmt.Errorf("state %q: option TableRows: %w", h.name, err)
 		}
 	}

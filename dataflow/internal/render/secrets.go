@@ -123,7 +123,8 @@ func maskWord(text, word string) string {
 	for i, part := range parts[:len(parts)-1] {
 		before, _ := utf8.DecodeLastRuneInString(part)
 		after, _ := utf8.DecodeRuneInString(parts[i+1])
-		if b.WriteString(part); isInWord(before) || isInWord(after) {
+		b.WriteString(part)
+		if isInWord(before) || isInWord(after) {
 			b.WriteString(word)
 		} else {
 			b.WriteString(Stars)

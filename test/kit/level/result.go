@@ -169,7 +169,8 @@ func (r *result) slowest(n int) (all []test) {
 	seen := map[string]bool{}
 	slower := func(a, b test) int { return cmp.Compare(b.Seconds, a.Seconds) }
 	for _, t := range slices.SortedStableFunc(slices.Values(r.Tests), slower) {
-		if t.Name = t.top(); len(all) < n && !seen[t.String()] {
+		t.Name = t.top()
+		if len(all) < n && !seen[t.String()] {
 			all, seen[t.String()] = append(all, t), true
 		}
 	}

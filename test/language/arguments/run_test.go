@@ -126,7 +126,8 @@ func (o output) table(from int) map[string]string {
 	all := map[string]string{}
 	for _, line := range slices.Concat(o[from:]...) {
 		key, row, _ := strings.Cut(line, "=")
-		if all[key] = row; row == "" {
+		all[key] = row
+		if row == "" {
 			delete(all, key)
 		}
 	}

@@ -123,7 +123,8 @@ func (w *worker[T, R]) run(split *generate.Generator, interval time.Duration) {
 		w.isDone = both == endOfTime
 		if w.isDone || w.other.barrier || !time.Now().Before(due) {
 			due = time.Now().Add(interval)
-			if w.checkpoint(split.Position()); w.isDone && w.other.isDone {
+			w.checkpoint(split.Position())
+			if w.isDone && w.other.isDone {
 				return
 			}
 		}

@@ -100,8 +100,10 @@ func writeCSV(w *bufio.Writer, record any) error {
 		v := fields.Field(i).Interface()
 		if at, ok := v.(event.Time); ok {
 			b, _ = at.AppendText(b)
-		} else if b = fmt.Append(b, v); v == "" {
+		} else if v == "" {
 			b = append(b, `""`...)
+		} else {
+			b = fmt.Append(b, v)
 		}
 		b = append(b, ',')
 	}

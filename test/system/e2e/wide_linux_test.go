@@ -117,7 +117,8 @@ func (c *testCluster) checkWide(name string, rounds int64) {
 		want = append(want, fmt.Sprintln(key, rounds*key+wideKeys*rounds*(rounds-1)/2))
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		c.t.Errorf("job %s has written %d lines, which are not the %d right ones", name, len(got), len(want))
 	}
 }

@@ -189,7 +189,8 @@ const (
 
 func (w *world) slowDisks(delay, d time.Duration, some ...*machine) {
 	for _, m := range some {
-		if w.ail(m, ailment{delay: delay}, d); delay > harmlessDisk {
+		w.ail(m, ailment{delay: delay}, d)
+		if delay > harmlessDisk {
 			w.harm(m)
 		}
 	}
@@ -429,7 +430,8 @@ func (w *world) strikeDrain(f words) bool {
 		ctx, cancel := context.WithTimeout(context.Background(), requestTime)
 		defer cancel()
 		a, err := n.DrainNode(ctx, &nodev1.DrainNodeRequest{Name: m.name})
-		if w.say("%s is drained: %v, %v", m.name, a, err); err == nil {
+		w.say("%s is drained: %v, %v", m.name, a, err)
+		if err == nil {
 			w.count("done drain")
 		}
 		_, _ = n.DrainNode(ctx, &nodev1.DrainNodeRequest{Name: m.name, Undo: true}) // it cannot fail

@@ -152,7 +152,10 @@ func (w *world) start(m *machine) {
 		n, err := node.New(config)
 		if err != nil {
 			p.exit.Store(&err)
-		} else if p.node.Store(n); p.isDead() {
+			return
+		}
+		p.node.Store(n)
+		if p.isDead() {
 			_ = n.Close() // in a world that it cannot reach
 		}
 	}()

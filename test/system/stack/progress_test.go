@@ -145,7 +145,8 @@ func (w *world) healQuorum() {
 			return false
 		}
 		asked[j] = time.Now()
-		if waits[j]++; !w.waitsFor(j, left) {
+		waits[j]++
+		if !w.waitsFor(j, left) {
 			waits[j] = 0
 		}
 		if waits[j] < 4 {

@@ -25,7 +25,8 @@ func shrink(s story, limit int, fails func(story) bool) (_ story, plays int) {
 			if plays == limit {
 				return s, plays
 			}
-			if plays++; fails(candidates[next]) {
+			plays++
+			if fails(candidates[next]) {
 				s, idle = candidates[next], -1 // the next candidate has taken its position
 			} else {
 				next++

@@ -33,7 +33,8 @@ func scannerSetter(t reflect.Type, oid uint32) setter {
 		default:
 			return err
 		}
-		if to.Elem().SetZero(); scan(to, v) != nil {
+		to.Elem().SetZero()
+		if scan(to, v) != nil {
 			return err
 		}
 		return nil

@@ -39,11 +39,13 @@ func NewJSON(t *connector.Table) *JSON {
 	j := &JSON{members: membersOf(namesOf(t)...)}
 	var used []string
 	for _, c := range textColumnsOf(t) {
-		if j.columns = append(j.columns, jsonColumn{column: c}); !c.IsUnused {
+		j.columns = append(j.columns, jsonColumn{column: c})
+		if !c.IsUnused {
 			used = append(used, c.Name)
 		}
 	}
-	if j.watch = plaintext.NewColumnWatch(used); !slices.Contains(j.names, "payload") {
+	j.watch = plaintext.NewColumnWatch(used)
+	if !slices.Contains(j.names, "payload") {
 		j.envelopes = &connect.Unwrapper{Plan: j.plan}
 	}
 	return j

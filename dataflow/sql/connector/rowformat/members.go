@@ -37,7 +37,8 @@ func (m *members) find(object []byte, values [][]byte) error {
 			break
 		}
 		n := valueLen(rest)
-		if ok = n > 0; at >= 0 {
+		ok = n > 0
+		if at >= 0 {
 			values[at], next = rest[:n], at+1
 		}
 		rest, isMore = cutByte(rest[n:], ',')

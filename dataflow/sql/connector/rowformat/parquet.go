@@ -151,7 +151,8 @@ func (c *column) valueOf(x any) (v row.Value, err error) {
 		return gotype.Time(x)
 	case dynamic.Clock:
 		v, err = gotype.Time(x.Time)
-		if v.Kind = row.Timestamp; x.IsDate {
+		v.Kind = row.Timestamp
+		if x.IsDate {
 			v = row.Value{Kind: row.Date, N: v.N / row.Day}
 		}
 	case time.Duration:

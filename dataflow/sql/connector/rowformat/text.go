@@ -74,7 +74,8 @@ func FormatKey(t *connector.Table, key connector.Row) (b []byte) {
 		if v.IsNull() {
 			text = `\N`
 		}
-		if b = append(b, text...); len(t.Key) > 1 && strings.ContainsAny(text, ",\"\r\n") {
+		b = append(b, text...)
+		if len(t.Key) > 1 && strings.ContainsAny(text, ",\"\r\n") {
 			b = plaintext.QuoteColumn(b, at)
 		}
 		b = append(b, ',')

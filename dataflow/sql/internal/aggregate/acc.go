@@ -70,7 +70,8 @@ func (t terms) merge(term []byte) terms {
 	i, found := sort.Find(len(t)/termSize, func(i int) int {
 		return bytes.Compare(term[:keySize], t[i*termSize:][:keySize])
 	})
-	if i *= termSize; !found {
+	i *= termSize
+	if !found {
 		return slices.Insert(t, i, term...)
 	}
 	oldHi, oldLo := counter(t[i:])
@@ -131,7 +132,8 @@ func (t terms) addValue(v row.Value, weight int64, hasSquares bool) terms {
 		return t.addInt(sums, int(v.Scale), v.N, weight).addInt(scales, int(v.Scale), 1, weight)
 	}
 	n, scale := v.Decimal()
-	if t = t.addBig(sums, scale, n, weight).addInt(scales, scale, 1, weight); hasSquares {
+	t = t.addBig(sums, scale, n, weight).addInt(scales, scale, 1, weight)
+	if hasSquares {
 		t = t.addBig(squares, 2*scale, n.Mul(n, n), weight)
 	}
 	return t

@@ -97,11 +97,13 @@ func Bind(b *expr.Binder, name string, at fault.Pos, args []*expr.Expr) *Func {
 	}
 	var types []string
 	for i, e := range c.Args {
-		if types = append(types, e.Type.String()); e.Type.Kind == row.Null {
+		types = append(types, e.Type.String())
+		if e.Type.Kind == row.Null {
 			c.cast(i, row.Text)
 		}
 	}
-	if c.site.Kind = c.Type.Kind; c.Type.Kind == row.Null {
+	c.site.Kind = c.Type.Kind
+	if c.Type.Kind == row.Null {
 		fault.Throw(at, "function %s(%s) does not exist; check its arguments, or add a cast",
 			name, strings.Join(types, ", "))
 	}

@@ -27,7 +27,8 @@ func arrayAgg(c call) {
 }
 
 func stringAgg(c call) {
-	if c.Type.Kind = row.Text; c.kind == row.Bytea {
+	c.Type.Kind = row.Text
+	if c.kind == row.Bytea {
 		c.Type.Kind = row.Bytea
 	}
 	c.cast(0, c.Type.Kind)

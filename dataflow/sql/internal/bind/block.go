@@ -213,7 +213,8 @@ func (b *block) table(name string, at fault.Pos) alias {
 	var seen []string
 	for o := b; o != nil; o = o.parent {
 		for _, a := range o.aliases {
-			if seen = append(seen, a.name); a.name == name {
+			seen = append(seen, a.name)
+			if a.name == name {
 				return a
 			}
 		}

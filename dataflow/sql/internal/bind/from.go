@@ -183,7 +183,8 @@ func (b *block) join(j *ast.JoinExpr, before scope) item {
 	if n.Join != rel.Inner {
 		n.Cond, cond = cond, nil
 	}
-	if on.node = n; slices.ContainsFunc(right.node.Free(), left.node.Columns().Touch) {
+	on.node = n
+	if slices.ContainsFunc(right.node.Free(), left.node.Columns().Touch) {
 		if n.Join == rel.Full || n.In[0] != left.node {
 			fault.Throw(at, "a RIGHT or FULL JOIN cannot be lateral; use JOIN or LEFT JOIN")
 		}

@@ -58,7 +58,8 @@ func (c *Catalog) createFunction(s *ast.CreateFunctionStmt) {
 	if body == nil || s.ReturnType == nil || s.ReturnType.Setof {
 		fault.Refuse(c.start, "a function that is more than one expression", functionForm)
 	}
-	if f.body = c.x.Cast(b.bind(body, functionBody, 0), c.x.Type(s.ReturnType).Bare(), expr.Assignment); isStrict {
+	f.body = c.x.Cast(b.bind(body, functionBody, 0), c.x.Type(s.ReturnType).Bare(), expr.Assignment)
+	if isStrict {
 		f.body = c.when(present, f.body)
 	}
 	c.functions[name] = f

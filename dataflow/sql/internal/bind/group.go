@@ -49,7 +49,8 @@ func (b *block) call(f *ast.FuncCall, allows parts) *rel.Call {
 		filtered := func(e *expr.Expr) *expr.Expr { return b.filtered(c.Filter, e) }
 		args, c.Order = apply(args, filtered), resort(c.Order, apply(rel.Sorted(c.Order), filtered))
 	}
-	if c.Func = *aggregate.Bind(b.x, name, c.At, args); c.Fold == nil {
+	c.Func = *aggregate.Bind(b.x, name, c.At, args)
+	if c.Fold == nil {
 		c.Order, c.Distinct = nil, c.Distinct && c.Extreme == 0
 	}
 	return c

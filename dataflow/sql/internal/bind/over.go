@@ -171,7 +171,8 @@ func (b *block) frame(w *ast.WindowDef) rel.Frame {
 		}
 	case f.IsRows:
 		v := b.constant(w.StartOffset, "a frame", bigintType)
-		if f.Before = v.N; v.IsNull() {
+		f.Before = v.N
+		if v.IsNull() {
 			f.Before = -1
 		}
 	case len(w.OrderClause) != 1:

@@ -71,7 +71,8 @@ func checkTokens(s *fault.Script, tokens []*ast.ScanToken) {
 		text, last := s.Text[t.Start:t.End], len(passes)-1
 		switch {
 		case text == "(" || text == "[":
-			if passes = append(passes, passes[last]); i > 0 && slices.Contains(triedTwice, tokens[i-1].Token) {
+			passes = append(passes, passes[last])
+			if i > 0 && slices.Contains(triedTwice, tokens[i-1].Token) {
 				passes[last+1] *= 2
 			}
 		case text == ")" || text == "]":
@@ -81,7 +82,8 @@ func checkTokens(s *fault.Script, tokens []*ast.ScanToken) {
 		case t.Token == ast.Token_Op && strings.Contains(text, "`"):
 			fault.Throw(s.At(t.Start), `backticks do not quote names; write "name"`)
 		}
-		if opened++; text != "(" {
+		opened++
+		if text != "(" {
 			opened = 0
 		}
 		if work += passes[len(passes)-1]; len(passes) > maxNesting+1 || work > maxWork {

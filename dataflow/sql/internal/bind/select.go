@@ -305,7 +305,8 @@ func (b *block) limit(s *ast.SelectStmt, order []rel.Sort) {
 		fault.Refuse(b.at(s.LimitOffset), "OFFSET without LIMIT or with TIES", "give a plain LIMIT")
 	case limit != rel.NoLimit:
 		n := b.top(nil, order, offset+limit, b.at(s.LimitCount))
-		if n.Offset = offset; hasTies {
+		n.Offset = offset
+		if hasTies {
 			n.Rank = "rank"
 		}
 		b.add(n)

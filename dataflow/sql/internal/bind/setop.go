@@ -126,7 +126,8 @@ func (b *block) values(lists []*ast.Node) (q rel.Query) {
 	}
 	for i := range width {
 		column := connector.Column{Name: "column" + strconv.Itoa(i+1)}
-		if q.Names = append(q.Names, column.Name); i < len(b.targets) {
+		q.Names = append(q.Names, column.Name)
+		if i < len(b.targets) {
 			column = b.targets[i]
 		} else {
 			rows := slices.Collect(slices.Chunk(s.Args, width))

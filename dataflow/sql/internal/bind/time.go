@@ -89,7 +89,8 @@ func (b *block) timeFunction(f *ast.FuncCall, a *ast.Alias) item {
 			q.Names, q.Exprs = append(q.Names, bound), append(q.Exprs, n.New[i])
 		}
 	}
-	if q.Node = n; in.aliases != nil {
+	q.Node = n
+	if in.aliases != nil {
 		name = in.aliases[0].name
 	}
 	return b.itemOf(q, name, a)
@@ -151,7 +152,8 @@ func (b *block) windowSize(n *rel.Node, args []*ast.Node) {
 	}
 	isOfDays := micros == 0 && (w.Func != "hop" || w.Step%windows.Day == 0)
 	if isOfDays && n.Time.Type.Kind == row.Timestamptz && b.Zone != time.UTC {
-		if w.Zone = b.Zone; w.Offset%windows.Day != 0 {
+		w.Zone = b.Zone
+		if w.Offset%windows.Day != 0 {
 			fault.Refuse(b.at(args[1]), "an offset of hours for days in a time zone",
 				"subtract it from the time column")
 		}
@@ -194,7 +196,8 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 		}
 		n.Exprs = append(n.Exprs, key)
 	}
-	if on.node = right.node; j.Jointype == ast.JoinType_JOIN_INNER {
+	on.node = right.node
+	if j.Jointype == ast.JoinType_JOIN_INNER {
 		on.where(cond)
 		return b.merged(j, on.node, left, right)
 	}

@@ -255,7 +255,8 @@ func (b *Binder) subscripts(e *Expr, list []*ast.Node) *Expr {
 func (b *Binder) fold(e *Expr) *Expr {
 	most := 16 << 10
 	for _, a := range e.Args {
-		if most += len(a.Value.S) + 16; a.Op != OpConst {
+		most += len(a.Value.S) + 16
+		if a.Op != OpConst {
 			return e
 		}
 	}

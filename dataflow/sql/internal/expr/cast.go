@@ -71,7 +71,8 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	}
 	r := &Expr{Op: OpCast, Type: to, At: e.At, Args: []*Expr{e}}
 	isCut := c == Explicit && to.Precision != 0 && cmp.Or(to.Elem, to.Kind) == row.Text
-	if r.detail = b.zoneOf(r); isCut {
+	r.detail = b.zoneOf(r)
+	if isCut {
 		r.detail = strings.TrimSpace("cut " + r.detail)
 	}
 	site, f := b.site(e.At, cmp.Or(to.Elem, to.Kind)), conversion(from, to, isCut)
@@ -114,7 +115,8 @@ func conversion(from, to row.Type, isCut bool) builtin.One {
 		return f
 	}
 	return func(c *builtin.Site, v row.Value) row.Value {
-		if v = f(c, v); isCut {
+		v = f(c, v)
+		if isCut {
 			v.S = row.Prefix(v.S, int64(to.Precision))
 		}
 		v, err := row.Fit(v, to)
@@ -174,7 +176,8 @@ func (b *Binder) typeAndUnit(n *ast.TypeName) (t row.Type, unit string) {
 	mods := n.Typmods
 	next := func(least, most int32) int32 {
 		v := mods[0].GetAConst().GetIval()
-		if mods = mods[1:]; v == nil || v.Ival < least || v.Ival > most {
+		mods = mods[1:]
+		if v == nil || v.Ival < least || v.Ival > most {
 			fault.Throw(at, "the modifier of %s must be an integer from %d to %d", name, least, most)
 		}
 		return v.Ival
@@ -195,7 +198,8 @@ func (b *Binder) typeAndUnit(n *ast.TypeName) (t row.Type, unit string) {
 	case name == "varchar":
 		t.Precision = next(1, 10<<20)
 	case t.Kind == row.Numeric:
-		if t.Precision = next(1, 1000); len(mods) > 0 {
+		t.Precision = next(1, 1000)
+		if len(mods) > 0 {
 			t.Scale = int16(next(-1000, 1000))
 		}
 	case t.Kind == row.Timestamp || t.Kind == row.Timestamptz || t.Kind == row.Interval:
@@ -226,7 +230,8 @@ func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 		fault.Check(e.At, err)
 		e = Const(v, t.Bare(), e.At)
 	}
-	if e = b.Cast(e, t, Explicit); unit == "second" {
+	e = b.Cast(e, t, Explicit)
+	if unit == "second" {
 		return e
 	}
 	return b.Call("date_trunc", cmp.Or(at, e.At), Const(row.TextOf(unit), textType, at), e)

@@ -97,7 +97,8 @@ func (b *Binder) test(op string, at fault.Pos, left, right **Expr) *Expr {
 	if t != boolType {
 		fault.Throw(at, "the operator %s must return boolean here, not %v", op, t)
 	}
-	if *right = args[1]; (*left).Type.Kind == row.Null {
+	*right = args[1]
+	if (*left).Type.Kind == row.Null {
 		*left = args[0]
 	}
 	return b.Call(op, at, Column(1, (*left).Type, at), Column(2, (*right).Type, at))
@@ -175,7 +176,8 @@ func (b *Binder) in(at fault.Pos, x *Expr, fixed, others []*Expr) *Expr {
 	}
 	for _, e := range fixed {
 		v := e.Compile(nil)(nil)
-		if set[row.Canonical(v)] = true; v.IsNull() {
+		set[row.Canonical(v)] = true
+		if v.IsNull() {
 			missing = v
 		}
 	}

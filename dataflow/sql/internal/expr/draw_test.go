@@ -76,7 +76,8 @@ func (d drawer) text(t row.Type) string {
 	case k == row.Array:
 		all := make([]string, d.IntN(4))
 		for i := range all {
-			if all[i] = "NULL"; d.IntN(6) > 0 {
+			all[i] = "NULL"
+			if d.IntN(6) > 0 {
 				all[i] = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(d.text(t.Element())) + `"`
 			}
 		}
@@ -163,7 +164,8 @@ func (d drawer) call(s *builtin.Signature) string {
 		case t.Elem == builtin.Elem:
 			t = elem.Array()
 		}
-		if args[i] = d.literal(t); t.Kind == row.Text && slices.Contains(s.Patterns, i) {
+		args[i] = d.literal(t)
+		if t.Kind == row.Text && slices.Contains(s.Patterns, i) {
 			args[i] = quoted(d.pattern(s, i)) + "::text"
 		}
 	}

@@ -46,7 +46,8 @@ func (r result) isRefusal() bool {
 func (r *result) add(t row.Type, v row.Value, zone *time.Location) {
 	t, text := cmp.Or(t.Bare(), row.Type{Kind: row.Text}), "<null>"
 	if !v.IsNull() {
-		if text = row.Format(v, zone); v.Kind != t.Kind || row.Of(v).At(0) != v {
+		text = row.Format(v, zone)
+		if v.Kind != t.Kind || row.Of(v).At(0) != v {
 			text = fmt.Sprintf("malformed %#v", v)
 		}
 	}

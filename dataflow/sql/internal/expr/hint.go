@@ -172,7 +172,8 @@ func castHint(from, to row.Kind) string {
 func describe(name string, types []row.Type) string {
 	names := make([]string, len(types))
 	for i, t := range types {
-		if names[i] = t.String(); t.Kind >= builtin.Any {
+		names[i] = t.String()
+		if t.Kind >= builtin.Any {
 			names[i] = "any"
 		} else if t.Elem >= builtin.Any {
 			names[i] = "array"

@@ -41,7 +41,8 @@ func (b *Binder) Reaches(e *Expr, i int) *Expr {
 			if when := result - 1; when >= i {
 				c.Args[when] = Const(row.Value{}, c.Args[when].Type, e.At)
 			}
-			if c.Args[result] = no; result == i {
+			c.Args[result] = no
+			if result == i {
 				c.Args[result], c.Args[last] = yes, no
 			}
 		}

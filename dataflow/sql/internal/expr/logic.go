@@ -151,7 +151,8 @@ func (b *Binder) caseExpr(n *ast.CaseExpr, at fault.Pos) *Expr {
 	for _, when := range n.Args {
 		args = append(args, b.Bind(when.GetCaseWhen().Expr), b.Bind(when.GetCaseWhen().Result))
 	}
-	if args = append(args, Const(row.Value{}, row.Type{}, at)); n.Defresult != nil {
+	args = append(args, Const(row.Value{}, row.Type{}, at))
+	if n.Defresult != nil {
 		args[len(args)-1] = b.Bind(n.Defresult)
 	}
 	if n.Arg == nil {

@@ -61,7 +61,8 @@ func (j *judge) ask(t *testing.T, list string) (r result) {
 		list = "* FROM " + list
 	}
 	answer := j.conn.ExecParams(context.Background(), "SELECT "+list, nil, nil, nil, nil).Read()
-	if r.err = answer.Err; j.conn.IsClosed() {
+	r.err = answer.Err
+	if j.conn.IsClosed() {
 		t.Fatalf("%s: %v", list, r.err)
 	}
 	for _, values := range answer.Rows {
@@ -206,7 +207,8 @@ func (j *judge) signatures(t *testing.T) {
 					compared++
 				}
 			}
-			if total, refused = total+calls, refused+calls-compared; compared < calls/4 {
+			total, refused = total+calls, refused+calls-compared
+			if compared < calls/4 {
 				t.Errorf("%s%v: only %d of %d calls were not refused", name, s.Args, compared, calls)
 			}
 		}

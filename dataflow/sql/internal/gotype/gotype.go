@@ -98,7 +98,8 @@ func pointerTo(t reflect.Type, elem Converter) Converter {
 		}
 		return row.Value{}, nil
 	}, func(p unsafe.Pointer, v row.Value) error {
-		if *(*unsafe.Pointer)(p) = nil; v.IsNull() {
+		*(*unsafe.Pointer)(p) = nil
+		if v.IsNull() {
 			return nil
 		}
 		*(*unsafe.Pointer)(p) = reflect.New(t).UnsafePointer()

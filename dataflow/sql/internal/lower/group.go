@@ -110,7 +110,8 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	}
 	option := s.timed()
 	if closer == nil {
-		if option = s.stores(true); in.updates || len(n.Exprs) > 0 {
+		option = s.stores(true)
+		if in.updates || len(n.Exprs) > 0 {
 			s.unbounded(in.grows,
 				"rows for each key of %[1]s for ever; if new keys keep coming, partition by a window, "+
 					"or read recent(%[1]s, interval)")
@@ -120,7 +121,8 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 		s.grows = ""
 	}
 	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, append(rel.Sorted(n.Order), columns...)), s.name, option))
-	if out.pass(in, columns); showsRank {
+	out.pass(in, columns)
+	if showsRank {
 		out.add(n.New[0], n.Rank+"()")
 	}
 	for _, c := range columns {

@@ -62,7 +62,8 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 	}
 
 	left.isTimed, right.isTimed = left.isTimed && n.Join != rel.Full, right.isTimed && n.Join == rel.Inner // or NULL
-	if out.carry(left, d.Columns[0], 0, max(to, 0)); n.Join == rel.Mark {
+	out.carry(left, d.Columns[0], 0, max(to, 0))
+	if n.Join == rel.Mark {
 		out.add(n.New[0], "exists")
 	} else {
 		out.carry(right, d.Columns[1], 0, max(-from, 0))

@@ -246,7 +246,8 @@ func (f *Flow) union(n *rel.Node) stream {
 			t, ok := in.timing(column)
 			texts, common, isTimed = append(texts, in.text(column)), common.or(t), isTimed && ok
 		}
-		if out.add(column, strings.Join(texts, "|")); isTimed {
+		out.add(column, strings.Join(texts, "|"))
+		if isTimed {
 			out.setTiming(column, common)
 		}
 	}

@@ -158,7 +158,8 @@ func (f *Flow) debezium(t *rel.Sink, s *step, updates dataflow.Stream[steps.Upda
 		}
 		b := []byte("{")
 		for i, c := range columns {
-			if v, r = r.Next(); i > 0 {
+			v, r = r.Next()
+			if i > 0 {
 				b = append(b, ", "...)
 			}
 			b = row.AppendJSON(append(row.AppendJSON(b, row.TextOf(c.Name), t.Zone), ": "...), v, t.Zone)

@@ -60,13 +60,15 @@ func declaration(t *rel.Source) string {
 func (f *Flow) scan(n *rel.Node) stream {
 	t, in := n.Source, f.read(n.Source)
 	s := stream{texts: map[expr.ID]string{}, zone: f.catalog.Zone}
-	if s.origin, s.digest = hash(t.Name), hash(t.Name); t.Key != nil {
+	s.origin, s.digest = hash(t.Name), hash(t.Name)
+	if t.Key != nil {
 		s.from, s.updates, s.hasTable, s.isStored = in.Table.Updates(), true, true, true
 	} else {
 		s.from, s.grows, s.isTimed = *in.Rows, t.Name, n.Clock != nil
 	}
 	for i, c := range t.Columns {
-		if s.add(n.New[i], t.Name+"."+c.Name); c.IsUnused {
+		s.add(n.New[i], t.Name+"."+c.Name)
+		if c.IsUnused {
 			s.names[i] = ""
 		}
 	}

@@ -143,7 +143,8 @@ func (s *stream) addBounds(w *rel.Node, in stream) {
 	end, text := timing{-1, -1, new(*w.Windows), true}, fmt.Sprintf("%v(%s)", w.Windows, in.text(w.Time))
 	s.add(w.New[0], text+".start")
 	s.add(w.New[1], text+".end")
-	if s.setTiming(w.New[1], end); w.Windows.Func != "session" {
+	s.setTiming(w.New[1], end)
+	if w.Windows.Func != "session" {
 		s.setTiming(w.New[0], end.start())
 	}
 }

@@ -43,7 +43,8 @@ func Conjuncts(e *expr.Expr) (all []*expr.Expr) {
 
 	branches := make([][]*expr.Expr, len(e.Args))
 	for i, a := range e.Args {
-		if branches[i] = Conjuncts(a); i == 0 {
+		branches[i] = Conjuncts(a)
+		if i == 0 {
 			all = branches[0]
 		}
 		all, _ = Split(all, func(c *expr.Expr) bool { return slices.ContainsFunc(branches[i], c.Equal) })

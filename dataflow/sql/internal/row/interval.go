@@ -183,7 +183,8 @@ func appendInterval(b []byte, v Value) []byte {
 		if last < 0 && n > 0 {
 			b = append(b, '+')
 		}
-		if b = append(strconv.AppendInt(b, int64(n), 10), [...]string{" year", " mon", " day"}[i]...); n != 1 {
+		b = append(strconv.AppendInt(b, int64(n), 10), [...]string{" year", " mon", " day"}[i]...)
+		if n != 1 {
 			b = append(b, 's')
 		}
 		b, last = append(b, ' '), n

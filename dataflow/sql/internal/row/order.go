@@ -95,7 +95,8 @@ func AppendOrder(b []byte, v Value, descending, nullsFirst bool) []byte {
 		return append(b, 2)
 	}
 	start := len(b) + 1
-	if b = appendAscending(append(b, 1), v); descending {
+	b = appendAscending(append(b, 1), v)
+	if descending {
 		invert(b[start:])
 	}
 	return b
@@ -144,12 +145,14 @@ func orderNumeric(b []byte, v Value) []byte {
 	if math.IsNaN(sign) {
 		return append(b, 5)
 	}
-	if b = append(b, byte(2+min(max(sign, -2), 2))); math.Abs(sign) != 1 {
+	b = append(b, byte(2+min(max(sign, -2), 2)))
+	if math.Abs(sign) != 1 {
 		return b
 	}
 	start := len(b)
 	digits, exponent := v.Digits(make([]byte, 0, 24))
-	if b = append(append(binary.BigEndian.AppendUint32(b, uint32(exponent)^1<<31), digits...), 0); sign < 0 {
+	b = append(append(binary.BigEndian.AppendUint32(b, uint32(exponent)^1<<31), digits...), 0)
+	if sign < 0 {
 		invert(b[start:])
 	}
 	return b

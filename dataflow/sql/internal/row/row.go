@@ -32,7 +32,8 @@ func Append(b []byte, v Value) []byte {
 	default:
 		more := bits.Len64(uint64(v.N^v.N>>63)) / 8
 		b = binary.LittleEndian.AppendUint64(append(b, byte(v.Kind)|byte(more<<5)), uint64(v.N))
-		if b = b[:len(b)-7+more]; v.Kind < Text {
+		b = b[:len(b)-7+more]
+		if v.Kind < Text {
 			return b
 		}
 		b = append(b, v.Scale)
@@ -69,7 +70,8 @@ func (r Row) Next() (v Value, rest Row) {
 			}
 		}
 		unused := uint(64-8*size) & 63
-		if v.N, r = int64(u<<unused)>>unused, r[size:]; v.Kind < Text {
+		v.N, r = int64(u<<unused)>>unused, r[size:]
+		if v.Kind < Text {
 			return v, r
 		}
 		v.Scale, r = r[0], r[1:]

@@ -52,7 +52,8 @@ func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 	case Array:
 		v, err = parseArray(trim(text), t.Element(), zone)
 	default:
-		if v = TextOf(text); !utf8.ValidString(text) || strings.IndexByte(text, 0) >= 0 {
+		v = TextOf(text)
+		if !utf8.ValidString(text) || strings.IndexByte(text, 0) >= 0 {
 			err = errSyntax
 		}
 	}
@@ -97,7 +98,8 @@ func parseInt(s string, k Kind) (Value, error) {
 		if err != nil {
 			return v, err
 		}
-		if n = v.N; v.S != "" {
+		n = v.N
+		if v.S != "" {
 			return Value{}, errRange
 		}
 	}
@@ -133,7 +135,8 @@ func parseBytea(s string) (Value, error) {
 	}
 	for {
 		plain, rest, found := strings.Cut(s, `\`)
-		if b = append(b, plain...); !found {
+		b = append(b, plain...)
+		if !found {
 			return Value{Kind: Bytea, S: string(b)}, nil
 		}
 		if strings.HasPrefix(rest, `\`) {

@@ -77,8 +77,11 @@ func (b *bag) add(c dataflow.Scope, e entry) (before int64) {
 	}
 	if i < h.Len {
 		e.Weight += b.at(c, &h, i).Weight
-	} else if h.Len++; i >= scanned {
-		check(b.places.Put(c, id, i))
+	} else {
+		h.Len++
+		if i >= scanned {
+			check(b.places.Put(c, id, i))
+		}
 	}
 
 	switch {
@@ -101,7 +104,8 @@ func (b *bag) add(c dataflow.Scope, e entry) (before int64) {
 func (b *bag) remove(c dataflow.Scope, h *head, i int64) {
 	if h.Len--; i < h.Len {
 		last := b.at(c, h, h.Len)
-		if b.set(c, h, i, last); i >= scanned {
+		b.set(c, h, i, last)
+		if i >= scanned {
 			check(b.places.Put(c, fingerprint(last.Row), i))
 		} else if h.Len >= scanned {
 			check(b.places.Delete(c, fingerprint(last.Row)))

@@ -153,7 +153,8 @@ func (c *calc) compileExpand(n *rel.Node, rest []*rel.Node) func() {
 			args[i] = eval(c.values)
 		}
 		c.values[last] = row.IntOf(0)
-		if n.Set.Each(args, c.values[first:last], yield); n.Join == rel.Left && c.values[last].N == 0 {
+		n.Set.Each(args, c.values[first:last], yield)
+		if n.Join == rel.Left && c.values[last].N == 0 {
 			clear(c.values[first : last+1])
 			next()
 		}
@@ -295,7 +296,8 @@ func (c *calc) emit(key, r row.Row) {
 	if c.bytes+size > operator.BatchBytes {
 		c.flush()
 	}
-	if c.bytes += size; c.batch == nil {
+	c.bytes += size
+	if c.batch == nil {
 		c.batch = c.pool.New()
 	}
 	var room int

@@ -40,7 +40,8 @@ func (d *Join) mayMatch(key row.Row) bool {
 
 // appendRow appends a row of the result.
 func (d *Join) appendRow(b []byte, pair [2]row.Row, problem *fault.Error) []byte {
-	if b = append(append(b, pair[0]...), pair[1]...); d.Cond != nil {
+	b = append(append(b, pair[0]...), pair[1]...)
+	if d.Cond != nil {
 		b = row.Append(b, problemOf(problem))
 	}
 	return b
@@ -109,7 +110,8 @@ func (s side) each(c *context, f func(entry) int64) {
 		e := s.bag.at(c, &h, i)
 		if matches := f(e); matches != e.Matches {
 			e.Matches = matches
-			if s.bag.set(c, &h, i, e); i == 0 {
+			s.bag.set(c, &h, i, e)
+			if i == 0 {
 				check(s.bag.heads.Set(c, h))
 			}
 		}
@@ -153,7 +155,8 @@ func (j *join) change(c *context, this int, in Change) {
 		if !j.pair(c, this, e, o) {
 			return o.Matches
 		}
-		if matches += o.Weight; !j.isOuter(other) {
+		matches += o.Weight
+		if !j.isOuter(other) {
 			return o.Matches
 		}
 		if j.cond != nil {
@@ -165,7 +168,8 @@ func (j *join) change(c *context, this int, in Change) {
 		}
 		return o.Matches
 	})
-	if j.alone(c, this, e, matches); j.cond != nil {
+	j.alone(c, this, e, matches)
+	if j.cond != nil {
 		e.Matches = matches
 		j.sides[this].add(c, e)
 	}

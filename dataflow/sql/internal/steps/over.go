@@ -94,7 +94,8 @@ func (o *over) OnTimer(c *context, at time.Time) error {
 		check(o.waiting.Delete(c, key))
 	}
 	if peers != nil {
-		if o.emit(c, &f, peers, now); expires && isLast && !c.AtEnd() {
+		o.emit(c, &f, peers, now)
+		if expires && isLast && !c.AtEnd() {
 			c.SetTimer(at.Add(windows.Duration(o.Frame.Before + 1)))
 		}
 	}
@@ -123,7 +124,8 @@ func (o *over) leave(c *context, f *frame) {
 // emit adds rows that the order does not tell apart to a frame, and emits them.
 func (o *over) emit(c *context, f *frame, peers []row.Row, now int64) {
 	rank, last := f.Next+1, peers[len(peers)-1]
-	if f.Peers++; !o.Frame.IsRows {
+	f.Peers++
+	if !o.Frame.IsRows {
 		for _, r := range peers {
 			o.enter(c, f, r, now)
 		}

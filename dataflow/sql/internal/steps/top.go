@@ -93,7 +93,8 @@ func (t *top) Process(c *context, in Change) error {
 	rest := in.Row.Decode(t.values)
 	t.buf = appendOrder(t.buf[:0], t.Order, t.values)
 	cut, matters := len(t.buf), best.Last == "" || text(t.buf) <= best.Last
-	if t.buf = append(t.buf, rest...); !t.Appends {
+	t.buf = append(t.buf, rest...)
+	if !t.Appends {
 		t.all.add(c, text(t.buf), placed{in.Weight, cut})
 	}
 	if !matters {
@@ -238,7 +239,8 @@ func (t *top) emitRun(c *context, it item, x run, weight int64, at time.Time) {
 		if t.ShowsRank {
 			b = row.Append(b, row.IntOf(x.rank))
 		}
-		if c.EmitAt(Change{t.rows.End(b), weight}, at); t.Rank == "row_number" {
+		c.EmitAt(Change{t.rows.End(b), weight}, at)
+		if t.Rank == "row_number" {
 			x.rank++
 		}
 	}

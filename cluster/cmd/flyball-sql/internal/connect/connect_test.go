@@ -187,7 +187,8 @@ func TestSecretsAreRefused(t *testing.T) {
 		`'http', url = 'http://hunter2@127.0.0.1/'`, `'http', url = 'http://127.0.0.1/?access_token=hunter2'`,
 	} {
 		err := p.build(`CREATE TABLE unused (n int) WITH (connector = ` + options + `); SELECT 1`)
-		if p.refuses(err, "job.sql:1:", "cannot have a secret"); strings.Contains(fmt.Sprint(err), "hunter2") {
+		p.refuses(err, "job.sql:1:", "cannot have a secret")
+		if strings.Contains(fmt.Sprint(err), "hunter2") {
 			t.Errorf("the error shows the secret: %v", err)
 		}
 	}

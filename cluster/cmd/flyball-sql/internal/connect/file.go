@@ -139,7 +139,8 @@ func outputOf(t *connector.Table, path string) (format.File[row], file.Compressi
 	if extension == ".tsv" {
 		o.Fail("path", `the files would end in .csv; write that, and delimiter = '\t'`)
 	}
-	if checkChanges(t, name); name == "csv" {
+	checkChanges(t, name)
+	if name == "csv" {
 		return rowformat.CSVOutput(t), c
 	}
 	return rowformat.JSONOutput(t), c

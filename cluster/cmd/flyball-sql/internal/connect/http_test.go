@@ -61,7 +61,8 @@ func TestHTTP(t *testing.T) {
 	} {
 		p.await(func() string {
 			w := httptest.NewRecorder()
-			if p.job.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/tables/"+path, nil)); w.Code != http.StatusOK {
+			p.job.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/tables/"+path, nil))
+			if w.Code != http.StatusOK {
 				return fmt.Sprint(w.Code)
 			}
 			return strings.TrimSpace(w.Body.String())

@@ -90,7 +90,8 @@ func (k *broker) compacted(topic string) func() string {
 		ctx, cancel := context.WithTimeout(k.Context(), 50*time.Millisecond)
 		defer cancel()
 		for _, r := range client.PollFetches(ctx).Records() {
-			if latest[string(r.Key)] = fmt.Sprintf("%s %s", r.Key, r.Value); r.Value == nil {
+			latest[string(r.Key)] = fmt.Sprintf("%s %s", r.Key, r.Value)
+			if r.Value == nil {
 				delete(latest, string(r.Key))
 			}
 		}

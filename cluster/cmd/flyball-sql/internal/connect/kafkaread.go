@@ -84,8 +84,10 @@ func viaJSON[T any](k *topic, part, encoding string, decode func([]byte) (T, err
 
 // cutSchemaID removes the zero and the four bytes that clients of a registry write before JSON, too.
 func cutSchemaID(data []byte, to *json.RawMessage) error {
-	if *to = data; len(data) > 5 && data[0] == 0 {
-		if *to = data[5:]; data[5] != '{' {
+	*to = data
+	if len(data) > 5 && data[0] == 0 {
+		*to = data[5:]
+		if data[5] != '{' {
 			return errors.New("it begins with the ID of a schema, and is no JSON; for Avro, add the option registry")
 		}
 	}
@@ -95,7 +97,8 @@ func cutSchemaID(data []byte, to *json.RawMessage) error {
 // rowDecoder returns the decoder of values that are rows. It returns "" for a tombstone.
 func (k *topic) rowDecoder() func([]byte) (row, error) {
 	objects := rowformat.NewJSON(k.table)
-	if k.parts = append(k.parts, objects); k.encoding == "avro" {
+	k.parts = append(k.parts, objects)
+	if k.encoding == "avro" {
 		objects.AlwaysUnwrap()
 	}
 	return viaJSON(k, "value", k.encoding, objects.DecodeMessage)
@@ -107,7 +110,8 @@ func (k *topic) keyDecoder() func([]byte) (row, error) {
 		return func(data []byte) (row, error) { return rowformat.ParseKey(key, string(data)) }
 	}
 	objects := rowformat.NewJSON(key)
-	if objects.AlwaysUnwrap(); k.format == "debezium" {
+	objects.AlwaysUnwrap()
+	if k.format == "debezium" {
 		objects.GuessTypes()
 	}
 	return viaJSON(k, "key", k.keyEncoding(), func(text []byte) (row, error) {
@@ -137,7 +141,8 @@ func (k *topic) changeDecoder() func(kafka.Record, *rowformat.Change) error {
 	}
 	decodeKey := k.keyDecoder()
 	return func(r kafka.Record, c *rowformat.Change) (err error) {
-		if *c, err = decode(r.Value); c.Millis == 0 && !r.Time.IsZero() {
+		*c, err = decode(r.Value)
+		if c.Millis == 0 && !r.Time.IsZero() {
 			c.Millis = r.Time.UnixMilli()
 		}
 		if err != nil || c.Key != "" {

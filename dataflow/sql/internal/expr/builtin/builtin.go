@@ -101,7 +101,8 @@ func declare(name, form string, f any) (all []*Signature) {
 		for _, shorter := range all {
 			shorter.Defaults = append(shorter.Defaults, new(Site).must(row.Parse(text, t, nil)))
 		}
-		if s.Args = append(s.Args, t); strings.HasSuffix(arg, "!") {
+		s.Args = append(s.Args, t)
+		if strings.HasSuffix(arg, "!") {
 			s.Patterns = append(s.Patterns, i)
 		}
 	}

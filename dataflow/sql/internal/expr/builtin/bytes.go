@@ -55,7 +55,8 @@ func encode(c *Site, a, encoding value) value {
 	case "base64":
 		const perLine = 57
 		for line := range slices.Chunk([]byte(a.S), perLine) {
-			if b = base64.StdEncoding.AppendEncode(b, line); len(line) == perLine {
+			b = base64.StdEncoding.AppendEncode(b, line)
+			if len(line) == perLine {
 				b = append(b, '\n')
 			}
 		}

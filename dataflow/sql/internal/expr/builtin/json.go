@@ -216,7 +216,8 @@ func joinJSON(_ *Site, a, b value) value {
 
 // edit sets the value at a path, or deletes it if to is empty.
 func (c *Site) edit(a, path value, to row.JSON, creates bool) value {
-	if c.need(!isScalar(row.JSON(a.S)), "cannot change a path in a scalar"); path.S == "" || len(a.S) == 2 && !creates {
+	c.need(!isScalar(row.JSON(a.S)), "cannot change a path in a scalar")
+	if path.S == "" || len(a.S) == 2 && !creates {
 		return a
 	}
 	return c.editPart(row.JSON(a.S), elements(path), to, creates).Value()
@@ -226,7 +227,8 @@ func (c *Site) editPart(j row.JSON, path []value, to row.JSON, creates bool) row
 	if len(path) == 0 {
 		return to
 	}
-	if c.need(!path[0].IsNull(), "an element of the path is null"); isScalar(j) {
+	c.need(!path[0].IsNull(), "an element of the path is null")
+	if isScalar(j) {
 		return j
 	}
 	all := j.Members()

@@ -34,7 +34,8 @@ var matchers = table{
 	"regexp_matches(text, text!, text!=) text[]": func(c *Site, a []value, yield func(string, value)) {
 		flags := strings.ReplaceAll(a[2].S, "g", "")
 		for _, m := range c.regex(a[1].S, flags, forGroups).all(a[0].S, 0) {
-			if yield("", groups(a[0].S, m)); flags == a[2].S {
+			yield("", groups(a[0].S, m))
+			if flags == a[2].S {
 				break
 			}
 		}
@@ -124,7 +125,8 @@ func likeEscape(c *Site, pattern, escape value) value {
 		if isEscape || !isEscaped && r == '\\' {
 			b = append(b, '\\')
 		}
-		if isEscaped = isEscape; !isEscape {
+		isEscaped = isEscape
+		if !isEscape {
 			b = utf8.AppendRune(b, r)
 		}
 	}
@@ -172,7 +174,8 @@ func groups(s string, match []int) value {
 
 // start returns the offset of a character, counted from 1; an offset beyond the text if it is beyond its end.
 func (c *Site) start(a value, n int64) int {
-	if c.need(n > 0, "start must be 1 or more"); n > 1 && n > length(a)+1 {
+	c.need(n > 0, "start must be 1 or more")
+	if n > 1 && n > length(a)+1 {
 		return len(a.S) + 1
 	}
 	return len(take(a, n-1).S)

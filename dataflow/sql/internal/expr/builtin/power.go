@@ -16,7 +16,8 @@ import (
 const maxPrecision = 500
 
 func squareRoot(c *Site, a value) value {
-	if c.need(!(a.Sign() < 0), negativeRoot); a.IsSpecial() {
+	c.need(!(a.Sign() < 0), negativeRoot)
+	if a.IsSpecial() {
 		return a
 	}
 	_, power := leading(a)
@@ -73,14 +74,16 @@ func (c *Site) inexact(exponent int, a, b value, f func(e *apd.ErrDecimal, x, y 
 }
 
 func naturalLogarithm(c *Site, a value) value {
-	if c.need(!(a.Sign() <= 0), badLogarithm); a.IsSpecial() {
+	c.need(!(a.Sign() <= 0), badLogarithm)
+	if a.IsSpecial() {
 		return a
 	}
 	return c.inexact(c.logOrder(a), a, a, (*apd.ErrDecimal).Ln)
 }
 
 func logarithm(c *Site, base, a value) value {
-	if c.need(!(min(base.Sign(), a.Sign()) <= 0), badLogarithm); base.IsSpecial() || a.IsSpecial() {
+	c.need(!(min(base.Sign(), a.Sign()) <= 0), badLogarithm)
+	if base.IsSpecial() || a.IsSpecial() {
 		return special(a.Sign() / base.Sign())
 	}
 	c.need(row.Compare(base, whole(1)) != 0, byZero)
@@ -94,7 +97,8 @@ func exponential(c *Site, a value) value {
 		return special(math.Exp(a.Sign()))
 	}
 	exponent := approximate(a) / math.Ln10
-	if c.exact(0, exponent < row.MaxDigits); exponent < -maxInexact-1 {
+	c.exact(0, exponent < row.MaxDigits)
+	if exponent < -maxInexact-1 {
 		return row.Round(whole(0), maxInexact)
 	}
 	return c.inexact(int(exponent), a, a, (*apd.ErrDecimal).Exp)
@@ -125,7 +129,8 @@ func power(c *Site, a, b value) value {
 	} else if d != 0 {
 		exponent = math.Log1p(d) / math.Ln10 * approximate(b)
 	}
-	if c.exact(0, exponent < row.MaxDigits); exponent < -maxInexact-1 {
+	c.exact(0, exponent < row.MaxDigits)
+	if exponent < -maxInexact-1 {
 		return row.Round(whole(0), maxInexact)
 	}
 	x, places := row.Canonical(a).Decimal()

@@ -40,7 +40,8 @@ func (c *Site) regex(pattern, flags string, use int) *regex {
 		source := c.toRE2(pattern, flags)
 		r, s := &regex{Regexp: c.compile(source)}, survey{}
 		tree, _ := syntax.Parse(source, syntax.Perl)
-		if s.walk(tree, new(big.Int)); s.hasAnchor {
+		s.walk(tree, new(big.Int))
+		if s.hasAnchor {
 			r.later = c.compile("(?s:.)(" + source + ")")
 		}
 		switch {
@@ -203,7 +204,8 @@ func (s *survey) walk(re *syntax.Regexp, next *big.Int) (first *big.Int, mayBeEm
 		for _, sub := range re.Sub {
 			f, isEmpty := s.walk(sub, next)
 			s.isAmbiguous = s.isAmbiguous || new(big.Int).And(taken, f).Sign() != 0
-			if taken.Or(taken, first.Or(first, f)); isEmpty {
+			taken.Or(taken, first.Or(first, f))
+			if isEmpty {
 				taken, mayBeEmpty = taken.Or(taken, next), true
 			}
 		}

@@ -121,7 +121,8 @@ func (s *scanner) read(p piece) {
 			return strings.EqualFold(w, s.rest[:min(len(w), len(s.rest))])
 		})
 		s.check(i >= 0)
-		if s.rest = s.rest[len(all[i]):]; len(all) == 12 {
+		s.rest = s.rest[len(all[i]):]
+		if len(all) == 12 {
 			s.set(&s.month, i+1)
 		} else if len(all) == 2 {
 			s.half, s.hasHalves = i, true
@@ -134,7 +135,8 @@ func (s *scanner) readNumber(p piece) {
 	s.rest = drop(row.TextOf(s.rest), int64(len(p.ordinal))).S
 	switch p.field {
 	case "YY":
-		if s.check(digits != 3); digits < 3 {
+		s.check(digits != 3)
+		if digits < 3 {
 			n = 1970 + (n+30)%100
 		}
 		fallthrough
@@ -166,10 +168,12 @@ func (s *scanner) readOffset(p piece) {
 		s.rest = s.rest[1:]
 	}
 	// A separator of the template may have taken the sign.
-	if s.sign = 1; (hasSign || s.spare > 0) && strings.HasSuffix(s.text, "-"+s.rest) {
+	s.sign = 1
+	if (hasSign || s.spare > 0) && strings.HasSuffix(s.text, "-"+s.rest) {
 		s.sign = -1
 	}
-	if s.zoneHour, _ = s.number(2, p.isBare); p.field == "OF" && strings.HasPrefix(s.rest, ":") {
+	s.zoneHour, _ = s.number(2, p.isBare)
+	if p.field == "OF" && strings.HasPrefix(s.rest, ":") {
 		s.rest = s.rest[1:]
 		s.zoneMinute, _ = s.number(2, p.isBare)
 	}

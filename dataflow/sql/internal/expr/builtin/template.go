@@ -147,7 +147,8 @@ func (p piece) ofCalendar(t time.Time) int64 {
 func (p piece) appendNumber(b []byte, n int64) []byte {
 	width := widths[p.field]
 	if n < 0 {
-		if b, n = append(b, '-'), -n; p.field == "DD" || p.isFraction() {
+		b, n = append(b, '-'), -n
+		if p.field == "DD" || p.isFraction() {
 			width--
 		}
 	}

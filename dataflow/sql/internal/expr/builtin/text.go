@@ -131,7 +131,8 @@ func capitalize(s string) string {
 
 func position(c *Site, a, part value) value {
 	before, _, found := strings.Cut(a.S, part.S)
-	if a.S = before; !found {
+	a.S = before
+	if !found {
 		return c.number(0)
 	}
 	return c.number(length(a) + 1)
@@ -166,11 +167,13 @@ func translate(c *Site, a []value) value {
 
 func splitPart(c *Site, a []value) value {
 	s, separator, n := a[0].S, cmp.Or(a[1].S, "\x00"), a[2].N // no text has a zero byte
-	if c.need(n != 0, "field position must not be zero"); n < 0 {
+	c.need(n != 0, "field position must not be zero")
+	if n < 0 {
 		n += int64(strings.Count(s, separator)) + 2
 	}
 	for part := ""; n > 0 && s != ""; n-- {
-		if part, s, _ = strings.Cut(s, separator); n == 1 {
+		part, s, _ = strings.Cut(s, separator)
+		if n == 1 {
 			return row.TextOf(part)
 		}
 	}
