@@ -1,4 +1,4 @@
-// Package actors runs flows.
+// Package actors (engine only; do not import, except for Config in tests) runs flows.
 //
 //   - A [Job] is a flow that is ready to run. [New] makes it from a graph and a [Config].
 //   - An attempt is one execution of the flow, from a checkpoint to the end or to a failure. A [RestartPolicy] says

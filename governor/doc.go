@@ -1,8 +1,7 @@
-// Package governor controls how fast a job runs: how much data each input channel of
-// a task may have in flight, how checkpoints are written, and when the next checkpoint
-// begins. It also explains its decisions. The package is pure: it turns observations
-// into decisions and uses no clock, goroutine or I/O. Package actors measures the
-// observations, asks for a decision once in each control period and carries it out.
+// Package governor (engine only; do not import) controls how fast a job runs: how much data each input channel of a
+// task may have in flight, how checkpoints are written, and when the next checkpoint begins. It also explains its
+// decisions. The package is pure: it turns observations into decisions and uses no clock, goroutine or I/O. Package
+// actors measures the observations, asks for a decision once in each control period and carries it out.
 //
 // The main types:
 //
@@ -139,6 +138,4 @@
 //
 // Package credit counts the credit of channels. A policy knows nothing about other tasks
 // except the grants of its neighbors.
-//
-// Programs do not import this package; it belongs to the engine.
 package governor

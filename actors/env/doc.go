@@ -1,5 +1,5 @@
-// Package env holds the parts of the outside world that tests replace: the clock, and the points of
-// a run at which a test may end the process.
+// Package env (engine only; do not import) holds the parts of the outside world that tests replace: the clock, and the
+// points of a run at which a test may end the process.
 //
 //   - [Clock] reads processing time, wall time, and monotonic time for differences.
 //   - [Wait] and [Within] limit how long a goroutine waits.
@@ -23,6 +23,4 @@
 //	}
 //
 // Several goroutines may reach a point at the same time. Package actors/snapshot injects disk errors.
-//
-// The package belongs to the engine: programs do not import it.
 package env

@@ -1,4 +1,5 @@
-// Package host runs the tasks that a job has on one node. Only this package imports the actor library.
+// Package host (engine only; do not import) runs the tasks that a job has on one node. Only this package imports the
+// actor library.
 //
 //   - A [Host] runs the tasks of one attempt after the other, and keeps their state. It carries out the requests of
 //     package actors/message.

@@ -1,5 +1,5 @@
-// Package memory enforces the memory goal (-memory). All decisions about it are made here; tasks, hosts and the command
-// line report sizes and obey.
+// Package memory (engine only; do not import) enforces the memory goal (-memory). All decisions about it are made here;
+// tasks, hosts and the command line report sizes and obey.
 //
 //   - Before a job starts, [Divide] divides the goal into a [Bound], or refuses it (bound.go).
 //   - While it runs, tasks report their keyed state to the [State] of their host. It stops the job when the state has

@@ -1,4 +1,5 @@
-// Package message has the messages between the leader of an attempt, its tasks, and their hosts.
+// Package message (engine only; do not import) has the messages between the leader of an attempt, its tasks, and their
+// hosts.
 //
 // The leader leads an attempt only by these messages, whether a task runs in its process or in another one. Each
 // message is a plain value, which neither side changes after it has been sent.
@@ -21,6 +22,5 @@
 // [Encode] and [Decode] carry a message to another process of the same build. The message that arrives is equal to
 // the one that was sent, except that errors lose their type. Decode refuses unknown and invalid messages.
 //
-// Records, watermarks and barriers travel on channels between tasks, not as messages. The package belongs to the
-// engine: programs do not import it.
+// Records, watermarks and barriers travel on channels between tasks, not as messages.
 package message

@@ -1,4 +1,4 @@
-// Package meter measures the work of tasks.
+// Package meter (engine only; do not import) measures the work of tasks.
 //
 //   - A [Meter] has the counts of one task. The task writes them, and any goroutine may read them.
 //   - [Conditions] describe the process and the job to the tasks of a host, such as the time of the next checkpoint
@@ -15,6 +15,4 @@
 //	total := m.Busy.Read(clock.Mono())
 //
 // All functions return at once. Package actors/stats explains the measurements, and package governor acts on them.
-//
-// The package belongs to the engine: programs do not import it.
 package meter

@@ -1,4 +1,4 @@
-// Package restore restores checkpoints into flows that may have changed since.
+// Package restore (engine only; do not import) restores checkpoints into flows that may have changed since.
 //
 //   - A [Restored] gives a checkpoint's state to the tasks of an attempt. There may be more or fewer tasks than
 //     when the checkpoint was taken.
@@ -16,6 +16,5 @@
 // Nothing changes before New has compared all steps with the checkpoint, and before every sink has confirmed that the
 // flow owns its output.
 //
-// Package actors/snapshot stores state, and package dataflow/state gives it to operators. The package belongs to the
-// engine: programs do not import it.
+// Package actors/snapshot stores state, and package dataflow/state gives it to operators.
 package restore

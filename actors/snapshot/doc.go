@@ -1,4 +1,4 @@
-// Package snapshot stores the checkpoints of one flow durably in a directory.
+// Package snapshot (engine only; do not import) stores the checkpoints of one flow durably in a directory.
 //
 // The main types:
 //
@@ -87,6 +87,4 @@
 // # Elsewhere
 //
 // Package dataflow/state defines the contents of segments. Package lead decides when checkpoints are taken.
-//
-// The package belongs to the engine: programs do not import it.
 package snapshot

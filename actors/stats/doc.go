@@ -1,4 +1,4 @@
-// Package stats describes the status of a job, and judges it.
+// Package stats (engine only; do not import) describes the status of a job, and judges it.
 //
 //   - A [Job] is a snapshot of a job: its phase, its checkpoints, and a [Task] with counters for each subtask.
 //   - [Lately] tells how a task spent the last seconds, and [Process] how much of the machine the process used.
@@ -27,6 +27,4 @@
 // line or computes an event time, and the process has at most 1,000 goroutines. The past of findings begins anew with
 // each leader. A finding is logged after 3 s, with title, cause, step, evidence and remedy, and as gone after 15 s
 // without it. Bottlenecks and fills have the level info.
-//
-// The package belongs to the engine: programs do not import it.
 package stats

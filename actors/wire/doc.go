@@ -1,4 +1,5 @@
-// Package wire defines the data that the hosts of a job exchange and the interface of the network between them.
+// Package wire (engine only; do not import) defines the data that the hosts of a job exchange and the interface of the
+// network between them.
 //
 // The main types:
 //
@@ -31,6 +32,4 @@
 //
 // Package dataflow/codec/column encodes batches, package actors/message defines messages, and package governor/credit
 // decides when a task may send.
-//
-// The package belongs to the engine: programs do not import it.
 package wire

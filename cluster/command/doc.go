@@ -1,4 +1,4 @@
-// Package command implements the command line of programs that link flows.
+// Package command (engine only; do not import) implements the command line of programs that link flows.
 //
 //   - [Options] configure a program, and [Run] executes a command line.
 //   - A [Command] is a command that a program or a connector adds.
@@ -21,6 +21,4 @@
 //	func main() { os.Exit(command.Main(command.Options{Flows: []*dataflow.Flow{Late}})) }
 //
 // Package runner runs the flow, package api serves -http, and package report draws pages and pictures.
-//
-// The package belongs to the engine: programs do not import it.
 package command

@@ -1,4 +1,4 @@
-// Package link connects the nodes of a cluster over TCP.
+// Package link (engine only; do not import) connects the nodes of a cluster over TCP.
 //
 // The main types:
 //
@@ -46,6 +46,4 @@
 //
 // The network does not limit how much is queued: credits do. It keeps about 4 MiB at most of what it has sent on a
 // connection. The caller decides which nodes belong to the cluster and how to handle the loss of a peer.
-//
-// The package belongs to the engine: programs do not import it.
 package link

@@ -1,4 +1,4 @@
-// Package node runs the jobs of a cluster on one machine, together with the other nodes.
+// Package node (engine only; do not import) runs the jobs of a cluster on one machine, together with the other nodes.
 //
 // Its types:
 //
@@ -117,6 +117,4 @@
 //
 // Package control keeps the cluster state, package member knows which nodes there are, and package place chooses nodes.
 // Package command knows the arguments of jobs.
-//
-// The package belongs to the engine: programs do not import it.
 package node

@@ -1,4 +1,5 @@
-// Package replica keeps replicas of state directories on other nodes, so that a lost disk loses no checkpoint.
+// Package replica (engine only; do not import) keeps replicas of state directories on other nodes, so that a lost disk
+// loses no checkpoint.
 //
 // The main types:
 //
@@ -61,6 +62,4 @@
 //
 // Package stores decides which node keeps which replicas and when one is replaced. Package actors/snapshot
 // reads segments.
-//
-// The package belongs to the engine: programs do not import it.
 package replica

@@ -1,5 +1,5 @@
-// Package tiers measures the places in which a flow can keep its state, with the code that a flow would use: tables of
-// package state, the store of package snapshot, the spill file, replicas and buckets.
+// Package tiers (engine only; do not import) measures the places in which a flow can keep its state, with the code that
+// a flow would use: tables of package state, the store of package snapshot, the spill file, replicas and buckets.
 //
 //   - A [Place] is a directory, a replica or a bucket. It times one [Checkpoint] with its restore, or [Misses].
 //   - [Measure] takes places through checkpoints of several sizes, and returns a [Report] with a [Tier] for each.
@@ -39,6 +39,4 @@
 // They are below .flyball-tiers-ID in a directory, and flyball-tiers-ID/ in a bucket. A later measurement of the
 // place removes the files of a killed process: in a directory after a minute, and in a bucket after a day. A node
 // cleans its own directory when it starts. A new flow refuses a state directory that has only such files.
-//
-// The package belongs to the engine: programs do not import it.
 package tiers

@@ -1,5 +1,5 @@
-// Package timeouts has the times for which nodes wait for each other. All follow from one setting, the profile of the
-// network.
+// Package timeouts (engine only; do not import) has the times for which nodes wait for each other. All follow from one
+// setting, the profile of the network.
 //
 //	profile  tolerance  loss  patience  disk  answer  election  probe
 //	""       10 s       12 s  20 s      15 s  2 s     1 s       0.2 s
@@ -12,8 +12,6 @@
 //
 // The longer timeouts count only time in which the waiting process runs; see env.WithTimeout. One that keeps expiring
 // grows; see env.Patience.
-//
-// The package belongs to the engine: programs do not import it.
 package timeouts
 
 import (

@@ -1,6 +1,5 @@
-// Package codec encodes keys, values and records as bytes and decodes them. It also
-// decides whether bytes that an earlier version of a program has written can be read
-// into the current types.
+// Package codec (engine only; do not import) encodes keys, values and records as bytes and decodes them. It also
+// decides whether bytes that an earlier version of a program has written can be read into the current types.
 //
 // The main types and functions:
 //

@@ -1,5 +1,5 @@
-// Package failpoint names places in the engine, so that a simulator can count how often they are reached, and hold or
-// fail a node there.
+// Package failpoint (engine only; do not import) names places in the engine, so that a simulator can count how often
+// they are reached, and hold or fail a node there.
 //
 // A point is a variable of the package that it is in:
 //
@@ -7,8 +7,6 @@
 //
 // [Point.Hit] marks a rare branch. [Point.At] marks a step at which a fault can strike. Without a handler either costs
 // two atomic operations at most, so points stay out of code that runs for each record.
-//
-// The package belongs to the engine: programs do not import it.
 package failpoint
 
 import (

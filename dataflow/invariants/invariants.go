@@ -1,4 +1,5 @@
-// Package invariants checks, in tests, what the engine's comments promise and the compiler cannot see.
+// Package invariants (engine only; do not import) checks, in tests, what the engine's comments promise and the compiler
+// cannot see.
 //
 // With the build tag "invariants", [Enabled] is true. Each check is behind it, so the compiler drops the check from all
 // other builds:
@@ -9,8 +10,6 @@
 //
 // What only a check needs is kept in a [Value], which has no size without the tag. A check must not allocate for each
 // record, nor let a pointer escape, so that tests count the same allocations in both builds.
-//
-// The package belongs to the engine: programs do not import it.
 package invariants
 
 import (

@@ -1,5 +1,5 @@
-// Package plan describes a flow as a graph of named steps, and as the plan by which it runs: chains of steps, the
-// channels between them, and the tasks that run them.
+// Package plan (engine only; do not import) describes a flow as a graph of named steps, and as the plan by which it
+// runs: chains of steps, the channels between them, and the tasks that run them.
 //
 //   - [Graph] is the flow as its author wrote it: a list of [Step] values with their [Input] edges.
 //   - [Plan] is made from a graph by [Compile]. A [Vertex] is a chain of steps that one task runs, and an [Edge]
@@ -19,6 +19,4 @@
 //
 // The graph does not know the types of records, only the [operator.Shape] of batches. Package dataflow finds mistakes
 // in flows while it builds their graphs.
-//
-// The package belongs to the engine: programs do not import it.
 package plan

@@ -1,5 +1,6 @@
-// Package remedy has the phrases by which errors and warnings advise a setting. They name options in Go. A program
-// whose users have flags instead, such as flyball-transfer, sets [Phrases] before it runs a flow.
+// Package remedy (engine only; do not import) has the phrases by which errors and warnings advise a setting. They name
+// options in Go. A program whose users have flags instead, such as flyball-transfer, sets [Phrases] before it runs a
+// flow.
 //
 // The constants are arguments for [Say]. Released modules of connectors use them, so none may be removed.
 package remedy

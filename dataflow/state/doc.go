@@ -1,5 +1,5 @@
-// Package state keeps the keyed state of steps: tables from keys to values, split into key groups. A checkpoint freezes
-// all tables in constant time and writes only the changes, while the step goes on.
+// Package state (engine only; do not import) keeps the keyed state of steps: tables from keys to values, split into key
+// groups. A checkpoint freezes all tables in constant time and writes only the changes, while the step goes on.
 //
 //   - A key group is the unit in which state moves between subtasks. [GroupOf] maps the hash of a key to its group.
 //   - [OpenTable] creates a [Table] in a [Backend], or restores it. [Open] and [Keyed] are the same with types.

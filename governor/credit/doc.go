@@ -1,4 +1,4 @@
-// Package credit computes how much data a channel may have in flight.
+// Package credit (engine only; do not import) computes how much data a channel may have in flight.
 //
 // A channel connects one upstream subtask to one downstream subtask. Each end writes one
 // [Count] that the other end reads. The sender writes how much it has sent. The receiver
@@ -21,6 +21,4 @@
 //
 // The package has no goroutines, locks or clocks. Package actors keeps the counts in
 // shared memory, package simulate in variables.
-//
-// Programs do not import this package; it belongs to the engine.
 package credit

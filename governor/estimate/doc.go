@@ -1,4 +1,4 @@
-// Package estimate learns the cost of a task's work from measurements, and predicts it
+// Package estimate (engine only; do not import) learns the cost of a task's work from measurements, and predicts it
 // with a margin of error. It has no side effects.
 //
 // The main types:
@@ -23,6 +23,5 @@
 // All estimates are finite and not negative, whatever was observed. Negative or infinite
 // values and NaN are ignored.
 //
-// Package governor uses the estimates for its decisions. Programs do not import this
-// package; it belongs to the engine.
+// Package governor uses the estimates for its decisions.
 package estimate

@@ -1,6 +1,6 @@
-// Package simulate runs models of flows with the policies of package governor. It is a
-// discrete-event simulation without a clock or goroutines. It is used to test the
-// stability of policies and to plan capacity.
+// Package simulate (engine only; do not import) runs models of flows with the policies of package governor. It is a
+// discrete-event simulation without a clock or goroutines. It is used to test the stability of policies and to plan
+// capacity.
 //
 // The main types:
 //
@@ -46,6 +46,4 @@
 // Misses are those of a cache of the most recently used entries, by Che's approximation. Keys are drawn
 // independently. A miss adds its CPU time. Each 64 records with any miss wait for the latency once, or for 4 KiB a
 // miss at the task's share of the bandwidth if that takes longer.
-//
-// Programs do not import this package; it belongs to the engine.
 package simulate

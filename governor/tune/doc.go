@@ -1,6 +1,6 @@
-// Package tune chooses the settings of a running job and follows its input, after NoStop (Ye, Liu and Wu, ICPP 2021).
-// It is pure: it turns samples into settings. Package actors/internal/tuner measures the samples and puts the
-// settings in force.
+// Package tune (engine only; do not import) chooses the settings of a running job and follows its input, after NoStop
+// (Ye, Liu and Wu, ICPP 2021). It is pure: it turns samples into settings. Package actors/internal/tuner measures the
+// samples and puts the settings in force.
 //
 // The main types:
 //
@@ -73,6 +73,4 @@
 // restart with -tune on resumes the trials that -undo has stopped. Without that flag the job keeps a mode from tune
 // -mode if its last run had no -tune either. Otherwise the tuner is off, and the job has the parallelism of its
 // flags.
-//
-// Programs do not import this package; it belongs to the engine.
 package tune

@@ -1,5 +1,5 @@
-// Package workload estimates how much work each key group of a step causes, and decides which groups move to other
-// tasks. It has no side effects.
+// Package workload (engine only; do not import) estimates how much work each key group of a step causes, and decides
+// which groups move to other tasks. It has no side effects.
 //
 // Time passes in rounds. In each round:
 //
@@ -40,6 +40,4 @@
 // A key group does not return to a task for 30 seconds. A task gives nothing to one from which it has got work for 10
 // seconds, unless it is 50 % above the mean. When tasks have more than four partitions on average, cold partitions
 // merge with their neighbors along with the next move.
-//
-// Programs do not import this package; it belongs to the engine.
 package workload

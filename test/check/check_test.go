@@ -1,5 +1,4 @@
-// Package check tests the house rules: layers, importers of heavy libraries, purity by package, documented exports,
-// and no search in the text of an error.
+// Package check tests the house rules that CONTRIBUTING.md lists.
 //
 //	go test ./test/check
 //
@@ -48,6 +47,21 @@ var rules = map[string]struct {
 		"actors/b.go": `package a; func a() { s := strings.ToLower(err.Error()); _ = pattern.MatchString(s) }`,
 		"actors/c.go": `package a; func a() { _ = replacer.Replace(err.Error()) + strings.TrimSpace(e.Error) }`,
 		"actors/d.go": `package a; func a() { _ = err.Error() == "EOF" || err.Error() == logged }`,
+	}},
+	"if headers": {checkIfHeaders, map[string]string{
+		"actors/a.go":      `package a; func a() { if done = true; err != nil {}; if n := f(); n > 0 {} }`,
+		"actors/a_test.go": `package a; func a() { if f(); done {}; if s.n++; s.n > 9 {} }`,
+	}},
+	"edge": {checkEdge, map[string]string{
+		"actors/a/a.go":    "// Package a (engine only; do not import) is new.\npackage a",
+		"actors/host/a.go": "// Package host runs. It is (engine only; do not import).\npackage host",
+		"test/a/doc.go":    "// Package a tests.\npackage a",
+	}},
+	"hooks": {checkHooks, map[string]string{
+		"actors/a.go": `package a; var a, ok = operator.As[operator.Novel](nil)`,
+	}},
+	"phrases": {checkPhrases, map[string]string{
+		"actors/a.go": `package a; import "a/remedy"; var a = remedy.Say(remedy.Region) + remedy.Hidden`,
 	}},
 	"docs": {checkDocs, map[string]string{
 		"actors/a.go":  "// Package a.\npackage a; func A() {}",

@@ -1,4 +1,5 @@
-// Package remote keeps the checkpoints of a flow in a bucket, from which it resumes when no disk is left.
+// Package remote (engine only; do not import) keeps the checkpoints of a flow in a bucket, from which it resumes when
+// no disk is left.
 //
 //   - [Bucket] makes the requests. It repeats those that fail, and gives up those that stall.
 //   - [Survey] is the content of a bucket at one time. [Survey.Judge] compares a state directory with it.
@@ -80,6 +81,4 @@
 //   - A start waits for its first upload, and for the download of all savepoints. Each node uploads over one
 //     connection, and downloads over four, in ranges of up to 8 MiB. If a node is lost, the download begins again.
 //   - The leader needs about 200 bytes of memory for each segment of a checkpoint.
-//
-// The package belongs to the engine: programs do not import it.
 package remote

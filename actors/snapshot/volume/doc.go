@@ -1,4 +1,5 @@
-// Package volume stores records in Badger databases of limited size. It is the only importer of Badger.
+// Package volume (engine only; do not import) stores records in Badger databases of limited size. It is the only
+// importer of Badger.
 //
 // A [Volume] is one database. It is written by one process, then sealed, and in the end removed as a whole. A
 // [Record] is a key and a value in it. [Disk] accesses the files and sends all changes to [Replicas].
@@ -51,6 +52,4 @@
 //
 // Durable values are removed from the page cache. They are read again only after a failure, and would displace files
 // that other programs read. For the same reason at most 32 MiB wait to become durable.
-//
-// The package belongs to the engine: programs do not import it.
 package volume

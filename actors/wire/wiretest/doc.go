@@ -1,4 +1,4 @@
-// Package wiretest tests implementations of [wire.Network].
+// Package wiretest (engine only; do not import) tests implementations of [wire.Network].
 //
 //   - [Run] checks that an implementation keeps the promises of package wire.
 //   - [Connect] connects hosts by the implementation, and [Cut] breaks a connection.

@@ -1,5 +1,5 @@
-// Package column encodes batches of records column by column, for the connections between the
-// processes of one build. This is several times faster than encoding each record with package codec.
+// Package column (engine only; do not import) encodes batches of records column by column, for the connections between
+// the processes of one build. This is several times faster than encoding each record with package codec.
 //
 // The main terms:
 //

@@ -1,5 +1,6 @@
-// Package connector is the interface between a script and the services that its tables are in. The program flyball-sql
-// implements it. It may change between releases; a Go flow passes streams to package sql instead.
+// Package connector (engine only; do not import) is the interface between a script and the services that its tables are
+// in. The program flyball-sql implements it. It may change between releases; a Go flow passes streams to package sql
+// instead.
 package connector
 
 import (

@@ -99,7 +99,7 @@ func parseStory(text string) (s story, err error) {
 		case f[0] == "end":
 			s.end = f[1:]
 		default:
-			err = fmt.Errorf("bad line %q; see go doc ./test/system/stack", strings.TrimSpace(line))
+			err = fmt.Errorf("bad line %q; see test/system/stack/doc_test.go", strings.TrimSpace(line))
 		}
 		if err != nil {
 			return s, err

@@ -1,4 +1,5 @@
-// Package fabric connects hosts within one process, as cluster/link does between machines. It is for tests.
+// Package fabric (engine only; do not import) connects hosts within one process, as cluster/link does between machines.
+// It is for tests.
 //
 // A [Fabric] has nodes. Each [Node] is the [wire.Network] of one host. To connect two hosts, break the connection and
 // restore it:

@@ -1,5 +1,6 @@
-// Package rowformat encodes and decodes the rows of tables, for connectors. Its functions read the options that belong
-// to their format, and record mistakes there. Like package connector, it may change between releases.
+// Package rowformat (engine only; do not import) encodes and decodes the rows of tables, for connectors. Its functions
+// read the options that belong to their format, and record mistakes there. Like package connector, it may change
+// between releases.
 package rowformat
 
 import (
