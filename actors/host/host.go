@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
+	"github.com/flyball-stream/flyball/actors/internal/registry"
 	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
@@ -81,7 +82,7 @@ type Host struct {
 	connectors    *connector.Set // of the attempt whose leader is on this host
 	requests      *requests
 	courier       *remote.Courier
-	warned        sync.Map // messages of warnOnce
+	warned        registry.Registry // messages of warnOnce
 
 	// deploying is a semaphore, held while an attempt is deployed, started or halted.
 	deploying chan struct{}

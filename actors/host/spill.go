@@ -77,7 +77,7 @@ func (d *deployment) closeSpill() {
 
 // warnOnce logs a warning, unless the host has logged one with this message.
 func (h *Host) warnOnce(message string, args ...any) {
-	if _, warned := h.warned.LoadOrStore(message, true); !warned {
+	if _, warned := h.warned.LoadOrStore(message, nil); !warned {
 		h.Log.Warn(message, args...)
 	}
 }

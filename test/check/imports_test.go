@@ -34,7 +34,8 @@ var layers = []row{
 	{"actors/internal/tuner", "actors/env actors/stats dataflow/... governor/...",
 		"the tuner knows its job by an interface"},
 	{"actors/internal/task", "actors/internal/channel actors/internal/probe actors/env actors/memory actors/message " +
-		"actors/meter actors/restore actors/snapshot actors/spill actors/stats dataflow/... governor/...",
+		"actors/internal/registry actors/meter actors/restore actors/snapshot actors/spill actors/stats " +
+		"dataflow/... governor/...",
 		"a task does not know who leads it, nor whether the other end of a channel is near"},
 	{"actors/...", "actors/... dataflow/... governor/... proto/...",
 		"running in one process does not depend on there being others"},

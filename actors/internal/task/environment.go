@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
+	"github.com/flyball-stream/flyball/actors/internal/registry"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
@@ -78,7 +79,7 @@ type Environment struct {
 
 	stacks     env.Stacks
 	goroutines sync.WaitGroup
-	shared     sync.Map // by step; see [operator.Background]
+	shared     registry.Registry // by step; see [operator.Background]
 }
 
 func (e *Environment) stir() {
