@@ -84,7 +84,7 @@ func TestHandlerRights(t *testing.T) {
 				{records, nil, 200, "totals"}, {savepoint, nil, 403, "-read-only is Config.ReadOnly"},
 			}},
 			{cluster.Config{Token: "all", ViewToken: "view"}, []request{
-				{"GET /why", nil, 401, "(Config.Token)"},
+				{"GET /why", nil, 401, "-token is Config.Token"},
 				{"GET /why", []string{"Authorization", "Bearer view"}, 200, "sums"},
 				{savepoint, []string{"Authorization", "Bearer view"}, 403, "Config.ViewToken"},
 				{savepoint, []string{"Authorization", "Bearer all"}, 200, "savepoint"},

@@ -258,11 +258,11 @@ func TestStartRefuses(t *testing.T) {
 		{nil, cluster.Config{Parallelism: -1}, "Config.Parallelism is -1: want more than 0"},
 		{nil, cluster.Config{Memory: 512}, "Config.Memory is 512: want a size"},
 		{nil, cluster.Config{Inspect: "yes"}, "Config.Inspect is yes: want on or off"},
-		{nil, cluster.Config{From: 3}, "-from is Config.From, -state is Config.State"},
-		{nil, cluster.Config{Disk: 1 << 30}, "-memory is Config.Memory"},
+		{nil, cluster.Config{From: 3}, "a flag is the field of Config"},
+		{nil, cluster.Config{Disk: 1 << 30}, "-memory"},
 		{nil, cluster.Config{Governor: "none", Interval: cluster.AutoInterval}, "chooses the interval"},
-		{nil, cluster.Config{CopiesURL: "s3://b/p"}, "objects.Blobs} in cluster.Config"},
-		{nil, cluster.Config{Token: "t", ViewToken: "t"}, "-view-token is Config.ViewToken"},
+		{nil, cluster.Config{CopiesURL: "s3://b/p"}, "or cluster.Config"},
+		{nil, cluster.Config{Token: "t", ViewToken: "t"}, "a flag is the field of Config"},
 		{sumParams{Keys: 1, State: "see"}, cluster.Config{}, `"see"`},
 	} {
 		_, err := cluster.Start(t.Context(), sums, c.params, c.config)
@@ -273,6 +273,27 @@ func TestStartRefuses(t *testing.T) {
 	if _, err := cluster.Start(ended, sums, nil, cluster.Config{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
+}
+
+// TestUsersTextStays passes text that looks like advice through the log and an error.
+func TestUsersTextStays(t *testing.T) {
+	const text = "price + (-balance); go test -timeout 30s; } in cluster.Options"
+	virtual.TestOrLive(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		params := sumParams{Count: 1, Keys: 1, See: func(c *dataflow.Context[int64, int64], _ int64) error {
+			c.Logger().Warn(text, "remedy", text, "err", errors.New(text))
+			return operator.Permanent(errors.New(text))
+		}}
+		job, err := cluster.Start(t.Context(), sums, params, cluster.Config{
+			Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+		})
+		if err == nil {
+			err = job.Wait()
+		}
+		quoted := `="` + text + `"`
+		wantAll(t, logged.String(), "msg"+quoted, "remedy"+quoted, "err"+quoted)
+		wantAll(t, fmt.Sprint(err), text, "For cluster.Start, -state is Config.State.")
+	})
 }
 
 // TestStartRefusesState follows the remedy for a step that has lost its state.
@@ -404,7 +425,7 @@ func TestStartLeavesProcessAlone(t *testing.T) {
 	if err == nil {
 		err = job.Wait()
 	}
-	wantAll(t, fmt.Sprint(err), "the process needs", "a higher goal (Config.Memory)")
+	wantAll(t, fmt.Sprint(err), "the process needs", "a higher goal (-memory)")
 }
 
 // memoryOf returns the memory in the JSON of a status.

@@ -36,7 +36,7 @@ func (o *Options) openBlobs(address string) (_ blob.Store, name string, err erro
 }
 
 // bucket returns the bucket that the settings name, nil for none.
-func (o *Options) bucket(s *settings) (*actors.Bucket, error) {
+func (s *settings) bucket(o *Options) (*actors.Bucket, error) {
 	if s.CopiesURL == "" {
 		return nil, nil
 	}

@@ -172,7 +172,7 @@ func (a *app) buildJob(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Con
 	cfg.Logger, cfg.Faults = log, a.faults
 	tracing.Add(&cfg, a.TracerProvider, j.Flow, j.Name)
 	if err == nil {
-		cfg.Bucket, err = a.bucket(&i.settings)
+		cfg.Bucket, err = i.settings.bucket(&a.Options)
 	}
 	return g, cfg, err
 }

@@ -123,7 +123,7 @@ func (a *app) describeResumption(w io.Writer, p *plan.Plan) (*actors.Resumption,
 	cfg := a.config()
 	cfg.Logger = a.logger()
 	var err error
-	if cfg.Bucket, err = a.bucket(&a.settings); err != nil {
+	if cfg.Bucket, err = a.settings.bucket(&a.Options); err != nil {
 		return nil, &usageError{err}
 	}
 	r, err := actors.Resume(p.Graph, cfg)

@@ -66,7 +66,7 @@ func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	if err := m.CheckGoal(c.Engine.Goals.Memory); err != nil {
 		return c, &usageError{err}
 	}
-	if c.Engine.Bucket, err = a.bucket(&a.settings); err != nil {
+	if c.Engine.Bucket, err = a.settings.bucket(&a.Options); err != nil {
 		return c, &usageError{err}
 	}
 	c.Engine.Faults = a.faults

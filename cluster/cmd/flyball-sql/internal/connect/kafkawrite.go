@@ -57,7 +57,7 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 // so it could not delete stale rows.
 type noRefill string
 
-var _ operator.Checker = noRefill{}
+var _ operator.Checker = noRefill("")
 
 func (topic noRefill) Check(_ context.Context, t operator.Trial) error {
 	if !t.IsRefilled {

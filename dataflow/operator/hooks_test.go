@@ -1,0 +1,84 @@
+package operator
+
+import (
+	"context"
+	"go/token"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPackageCommentListsHooks(t *testing.T) {
+	text, err := os.ReadFile("doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for role, name := range roleNames {
+		var got, want []string
+		item := regexp.MustCompile(`//   - ` + name + `: .*(\n//     .*)*`).FindString(string(text))
+		for _, m := range regexp.MustCompile(`\[(\w+)\]`).FindAllStringSubmatch(item, -1) {
+			got = append(got, m[1])
+		}
+		for _, h := range hooks {
+			if h.roles&role != 0 && token.IsExported(h.Name()) {
+				want = append(want, h.Name())
+			}
+		}
+		slices.Sort(want)
+		if item == "" || !slices.Equal(got, want) {
+			t.Errorf("doc.go lists %v for a %s, want %v", got, name, want)
+		}
+	}
+}
+
+type (
+	acking       struct{ Source }
+	shortAck     struct{}
+	misspelled   struct{}
+	halfChecker  struct{}
+	getter       struct{}
+	withClient   struct{ *exec.Cmd }
+	hiding       struct{ Source }
+	showing      struct{ inner any }
+	typedWrapper struct{}
+)
+
+func (*acking) Committed(context.Context, uint64, []Committed) error   { return nil }
+func (shortAck) Committed(context.Context, []Committed) error          { return nil }
+func (misspelled) Commited(context.Context, uint64, []Committed) error { return nil }
+func (halfChecker) CheckAppend() error                                 { return nil }
+func (getter) Get(string) error                                        { return nil }
+func (s showing) Unwrap() any                                          { return s.inner }
+func (typedWrapper) Unwrap() Source                                    { return nil }
+
+func TestNearMisses(t *testing.T) {
+	source := RoleSource.NearMisses
+	for name, c := range map[string]struct {
+		got  []string
+		want string // a part of the only warning, or "" for none
+	}{
+		"right":           {source(&acking{}), ""},
+		"nil":             {source(nil), ""},
+		"nil pointer":     {source((*hiding)(nil)), ""},
+		"value":           {source(acking{}), "Committed of operator.acking; it has a pointer receiver"},
+		"signature":       {source(&shortAck{}), "Committed(context.Context, uint64, []operator.Committed) error"},
+		"spelling":        {source(misspelled{}), "rename Commited to Committed"},
+		"wrapped":         {source(showing{showing{shortAck{}}}), "Committed of operator.shortAck"},
+		"hidden":          {source(hiding{&acking{}}), "give its wrapper operator.hiding a method Unwrap() any"},
+		"nothing hidden":  {source(&acking{&acking{}}), ""},
+		"typed Unwrap":    {source(typedWrapper{}), "declare Unwrap() any"},
+		"embedded client": {source(withClient{}), ""},
+		"another role":    {RoleSink.NearMisses(shortAck{}), ""},
+		"half":            {RoleFormat.NearMisses(halfChecker{}), "add the method CheckDecode() error"},
+		"common name":     {RoleDestination.NearMisses(getter{}), ""},
+		"on the reader":   {RoleSource.Misplaced(getter{}, showing{&acking{}}), "belongs on the source"},
+		"on both":         {RoleSource.Misplaced(showing{&acking{}}, &acking{}), ""},
+	} {
+		if len(c.got) != min(len(c.want), 1) || !strings.Contains(strings.Join(c.got, ""), c.want) {
+			t.Errorf("%s: got %q, want %q", name, c.got, c.want)
+		}
+	}
+}
