@@ -1,4 +1,4 @@
-# The checks that need no root and no servers. .ci/run has the whole gate, and deep.yml the deep tier.
+# The levels of the gate, and the tests of all other modules. deep.yml has the deep tier.
 name: CI
 
 on:
@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [make lint, go test ./..., make vuln]
+        command: [make lint, go test ./..., make test, make race, make vuln]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -35,3 +35,20 @@ jobs:
         with:
           node-version: 22
       - run: ${{ matrix.command }}
+
+  # These tests mount file systems, make network namespaces or start servers.
+  root:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [make system, make connectors, make deep/measure, make deep/kubernetes]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" CHROMIUM=google-chrome ${{ matrix.command }}

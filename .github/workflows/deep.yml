@@ -39,22 +39,8 @@ jobs:
         with:
           fetch-depth: 0 # earlier releases are built from the history
           persist-credentials: false
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          cache: false # root has its own
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: "17"
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.11"
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends strace
+      - uses: ./.github/actions/setup
       # Some parts mount file systems or make network namespaces.
-      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" make deep NAME="$PART"
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" CHROMIUM=google-chrome make deep NAME="$PART"
         env:
           PART: ${{ matrix.part }}

@@ -65,10 +65,15 @@ func TestConstrainedFilesCallForPlatforms(t *testing.T) {
 	}
 }
 
-// TestAllModulesAreTested finds a module that neither the gate nor the deep tier runs.
+// TestAllModulesAreTested finds a module that the workflow of pull requests leaves out.
 func TestAllModulesAreTested(t *testing.T) {
 	enterCheckout(t)
-	commands := shell(t, "make -n system connectors deep/measure deep/kubernetes")
+	var targets []string
+	workflow := shell(t, "cat .github/workflows/ci.yml")
+	for _, m := range regexp.MustCompile(`make ([\w/]+)[,\]]`).FindAllStringSubmatch(workflow, -1) {
+		targets = append(targets, m[1])
+	}
+	commands := shell(t, "make -n "+strings.Join(targets, " "))
 	for _, file := range listFiles(t, "ls-files", "*/go.mod", ":!*/testdata/*", ":!*/web/*") {
 		if module := strings.TrimSuffix(file, "/go.mod"); !strings.Contains(commands, "go test -C "+module+" ") {
 			t.Errorf("nothing runs the tests of %s; add it to CONNECTORS in the Makefile", module)

@@ -1,0 +1,24 @@
+name: Set up
+description: Installs the programs that tests with servers and processes need.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.26"
+        cache: false # root has its own
+    - uses: actions/setup-node@v5
+      with:
+        node-version: 22
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: "17"
+    - uses: actions/setup-python@v6
+      with:
+        python-version: "3.11"
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends strace
+      shell: bash
