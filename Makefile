@@ -26,11 +26,9 @@ packages = $(patsubst github.com/flyball-stream/flyball/%,./%,$(shell go list -e
 RACED := ./actors ./actors/host ./actors/internal/task ./actors/snapshot ./cluster/link ./cluster/replica \
 	./cluster/internal/control ./cluster/internal/member
 
-# RACED_NODE are the tests of cluster/node that `race` runs, one for each activity of a node. Under the detector they
-# wait in real time.
-RACED_NODE := JobLife Rescale Drain RollingBuild NodeRestarts LeaderChanges StateOutlivesDisks BucketOutlivesCluster \
-	CloseDuringSubmission NothingOutlivesClose ManyRequestsAtOnce StreamThroughAnotherNode InspectThroughAnyNode \
-	TableThroughAnyNode Failure
+# RACED_NODE are the tests of cluster/node that `race` runs. Under the detector they wait in real time.
+RACED_NODE := JobLife Rescale Drain NodeRestarts LeaderChanges StateOutlivesDisks CloseDuringSubmission \
+	NothingOutlivesClose ManyRequestsAtOnce StreamThroughAnotherNode InspectThroughAnyNode Failure
 
 # tests returns the pattern of -run for some tests, which are named without the prefix Test.
 tests = ^Test($(shell echo $(1) | tr ' ' '|'))$$
@@ -57,7 +55,7 @@ BUF := $(WEB)/node_modules/.bin/buf
 # NAME selects what `deep`, `stress` and `measure` run. The last two pass FLAGS on to it.
 NAME :=
 FLAGS :=
-# BASE is the branch or commit with which `deep` compares the working tree.
+# BASE is the branch or commit with which `check` and `deep` compare the working tree.
 BASE := origin/main
 # N is the number of faults or seeds of `stress`, SEED the first seed, and TIME a duration. Each NAME has its defaults.
 N :=
@@ -88,7 +86,7 @@ TOOLCHAIN := go1.26.9
 #   CGO_ENABLED=0      as in the Dockerfile; only the race detector gets cgo
 CHECK_FLAGS := $(shell go env GOFLAGS) -tags=invariants -trimpath -buildvcs=false -gcflags=all=-dwarf=false \
 	'-toolexec=env GOGC=400' -vet=off -timeout=20m
-CHECKS := env lint test race system connectors deep stress release
+CHECKS := env check lint test race system connectors deep stress release
 $(CHECKS) deep/% stress/%: export GOFLAGS := $(CHECK_FLAGS)
 $(CHECKS) deep/% stress/%: export GOTOOLCHAIN := $(TOOLCHAIN)
 $(CHECKS) deep/% stress/%: export CGO_ENABLED := 0
@@ -113,6 +111,9 @@ build: ## Compile every package, and the commands into bin/
 env: ## Print the environment of the checks; after eval "$(make -s env)", go test shares their build cache
 	@for name in GOFLAGS GOTOOLCHAIN CGO_ENABLED; do printf 'export %s=%q\n' $$name "$${!name}"; done
 
+check: ## Check one change in a few minutes: format, vet and tests of the packages that differ from BASE, and the house rules
+	@test/kit/check "$(BASE)" "$(SERVERS)"
+
 # The levels of the gate, in the order of .ci/run. `go doc ./test/kit/level` explains the commands.
 
 LEVEL = go run ./test/kit/level -record "$(RECORD)"
@@ -127,7 +128,7 @@ export GORACE ?= atexit_sleep_ms=0
 lint: $(WEB_TOOLS) ## Check format, the house rules, links, schemas, workflows, the console, modules, vet and staticcheck
 	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) test/kit/lint $(MODULES)
 
-test: ## Run go test ./... with checked invariants
+test: ## Run go test ./... with checked invariants and more cases
 	$(LEVEL) test 'go test ./...'
 
 race: ## Run short tests of the engine under the race detector; needs gcc
@@ -135,15 +136,14 @@ race: ## Run short tests of the engine under the race detector; needs gcc
 		then 'go test $(RACE) -short -run $(call tests,$(RACED_NODE)) ./cluster/node' \
 		'go test -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
 
-system: $(WEB_TOOLS) ## Run the tests with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
+system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
 	$(LEVEL) system \
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
 		'go test -C test/draw/lake $(TEST) .' \
-		'go test -tags system $(TEST) ./test/system/why -run TestComputing -long' \
 		'go test ./actors -short -hosts 3 -scatter'
 
 connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba and Python
-	@$(WITH_SERVERS) $(LEVEL) connectors \
+	@$(WITH_SERVERS) $(LEVEL) -p 3 connectors \
 		$(foreach m,$(CONNECTORS) $(SQL),'go test -C $m $(TEST) ./...') \
 		'go test -tags servers $(TEST) $(filter-out $(BUILDS_RELEASES),$(call packages,./...))'
 
@@ -231,7 +231,7 @@ stress/spill: ## With state on disk: N (50) kills, two failed reads and a move f
 	$(E2E) -run 'TestSpill' -trials=$(or $(N),50) $(FLAGS)
 
 stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cluster 5 times, each with all disks deleted
-	$(WITH_SERVERS) go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . \
+	$(WITH_SERVERS) go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . -long \
 		-kills=$(or $(N),30) -cluster-kills=5 -outage=$(or $(TIME),1m) -seed=$(SEED) $(FLAGS)
 
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
@@ -239,7 +239,7 @@ stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and prom
 		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
 
 stress/month: ## Play N (1) months of migrations, releases and accidents on PostgreSQL, with their days in drawn order
-	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 2 ./internal/month \
+	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 2 ./internal/month -long \
 		-months=$(or $(N),1) -seed=$(SEED) -orders=300000 -kills=3 $(FLAGS)
 
 stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a server that is away for TIME (5m)
@@ -336,14 +336,14 @@ measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB a
 		go test -C test/measure ./bench -v -run '^$$' -bench Flights -benchtime 1x -flights.in="$(abspath $(IN))" $(FLAGS)
 
 measure/failover: ## Kill one of three nodes N (20) times, and measure the time until new output is committed
-	$(E2E) -run 'TestFailover$$' -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
+	$(E2E) -run 'TestFailover$$' -long -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
 
 measure/wide: ## Run parallelism 256 on three nodes, and compare the CPU time at 64 with that at 6 and 2 (5 minutes)
 	$(E2E) -run 'TestWide' -long -wide.tasks=256 -wide.rounds=300
 	$(call program,nexmark) -wide 64 -query q5,q18,q20 -n 6000000 $(FLAGS)
 
 measure/scale: ## Run a job on N (10,30,100) nodes in virtual time, lose a node and a zone, and print what a node pays
-	go test -tags system -count=1 -timeout 0 ./test/system/stack -v -run 'TestScale$$' -nodes=$(or $(N),$(SIZES)) $(FLAGS)
+	go test -tags system -count=1 -timeout 0 ./test/system/stack -v -run 'TestScale$$' -long -nodes=$(or $(N),$(SIZES)) $(FLAGS)
 measure/scale: SIZES = 10,30,100
 
 measure/transfer: ## Compare moving 2 GB of files through Kafka with OpenMSIStream; needs Java, Maven and Python
@@ -357,7 +357,7 @@ measure/tiers: ## Compare simulate, calibrated at 100 MB, with runs at 1 GB, in 
 	$(call program,tiers) $(FLAGS)
 
 measure/resume: ## Compare resuming from a bucket with a plain download plus a local restore, on real stores
-	$(WITH_SERVERS) go test -C examples/orders -run '^$$' -bench Resume -benchtime 3x . $(FLAGS)
+	$(WITH_SERVERS) go test -C examples/orders -run '^$$' -bench Resume -benchtime 3x . -long $(FLAGS)
 
 measure/governor: ## Compare no policy, Spark's PID and the governor, in out/governor (two hours)
 	$(call program,governor) -in "$(IN)" $(FLAGS)

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/window"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -116,6 +117,7 @@ func (c counting) Step(o *governor.Observation, d *governor.Decision) {
 // TestClockDoesNotPileUp keeps a task inside user code for ten minutes. The ticks of the clock must not fill its
 // mailbox.
 func TestClockDoesNotPileUp(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		var steps atomic.Int64

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/task"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -127,6 +128,7 @@ func secondsTo(n int) (all []int64) {
 // distance in event time between readers, which determines the size of the windows' state, does not depend on the
 // splits, and neither does the number of readers.
 func TestSplitsAreReadTogether(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n, drift = 12_000, 10 * time.Minute
 	for _, c := range []struct {
@@ -166,6 +168,7 @@ func TestSplitsAreReadTogether(t *testing.T) {
 // TestSplitsAreReadTogetherAfterFailures does the same with failures and stops in between, and with another
 // parallelism after each. A checkpoint has each split exactly once.
 func TestSplitsAreReadTogetherAfterFailures(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n = 6000
 	for _, overlap := range []bool{false, true} {

@@ -107,6 +107,7 @@ func (f *apart) result() (lines []string) {
 // TestEventTimesStayApart restarts a flow whose tasks are at different event times, with the same and with other
 // numbers of tasks. No window fires twice, and exactly the records that are late without the restart are late.
 func TestEventTimesStayApart(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for name, spec := range map[string]window.Spec{
 		"tumbling":          window.Tumbling(time.Second),

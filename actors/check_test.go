@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -161,6 +162,7 @@ func TestLateRefusalKeepsCheckpoints(t *testing.T) {
 
 // TestOnlyProgressResetsRestarts fails in the same way behind checkpoints.
 func TestOnlyProgressResetsRestarts(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		src    pulse

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -68,6 +69,7 @@ func (e *epochs) check(savepoint uint64, trouble string, stores int) {
 // these to the remaining hosts. Until then the job reports the missing parts, unless no host can read them. The state
 // is on disk.
 func TestSavepointComesHome(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		dir, killed := t.TempDir(), make(chan struct{})

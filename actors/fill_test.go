@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/window"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -124,6 +125,7 @@ func updatesOf(t intTable, name string) dataflow.Keyed[int, intUpdate] {
 
 // TestFill adds steps, changes a function and goes back, in each mode of the engine.
 func TestFill(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for name, cfg := range map[string]Config{
 		"one task": {},
@@ -249,6 +251,7 @@ func TestChangeDuringFill(t *testing.T) {
 
 // TestFillAfterGoingBack resumes from a savepoint, and then with a sink that has lost rows.
 func TestFillAfterGoingBack(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		s, out := newShop(t, Config{Parallelism: 2}), newMirror()
@@ -303,6 +306,7 @@ func TestDrainAndRescaleDuringFill(t *testing.T) {
 
 // TestFillBehindLatest has a Latest between the table and the sink. One that is timed must be new, as it holds updates.
 func TestFillBehindLatest(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, when := range []dataflow.Release{dataflow.AtBarrier(), dataflow.Every(time.Second)} {
 		virtual.Test(t, func(t *testing.T) {
@@ -375,6 +379,7 @@ func relayed(t intTable, opts ...dataflow.Option) intTable {
 
 // TestPlanOfChanges checks what a start would do, without and with DropState.
 func TestPlanOfChanges(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	v1, nothing := dataflow.Version(1), func(intTable) {}
 	sum := func(opts ...dataflow.Option) func(intTable) { return func(t intTable) { totals(t, 0, 5, opts...) } }

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -34,6 +35,7 @@ func (m fullMirror) write(updates dataflow.Stream[intUpdate], name string, opts 
 // TestFillAtOnce stops a fill and lets the next one end. One full sink gets its rows during the fill, and another one
 // at the barrier.
 func TestFillAtOnce(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	flag := []dataflow.Option{fillsAtOnce}
 	for name, c := range map[string]struct {

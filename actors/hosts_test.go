@@ -108,6 +108,7 @@ func TestHostsPrepareTogether(t *testing.T) {
 
 // TestHostsComeAndGo disconnects, delays and kills hosts at random moments. Every count arrives exactly once.
 func TestHostsComeAndGo(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	seeds := uint64(long.Cases(1, 2, 20))
 	for seed := range seeds {

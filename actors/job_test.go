@@ -186,7 +186,7 @@ func checkCounts(t *testing.T, n int, got []operator.Entry[int, int64]) {
 
 func TestRestartAfterFailure(t *testing.T) {
 	t.Parallel()
-	const n = 1_000_000
+	n := fewerIfRaced(1_000_000)
 	var mu sync.Mutex
 	failures := 0
 	// Only one split fails: if two failed in one attempt, there would be one restart fewer.
@@ -224,7 +224,7 @@ func TestRestartAfterFailure(t *testing.T) {
 
 func TestStopAndGoOn(t *testing.T) {
 	t.Parallel()
-	const n = 1_000_000
+	n := fewerIfRaced(1_000_000)
 	dir := t.TempDir()
 	out := newLedger[operator.Entry[int, int64]]()
 	for run := 0; ; run++ {

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -141,6 +142,7 @@ func closeWindows(s arrivalStream) arrivalStream {
 
 // TestLatencySinceArrival compares the histogram with the latency that each record has had.
 func TestLatencySinceArrival(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {

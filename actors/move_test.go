@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -25,7 +26,7 @@ func seedsOfMoves(usual, short uint64) uint64 {
 	switch {
 	case *moveSeeds > 0:
 		return *moveSeeds
-	case testing.Short():
+	case long.Few():
 		return short
 	}
 	return usual

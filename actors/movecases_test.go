@@ -21,6 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/window"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -90,6 +91,7 @@ func (p *passes) add(point string) {
 // TestMoveLoadsState moves more entries to another host than a task may get at one barrier. Counts move at a single
 // barrier, because the host loads them before. Windows take several.
 func TestMoveLoadsState(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const keys = 140_000
 	for name, c := range map[string]struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -85,6 +86,7 @@ func (w *laggingWriter) Close() error { return nil }
 // TestMovesKeepOrderInSinks moves keys away from writers that still have records of them on the way. The next writer
 // must not overtake these, or an older value would stay in a table. Only a sharded sink is not waited for.
 func TestMovesKeepOrderInSinks(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const records = 3000
 	for name, c := range map[string]struct{ isChained, sharded bool }{

@@ -33,6 +33,7 @@ func windowedUnion(
 // TestIdleTaskHoldsRecords lets a source fall silent while a step behind it still holds its records back. Event
 // time must wait for them, although another source continues.
 func TestIdleTaskHoldsRecords(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, h := range []struct {
 		name string

@@ -161,6 +161,7 @@ func TestFirstCheckpointsBehindUnion(t *testing.T) {
 
 // TestSlowSinksAreKeptBusy compares sinks behind channels with the same sinks in the tasks of their sources.
 func TestSlowSinksAreKeptBusy(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	prices, counts := []price{{100 * ms, 0}, {0, ms}, {0, 100 * ms}, {10 * ms, 5 * ms}}, []int{8}

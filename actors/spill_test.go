@@ -21,6 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -215,6 +216,7 @@ func wantNoSpillFile(t *testing.T, dir string, n int) {
 // TestFailedReadsRestart fails reads of the spill file, also under a processor that recovers from all panics. Each
 // failure ends the attempt, and is no fault of user code.
 func TestFailedReadsRestart(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, recovers := range []bool{false, true} {
 		virtual.Test(t, func(t *testing.T) {
@@ -338,6 +340,7 @@ func TestRemediesForState(t *testing.T) {
 
 // TestSpilledStateMoves moves key groups that are mostly on disk within and between hosts.
 func TestSpilledStateMoves(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, hosts := range []int{1, 2} {
 		virtual.Test(t, func(t *testing.T) {
@@ -410,6 +413,7 @@ func (sleeper) OnProcessingTimer(c *dataflow.Context[int, int], _ time.Time) err
 // TestDerivedMemory runs a flow whose tables fit its memory goal, but not with the queue that it derives from them.
 // Without a disk it warns once and goes on. With one it stops when the queue leaves the tables no room.
 func TestDerivedMemory(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n = 20_000
 	virtual.Test(t, func(t *testing.T) {

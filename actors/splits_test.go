@@ -16,6 +16,7 @@ import (
 // one before, and their names sort in another order. No record is late, also after failures and with another
 // parallelism.
 func TestManySplitsInOrder(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, p := range []int{2, 1}[:long.Cases(1, 1, 2)] {
 		virtual.Test(t, func(t *testing.T) {

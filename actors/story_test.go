@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -24,6 +25,7 @@ var rewrite = flag.Bool("rewrite", false, "write what the stories print into the
 // and restarted. Each paragraph has one event a line, "----", and the observations. Commit a rewritten script only
 // if you can explain the difference.
 func TestStories(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	files, err := filepath.Glob("testdata/hosts/*.txt")
 	if err != nil || len(files) == 0 {

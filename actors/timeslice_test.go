@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // turning is the fixed policy with time slices of some length.
@@ -24,6 +25,7 @@ func (p slicing) Step(o *governor.Observation, d *governor.Decision) {
 // batches. Each batch takes longer than a time slice, so this should happen after most of them. Without time slices
 // the runtime interrupts the task only every few milliseconds. Time in which the task does not work does not count.
 func TestTimeSlices(t *testing.T) {
+	long.Gate(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const n = 300_000
 	var done atomic.Int64

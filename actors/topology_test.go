@@ -67,7 +67,7 @@ func wantNumbers(t *testing.T, got []int, want func(i int) int, n int) {
 // for its barrier blocked another one.
 func TestTopologies(t *testing.T) {
 	t.Parallel()
-	const n = 60_000
+	n := fewerIfRaced(60_000)
 	id := func(i int) int { return i }
 	once := func(int) int { return 1 }
 	tests := []struct {

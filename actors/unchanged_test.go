@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -154,6 +155,7 @@ func TestUnchangedCheckpoints(t *testing.T) {
 
 // TestIdleJobRests checks that an idle job has a control period a second, and saves a checkpoint an hour.
 func TestIdleJobRests(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		q := runQuietJob(t, Config{CheckpointInterval: time.Minute})

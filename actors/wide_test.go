@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -49,6 +50,7 @@ func TestBoundOfPart(t *testing.T) {
 // TestWideEdge stalls one task behind a wide edge between two hosts. The others must get the records that their senders
 // have read, and the stalled one no more than its budget. Then the edge becomes narrow and wide again.
 func TestWideEdge(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		const tasks, records = 20, 80_000

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/derivetest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type handlerContext = dataflow.Context[int64, int64]
@@ -84,6 +85,7 @@ func (f *feed) watermark(at operator.Timestamp) {
 // TestAccountsOfHandles compares the memory that a backend reports with the growth of the heap, with all entries in
 // memory and with all on a disk.
 func TestAccountsOfHandles(t *testing.T) {
+	long.Gate(t)
 	// The buffer in which a backend builds extents is in no account. With so many keys, it is a small part of the heap.
 	const keys = 300 * operator.BatchSize
 	for use := range uses {

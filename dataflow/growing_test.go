@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/pattern"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // The tests of this file have accumulators that grow with their records, in long frames and windows.
@@ -27,6 +28,7 @@ func oneKey(s dataflow.Stream[string]) dataflow.Keyed[int, string] {
 }
 
 func TestOverLongFrames(t *testing.T) {
+	long.Gate(t)
 	const frame = 22
 	script, all := dataflowtest.NewScript[string](), []string{}
 	var lists []string
@@ -47,6 +49,7 @@ func TestOverLongFrames(t *testing.T) {
 
 // TestSlidingOverManyPanes has a record in each second, and some that are late for their first windows.
 func TestSlidingOverManyPanes(t *testing.T) {
+	long.Gate(t)
 	const size, records = 40, 90
 	script, panes := dataflowtest.NewScript[string](), make([][]string, records+size)
 	var lists, sets []string

@@ -280,6 +280,7 @@ var eventTimeSteps = []eventTimeStep{
 // each step that depends on event time, on the engine, with and without a failure.
 // No record may be late or lost.
 func TestHeldInFrontOfEventTime(t *testing.T) {
+	long.Gate(t)
 	all := marks(1500)
 	for i, h := range holders {
 		for n := range long.Cases(1, 1, 3) {
@@ -403,6 +404,7 @@ func wantText(t *testing.T, name string, got, want []string) {
 // TestHeldByScript runs the same combinations on the operator harness, which
 // restarts the steps between all calls.
 func TestHeldByScript(t *testing.T) {
+	long.Gate(t)
 	all := marks(40)
 	script := dataflowtest.NewScript[mark]()
 	latest := int64(0)
@@ -435,6 +437,7 @@ func TestHeldByScript(t *testing.T) {
 // event-time windows. Event time is either close to processing time or an hour
 // ahead of it.
 func TestProcessingTimeInFrontOfEventTime(t *testing.T) {
+	long.Gate(t)
 	for _, ahead := range []time.Duration{0, time.Hour} {
 		script := dataflowtest.NewScript[mark]()
 		for i := range 20 {

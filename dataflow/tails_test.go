@@ -7,15 +7,17 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestListsDoNotShareTails compares lists with slices, while they grow and are cleared in random order. A record that
 // ends in "!" clears its list and fills it again during an iteration, which must still yield the old elements.
 func TestListsDoNotShareTails(t *testing.T) {
+	long.Gate(t)
 	const refilled = 20
 	r, lists := rand.New(rand.NewPCG(1, 2)), map[string][]string{}
 	var in, want []string
-	for i := range 2000 {
+	for i := range long.Cases(800, 800, 2000) {
 		key := string(rune('a' + r.IntN(5)))
 		switch n, v := r.IntN(40), fmt.Sprint(key, i); {
 		case n == 0 && len(lists[key]) > 0 && len(lists[key]) <= 32: // Clear ends the iteration of a longer list

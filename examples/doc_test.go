@@ -1,3 +1,5 @@
+//go:build system
+
 // Package examples tests small flows through the public API, and compares the manual's commands, flags, metrics and
 // messages with the source. The example programs are in the directories beside this file.
 package examples_test

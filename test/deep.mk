@@ -25,6 +25,12 @@ paths.upgrade := go.mod proto actors/message actors/snapshot actors/wire cluster
 deep/upgrade:
 	$(PART) 'go test -tags servers $(SLOW) -run $(UPGRADES) ./test/released'
 
+PARTS += states
+about.states := Resume all stored states and clusters of earlier releases
+paths.states := $(paths.upgrade) actors/restore
+deep/states:
+	$(call all_cases,./test/released)
+
 PARTS += released
 about.released := Resume the transactions and uploads that earlier releases have left open on servers
 paths.released := go.mod actors/restore actors/snapshot dataflow/codec dataflow/http dataflow/internal/container \
@@ -72,10 +78,10 @@ paths.kubernetes := docs/deploy docs/operating/kubernetes.md test/system/kuberne
 deep/kubernetes:
 	$(PART) 'go test -C test/system/kubernetes -tags system $(TEST) .'
 
-# The race detector, for concurrent packages that `make race` leaves out. `make stress NAME=sql` has SQL.
+# The race detector, for the tests that `make race` leaves out. `make stress NAME=sql` has SQL.
 
-# raced runs the short tests of some packages under the race detector.
-raced = @$(PART) 'go test $(RACE) -count=1 -short $(filter-out $(RACED) $(2),$(call packages,$(1)))'
+# raced runs few cases of all tests of the packages $(1), except $(2), under the race detector.
+raced = @$(PART) 'go test $(RACE) -count=1 -short -run . $(filter-out $(2),$(call packages,$(1)))'
 
 PARTS += race-node
 about.race-node := Run all short tests of nodes under the race detector
@@ -84,22 +90,27 @@ deep/race-node:
 	$(call raced,./cluster/node,)
 
 PARTS += race-engine
-about.race-engine := Run the other packages of actors and cluster under the race detector
-paths.race-engine := actors cluster/*.go test/system/why :!cluster/node :!cluster/cmd/flyball-*
+about.race-engine := Run the packages of actors and cluster under the race detector
+paths.race-engine := actors cluster/*.go :!cluster/node :!cluster/cmd/flyball-*
 deep/race-engine:
-	$(call raced,./actors/... ./cluster/... ./test/system/why,./cluster/node)
+	$(call raced,./actors/... ./cluster/...,./cluster/node)
 
-# RACED_FLOWS are the packages of dataflow that share memory, and flows that use them.
+# RACED_FLOWS are the packages of dataflow that share memory.
 RACED_FLOWS = $(call importers,.Imports, sync(\/atomic)?,./dataflow/...) ./dataflow/file/... ./dataflow/codec/... \
-	./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... ./dataflow/transfer/... \
-	./examples/fraud ./examples/shop ./test/language/calls
+	./dataflow/internal/process ./dataflow/internal/raw ./dataflow/internal/steps/... ./dataflow/transfer/...
 
 PARTS += race-dataflow
 about.race-dataflow := Run the verbs and the connectors of the root module under the race detector
-paths.race-dataflow := dataflow examples/fraud examples/shop test/language/calls \
-	$(addprefix :!,$(filter dataflow/%,$(CONNECTORS) $(SQL)))
+paths.race-dataflow := dataflow $(addprefix :!,$(filter dataflow/%,$(CONNECTORS) $(SQL)))
 deep/race-dataflow:
 	$(call raced,$(RACED_FLOWS),)
+
+PARTS += race-flows
+about.race-flows := Run whole flows with calls and findings under the race detector
+paths.race-flows := dataflow/internal/steps/call dataflow/internal/steps/share examples/fraud test/language/calls \
+	test/system/why
+deep/race-flows:
+	$(PART) 'go test $(RACE) -tags system -count=1 -short ./examples/fraud ./test/language/calls ./test/system/why'
 
 # connector_part defines the part $(1) for the module $(2).
 define connector_part
@@ -116,17 +127,41 @@ $(foreach m,$(CONNECTORS),$(eval $(call connector_part,race-$(notdir $m),$m)))
 # all_cases runs the tagged and untagged tests of some packages with -long.
 all_cases = $(PART) 'go test -tags system $(SLOW) -run . $(1) -long'
 
+PARTS += hosts
+about.hosts := Run all tests of jobs on three hosts, with scattered key groups
+paths.hosts := actors/host actors/internal/channel actors/message actors/wire dataflow/codec/column
+deep/hosts:
+	$(PART) 'go test ./actors -short -run . -hosts 3 -scatter'
+
+PARTS += console
+about.console := Run all tests of the console in a browser; needs Node 20.19 and Chromium
+paths.console := cluster/console cluster/internal/api cluster/internal/overview test/system/console
+deep/console: $(WEB_TOOLS)
+	$(call all_cases,./test/system/console)
+
+PARTS += memory
+about.memory := Compare the resident memory of all kinds of flows with their bounds
+paths.memory := actors/memory actors/spill dataflow/state test/system/memory
+deep/memory:
+	$(call all_cases,./test/system/memory)
+
+PARTS += long-connectors
+about.long-connectors := Crash a broker, play a month on PostgreSQL, and run each test of objects on both stores
+paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres examples/orders test/lake
+deep/long-connectors:
+	$(WITH_SERVERS) $(call all_cases,$(call long,$(patsubst %,./%/...,$(CONNECTORS) $(SQL))))
+
 PARTS += long
 about.long := Run all cases of the tests of packages, which run only some by default
 paths.long := test/kit/long
 deep/long:
-	$(call all_cases,$(filter-out $(call long,./test/system/... ./test/kit/...),$(call long,./...)))
+	$(call all_cases,$(filter-out $(call long,./test/system/... ./test/released),$(call long,./...)))
 
 PARTS += long-system
-about.long-system := Run all cases of the tests in test/system
-paths.long-system := test/kit/long
+about.long-system := Run all cases of the other tests in test/system
+paths.long-system := test/kit/long test/system/e2e
 deep/long-system:
-	$(call all_cases,$(call long,./test/system/...))
+	$(call all_cases,$(filter-out %/console %/memory,$(call long,./test/system/...)))
 
 PARTS += planted
 about.planted := Check that the simulator finds each planted bug

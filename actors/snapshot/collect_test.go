@@ -97,6 +97,7 @@ func usageOf(s *Store) (u usage) {
 // TestCollectAgainstModel performs random operations in random order, with a collection in the middle of every other
 // checkpoint. The store must retain the same checkpoints as the model, whole, and no others.
 func TestCollectAgainstModel(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	steps, seeds := long.Cases(60, 60, 150), long.Cases(2, 3, 4)
 	var moved int
@@ -281,6 +282,7 @@ func TestCollectWhileWriting(t *testing.T) {
 // TestSpace takes many incremental checkpoints, each of which replaces a random tenth of the state, and limits the disk
 // space in use.
 func TestSpace(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	groups, size, rounds := long.Cases(100, 100, 400), 64<<10, long.Cases(80, 120, 300) // 6.5 to 26 MB of state
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // publishScattered publishes savepoint 1 with segments in two stores, and checkpoint 2 in the first one.
@@ -44,6 +46,7 @@ func checkSavepoint(t *testing.T, s *Store, in ...*Store) *Manifest {
 // TestFetch fetches the segments of a savepoint from another store while checkpoints are taken. The savepoint must be
 // whole after each change of the directory, which a replica checks.
 func TestFetch(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	lost := openTest(t, t.TempDir())
 	lead, was := publishScattered(t, openTest(t, t.TempDir()), lost, 40_000)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A localReplica keeps a copy in another directory and checks it after each change.
@@ -107,6 +108,7 @@ func (m *localReplica) check(c Change) {
 // TestReplica checks a replica after every single change while volumes are written, sealed, emptied and removed, and
 // while the replica is added again.
 func TestReplica(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	cfg := testConfig(t, t.TempDir())
 	cfg.Retain = 2

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/test/kit/authority"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // countFlow counts numbers, and never ends unless it has a limit.
@@ -60,6 +61,7 @@ func startNode(t *testing.T, more ...string) string {
 
 // TestClusterCommands follows a job at the command line.
 func TestClusterCommands(t *testing.T) {
+	long.Gate(t)
 	to := " -to 127.0.0.1:1," + startNode(t) // nobody is at the first
 	o, dir := Options{Flows: []*dataflow.Flow{countFlow}}, t.TempDir()
 	t.Chdir(dir)
@@ -212,6 +214,7 @@ func TestSubmitFinishedJob(t *testing.T) {
 
 // TestSubmitWithoutQuorum submits a job to the first of three servers.
 func TestSubmitWithoutQuorum(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	args := "prog submit -to " + startNode(t, "-server", "-bootstrap-expect", "3") + " count -out out"
 	said, over := &buffer{news: make(chan struct{}, 1)}, make(chan int)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/cluster/tiers"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func checkEmpty(t *testing.T, dir string) {
@@ -22,6 +23,7 @@ func checkEmpty(t *testing.T, dir string) {
 
 // TestTiers measures a directory, a bucket and a node, and passes the result to simulate.
 func TestTiers(t *testing.T) {
+	long.Gate(t)
 	dir, out := t.TempDir(), t.TempDir()
 	node := startNode(t, "-token", "secret")
 	picture := filepath.Join(out, "tiers.svg")

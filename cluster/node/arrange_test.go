@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // shares returns in how many running jobs each node takes part, and how many it leads, in the order of the names.
@@ -60,6 +61,7 @@ func (tc *testCluster) finishUnbroken(names []string) {
 
 // TestJobsMoveToIdleNode also checks that the node which is asked does not lead all jobs.
 func TestJobsMoveToIdleNode(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		tc.parallelism = 2
@@ -78,6 +80,7 @@ func TestJobsMoveToIdleNode(t *testing.T) {
 
 // TestLeadersMove has jobs on all nodes, of which the last one has joined late and leads none.
 func TestLeadersMove(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		names := tc.pileUp(5)
@@ -92,6 +95,7 @@ func TestLeadersMove(t *testing.T) {
 
 // TestOptionalMoveDoesNoHarm has jobs that cannot move to an idle node. They stay, and the cluster is ready.
 func TestOptionalMoveDoesNoHarm(t *testing.T) {
+	long.Gate(t)
 	for why, edit := range map[string]func(node string, cfg *actors.Config) error{
 		"micro-batches": func(_ string, cfg *actors.Config) error {
 			cfg.CheckpointInterval, cfg.MicroBatch = 0, &actors.MicroBatch{
@@ -131,6 +135,7 @@ func TestOptionalMoveDoesNoHarm(t *testing.T) {
 
 // TestPinnedJobsStay checks that a move which is due is not made.
 func TestPinnedJobsStay(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startClusterWith(t, func(c *Config) { c.Cluster.PinJobs = true }, "a", "b", "c")
 		tc.parallelism = 2
@@ -149,6 +154,7 @@ func TestPinnedJobsStay(t *testing.T) {
 
 // TestZonesComeLater begins a cluster and a job in one zone, and adds servers in two more. Then that zone is lost.
 func TestZonesComeLater(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		zones := map[string]string{"a": "x", "b": "x", "c": "x", "d": "y", "e": "z"}
 		inZone := func(c *Config) {
@@ -186,6 +192,7 @@ func TestZonesComeLater(t *testing.T) {
 
 // TestReplicasFollowZones widens a job whose replicas were in their owners' zone.
 func TestReplicasFollowZones(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		inZone := func(c *Config) {
 			oneServer(c)

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // withBucket gives all jobs of a node the same bucket.
@@ -32,6 +33,7 @@ func (tc *testCluster) startAll(change func(*Config)) {
 
 // TestBucketOutlivesCluster deletes the disks of all nodes, after the job has lost a leader and drained another one.
 func TestBucketOutlivesCluster(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, lag := range []time.Duration{0, time.Minute} {
 		simulateCase(t, "lag "+lag.String(), func(t *testing.T) {
@@ -76,7 +78,10 @@ func TestBucketOutlivesCluster(t *testing.T) {
 
 // TestBucketIsTakenOver lets a single process go on with a running job. The job fails, and resumes from the bucket once
 // it has been deleted. That is the remedy even if the output of the job's own checkpoint is gone.
-func TestBucketIsTakenOver(t *testing.T) { simulate(t, testBucketIsTakenOver) }
+func TestBucketIsTakenOver(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testBucketIsTakenOver)
+}
 
 func testBucketIsTakenOver(t *testing.T) {
 	tc, store := newCluster(t, "a", "b"), blobtest.NewMemory()

@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 const (
@@ -179,12 +180,16 @@ func (tc *bulkyCluster) checkReadsOwnDisk(leader string, checkpoint uint64) {
 
 // TestBucketHasNoFunnel resumes on empty disks. Each node moves and stores only its part, and a replica of another.
 func TestBucketHasNoFunnel(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		flow        *dataflow.Flow
 		parallelism int
 	}{"same": {bulky("count"), 5}, "changed": {bulky("tally", dataflow.Alias("count")), 10}} {
 		t.Run(name, func(t *testing.T) {
+			if name != "changed" {
+				long.Only(t)
+			}
 			simulateOnly(t, func(t *testing.T) {
 				tc := newBulkyCluster(t)
 				up := func(name string) int64 { return tc.routes[name].up.Load() }
@@ -233,12 +238,16 @@ func (tc *bulkyCluster) loseInTransfer(position int, request string) (survivor s
 // TestNodeIsLostInTransfer loses a node in an upload, and another in the download of the next cluster, whose tables
 // evict to the disk.
 func TestNodeIsLostInTransfer(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		position int
 		request  string
 	}{"leader": {0, "get packs/"}, "member": {2, "get packs/"}, "leader afterwards": {0, "put checkpoints/"}} {
 		t.Run(name, func(t *testing.T) {
+			if name != "leader" {
+				long.Only(t)
+			}
 			simulateOnly(t, func(t *testing.T) {
 				tc := newBulkyCluster(t)
 				saved := tc.stopFilled(tc.loseInTransfer(2, "put packs/"))

@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func init() {
@@ -191,7 +192,10 @@ func testDrain(t *testing.T) {
 
 // TestDrainMovesReplicasAndVote drains the leader of the cluster and deletes its disk. The cluster then survives the
 // loss of another node with its disk.
-func TestDrainMovesReplicasAndVote(t *testing.T) { simulate(t, testDrainMovesReplicasAndVote) }
+func TestDrainMovesReplicasAndVote(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testDrainMovesReplicasAndVote)
+}
 
 func testDrainMovesReplicasAndVote(t *testing.T) {
 	allServers := func(c *Config) {
@@ -241,6 +245,7 @@ func testOnlyVoterLeaves(t *testing.T) {
 // TestListingGoesOn drains the leader of a job that follows files. The next leader finds further files, and no file
 // twice.
 func TestListingGoesOn(t *testing.T) {
+	long.Gate(t)
 	t.Parallel() // in real time: virtual time stands still while files are watched
 	tc := startCluster(t, "a", "b", "c")
 	var want []string
@@ -296,7 +301,10 @@ func TestDrainIsRefusedForLocalInput(t *testing.T) {
 }
 
 // TestMicroBatchesStopAndStart rescales and drains a job that cannot move while records flow. The answers say why.
-func TestMicroBatchesStopAndStart(t *testing.T) { simulate(t, testMicroBatchesStopAndStart) }
+func TestMicroBatchesStopAndStart(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testMicroBatchesStopAndStart)
+}
 
 func testMicroBatchesStopAndStart(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")
@@ -333,7 +341,10 @@ func (tc *testCluster) roll(name string, change func(*Config)) {
 }
 
 // TestRollingBuild gives one node after the other a new program, the job's leader first. The job stops once.
-func TestRollingBuild(t *testing.T) { simulate(t, testRollingBuild) }
+func TestRollingBuild(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRollingBuild)
+}
 
 func testRollingBuild(t *testing.T) {
 	names := []string{"a", "b", "c"}
@@ -358,7 +369,10 @@ func testRollingBuild(t *testing.T) {
 }
 
 // TestUnfitBuild rolls a program that cannot resume the job. The job stays on the last old node, and says why.
-func TestUnfitBuild(t *testing.T) { simulate(t, testUnfitBuild) }
+func TestUnfitBuild(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testUnfitBuild)
+}
 
 func testUnfitBuild(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

@@ -23,6 +23,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -33,6 +34,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 const (
@@ -44,6 +46,7 @@ const (
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
+	snapshot.UseSmallVolumes()
 	parallel := 6
 	if virtual.Race { // in real time, nodes that get too little CPU lose each other
 		parallel = 3
@@ -264,19 +267,29 @@ func (tc *testCluster) client(name string) api.Client {
 // await waits for a condition. The test fails after a minute, with the state that ok has returned last.
 func (tc *testCluster) await(what string, ok func() (bool, any)) {
 	tc.t.Helper()
+	if err := poll(ok); err != nil {
+		for _, name := range tc.names {
+			tc.t.Logf("node %s:\n%s", name, tc.logOf(name))
+		}
+		tc.t.Fatalf("waiting until %s: %v", what, err)
+	}
+}
+
+// poll waits for a minute of virtual time or, in real time, while there is progress.
+func poll(ok func() (bool, any)) error {
+	if virtual.Race {
+		return wait.Until(nil, ok)
+	}
 	timeout := time.After(time.Minute)
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		done, state := ok()
 		if done {
-			return
+			return nil
 		}
 		select {
 		case <-time.After(pause):
 		case <-timeout:
-			for _, name := range tc.names {
-				tc.t.Logf("node %s:\n%s", name, tc.logOf(name))
-			}
-			tc.t.Fatalf("waiting until %s: %v", what, state)
+			return fmt.Errorf("after a minute: %v", state)
 		}
 	}
 }

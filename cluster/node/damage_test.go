@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // padding makes segments so long that they are in the value log, which nothing reads before a restore.
@@ -129,6 +130,7 @@ func stopPadded(t *testing.T, copies int) *testCluster {
 
 // TestDamagedIdleState damages the state of a stopped job. Its node must not pass that on to the replicas.
 func TestDamagedIdleState(t *testing.T) {
+	long.Gate(t)
 	for how := range damages {
 		t.Run(how, func(t *testing.T) {
 			simulateOnly(t, func(t *testing.T) {
@@ -149,6 +151,7 @@ func TestDamagedIdleState(t *testing.T) {
 // TestDamagedLastCopy drains a node whose damaged state has no replica. Other checkpoints in it may be of use, so it is
 // handed over anyway.
 func TestDamagedLastCopy(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := stopPadded(t, 0)
 		tc.damage("changed", "b/jobs/x/state-*")
@@ -161,6 +164,7 @@ func TestDamagedLastCopy(t *testing.T) {
 
 // TestDamagedIdleReplica damages one of two replicas whose owner is gone, and follows the remedy.
 func TestDamagedIdleReplica(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := stopPadded(t, 2)
 		tc.await("node a sends the replica", func() (bool, any) {

@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // awaitFailure waits until a node has failed, and closes it as the command node does.
@@ -60,6 +61,7 @@ func (tc *testCluster) failingFlow(fails func() bool) buildFunc {
 // TestFailedDisk lets the state directory of a node have an error of its device, and the tasks there fail. The job has
 // no restarts, and goes on all the same. The node takes part again with an empty directory.
 func TestFailedDisk(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for role, name := range map[string]string{"leader": "b", "other": "c"} {
 		simulateCase(t, role, func(t *testing.T) {

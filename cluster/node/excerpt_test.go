@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // runWithExcerpts runs job x on five nodes. It returns the nodes that get excerpts, and the configuration.
@@ -41,6 +42,7 @@ func runWithExcerpts(t *testing.T, copies int) (tc *testCluster, others []string
 // TestRecoverFromExcerpts loses the quorum together with all nodes that have whole manifests. With four replicas one
 // survivor has all state, and with three it may need the other.
 func TestRecoverFromExcerpts(t *testing.T) {
+	long.Gate(t)
 	for name, copies := range map[string]int{"alone": 4, "together": 3} {
 		t.Run(name, func(t *testing.T) { simulateOnly(t, func(t *testing.T) { testRecoverFromExcerpts(t, copies) }) })
 	}
@@ -68,7 +70,10 @@ func testRecoverFromExcerpts(t *testing.T, copies int) {
 }
 
 // TestHandOverToExcerpt lets a node with excerpts take the lead of a running job.
-func TestHandOverToExcerpt(t *testing.T) { simulateOnly(t, testHandOverToExcerpt) }
+func TestHandOverToExcerpt(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, testHandOverToExcerpt)
+}
 
 func testHandOverToExcerpt(t *testing.T) {
 	tc, others, _ := runWithExcerpts(t, 1)
@@ -83,7 +88,10 @@ func testHandOverToExcerpt(t *testing.T) {
 }
 
 // TestStoppedWithExcerpts reads the last checkpoint of a stopped job through each node, and resumes it.
-func TestStoppedWithExcerpts(t *testing.T) { simulateOnly(t, testStoppedWithExcerpts) }
+func TestStoppedWithExcerpts(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, testStoppedWithExcerpts)
+}
 
 func testStoppedWithExcerpts(t *testing.T) {
 	tc, others, _ := runWithExcerpts(t, 0)
@@ -105,7 +113,10 @@ func testStoppedWithExcerpts(t *testing.T) {
 }
 
 // TestKeepersShareRecovery loses a node with two tasks and two replicas. Each keeper gets a task.
-func TestKeepersShareRecovery(t *testing.T) { simulateOnly(t, testKeepersShareRecovery) }
+func TestKeepersShareRecovery(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, testKeepersShareRecovery)
+}
 
 func testKeepersShareRecovery(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c", "d", "e")

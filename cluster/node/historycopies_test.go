@@ -8,11 +8,15 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestHistorySurvivesItsLeader loses the leader of a job with its disk. Each event and the samples from before are
 // there once: while the node runs, while it is gone, and when it is back with an empty disk.
-func TestHistorySurvivesItsLeader(t *testing.T) { simulate(t, testHistorySurvivesItsLeader) }
+func TestHistorySurvivesItsLeader(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testHistorySurvivesItsLeader)
+}
 
 func testHistorySurvivesItsLeader(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

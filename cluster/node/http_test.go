@@ -26,6 +26,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 	"github.com/flyball-stream/flyball/test/kit/authority"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -137,7 +138,10 @@ func (tc *testCluster) writeOlderRecord(node, name string) {
 }
 
 // TestPages looks at the pages of a job through the node that leads it, and the one that does not.
-func TestPages(t *testing.T) { simulate(t, testPages) }
+func TestPages(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testPages)
+}
 
 func testPages(t *testing.T) {
 	tc := newCluster(t, "a", "b")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // withCopies configures a cluster in which only node a has a vote, and state has some replicas.
@@ -48,7 +49,10 @@ func (tc *testCluster) resumeWithout(saved uint64, gone ...string) {
 
 // TestDrainMovesStoppedJobs drains a node with state of a stopped job. The job then survives the loss of that node and
 // of the one that had its replica.
-func TestDrainMovesStoppedJobs(t *testing.T) { simulate(t, testDrainMovesStoppedJobs) }
+func TestDrainMovesStoppedJobs(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testDrainMovesStoppedJobs)
+}
 
 func testDrainMovesStoppedJobs(t *testing.T) {
 	tc := startClusterWith(t, withCopies(1), "a", "b", "c", "d")
@@ -75,7 +79,10 @@ func testDrainMovesStoppedJobs(t *testing.T) {
 
 // TestNodesLeaveTogether lets two nodes leave at the same moment, each with state that no other node has. The last node
 // warns that it cannot hand over its state.
-func TestNodesLeaveTogether(t *testing.T) { simulate(t, testNodesLeaveTogether) }
+func TestNodesLeaveTogether(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testNodesLeaveTogether)
+}
 
 func testNodesLeaveTogether(t *testing.T) {
 	tc := startClusterWith(t, withCopies(0), "a", "b", "c")

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // The stacks of goroutines show their labels, as in the process of a node.
@@ -131,6 +132,7 @@ func startPlague(t *testing.T, isSilent, inBuild bool, names ...string) *plague 
 
 // TestKillerFailsAlone has a job that ends processes beside one that does not.
 func TestKillerFailsAlone(t *testing.T) {
+	long.Gate(t)
 	for name, c := range map[string]struct {
 		nodes             string
 		isSilent, inBuild bool
@@ -188,6 +190,7 @@ func TestKillerFailsAlone(t *testing.T) {
 
 // TestKillsFailNoJob kills the leader of a job after its second output, after its first, and at a fixed rate.
 func TestKillsFailNoJob(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		p := startPlague(t, true, false, "a")
 		for range 5 {

@@ -8,9 +8,13 @@ import (
 	"connectrpc.com/connect"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-func TestInspectThroughAnyNode(t *testing.T) { simulate(t, testInspectThroughAnyNode) }
+func TestInspectThroughAnyNode(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testInspectThroughAnyNode)
+}
 
 // testInspectThroughAnyNode follows one tap, and reads state, while the job loses its leader.
 func testInspectThroughAnyNode(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var leaders = flag.Int("leaders", 4, "how often TestLeaderChanges has another server lead the cluster")
@@ -139,7 +140,10 @@ func (b *barrier) cut() (end func()) {
 
 // TestSpareNodeReturns cuts a node off that has no part in a job. It takes the others for dead, and says so when it is
 // back. The job stays where it is.
-func TestSpareNodeReturns(t *testing.T) { simulate(t, testSpareNodeReturns) }
+func TestSpareNodeReturns(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testSpareNodeReturns)
+}
 
 func testSpareNodeReturns(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")

@@ -5,10 +5,14 @@ import (
 	"testing"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestReadLogs follows the log of a job on two nodes, one of which is restarted.
-func TestReadLogs(t *testing.T) { simulate(t, testReadLogs) }
+func TestReadLogs(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testReadLogs)
+}
 
 func testReadLogs(t *testing.T) {
 	tc := startCluster(t, "a", "b")

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -162,7 +163,10 @@ func testForeignDirectory(t *testing.T) {
 }
 
 // TestForgottenJobsFreeMemory checks that a node keeps next to nothing of jobs that have been forgotten.
-func TestForgottenJobsFreeMemory(t *testing.T) { virtual.TestOrLive(t, testForgottenJobsFreeMemory) }
+func TestForgottenJobsFreeMemory(t *testing.T) {
+	long.Gate(t)
+	virtual.TestOrLive(t, testForgottenJobsFreeMemory)
+}
 
 func testForgottenJobsFreeMemory(t *testing.T) {
 	tc := startCluster(t, "a", "b")
@@ -249,7 +253,10 @@ func testAnotherCluster(t *testing.T) {
 
 // TestListBecomesOpen restarts the nodes of a fixed list one after the other, as nodes of a cluster that others may
 // join. Then another one joins.
-func TestListBecomesOpen(t *testing.T) { simulate(t, testListBecomesOpen) }
+func TestListBecomesOpen(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testListBecomesOpen)
+}
 
 func testListBecomesOpen(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

@@ -1,22 +1,30 @@
 package node
 
 import (
+	"os"
 	"os/exec"
 	"slices"
 	"testing"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // TestOlderJobs starts two nodes with directories that release 93adae4 has written, whose nodes had a fixed list and
 // had no Raft log. Node b led two jobs: one that was running, and one that had been stopped. Both have two
 // savepoints, and each node has a part of their state. The jobs go on, and nothing is lost or doubled.
-func TestOlderJobs(t *testing.T) { virtual.TestOrLive(t, testOlderJobs) }
+func TestOlderJobs(t *testing.T) {
+	long.Gate(t)
+	virtual.TestOrLive(t, testOlderJobs)
+}
 
 func testOlderJobs(t *testing.T) {
 	tc := newCluster(t, "a", "b")
-	archive := "testdata/peers-93adae4.tar.gz"
+	archive := "../../test/released/testdata/peers-93adae4.tar.gz"
+	if _, err := os.Stat(archive); err != nil {
+		t.Skipf("only a clone has the stored releases: %v", err)
+	}
 	if out, err := exec.CommandContext(t.Context(), "tar", "xzf", archive, "-C", tc.dir).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v: %s", archive, err, out)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/timeouts"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -70,6 +71,7 @@ func (tc *testCluster) checkUndisturbed(before *nodev1.Job, after string) {
 // TestPauseRestartsNothing silences each node and then all of them for the whole tolerance, and resets connections.
 // Each node has tasks and keeps a replica, one leads the job, and the leader of the cluster is silenced first.
 func TestPauseRestartsNothing(t *testing.T) {
+	long.Gate(t)
 	for _, profile := range []string{"", "wan"} {
 		t.Run(profile, func(t *testing.T) {
 			t.Parallel()
@@ -108,6 +110,7 @@ func TestPauseRestartsNothing(t *testing.T) {
 // TestSilentForGood silences the leader of the job, or parts it from one other node. The nodes must say so meanwhile,
 // and the job must commit again within 30 s.
 func TestSilentForGood(t *testing.T) {
+	long.Gate(t)
 	for name, cut := range map[string]func(tc *testCluster, lead, next string){
 		"from all": func(tc *testCluster, lead, _ string) { tc.silence(lead) },
 		"one way":  func(tc *testCluster, lead, next string) { tc.cables.Cut(lead, next) },
@@ -149,6 +152,7 @@ func TestSilentForGood(t *testing.T) {
 // TestNewLeaderWaitsForPausedNode starts the only server again while it cannot reach a node of a job. It has never met
 // that node, and must not take it for lost within the tolerance.
 func TestNewLeaderWaitsForPausedNode(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		tc := newCluster(t, "a", "b", "c")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/link"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // watch opens a stream of the status of job x, and returns a function that reads it until a condition holds.
@@ -42,7 +43,10 @@ func (tc *testCluster) watch(through string) (await func(what string, ok func(*n
 func hasRead(m *nodev1.Status) bool { return m.Stats != nil && m.Job.Figures.RecordsRead > 0 }
 
 // TestStreamThroughAnotherNode reads the stream of a job's leader through another node, also when the leader stops.
-func TestStreamThroughAnotherNode(t *testing.T) { simulate(t, testStreamThroughAnotherNode) }
+func TestStreamThroughAnotherNode(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testStreamThroughAnotherNode)
+}
 
 func testStreamThroughAnotherNode(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

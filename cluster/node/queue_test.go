@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -58,6 +59,7 @@ func (tc *testCluster) checkParallelism(want int) {
 // TestTunerKeepsMemoryOfNodes changes the parallelism as the tuner does, while the leader or another node has memory
 // for three subtasks only.
 func TestTunerKeepsMemoryOfNodes(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, small := range []string{"a", "b"} {
 		t.Run("small "+small, func(t *testing.T) {
@@ -129,6 +131,7 @@ func letArrive(t *testing.T) { env.Wait(t.Context(), 10*time.Millisecond) }
 // TestLeaveGoesBeforeRescales lets the leader of a job leave, as on SIGTERM, while six rescales wait. It hands the job
 // over first. The next leader carries out the last rescale, and the others learn that they are superseded.
 func TestLeaveGoesBeforeRescales(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testLeaveGoesBeforeRescales)
 }
@@ -180,6 +183,7 @@ func testLeaveGoesBeforeRescales(t *testing.T) {
 // TestRescaleOutlivesLeader closes the leader of a job in good order while a rescale waits there. The node that was
 // asked turns to the next leader, and the client gets its answer.
 func TestRescaleOutlivesLeader(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testRescaleOutlivesLeader)
 }

@@ -4,10 +4,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestJobWithoutQuorum wants why to name the servers that are missing, and follows its remedy.
-func TestJobWithoutQuorum(t *testing.T) { simulate(t, testJobWithoutQuorum) }
+func TestJobWithoutQuorum(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testJobWithoutQuorum)
+}
 
 func testJobWithoutQuorum(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")

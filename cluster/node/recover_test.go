@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // recoverFrom recovers the cluster from a stopped node.
@@ -31,7 +32,10 @@ func (tc *testCluster) recoverFrom(name string) *Recovery {
 
 // TestRecover goes on from one of three nodes. A former member is refused until it rejoins, and each count is written
 // once.
-func TestRecover(t *testing.T) { simulate(t, testRecover) }
+func TestRecover(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRecover)
+}
 
 func testRecover(t *testing.T) {
 	everywhere := func(c *Config) { c.Cluster.Copies = 2 }
@@ -93,7 +97,10 @@ func testRecoverFromOldLog(t *testing.T) {
 }
 
 // TestRecoverWithSurvivors loses three of five servers. The two others together have all state of the job.
-func TestRecoverWithSurvivors(t *testing.T) { simulateOnly(t, testRecoverWithSurvivors) }
+func TestRecoverWithSurvivors(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, testRecoverWithSurvivors)
+}
 
 func testRecoverWithSurvivors(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c", "d", "e")
@@ -197,7 +204,10 @@ func (tc *testCluster) resumeFrom(through, state string) {
 
 // TestExport exports a savepoint of a running job, and the last checkpoint after the loss of a node. A new cluster goes
 // on from that.
-func TestExport(t *testing.T) { simulate(t, testExport) }
+func TestExport(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testExport)
+}
 
 func testExport(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // awaitNodes waits until job x runs on some nodes, and has saved its state there.
@@ -48,7 +49,10 @@ func failing(prepare buildFunc, why func() error) buildFunc {
 
 // TestRefusedByOne has a node come back with another plan. The job goes on without it, and uses it again after it has
 // been started as it should be.
-func TestRefusedByOne(t *testing.T) { simulate(t, testRefusedByOne) }
+func TestRefusedByOne(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRefusedByOne)
+}
 
 func testRefusedByOne(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -66,7 +70,10 @@ func testRefusedByOne(t *testing.T) {
 
 // TestRefusedForNow has a node come back before its input is there. The job goes on without it, and uses it when the
 // input has come, without a restart of the node.
-func TestRefusedForNow(t *testing.T) { simulate(t, testRefusedForNow) }
+func TestRefusedForNow(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRefusedForNow)
+}
 
 func testRefusedForNow(t *testing.T) {
 	var mounted atomic.Bool
@@ -113,7 +120,10 @@ func testRefusedByLeader(t *testing.T) {
 }
 
 // TestOtherJobsStay has a job leave a node that runs. Another job goes on there.
-func TestOtherJobsStay(t *testing.T) { simulate(t, testOtherJobsStay) }
+func TestOtherJobsStay(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testOtherJobsStay)
+}
 
 func testOtherJobsStay(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -133,7 +143,10 @@ func testOtherJobsStay(t *testing.T) {
 }
 
 // TestFullDisk has the disk of a node become full. The job goes on without the node, and all nodes name it.
-func TestFullDisk(t *testing.T) { simulate(t, testFullDisk) }
+func TestFullDisk(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testFullDisk)
+}
 
 func testFullDisk(t *testing.T) {
 	var full atomic.Bool
@@ -178,7 +191,10 @@ func withAnotherProgram(change func(*Config)) func(*Config) {
 
 // TestAnotherProgram has a node run another program. It takes part in no job of the others. All nodes name the reason,
 // and are ready.
-func TestAnotherProgram(t *testing.T) { simulate(t, testAnotherProgram) }
+func TestAnotherProgram(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testAnotherProgram)
+}
 
 func testAnotherProgram(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")
@@ -209,7 +225,10 @@ func testAnotherProgram(t *testing.T) {
 
 // TestLastNodeOfProgram loses the only node that runs a job's program, as in the middle of an upgrade. The job goes on
 // where another program has a replica of its state.
-func TestLastNodeOfProgram(t *testing.T) { simulate(t, testLastNodeOfProgram) }
+func TestLastNodeOfProgram(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testLastNodeOfProgram)
+}
 
 func testLastNodeOfProgram(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")
@@ -250,7 +269,10 @@ func testCloseWithoutQuorum(t *testing.T) {
 
 // TestNameIsTaken starts a second node with the name of another one. It does not get in, and a job does not notice.
 // When the first node has gone, the second gets in from another address, with an empty directory.
-func TestNameIsTaken(t *testing.T) { simulate(t, testNameIsTaken) }
+func TestNameIsTaken(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testNameIsTaken)
+}
 
 func testNameIsTaken(t *testing.T) {
 	tc := startClusterWith(t, joining, "a", "b", "c")

@@ -14,11 +14,13 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestTwoDisksLost loses the disks of two nodes at once, one of which leads the job. The third node has all state: in
 // replicas of its own, or in the directory that all nodes share. It says which replicas are missing.
 func TestTwoDisksLost(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	shared := t.TempDir()
 	for _, c := range []struct {
@@ -107,7 +109,10 @@ func testNotShared(t *testing.T) {
 }
 
 // TestBackup puts back the directories of all nodes, and the output, as they were when all nodes had been stopped.
-func TestBackup(t *testing.T) { simulate(t, testBackup) }
+func TestBackup(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testBackup)
+}
 
 func testBackup(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -157,7 +162,10 @@ func (tc *testCluster) startFrom(job string, checkpoint uint64) {
 
 // TestStateOutlivesDisks replaces the disks of all nodes one after the other, each when all nodes are ready. The
 // stopped job resumes from its latest checkpoint, and later from its first savepoint.
-func TestStateOutlivesDisks(t *testing.T) { simulate(t, testStateOutlivesDisks) }
+func TestStateOutlivesDisks(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testStateOutlivesDisks)
+}
 
 func testStateOutlivesDisks(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -191,7 +199,10 @@ func testStateOutlivesDisks(t *testing.T) {
 }
 
 // TestFromOnce restarts the leader of a job that was to begin from a savepoint. It goes on from its latest checkpoint.
-func TestFromOnce(t *testing.T) { simulate(t, testFromOnce) }
+func TestFromOnce(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testFromOnce)
+}
 
 func testFromOnce(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -213,7 +224,10 @@ func withoutReplicas(c *Config) { c.Cluster.Copies = 0 }
 
 // TestLostState loses the only node with a part of a job's state. The job waits for the node, and fails when that comes
 // back without the state. A stopped job is refused with the same reasons.
-func TestLostState(t *testing.T) { simulate(t, testLostState) }
+func TestLostState(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testLostState)
+}
 
 func testLostState(t *testing.T) {
 	tc := startClusterWith(t, withoutReplicas, "a", "b", "c")
@@ -247,7 +261,10 @@ func testLostState(t *testing.T) {
 }
 
 // TestIdleReplicationEnds checks that a node sends no state after it has closed, nor for a job that was forgotten.
-func TestIdleReplicationEnds(t *testing.T) { simulate(t, testIdleReplicationEnds) }
+func TestIdleReplicationEnds(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testIdleReplicationEnds)
+}
 
 func testIdleReplicationEnds(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -275,7 +292,10 @@ func testIdleReplicationEnds(t *testing.T) {
 }
 
 // TestLostCheckpoint loses only the latest checkpoint. The error names the savepoint, and the job resumes from it.
-func TestLostCheckpoint(t *testing.T) { simulate(t, testLostCheckpoint) }
+func TestLostCheckpoint(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testLostCheckpoint)
+}
 
 func testLostCheckpoint(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -324,7 +344,10 @@ func (tc *testCluster) savepoints(through, job string) (ids []uint64) {
 
 // TestDeletedSavepoint deletes a savepoint while the job runs, and another one after that. Neither returns with a node
 // that was unreachable, or when disks are replaced.
-func TestDeletedSavepoint(t *testing.T) { simulate(t, testDeletedSavepoint) }
+func TestDeletedSavepoint(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testDeletedSavepoint)
+}
 
 func testDeletedSavepoint(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // awaitReserved waits until some nodes have reserved their parts of job x.
@@ -25,6 +26,7 @@ func (tc *testCluster) awaitReserved(parallelism int, nodes ...string) {
 // TestNodesReserveTheirParts has nodes with the memory for a quarter of a job. It follows the remedies of the refusal,
 // and of the warning after a loss.
 func TestNodesReserveTheirParts(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := newCluster(t, "a", "b", "c", "d")
 		tc.parallelism = 12
@@ -74,6 +76,7 @@ func TestNodesReserveTheirParts(t *testing.T) {
 
 // TestGoalIsForAPart runs a job whose memory goal is too low for the buffers of all its tasks.
 func TestGoalIsForAPart(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := newCluster(t, "a", "b", "c")
 		tc.parallelism = 12

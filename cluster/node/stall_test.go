@@ -15,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -57,6 +58,7 @@ func (tc *testCluster) answerOf(name, path string) string {
 // TestHangingDisk lets a disk of one node hang. The node says so and ends without waiting for it, and the job commits
 // on the others within 30 seconds.
 func TestHangingDisk(t *testing.T) {
+	long.Gate(t)
 	for _, role := range []string{"leader", "follower", "spill"} {
 		t.Run(role, func(t *testing.T) { virtual.Test(t, func(t *testing.T) { testHangingDisk(t, role) }) })
 	}

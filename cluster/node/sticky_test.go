@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // ownersOf returns the node of each key group of job x.
@@ -20,6 +21,7 @@ func (tc *testCluster) ownersOf(leader string) (nodes []string) {
 
 // TestSurvivorsKeepTheirKeys loses the last of four nodes. Only its key groups may get another node.
 func TestSurvivorsKeepTheirKeys(t *testing.T) {
+	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := newCluster(t, "a", "b", "c", "d")
 		tc.parallelism = 4

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestRequestsAfterEnd asks the leader of a job to start it again or to forget it as soon as the cluster has committed
@@ -34,7 +35,10 @@ func testRequestsAfterEnd(t *testing.T) {
 
 // TestMovingJobIsAsked has a job move to another leader while it is asked for a savepoint or to end. The next epoch
 // does that, whichever node was asked.
-func TestMovingJobIsAsked(t *testing.T) { simulate(t, testMovingJobIsAsked) }
+func TestMovingJobIsAsked(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testMovingJobIsAsked)
+}
 
 func testMovingJobIsAsked(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

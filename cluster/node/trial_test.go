@@ -29,6 +29,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -241,7 +242,10 @@ func checkWords(t *testing.T, what string, got any, words ...string) {
 
 // TestBadBuildGoesBack rolls out a program under which one job panics, one is refused and one is fine. The update halts
 // before the last old node, and is rolled back.
-func TestBadBuildGoesBack(t *testing.T) { simulate(t, testBadBuildGoesBack) }
+func TestBadBuildGoesBack(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testBadBuildGoesBack)
+}
 
 func testBadBuildGoesBack(t *testing.T) {
 	old, spoil := release{name: "old"}, panicsAt(20)
@@ -288,6 +292,7 @@ func testBadBuildGoesBack(t *testing.T) {
 // TestHangingBuildGoesBack drains the last old node at once, without a look at its readiness. The drain waits for the
 // trial, and is refused.
 func TestHangingBuildGoesBack(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testHangingBuildGoesBack)
 }
@@ -318,6 +323,7 @@ func testHangingBuildGoesBack(t *testing.T) {
 // TestQuietTrial tries a program while no record comes. The update may go on, but the way back stays open, although the
 // old program could not resume from a checkpoint of the new one.
 func TestQuietTrial(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testQuietTrial)
 }
@@ -360,6 +366,7 @@ func (s rowSink) Write(_ context.Context, b *operator.Records[dataflow.Update[in
 // TestBuildFailsInFill lets a program panic when its fill has checkpoints, and has spoilt rows of a sink. The job goes
 // back to the checkpoint before the fill, and repairs the sink.
 func TestBuildFailsInFill(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testBuildFailsInFill)
 }
@@ -423,6 +430,7 @@ func testCrashingBuildGoesBack(t *testing.T) {
 // TestFailureAfterCheckpointOfTrial lets a job fail on trial when it has a checkpoint of the new program. The old node
 // tries it again from there, and it stays with that.
 func TestFailureAfterCheckpointOfTrial(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, testFailureAfterCheckpointOfTrial)
 }
@@ -452,7 +460,10 @@ func testFailureAfterCheckpointOfTrial(t *testing.T) {
 }
 
 // TestFailedJobsAreTriedAgain lets jobs fail on all nodes, and rolls out a corrected program. A canceled one stays so.
-func TestFailedJobsAreTriedAgain(t *testing.T) { simulate(t, testFailedJobsAreTriedAgain) }
+func TestFailedJobsAreTriedAgain(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testFailedJobsAreTriedAgain)
+}
 
 func testFailedJobsAreTriedAgain(t *testing.T) {
 	var fails atomic.Bool

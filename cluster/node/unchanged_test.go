@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // rare counts one record at the start of each attempt, and then has no input for days.
@@ -21,7 +22,10 @@ var rare = dataflow.Define("rare", dataflow.ExactlyOnce, func(g *dataflow.Graph,
 
 // TestJobWithoutInput checks that a job without input adds nothing to the log. It must still replace a lost replica,
 // survive the loss of its disk, and leave a node that drains.
-func TestJobWithoutInput(t *testing.T) { simulateOnly(t, testJobWithoutInput) }
+func TestJobWithoutInput(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, testJobWithoutInput)
+}
 
 func testJobWithoutInput(t *testing.T) {
 	tc := startClusterWith(t, joining, "a", "b", "c")

@@ -103,6 +103,7 @@ func recordOwner(t *testing.T, life func(o *owner, note func())) *history {
 // TestOwnerEnds ends the connection of an owner after each frame, and in the middle of each. The replica must have
 // the last acknowledged state of the owner or the next one.
 func TestOwnerEnds(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	h := recordOwner(t, func(o *owner, note func()) {
 		for i := range 4 {
@@ -116,7 +117,7 @@ func TestOwnerEnds(t *testing.T) {
 	})
 	t.Logf("%d frames", len(h.frames))
 
-	for cut := h.steps[0].frames; cut <= len(h.frames); cut += long.Cases(5, 1, 1) {
+	for cut := h.steps[0].frames; cut <= len(h.frames); cut += long.Cases(5, 3, 1) {
 		n := receive(t, t.TempDir())
 		frames := slices.Clone(h.frames[:cut])
 		if cut < len(h.frames) {

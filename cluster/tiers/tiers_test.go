@@ -17,6 +17,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // filesIn returns the contents of all files and directories below a directory.
@@ -67,6 +68,7 @@ func placesIn(dir string) []Place {
 
 // TestMeasure measures all kinds of places in the state directory of a flow.
 func TestMeasure(t *testing.T) {
+	long.Gate(t)
 	dir, checkUnchanged := withState(t)
 	places, open, steps := placesIn(dir), 0, 0
 	r := Measure(t.Context(), Survey{Places: places, Bytes: MinBytes, Begin: func(string) func() {
@@ -111,6 +113,7 @@ func (f *fuse) Err() error {
 
 // TestInterruptLeavesNothing ends the context at earlier and later points, until a measurement gets to its end.
 func TestInterruptLeavesNothing(t *testing.T) {
+	long.Gate(t)
 	dir, checkUnchanged := withState(t)
 	for _, p := range placesIn(dir)[:2] { // a bucket derives a context, which does not ask the fuse
 		for n := int64(1); ; n += 1 + n/2 {

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type numberedElement struct{ N int }
@@ -54,6 +55,7 @@ func elementsOf(
 
 // TestElementsResume reads arrays of several lengths between single objects, and resumes within them.
 func TestElementsResume(t *testing.T) {
+	long.Gate(t)
 	var text strings.Builder
 	var want []int
 	element := func() string {

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // errScript ends a reader at the end of its script.
@@ -287,6 +288,7 @@ func TestFollowCSV(t *testing.T) {
 // TestFollowRandomly writes numbered lines to a log that is renamed or copied at random times,
 // while readers come and go. Each line is read once.
 func TestFollowRandomly(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(15) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		path := filepath.Join(t.TempDir(), "log")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -107,6 +108,7 @@ func TestTokensAreRenewed(t *testing.T) {
 }
 
 func TestTokenTroubles(t *testing.T) {
+	long.Gate(t)
 	for want, trouble := range map[string]func(*issuer){
 		"login.test, which answers 503":                    func(s *issuer) { s.status = 503 },
 		"307 Temporary Redirect":                           func(s *issuer) { s.status = 307 },

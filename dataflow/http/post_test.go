@@ -26,6 +26,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/secret"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -219,6 +220,7 @@ func TestSinkKit(t *testing.T) {
 
 // TestAnswers has the receiver give an answer for five minutes.
 func TestAnswers(t *testing.T) {
+	long.Gate(t)
 	for _, status := range []int{0, 301, 302, 307, 401, 403, 404, 408, 429, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {

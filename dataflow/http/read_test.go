@@ -27,6 +27,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
@@ -202,6 +203,7 @@ func TestAnswerFollowsCheckpoint(t *testing.T) {
 
 // TestAddressFollowsSplit ends an attempt of a cluster by a failure, and the next one by a move of its split.
 func TestAddressFollowsSplit(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	l := http.Listener{Address: port.Reserve(t)}
 	s, err := startSource(t, l, operator.Site{Host: "a"})

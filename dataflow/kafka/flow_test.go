@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka/internal/kafkatest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A running flow passes its records to a test.
@@ -144,6 +145,7 @@ func TestSlowPartition(t *testing.T) {
 
 // TestManyPartitions reads a thousand partitions over the connections of one client.
 func TestManyPartitions(t *testing.T) {
+	long.Only(t)
 	const partitions = 1000
 	c := brokers(t)
 	topic := topicOf(t, c, partitions)

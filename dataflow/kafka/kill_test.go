@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -299,6 +300,7 @@ func TestKills(t *testing.T) {
 // TestBrokerCrash kills a broker and starts it again while a flow writes. The flow waits for the broker and does not
 // restart. Then the flow is killed before a commit, and resumes.
 func TestBrokerCrash(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	const keys, each = 100, 500
 	b := startBrokers(t, len(brokers(t).Brokers))

@@ -83,7 +83,7 @@ func TestOtherServers(t *testing.T) {
 
 // TestWriteOnly writes with an access key that may neither read nor list objects.
 func TestWriteOnly(t *testing.T) {
-	onStores(t, func(t *testing.T, b Bucket) {
+	onEach(t, allStores(), func(t *testing.T, b Bucket) {
 		if strings.HasSuffix(t.Name(), "minio") {
 			t.Skip("the server has one access key")
 		}

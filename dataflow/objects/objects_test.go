@@ -20,6 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
@@ -72,9 +73,16 @@ func serversDir(name string) (string, error) {
 	return filepath.Join(dir, "flyball", "servers", name), err
 }
 
-// onStores runs a test with a bucket in each store.
+// onStores runs a test with a bucket in one of the stores, or with -long in each.
 func onStores(t *testing.T, test func(t *testing.T, b Bucket)) {
-	for entry := range strings.FieldsSeq(os.Getenv("OBJECT_STORES")) {
+	onEach(t, long.OneOf(t, allStores()), test)
+}
+
+func allStores() []string { return strings.Fields(os.Getenv("OBJECT_STORES")) }
+
+// onEach runs a test with a bucket in each of some stores.
+func onEach(t *testing.T, stores []string, test func(t *testing.T, b Bucket)) {
+	for _, entry := range stores {
 		name, endpoint, _ := strings.Cut(entry, "=")
 		t.Run(name, func(t *testing.T) {
 			test(t, newBucket(t, storeAt(endpoint)))

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/pattern"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A letter is a record. Its time is At seconds.
@@ -103,6 +104,7 @@ func expect(t *testing.T, all []letter, p pattern.Pattern[letter], limit int, wa
 }
 
 func TestLongRepetitions(t *testing.T) {
+	long.Gate(t)
 	all := randomLetters(90, "aaabbx")
 	for i := 35; i < 60; i++ {
 		all[i].Kind = "bbbx"[i%4]

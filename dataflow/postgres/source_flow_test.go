@@ -4,6 +4,7 @@ package postgres_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -20,6 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // A feedFlow is a flow with one feed, which a test starts and stops on one state directory.
@@ -194,27 +196,20 @@ func (f *feedFlow) crash() {
 
 const feedPatience = 2 * time.Minute
 
-// await waits until missing returns "". Each portion of a sweep renews its patience: a sweep takes a checkpoint for
+// await waits until missing returns "". Each portion of a sweep counts as progress: a sweep takes a checkpoint for
 // each, so that it may last for minutes on a busy machine.
 func (f *feedFlow) await(missing func() string) {
 	f.t.Helper()
-	deadline, portions := time.Now().Add(feedPatience), 0
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	err := wait.Until(f.done, func() (bool, any) {
 		what := missing()
-		if what == "" {
-			return
-		}
-		select {
-		case <-f.done:
-			f.t.Fatalf("the flow has ended with %v\n%.2000s\n%s", f.err, what, &f.log)
-		case now := <-time.After(pause):
-			if n := strings.Count(f.log.String(), "deleting the rows that are gone"); n > portions {
-				deadline, portions = now.Add(feedPatience), n
-			}
-			if now.After(deadline) {
-				f.t.Fatalf("%.2000s\n%s", what, &f.log)
-			}
-		}
+		portions := strings.Count(f.log.String(), "deleting the rows that are gone")
+		return what == "", fmt.Sprintf("after %d portions of sweeps: %s", portions, what)
+	})
+	if errors.Is(err, wait.ErrEnded) {
+		f.t.Errorf("the flow has ended with %v", f.err)
+	}
+	if err != nil {
+		f.t.Fatalf("%.2000s\n%s", err, &f.log)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/spatial"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/state/statetest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A mark is a point, an object, an area or a search.
@@ -205,6 +206,7 @@ func (b *bench) derived() (bytes int64) {
 // TestAccounts compares the memory that tables and derivations report with the heap. With -v it prints the
 // bytes for a key that the manual gives.
 func TestAccounts(t *testing.T) {
+	long.Gate(t)
 	const n = 5000
 	// The goroutine of a subtest may outlive t.Run. Its bench must not be freed while the next one is measured.
 	var benches []*bench

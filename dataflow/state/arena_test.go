@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // note is a value with all kinds of parts that an arena supports.
@@ -312,6 +313,7 @@ var sameNote, _ = codec.EqualFor[note]()
 // TestArenaAgainstMap changes, captures, restores and moves entries whose strings and slices are in arenas. Callers
 // reuse the memory of values after they have put them, and keep values that they have read.
 func TestArenaAgainstMap(t *testing.T) {
+	long.Gate(t)
 	did := map[string]int{}
 	seed := uint64(0)
 	defer func() {

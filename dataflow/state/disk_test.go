@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A shelf is a Disk in memory. Package statetest has another, which this package cannot import.
@@ -119,6 +120,7 @@ func (s *store) want(k int64, size int) {
 
 // TestCostsOfEviction counts memory, reads and space for state of four times the limit.
 func TestCostsOfEviction(t *testing.T) {
+	long.Gate(t)
 	const size, limit = 86, 2 << 20
 	keys := int64(60_000)
 	s := newStore(t, 4, limit, nil)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // weight is a sink that adds up the bytes of its blocks.
@@ -19,6 +20,7 @@ func (w *weight) Block(b Block)     { w.bytes += int64(len(b.Data)) }
 // TestSizesForetell compares the expected size of captures with the bytes that they write. In the cases, all entries
 // stay, or entries come and go between captures, as in windows, or a part of the entries was deleted.
 func TestSizesForetell(t *testing.T) {
+	long.Gate(t)
 	const keys = 20_000
 	hash, _ := codec.HashFor[uint64]()
 	tests := map[string]func(round uint64, put, drop func(uint64)){

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func open[V any](t *testing.T, from Restore) (*Backend, *Keyed[uint16, V]) {
@@ -177,7 +178,7 @@ func TestKeysAreOwned(t *testing.T) {
 
 // seeds returns the number of seeds for a random test: n, or a fifth of it with -short.
 func seeds(n int) int {
-	if testing.Short() {
+	if long.Few() {
 		return n / 5
 	}
 	return n

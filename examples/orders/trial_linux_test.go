@@ -28,6 +28,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/objects"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
@@ -106,9 +107,9 @@ type store struct {
 	name, bucket string
 }
 
-// openStores makes a bucket in each store.
+// openStores makes a bucket in one of the stores, or with -long in each.
 func openStores(t testing.TB) (all []store) {
-	for entry := range strings.FieldsSeq(os.Getenv("OBJECT_STORES")) {
+	for _, entry := range long.OneOf(t, strings.Fields(os.Getenv("OBJECT_STORES"))) {
 		name, endpoint, _ := strings.Cut(entry, "=http://")
 		client, err := minio.New(endpoint, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")})
 		must(t, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // setting is a configuration of a micro-batch engine, with times in seconds.
@@ -99,6 +100,7 @@ func TestMicroBatch(t *testing.T) {
 // TestMicroBatchLosesNowhere compares both policies in ordinary settings, including
 // cheap checkpoints and none.
 func TestMicroBatchLosesNowhere(t *testing.T) {
+	long.Gate(t)
 	if testing.Short() {
 		t.Skip("hundreds of runs")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // Units of time, in nanoseconds.
@@ -115,6 +116,7 @@ func slowSink(l Load, pauses ...Pause) Flow {
 // TestSaturated compares the governor with fixed windows when there is always more
 // input than the flow can process.
 func TestSaturated(t *testing.T) {
+	long.Gate(t)
 	long := usual
 	long.Capture = sec
 	tests := []struct {

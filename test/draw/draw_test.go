@@ -10,21 +10,27 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	post "github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
+	snapshot.UseSmallVolumes()
 	virtual.Main(m, 2)
 }
 
-func TestRuns(t *testing.T) { Search(t, Sinks, 20, func(string) bool { return true }) }
+func TestRuns(t *testing.T) {
+	Search(t, Sinks, 20, func(string) bool { return !long.Few() || *newList || *seeds > 0 })
+}
 
 // TestWideRuns has so many subtasks that their channels share a budget, before or after a rescale.
 func TestWideRuns(t *testing.T) {
+	long.Gate(t)
 	widen := strings.NewReplacer(" parallelism=2", " parallelism=17", " parallelism=3", " parallelism=18")
 	search(t, Sinks, 3, nil, func(seed uint64) *Script {
 		s, err := Parse(widen.Replace(Draw(seed, Sinks).String()))
@@ -58,7 +64,10 @@ func TestFillReachesSinks(t *testing.T) {
 }
 
 // TestKept plays runs that have found a fault.
-func TestKept(t *testing.T) { PlayFiles(t, "testdata/*.txt", Sinks) }
+func TestKept(t *testing.T) {
+	long.Gate(t)
+	PlayFiles(t, "testdata/*.txt", Sinks)
+}
 
 func TestScriptsComeBack(t *testing.T) {
 	for seed := range uint64(50) {

@@ -34,9 +34,14 @@ func Search(t *testing.T, sinks []Sink, n uint64, isWanted func(word string) boo
 }
 
 func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(seed uint64) *Script) {
-	list := fixedList(draw, n, wanted)
-	if *seeds > 0 {
+	var list []uint64
+	switch {
+	case *seeds > 0:
 		list = AskedSeeds()
+	case len(wanted) > 0:
+		list = storedList(t, draw, n, wanted)
+	default:
+		list = fixedList(draw, n, nil)
 	}
 
 	var mu sync.Mutex
@@ -44,7 +49,8 @@ func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(see
 	t.Cleanup(func() {
 		missing := slices.DeleteFunc(wanted, func(word string) bool { return hits[word] > 0 })
 		if len(missing) > 0 && played == len(list) && (*seeds == 0 || *seeds >= 2000) {
-			t.Errorf("no run had: %s", strings.Join(missing, ", "))
+			t.Errorf("no run had: %s; if the generator has changed, run the test with -new-list",
+				strings.Join(missing, ", "))
 		}
 		t.Logf("%d runs had: %v", played, hits)
 	})
@@ -65,29 +71,6 @@ func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(see
 			}
 		})
 	}
-}
-
-// fixedList returns the first n seeds, and as many more as the wanted words need.
-// A word that may have no effect is in several.
-func fixedList(draw func(seed uint64) *Script, n uint64, wanted []string) (list []uint64) {
-	lacking := map[string]int{}
-	for _, word := range wanted {
-		lacking[word] = 1 + 9*int(bit(mayNotHappen(word)))
-	}
-	for seed := uint64(1); *seeds == 0 && seed < 10_000 && (seed <= n || len(lacking) > 0); seed++ {
-		isNeeded := seed <= n
-		for word := range draw(seed).words() {
-			isNeeded = isNeeded || lacking[word] > 0
-			lacking[word]--
-			if lacking[word] <= 0 {
-				delete(lacking, word)
-			}
-		}
-		if isNeeded {
-			list = append(list, seed)
-		}
-	}
-	return list
 }
 
 // mayNotHappen reports whether a word counts only if the run has seen its effect.

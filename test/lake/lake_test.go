@@ -28,6 +28,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/objects"
 	"github.com/flyball-stream/flyball/dataflow/parquet"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
@@ -47,12 +48,12 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// onStores runs a test with a bucket in each store.
+// onStores runs a test with a bucket in one of the stores, or with -long in each.
 func onStores(t *testing.T, test func(t *testing.T, b objects.Bucket, c *minio.Client)) {
 	if os.Getenv("OBJECT_STORES") == "" || os.Getenv("PYARROW_PYTHON") == "" {
 		t.Fatal("OBJECT_STORES or PYARROW_PYTHON is not set; `make servers` prints them")
 	}
-	for entry := range strings.FieldsSeq(os.Getenv("OBJECT_STORES")) {
+	for _, entry := range long.OneOf(t, strings.Fields(os.Getenv("OBJECT_STORES"))) {
 		name, endpoint, _ := strings.Cut(entry, "=")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/gzip"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // archives returns the archives with a name that releases have stored. There must be one.
@@ -33,6 +35,7 @@ func eachRelease(t *testing.T, name string, test func(t *testing.T, archive stri
 	t.Helper()
 	for _, archive := range archives(t, name) {
 		t.Run(nameOf(archive), func(t *testing.T) {
+			skipUnlessDue(t, archive)
 			t.Parallel()
 			test(t, archive)
 		})
@@ -111,4 +114,22 @@ func (w *sparseWriter) Write(p []byte) (n int, err error) {
 	}
 	w.offset += int64(n)
 	return n, err
+}
+
+// oneInGate has the clusters of which the gate starts only the first release's. Each takes a quarter of a minute.
+var oneInGate = map[string]string{"peers-stop": firstRelease, "elastic-kill": "bd19e093", "excerpts-kill": "2e862259"}
+
+// skipUnlessDue leaves some archives to the deep tier. The gate resumes each flow and a cluster of each release once:
+// as they were killed, if the release has that state too.
+func skipUnlessDue(t *testing.T, archive string) {
+	t.Helper()
+	release, name, _ := strings.Cut(nameOf(archive), "/")
+	if first, ok := oneInGate[name]; ok && release != first {
+		long.Only(t)
+	}
+	if prefix, isStopped := strings.CutSuffix(archive, "-stop.tar.gz"); isStopped {
+		if _, err := os.Stat(prefix + "-kill.tar.gz"); err == nil {
+			long.Only(t)
+		}
+	}
 }

@@ -43,6 +43,7 @@ func TestClusters(t *testing.T) {
 	for _, c := range clusters {
 		for _, archive := range archives(t, c.archive) {
 			t.Run(nameOf(archive), func(t *testing.T) {
+				skipUnlessDue(t, archive)
 				occupy(t, c.dir, c.job)
 				unpack(t, archive, c.dir, c.job)
 				nodes := c.start(t, resumes)

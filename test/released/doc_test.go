@@ -1,3 +1,5 @@
+//go:build system || servers
+
 // Package released checks that a release keeps the promises of earlier ones.
 //
 // Its tests with the build tag system build programs that were written for an earlier release, compare the exported

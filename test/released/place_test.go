@@ -38,7 +38,7 @@ func built(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-w",
+		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-s",
 			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./suite", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 const patience = 3 * time.Minute // for one command on a busy machine
@@ -107,17 +109,8 @@ func (r *process) succeed(t *testing.T) string {
 // await waits until ok reports true. The process must not end before.
 func (r *process) await(t *testing.T, goal string, ok func() bool) {
 	t.Helper()
-	end := time.After(patience)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-r.over:
-			t.Fatalf("%v ended before %s:\n%s", r.Args, goal, head(r.said()))
-		case <-end:
-			t.Fatalf("waited too long for %s; %v has printed:\n%s", goal, r.Args, head(r.said()))
-		case <-tick.C:
-		}
+	if err := wait.Until(r.over, func() (bool, any) { return ok(), head(r.said()) }); err != nil {
+		t.Fatalf("waiting for %s of %v: %v", goal, r.Args, err)
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	testprogram "github.com/flyball-stream/flyball/test/kit/program"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // eachLiveRelease runs a parallel subtest for each release that has connectors.
@@ -136,17 +136,9 @@ func (r *process) terminate(t *testing.T) {
 	r.succeed(t)
 }
 
-// eventually reports whether ok reports true before the patience ends.
+// eventually reports whether ok reports true before [wait.Until] gives up.
 func eventually(ok func() bool) bool {
-	end, tick := time.After(patience), time.Tick(50*time.Millisecond)
-	for !ok() {
-		select {
-		case <-end:
-			return false
-		case <-tick:
-		}
-	}
-	return true
+	return wait.Until(nil, func() (bool, any) { return ok(), nil }) == nil
 }
 
 // poll waits until ok reports true.

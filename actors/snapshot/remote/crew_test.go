@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -139,6 +140,7 @@ func hang(ctx context.Context) error {
 
 // TestHostWithoutBucket has a host that cannot use the bucket. The writer stands in with a warning, until it can.
 func TestHostWithoutBucket(t *testing.T) {
+	long.Gate(t)
 	failing := func(err error) func(blob.Store) blob.Store {
 		return func(s blob.Store) blob.Store { return gated{s, func(context.Context) error { return err }} }
 	}

@@ -86,6 +86,7 @@ func readAll(dir string) (all []any, err error) {
 // TestAnyDamage flips bits in all files of a store, cuts and removes them, and blanks their pages. The store is then
 // refused, or has all that it had. It never panics.
 func TestAnyDamage(t *testing.T) {
+	long.Gate(t)
 	dir := filledStore(t)
 	want, err := readAll(dir)
 	must(t, err)
@@ -212,6 +213,7 @@ func (w *testCluster) damageEntry(name string, index uint64) {
 // TestRejoin starts a server with a damaged log before the others, again and again, with flags that would begin a
 // cluster. It begins none, gives no quorum, and votes under a new identity when it has caught up.
 func TestRejoin(t *testing.T) {
+	long.Gate(t)
 	for name, damage := range map[string]func(w *testCluster){
 		"entry": func(w *testCluster) { w.damageEntry("c", 1) },
 		"empty": func(w *testCluster) { must(w.t, os.Truncate(filepath.Join(w.dir("c"), fileName), 0)) },

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func recurse(depth int) int {
@@ -81,6 +82,7 @@ func TestMain(m *testing.M) {
 func visitOf(job string) place.Visit { return place.Visit{Submission: place.Submission{Job: job}} }
 
 func TestEndsOfProcesses(t *testing.T) {
+	long.Gate(t)
 	for name, want := range ends {
 		t.Run(name, func(t *testing.T) {
 			if runtime.GOOS != "linux" && (name == "memory" || name == "quit") {

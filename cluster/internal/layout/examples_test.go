@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/program"
 )
 
 // TestExamples lays out the plans of the examples, and of all queries of Nexmark.
 func TestExamples(t *testing.T) {
-	for _, name := range []string{"billing", "flights", "fraud", "leaderboard", "quakes", "wordcount"} {
+	names := []string{"flights", "billing", "fraud", "leaderboard", "quakes", "wordcount"}
+	for _, name := range names[:long.Cases(1, 1, len(names))] {
 		t.Run(name, func(t *testing.T) { check(t, planOf(t, program.Build(t, "examples/"+name))) })
 	}
 	nexmark := program.Build(t, "examples/nexmark")

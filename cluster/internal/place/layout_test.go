@@ -11,6 +11,7 @@ import (
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // evenNodes returns nodes with four CPUs whose names follow their zones, as names made from subnets do.
@@ -154,6 +155,7 @@ func checkLayout(t *testing.T, c Cluster, l Layout) {
 
 // TestArrange checks the layout of 100 nodes, and that a cluster which has it stays as it is.
 func TestArrange(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := drawCluster(seed, 100, 150)

@@ -9,11 +9,14 @@ import (
 	"math/rand/v2"
 	"testing"
 	"testing/iotest"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestDamagedGzip decompresses whole, cut off and changed gzip files. compress/gzip is the oracle: both find the same
 // text, and damage in the same files.
 func TestDamagedGzip(t *testing.T) {
+	long.Gate(t)
 	damaged := 0
 	for seed := range uint64(1000) {
 		r := rand.New(rand.NewPCG(seed, 1))

@@ -15,6 +15,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	library "github.com/parquet-go/parquet-go"
 
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/format"
@@ -26,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
+	snapshot.UseSmallVolumes()
 	virtual.Main(m, 2)
 }
 

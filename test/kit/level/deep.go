@@ -8,8 +8,10 @@ import (
 // deepTests has the tests of test/INVARIANTS.md that the gate does not run, each with the part of the deep tier that
 // does. A part is a level of that name.
 var deepTests = map[string]string{
-	"test/released.TestUpgrade":         "upgrade",
-	"test/system/kubernetes.TestReplay": "kubernetes",
+	"dataflow/postgres/internal/month.TestMonth": "long-connectors",
+	"test/system/e2e.TestWide":                   "long-system",
+	"test/released.TestUpgrade":                  "upgrade",
+	"test/system/kubernetes.TestReplay":          "kubernetes",
 }
 
 // requireDeepTests adds a problem for each test that the gate leaves to this level, unless it has passed.

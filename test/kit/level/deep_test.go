@@ -1,8 +1,8 @@
 package main
 
 import (
-	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,10 +20,13 @@ func TestDeepTestsExist(t *testing.T) {
 			t.Errorf("%s is left to the part %s, which test/deep.mk lacks", name, part)
 		}
 		dir, function, _ := strings.Cut(name, ".")
-		files, _ := fs.Glob(os.DirFS(dir), "*_test.go") // the pattern is valid
-		functions, err := taggedTests(dir, files)
-		if err != nil || !slices.Contains(functions, function) {
-			t.Errorf("%s has no tagged test %s; error %v", dir, function, err)
+		files, _ := filepath.Glob(dir + "/*_test.go") // the pattern is valid
+		declares := func(file string) bool {
+			text, err := os.ReadFile(file)
+			return err == nil && strings.Contains(string(text), "\nfunc "+function+"(")
+		}
+		if !slices.ContainsFunc(files, declares) {
+			t.Errorf("%s has no test %s", dir, function)
 		}
 	}
 }

@@ -117,7 +117,8 @@ func TestOrderAndRecord(t *testing.T) {
 		!slices.Equal(got[0].Problems, []string{"suite/bad.TestWrong failed"}) {
 		t.Fatalf("got results %+v and error %v, want both levels and the failure of the first", got, err)
 	}
-	if first := got[0]; first.CPUSeconds <= 0 || len(first.Packages) != 1 || first.Packages[0].Package != "suite/bad" {
+	if first := got[0]; first.CPUSeconds <= 0 || len(first.Packages) != 1 || first.Packages[0].Package != "suite/bad" ||
+		first.Packages[0].CPUSeconds <= 0 {
 		t.Errorf("got %+v, want the CPU time and one run of suite/bad", first)
 	}
 }

@@ -28,9 +28,10 @@ type result struct {
 
 // A packageRun is a run of a package's test binary. Its time excludes compiling and linking.
 type packageRun struct {
-	Level   string
-	Package string
-	Seconds float64
+	Level      string
+	Package    string
+	Seconds    float64
+	CPUSeconds float64 // with children, without servers
 }
 
 // add adds another result to r.
@@ -78,7 +79,8 @@ type watcher struct {
 	result
 	out *log.Logger
 	// logs has the output of unfinished tests, by package and test. The package's own output has the name "".
-	logs map[string]map[string][]byte
+	logs       map[string]map[string][]byte
+	cpuSeconds map[string]float64 // by package
 }
 
 // framing matches the lines that say which test prints the next ones.
@@ -86,7 +88,7 @@ var framing = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
 
 // watch reads events of go test -json up to an error, which it returns. It passes on all other lines.
 func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err error) {
-	w := watcher{result{Level: level}, out, map[string]map[string][]byte{}}
+	w := watcher{result{Level: level}, out, map[string]map[string][]byte{}, map[string]float64{}}
 	for err == nil {
 		var line []byte
 		var e struct {
@@ -100,7 +102,10 @@ func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err er
 		if pkg != "" && w.logs[pkg] == nil {
 			w.logs[pkg] = map[string][]byte{}
 		}
+		cpuSeconds, isTiming := cpuSecondsIn(e.Output)
 		switch logs := w.logs[pkg]; {
+		case isTiming:
+			w.cpuSeconds[pkg] = cpuSeconds
 		case e.Action == "build-output" && e.Output != "":
 			out.Print(e.Output)
 		case e.Action == "run":
@@ -149,7 +154,7 @@ func (w *watcher) endPackage(pkg, outcome string, seconds float64) {
 		w.endTest(test{pkg, name, fail, 0})
 	}
 	delete(w.logs, pkg)
-	w.Packages = append(w.Packages, packageRun{w.Level, pkg, seconds})
+	w.Packages = append(w.Packages, packageRun{w.Level, pkg, seconds, w.cpuSeconds[pkg]})
 
 	tests := slices.DeleteFunc(slices.Clone(w.Tests), func(t test) bool { return t.Package != pkg })
 	failed := slices.ContainsFunc(tests, func(t test) bool { return t.Outcome == fail })
@@ -159,7 +164,7 @@ func (w *watcher) endPackage(pkg, outcome string, seconds float64) {
 	if outcome == fail || failed {
 		w.out.Printf("%sFAIL  %-40s %6.1fs  %s", own, pkg, seconds, count(tests))
 	} else if outcome == pass {
-		w.out.Printf("ok    %-40s %6.1fs  %s", pkg, seconds, count(tests))
+		w.out.Printf("ok    %-40s %6.1fs %6.1fs CPU  %s", pkg, seconds, w.cpuSeconds[pkg], count(tests))
 	}
 }
 

@@ -76,8 +76,8 @@ func TestSlowest(t *testing.T) {
 }
 
 func TestSlowestPackages(t *testing.T) {
-	r := result{Packages: []packageRun{{"test", "a", 2}, {"test", "b", 1}, {"race", "a", 3}}}
-	want := []packageRun{{"race", "a", 3}, {"test", "a", 2}}
+	r := result{Packages: []packageRun{{"test", "a", 2, 0}, {"test", "b", 1, 0}, {"race", "a", 3, 0}}}
+	want := []packageRun{{"race", "a", 3, 0}, {"test", "a", 2, 0}}
 	if got := r.slowestPackages(2); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -109,5 +109,13 @@ func TestExcusesAreNarrow(t *testing.T) {
 		if err != nil || e.Why == "" || e.Message == "" && (e.Package == "" || e.Test == "") {
 			t.Errorf("%+v: want a reason, and a message or a package and a valid pattern", e)
 		}
+	}
+}
+
+func TestOverBudget(t *testing.T) {
+	r := result{Packages: slices.Repeat([]packageRun{{"test", "small", 100, 1}}, 60)}
+	r.Packages = append(r.Packages, packageRun{"test", "large", 1, 19}, packageRun{"race", "larger", 1, 21})
+	if got := r.overBudget(); len(got) != 1 || !strings.HasPrefix(got[0], "race: larger takes 21 %") {
+		t.Errorf("got %q, want only the package with 21 %%", got)
 	}
 }

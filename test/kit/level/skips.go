@@ -19,6 +19,8 @@ type excuse struct {
 
 // excuses has the skips that do not fail a level.
 var excuses = []excuse{
+	{Message: "make test runs this", Why: "long.Gate skips it only with -short, or in a build without tags"},
+	{Message: "the deep tier runs this", Why: "its parts named long run all packages that call long.Only"},
 	{Level: "race", Message: "the race detector crashes in virtual time",
 		Why: "https://go.dev/issue/78156; the default level runs these tests"},
 
@@ -42,10 +44,8 @@ var excuses = []excuse{
 		Why: "a test cannot choose the number of an inode"},
 	{Package: "dataflow/transfer", Message: "pages of tmpfs are never clean", Why: "the manual names this limit"},
 
-	{Package: "test/system/why", Test: "TestComputing", Why: "another command of make system runs it, with -long"},
 	{Package: "test/system/e2e", Test: "TestChaos", Why: "make stress NAME=chaos runs it"},
 	{Package: "test/system/e2e", Test: "TestSpillMoves", Why: "make stress NAME=spill runs it"},
-	{Package: "test/system/e2e", Test: "TestWideCost", Why: "make measure NAME=wide runs it"},
 	{Package: "dataflow/http", Test: "TestShipper*", Why: "make stress NAME=shippers runs it"},
 	{Package: "test/released", Test: "TestStore", Why: "it stores the state of a release"},
 	{Package: "test/measure/balance", Test: "TestSurvey", Why: "make measure NAME=balance-virtual runs it"},

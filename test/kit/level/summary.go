@@ -44,9 +44,11 @@ func summarize(out *log.Logger, file string) (passed bool, err error) {
 		}
 	}
 
-	out.Print("slowest packages, without compiling")
+	problems = append(problems, all.overBudget()...)
+
+	out.Printf("%-12s %8s %8s  %s", "level", "time", "CPU", "slowest packages, without compiling")
 	for _, p := range all.slowestPackages(15) {
-		out.Printf("%-12s %8v  %s", p.Level, rounded(p.Seconds), p.Package)
+		out.Printf("%-12s %8v %8v  %s", p.Level, rounded(p.Seconds), rounded(p.CPUSeconds), p.Package)
 	}
 	out.Printf("\n%-12s %8s %8s %6s", "level", "time", "CPU", "tests")
 	for _, r := range append(levels, all) {

@@ -85,7 +85,7 @@ func build(root, dir string) (string, error) {
 	}
 	defer func() { _ = lock.Unlock() }()
 
-	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), Tags(), "-ldflags=-w", "-o", file, ".")
+	cmd := exec.Command("go", "build", "-C", filepath.Join(root, dir), Tags(), "-ldflags=-s", "-o", file, ".")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}

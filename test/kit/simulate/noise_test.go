@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/governor/tune"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // busy is the contention of a machine whose speed varies by more than a factor of three.
@@ -78,6 +79,7 @@ func backlogs(o *Oracle, in Input, seed uint64, step func(*Run)) (list []time.Du
 // TestKeepsUpOnBusyMachine raises the input sixfold. Where some static setting keeps up, the tuner must as well:
 // the job catches up after each slow spell, and hardly ever has a minute of input waiting.
 func TestKeepsUpOnBusyMachine(t *testing.T) {
+	long.Gate(t)
 	const late = time.Minute
 	in := Input{10 * time.Minute, []float64{0.4, 2.4, 2.4, 2.4}}
 	var judged, wereLate int

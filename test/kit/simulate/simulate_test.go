@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/governor/tune"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // The command test/measure/tune runs a thousand seeds.
 func TestTunerStaysNearTheBest(t *testing.T) {
+	long.Gate(t)
 	seeds := uint64(8)
 	if testing.Short() {
 		seeds = 2

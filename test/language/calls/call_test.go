@@ -1,3 +1,5 @@
+//go:build system
+
 package calls
 
 import (
@@ -56,7 +58,7 @@ func (s *flakyService) call(ctx context.Context, r request) (request, error) {
 
 // TestCallAgainstLoop checks results, failures, order and event times through kills and moves.
 func TestCallAgainstLoop(t *testing.T) {
-	for seed := range uint64(long.Cases(2, 4, 200)) {
+	for seed := range uint64(long.Cases(2, 2, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.TestOrLive(t, func(t *testing.T) { callAgainstLoop(t, seed) })
 		})

@@ -1,3 +1,5 @@
+//go:build system
+
 package calls
 
 import (
@@ -107,7 +109,7 @@ func (h *history) consult(p probe, v dataflow.View[string, string]) iter.Seq[pro
 // TestSharedTableInvariants checks what each record sees of a table through kills, rescales and moves: for each key a
 // row that it has had, and none older than the last checkpoint. The table's source ends first.
 func TestSharedTableInvariants(t *testing.T) {
-	for seed := range uint64(long.Cases(2, 4, 300)) {
+	for seed := range uint64(long.Cases(2, 2, 300)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) { sharedTableInvariants(t, seed) })
 		})
@@ -262,7 +264,7 @@ func TestConsultInStages(t *testing.T) {
 // TestPreloadedTableIsWhole kills and rescales a flow while its table loads, and afterwards.
 func TestPreloadedTableIsWhole(t *testing.T) {
 	const rows, records = 5000, 1000
-	for seed := range uint64(long.Cases(1, 3, 100)) {
+	for seed := range uint64(long.Cases(1, 1, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				var k killer
@@ -335,7 +337,7 @@ func TestConsultInLaterRuns(t *testing.T) {
 // TestOneSourceFeedsBoth has the least credit, and a call behind the table. Nothing may wait in a circle.
 func TestOneSourceFeedsBoth(t *testing.T) {
 	const records = 1500
-	for seed := range uint64(long.Cases(1, 2, 100)) {
+	for seed := range uint64(long.Cases(1, 1, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				var k killer

@@ -1,3 +1,5 @@
+//go:build system
+
 package exercises
 
 // Tutorials of confluentinc/tutorials. Each comment begins with the tutorial's directory.

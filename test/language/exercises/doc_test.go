@@ -1,3 +1,5 @@
+//go:build system
+
 // Package exercises solves fifteen exercises of other stream processors with the verbs of package
 // dataflow, and without a processor:
 //

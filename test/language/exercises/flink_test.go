@@ -1,3 +1,5 @@
+//go:build system
+
 package exercises
 
 // The tasks of IntervalJoinITCase, TemporalRowTimeJoinOperatorTest and CEPITCase in Apache Flink.

@@ -1,3 +1,5 @@
+//go:build system
+
 package exercises
 
 // The labs of apache/flink-training. The key of an event is a ride, or in the lab on tips a driver.

@@ -1,3 +1,5 @@
+//go:build system
+
 package sources
 
 import (
@@ -69,7 +71,7 @@ func TestNoRecordSeesTableBeforeItIsWhole(t *testing.T) {
 				Policy: func() governor.BatchPolicy { return governor.FixedBatch(100_000) }}
 		},
 	}
-	eachDisturbance(t, long.Cases(4, 12, 64), func(t *testing.T, d disturbance) {
+	eachDisturbance(t, long.Cases(4, 4, 64), func(t *testing.T, d disturbance) {
 		rows := 4000
 		if d.seed == 0 {
 			rows = long.Cases(rows, rows, 1_000_000)

@@ -1,3 +1,5 @@
+//go:build system
+
 package sources
 
 import (
@@ -56,7 +58,7 @@ func TestMaxBehindGivesOneOutput(t *testing.T) {
 		}
 	}
 
-	eachDisturbance(t, long.Cases(4, 20, 200), func(t *testing.T, d disturbance) {
+	eachDisturbance(t, long.Cases(4, 8, 200), func(t *testing.T, d disturbance) {
 		counts, late, lateCounts := newLines(), newLines(), newLines()
 		steps := d.runThrough(t, func(g *dataflow.Graph) {
 			var aside dataflow.Stream[event]

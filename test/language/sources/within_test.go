@@ -1,3 +1,5 @@
+//go:build system
+
 package sources
 
 import (
@@ -65,7 +67,7 @@ func (b bounds) loop(left, right []event) (want []string, times []time.Duration)
 }
 
 func TestWithinEqualsLoop(t *testing.T) {
-	for seed := range long.Cases(2, 4, 100) {
+	for seed := range long.Cases(2, 2, 100) {
 		b, random := someBounds[seed%4], rand.New(rand.NewPCG(uint64(seed), 1))
 		script, watermark := dataflowtest.NewScript2[event, event]().EitherAhead(), 0
 		var punctual [2][]event

@@ -1,2 +1,4 @@
+//go:build system
+
 // Package tables tests the verbs that make tables, and Serve, against plain loops and SQLite.
 package tables

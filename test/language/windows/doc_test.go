@@ -1,2 +1,4 @@
+//go:build system
+
 // Package windows tests early results and the kinds of windows against plain loops.
 package windows

@@ -1,3 +1,5 @@
+//go:build system
+
 package windows
 
 import (
@@ -11,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type (
@@ -115,7 +118,10 @@ func TestRevisionsAgainstModel(t *testing.T) {
 		window.Tumbling(10 * s), window.Sliding(12*s, 4*s), window.Cumulative(12*s, 4*s), window.Session(4 * s),
 		window.Sliding(10*s, 4*s), window.Sliding(7*s, 5*s), window.Sliding(4*s, 6*s),
 	} {
-		for _, when := range []dataflow.Release{dataflow.AtBarrier(), dataflow.Every(s)} {
+		for j, when := range []dataflow.Release{dataflow.AtBarrier(), dataflow.Every(s)} {
+			if i%2 != j && !long.All() {
+				continue
+			}
 			spec := spec.AllowLateness(6 * s)
 			t.Run(spec.String()+" "+when.String(), func(t *testing.T) {
 				m := &model{spec: spec, sums: map[span]int64{}, changed: map[span]bool{}, shown: map[span]bool{}}

@@ -1,3 +1,5 @@
+//go:build system
+
 package bucket
 
 import (
@@ -15,7 +17,7 @@ import (
 // TestBehindKeepsItsWindow loses the disk at some time of an outage, or while uploads are slow.
 func TestBehindKeepsItsWindow(t *testing.T) {
 	const lag = 8 * time.Second
-	for seed := range *seeds {
+	for seed := range stories() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(w *world) {
 				r := rand.New(rand.NewPCG(seed, 0))

@@ -1,3 +1,5 @@
+//go:build system
+
 package bucket
 
 import (
@@ -7,11 +9,15 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func TestRequestsAndSpace(t *testing.T) {
 	for keys, hosts := range map[int64]int{300: 1, 4000: 3, 1 << 20: 1} {
 		t.Run(fmt.Sprintf("%d hosts, %d keys", hosts, keys), func(t *testing.T) {
+			if hosts == 1 {
+				long.Only(t)
+			}
 			simulate(t, func(w *world) {
 				w.total, w.keys, w.rate, w.config.Hosts, w.config.Parallelism = 25_000, keys, 500, hosts, 3
 				p := w.start("").checkpoints(1)

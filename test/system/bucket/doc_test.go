@@ -1,3 +1,5 @@
+//go:build system
+
 // Package bucket tests jobs whose checkpoints are copied to a bucket, in virtual time.
 //
 // The bucket is in memory, so its requests can fail, stall and arrive late. The flow counts numbers by key, and its

@@ -1,6 +1,9 @@
+//go:build system
+
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -15,9 +18,12 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-var seeds = flag.Uint64("seeds", 4, "number of random stories")
+var seeds = flag.Uint64("seeds", 0, "number of random stories; 0 for a few")
+
+func stories() uint64 { return cmp.Or(*seeds, uint64(long.Cases(2, 2, 4))) }
 
 // unreliable makes requests take time, fail, and lose their answers.
 func (w *world) unreliable(seed uint64) {
@@ -46,7 +52,7 @@ func (w *world) unreliable(seed uint64) {
 // TestBucketSurvivesDisks starts one process after the other, on a new disk or on that of any earlier one. The process
 // before is killed, stopped, or left running.
 func TestBucketSurvivesDisks(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range stories() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(w *world) {
 				r := rand.New(rand.NewPCG(seed, 0))

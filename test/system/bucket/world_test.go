@@ -1,3 +1,5 @@
+//go:build system
+
 package bucket
 
 import (
@@ -27,6 +29,7 @@ import (
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
+	snapshot.UseSmallVolumes()
 	virtual.Main(m, 4)
 }
 

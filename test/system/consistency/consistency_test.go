@@ -33,7 +33,7 @@ const few = 200_000
 // TestTotal reads all transfers without a failure.
 func TestTotal(t *testing.T) {
 	t.Parallel()
-	n := int64(cmp.Or(*transfersN, long.Cases(few, 1_000_000, 10_000_000)))
+	n := int64(cmp.Or(*transfersN, long.Cases(few, few, 10_000_000)))
 	for _, p := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(p), func(t *testing.T) {
 			c := newChild(t, n, p)
@@ -107,7 +107,7 @@ func TestRestarts(t *testing.T) {
 	t.Parallel()
 	points := env.Points()
 	points = points[slices.Index(points, "inject"):]
-	for _, p := range []int{1, 2, 3} {
+	for _, p := range []int{2, 1, 3}[:long.Cases(1, 1, 3)] {
 		t.Run(fmt.Sprint(p), func(t *testing.T) {
 			c := newChild(t, few, p)
 			c.Rate = few / 60 // the flow is stopped long before it has read all transfers

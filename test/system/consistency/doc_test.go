@@ -1,3 +1,5 @@
+//go:build system
+
 // Package consistency tests that all visible outputs of a flow belong together. Its flow moves money between accounts,
 // and no output may show more or less money than there is.
 //

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/program"
 )
 
@@ -35,6 +36,9 @@ func TestBrowser(t *testing.T) {
 		project = "pictures"
 	}
 	cmd := exec.CommandContext(t.Context(), runner, "test", "--project", project, "--grep", cmp.Or(*only, "."))
+	if !long.All() && !*pictures && *only == "" {
+		cmd.Args = append(cmd.Args, "embedded.test.ts", "records.test.ts", "safety.test.ts")
+	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = web, t.Output(), t.Output()
 	cmd.Env = append(os.Environ(), "CHROMIUM="+browser, "SERVICE="+program.Build(t, "examples/service"),
 		"SHOP="+program.Build(t, "examples/shop"), "ODD="+program.Build(t, "test/system/console/odd"))

@@ -26,7 +26,7 @@ var crashTime = flag.Duration("crash.time", 0, "how long TestCrash goes on with 
 // and at the end of the input. Between two runs the parallelism and the policy may change.
 func TestCrash(t *testing.T) {
 	t.Parallel()
-	kills := cmp.Or(*trials, long.Cases(5, 15, 50))
+	kills := cmp.Or(*trials, long.Cases(5, 10, 50))
 	x := newCrasher(t, *seed)
 	for x.kills < kills {
 		x.runFlow(t, kills)

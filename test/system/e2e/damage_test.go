@@ -132,7 +132,7 @@ func TestTornFiles(t *testing.T) {
 	in := newInput(t, faultFlights, false)
 	c := runHalf(t, in)
 	files := copyRun(t, c).files
-	for _, name := range files[:min(len(files), long.Cases(2, 5, len(files)))] {
+	for _, name := range files[:min(len(files), long.Cases(2, 2, len(files)))] {
 		for how, damage := range map[string]func(path string, size int64) error{
 			"half":    func(path string, size int64) error { return os.Truncate(path, size/2) },
 			"empty":   func(path string, _ int64) error { return os.Truncate(path, 0) },

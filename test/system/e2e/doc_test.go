@@ -1,3 +1,5 @@
+//go:build system
+
 // Package e2e tests Flyball from outside. Its tests run flows and nodes as processes, kill them, damage their files,
 // cut their connections, and compare what they write with an oracle that is computed without Flyball.
 //

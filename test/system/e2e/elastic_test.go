@@ -31,6 +31,7 @@ var (
 // TestElastic changes a job on three nodes without faults. No record may be written twice or get a wrong count, and the
 // job may only stop for a new build. The test logs how long the changes take and how long they hold up records.
 func TestElastic(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	c := startCluster(t, newLoopback(t, 3), nil, "a", "b", "c")
 	defer c.saveLogs()

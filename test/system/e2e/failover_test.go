@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var failoverKeys = flag.Int64("failover.keys", 4000, "keys of the job of TestFailover; a multiple of 8")
@@ -40,6 +41,7 @@ var failoverFlow = dataflow.Define("failover", dataflow.ExactlyOnce, func(g *dat
 // TestFailover kills each of three nodes in turn. Without that node, the job must commit a record that was due after
 // the kill. The test logs how long that takes. Each record must be written once, with the right count.
 func TestFailover(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	const job, interval = "failover", 500 * time.Millisecond
 	c := startCluster(t, newLoopback(t, 3), nil, "a", "b", "c")

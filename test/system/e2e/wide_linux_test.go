@@ -24,6 +24,7 @@ var (
 
 // TestWide overloads three nodes with a high parallelism, and kills one. It logs the time of the start, and the memory.
 func TestWide(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	c := startCluster(t, newLoopback(t, 3), nil, "a", "b", "c")
 	defer c.saveLogs()

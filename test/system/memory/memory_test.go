@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/window"
 	"github.com/flyball-stream/flyball/test/kit/large"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -276,7 +277,12 @@ func TestResidentStaysInBounds(t *testing.T) {
 		{Flow: "churns", Args: "-memory 320MiB -interval 50ms -parallelism 2"},
 	}
 	for _, c := range tests {
-		t.Run(c.Flow+c.Args, func(t *testing.T) { checkBound(t, c) })
+		t.Run(c.Flow+c.Args, func(t *testing.T) {
+			if c.Flow == "churns" || c.Flow == "falls" {
+				long.Only(t)
+			}
+			checkBound(t, c)
+		})
 	}
 }
 
@@ -313,13 +319,13 @@ func checkBound(t *testing.T, c child) {
 // exceeds the goal by more than a tenth.
 func TestStateAboveTheGoal(t *testing.T) {
 	tests := []struct{ flow, args string }{
+		{"swells", "-interval 1h"},
+		{"grows", "-interval 200ms -parallelism 2"},
 		{"maps", "-interval 200ms"},
 		{"grows", "-interval 200ms"},
-		{"grows", "-interval 200ms -parallelism 2"},
 		{"grows", "-batch 100ms"},
-		{"swells", "-interval 1h"},
 	}
-	for _, tt := range tests {
+	for _, tt := range tests[:long.Cases(1, 2, len(tests))] {
 		t.Run(tt.flow+" "+tt.args, func(t *testing.T) { outgrow(t, tt.flow, tt.args) })
 	}
 }

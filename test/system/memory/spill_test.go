@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/large"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -38,6 +40,9 @@ func TestResidentWithDisk(t *testing.T) {
 	}
 	for _, w := range tests {
 		t.Run(strings.Join(w.Kinds, ","), func(t *testing.T) {
+			if !slices.Contains(w.Kinds, "join") {
+				long.Only(t)
+			}
 			w.Out = t.TempDir()
 			dir := t.TempDir()
 			w.Crawl = 1000

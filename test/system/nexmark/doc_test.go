@@ -1,3 +1,5 @@
+//go:build system
+
 // Package nexmark tests the queries of examples/nexmark. Its tests run each query to the end, stop and resume it, and
 // kill the program. They compare the whole output, byte by byte, with the models in package model.
 //

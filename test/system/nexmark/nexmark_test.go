@@ -43,7 +43,7 @@ func TestToTheEnd(t *testing.T) {
 	streams := []stream{mixed(t, *seed, events()), benchmark(t, *seed, events()), mixed(t, *seed+1, events())}
 	for _, s := range streams[:long.Cases(2, 2, 3)] {
 		for _, v := range variants() {
-			for _, p := range []int{1, 2, 3} {
+			for _, p := range []int{3, 1, 2}[:long.Cases(1, 1, 3)] {
 				t.Run(fmt.Sprint(s.name, "/", v, "/", p), func(t *testing.T) {
 					spec := s.spec(t, v)
 					spec.Parallelism = p
@@ -58,7 +58,7 @@ func TestToTheEnd(t *testing.T) {
 // TestSettings runs the queries with other settings than the benchmark's.
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	for i := range uint64(3) {
+	for i := range uint64(long.Cases(1, 1, 3)) {
 		s := mixed(t, *seed+10+i, events())
 		for _, v := range variants() {
 			v.other = true
@@ -74,13 +74,13 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// TestLaws runs the queries under the policies that a job can have. By default each query runs under two of them.
+// TestLaws runs the queries under the policies that a job can have. By default each query runs under one of them.
 func TestLaws(t *testing.T) {
 	t.Parallel()
 	s := mixed(t, *seed, events())
 	for i, v := range variants() {
 		for j, name := range law.Names() {
-			if all := len(law.Names()); (i+j)%all >= long.Cases(1, 2, all) {
+			if all := len(law.Names()); (i+j)%all >= long.Cases(1, 1, all) {
 				continue
 			}
 			t.Run(fmt.Sprint(v, "/", name), func(t *testing.T) {
@@ -116,7 +116,7 @@ const lineBytes = 200
 // TestResume stops the queries after at least three checkpoints and resumes them with another parallelism.
 func TestResume(t *testing.T) {
 	t.Parallel()
-	for i, s := range []stream{mixed(t, *seed, events()), benchmark(t, *seed, events())} {
+	for i, s := range []stream{mixed(t, *seed, events()), benchmark(t, *seed, events())}[:long.Cases(1, 1, 2)] {
 		for _, v := range variants() {
 			t.Run(fmt.Sprint(s.name, "/", v), func(t *testing.T) {
 				first := s.spec(t, v).gated(8)

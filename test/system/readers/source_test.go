@@ -1,3 +1,5 @@
+//go:build system
+
 package readers
 
 import (
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
@@ -17,6 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	virtual.UseTmpfs()
+	snapshot.UseSmallVolumes()
 	virtual.Main(m, 8)
 }
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package rights
 
 import (
@@ -12,13 +14,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // The tokens of all servers.
@@ -68,17 +70,16 @@ func (p program) run(line string) string {
 // await calls f until its result matches a pattern, and returns the match.
 func (p program) await(pattern string, f func() string) []string {
 	p.Helper()
-	for deadline := time.After(3 * time.Minute); ; {
+	var match []string
+	err := wait.Until(nil, func() (bool, any) {
 		text := f()
-		if m := regexp.MustCompile(pattern).FindStringSubmatch(text); m != nil {
-			return m
-		}
-		select {
-		case <-deadline:
-			p.Fatalf("got no %s in:\n%s", pattern, text)
-		case <-time.After(100 * time.Millisecond):
-		}
+		match = regexp.MustCompile(pattern).FindStringSubmatch(text)
+		return match != nil, text
+	})
+	if err != nil {
+		p.Fatalf("waiting for %s: %v", pattern, err)
 	}
+	return match
 }
 
 // serve runs a command line until the test ends, and returns the address that it prints.

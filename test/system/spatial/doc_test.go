@@ -1,3 +1,5 @@
+//go:build system
+
 // Package spatial compares the results of package dataflow/spatial on random streams with a judge that tests
 // each point against each query. The flows run with 1, 2 and 5 subtasks, while key groups move, tasks fail and
 // processes are killed.

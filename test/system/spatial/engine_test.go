@@ -21,16 +21,17 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/spatial"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 var seeds = flag.Uint64("seeds", 0, "number of random scenes for each test; 0 for a few")
 
 // eachSeed runs a test for each scene from the first, in virtual time. Without the flag -seeds it runs the given
-// number, and one with -short.
+// number with -long, and otherwise half of it.
 func eachSeed(t *testing.T, first, n uint64, test func(t *testing.T, seed uint64)) {
-	if testing.Short() {
-		n = 1
+	if !long.All() {
+		n = (n + 1) / 2
 	}
 	for i := range cmp.Or(*seeds, n) {
 		t.Run(fmt.Sprint("seed ", first+i), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/draw"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 )
 
@@ -48,6 +49,7 @@ type figure struct {
 
 // TestScale runs a job on large clusters through the loss of a node and of a zone, and prints what a node pays.
 func TestScale(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	var before []figure
 	var nodesBefore int

@@ -1,7 +1,9 @@
+//go:build system
+
 // Package why tests the engine's answer to the question what limits a flow. Each test builds a flow with a known
 // bottleneck, asks ten times, and wants ten equal answers that name it.
 //
-//	go test ./test/system/why
+//	go test -tags system ./test/system/why
 //	go test -tags system ./test/system/why -long
 //	make measure NAME=why
 //

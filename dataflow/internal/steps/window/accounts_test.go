@@ -17,6 +17,7 @@ import (
 // TestAccounts compares the memory that tables and derivations report with the heap. With -long -v it prints the
 // bytes for a key that the manual gives.
 func TestAccounts(t *testing.T) {
+	long.Gate(t)
 	n := long.Cases(10_000, 10_000, 1_000_000)
 	for _, spec := range []window.Spec{
 		window.Tumbling(time.Minute), window.Sliding(time.Minute, time.Second), window.Session(time.Minute),

@@ -25,6 +25,8 @@ for zone, year in [("America/Sao_Paulo", 2018), ("Europe/Berlin", 2024), ("Ameri
         most = {}
         for t in range(start, start + 380 * 86400, 900):
             c = (d.datetime.fromtimestamp(t, z).replace(tzinfo=None) - d.timedelta(minutes=minutes)).date()
+            if c == most.get(1):
+                continue
             for unit, v in enumerate([c, c.isocalendar()[:2], (c.year, c.month), c.year], 1):
                 if v > most.setdefault(unit, v):
                     most[unit] = v

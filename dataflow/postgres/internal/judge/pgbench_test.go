@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/process"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 var (
@@ -135,11 +136,15 @@ func (b *bench) start() { b.child = process.Start(b.t, b.spec, 24*time.Hour) }
 
 func (b *bench) await(what string, holds func() bool) {
 	b.t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); !holds(); <-time.After(100 * time.Millisecond) {
-		said := b.child.Said()
-		if time.Now().After(deadline) || strings.Contains(said, "ended:") {
-			b.t.Fatalf("waiting for %s:\n%s", what, said)
+	err := wait.Until(nil, func() (bool, any) {
+		done, said := holds(), b.child.Said()
+		if !done && strings.Contains(said, "ended:") {
+			b.t.Fatalf("the flow has ended before %s:\n%s", what, said)
 		}
+		return done, said
+	})
+	if err != nil {
+		b.t.Fatalf("waiting for %s: %v", what, err)
 	}
 }
 

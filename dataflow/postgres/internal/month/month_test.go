@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var (
@@ -48,6 +50,7 @@ var days = []day{
 
 // TestMonth plays the days under continuous writes. After each, all targets equal their queries.
 func TestMonth(t *testing.T) {
+	long.Only(t)
 	for month := range uint64(max(*months, 1)) {
 		for stream, isAuto := range []bool{false, true} {
 			t.Run(fmt.Sprintf("seed=%d,auto=%t", *seed+month, isAuto), func(t *testing.T) {

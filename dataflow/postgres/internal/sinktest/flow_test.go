@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // A job is a flow that runs.
@@ -71,18 +72,11 @@ func run(t testing.TB, build func(*dataflow.Graph)) error {
 // await waits until a condition holds. The flow may not end before that.
 func (j *job) await(what string, holds func() bool) {
 	j.t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(3 * time.Minute); !holds(); {
-		select {
-		case <-tick.C:
-		case <-j.done:
-			if !holds() {
-				j.t.Fatalf("the flow has ended before %s: %v", what, j.wait())
-			}
-		case <-deadline:
-			j.t.Fatalf("no sign of %s; why: %s", what, j.why())
-		}
+	err := wait.Until(j.done, func() (bool, any) { return holds(), what })
+	if errors.Is(err, wait.ErrEnded) {
+		j.t.Fatalf("the flow has ended before %s: %v", what, j.wait())
+	} else if err != nil {
+		j.t.Fatalf("%v; why: %s", err, j.why())
 	}
 }
 

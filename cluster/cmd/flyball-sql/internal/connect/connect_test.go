@@ -5,6 +5,7 @@ package connect
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/sql"
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // A place has the files and the state of a job, and its output. In scripts, $DIR is its directory.
@@ -134,16 +136,19 @@ func (p *place) equal(got string, want ...string) {
 // await waits until get returns some lines, while the job runs.
 func (p *place) await(get func() string, want ...string) {
 	p.Helper()
-	ended, job, deadline := make(chan error, 1), p.job, time.After(2*time.Minute)
-	go func() { ended <- job.Wait() }()
-	for get() != strings.Join(want, "\n") {
-		select {
-		case err := <-ended:
-			p.Fatalf("the job has ended: %v", err)
-		case <-deadline:
-			p.Fatalf("got\n%s\nwant\n%s", get(), strings.Join(want, "\n"))
-		case <-time.After(100 * time.Millisecond):
-		}
+	ended, job := make(chan struct{}), p.job
+	go func() {
+		_ = job.Wait() // it is asked again below
+		close(ended)
+	}()
+	err := wait.Until(ended, func() (bool, any) {
+		got := get()
+		return got == strings.Join(want, "\n"), "got\n" + got
+	})
+	if errors.Is(err, wait.ErrEnded) {
+		p.Fatalf("the job has ended: %v", job.Wait())
+	} else if err != nil {
+		p.Fatalf("%v\nwant\n%s", err, strings.Join(want, "\n"))
 	}
 }
 

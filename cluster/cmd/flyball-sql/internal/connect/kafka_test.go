@@ -22,6 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
+
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // A broker is the tests' Kafka, with a registry in memory.
@@ -61,11 +63,10 @@ func (k *broker) topic() string {
 
 // eventually waits for a change of metadata to reach the broker.
 func (k *broker) eventually(try func() error) {
-	err := try()
-	for deadline := time.Now().Add(time.Minute); err != nil && time.Now().Before(deadline); err = try() {
-		time.Sleep(50 * time.Millisecond)
-	}
-	k.must(err)
+	k.must(wait.Until(nil, func() (bool, any) {
+		err := try()
+		return err == nil, err
+	}))
 }
 
 func (k *broker) options(topic string) string {

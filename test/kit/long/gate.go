@@ -1,0 +1,5 @@
+//go:build invariants || system || servers
+
+package long
+
+func init() { isGate = true }
