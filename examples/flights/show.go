@@ -24,7 +24,7 @@ func (p Params) in(g *dataflow.Graph) string {
 	if p.In != "" {
 		return p.In
 	}
-	path := filepath.Join(os.TempDir(), "flyball-flights", "flights-sample.csv.gz")
+	path := filepath.Join(results.TempDir("flights"), "flights-sample.csv.gz")
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, sample) {
 		return path
 	}

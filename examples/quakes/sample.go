@@ -34,7 +34,7 @@ func (p Params) withSamples(g *dataflow.Graph) Params {
 
 func (p Params) out() string { return cmp.Or(p.Out, results.Dir("quakes")) }
 
-func samplePath(name string) string { return filepath.Join(os.TempDir(), "flyball-quakes", name) }
+func samplePath(name string) string { return filepath.Join(results.TempDir("quakes"), name) }
 
 // unpack writes a sample completely or not at all, even if several processes write it at the same time.
 func unpack(name string) error {

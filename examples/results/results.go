@@ -19,7 +19,21 @@ var run = rand.Text()
 
 // Dir returns the output directory of a program. It is different in each run and the same for all
 // calls of a run. Dir does not create it.
-func Dir(name string) string { return filepath.Join(os.TempDir(), "flyball-"+name, run) }
+func Dir(name string) string { return filepath.Join(TempDir(name), run) }
+
+// TempDir returns the directory that all runs of a program share. If another user has created the usual one, it
+// returns a directory for the current user. TempDir does not create it.
+func TempDir(name string) string {
+	dir := filepath.Join(os.TempDir(), "flyball-"+name)
+	probe, err := os.MkdirTemp(dir, ".probe-")
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Sprintf("%s-%d", dir, os.Getuid())
+	}
+	if err == nil {
+		_ = os.Remove(probe) // an empty directory does no harm
+	}
+	return dir
+}
 
 // Lines iterates over the lines, with their ends, of the files that package file has written as
 // JSON to path or to directories below it, in the order of the files' names. The caller may keep a

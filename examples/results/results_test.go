@@ -47,3 +47,13 @@ func TestDir(t *testing.T) {
 		t.Errorf("got %q and %q, want two directories that stay", a, b)
 	}
 }
+
+func TestDirOfAnotherUser(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	if err := os.Mkdir(results.TempDir("a"), 0o555); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.MkdirAll(results.Dir("a"), 0o777); err != nil { // root always passes
+		t.Error(err)
+	}
+}
