@@ -39,6 +39,8 @@ type (
 	shortAck     struct{}
 	misspelled   struct{}
 	halfChecker  struct{}
+	shortened    struct{}
+	swapped      struct{}
 	getter       struct{}
 	withClient   struct{ *exec.Cmd }
 	hiding       struct{ Source }
@@ -51,6 +53,9 @@ func (shortAck) Committed(context.Context, []Committed) error          { return 
 func (misspelled) Commited(context.Context, uint64, []Committed) error { return nil }
 func (halfChecker) CheckAppend() error                                 { return nil }
 func (getter) Get(string) error                                        { return nil }
+func (getter) Put(string) error                                        { return nil }
+func (shortened) Commit(context.Context, uint64, []Committed) error    { return nil }
+func (swapped) Strat(context.Context, Site) error                      { return nil }
 func (s showing) Unwrap() any                                          { return s.inner }
 func (typedWrapper) Unwrap() Source                                    { return nil }
 
@@ -66,6 +71,8 @@ func TestNearMisses(t *testing.T) {
 		"value":           {source(acking{}), "Committed of operator.acking; it has a pointer receiver"},
 		"signature":       {source(&shortAck{}), "Committed(context.Context, uint64, []operator.Committed) error"},
 		"spelling":        {source(misspelled{}), "rename Commited to Committed"},
+		"short name":      {source(shortened{}), "rename Commit to Committed"},
+		"swapped":         {source(swapped{}), "rename Strat to Start"},
 		"wrapped":         {source(showing{showing{shortAck{}}}), "Committed of operator.shortAck"},
 		"hidden":          {source(hiding{&acking{}}), "give its wrapper operator.hiding a method Unwrap() any"},
 		"nothing hidden":  {source(&acking{&acking{}}), ""},

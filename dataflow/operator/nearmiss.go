@@ -80,7 +80,9 @@ func (r Role) missingHooks(layers, others []any) (holder reflect.Type, methods [
 		}
 		if t := h.implementer(others); t != nil {
 			holder = t
-			methods = append(methods, h.Method(0).Name)
+			for m := range h.Methods() {
+				methods = append(methods, m.Name)
+			}
 		}
 	}
 	return holder, methods

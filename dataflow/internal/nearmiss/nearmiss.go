@@ -25,8 +25,10 @@ func Explain(t, optional reflect.Type) string {
 	return text.(string)
 }
 
-// commonNames are methods of larger interfaces. One of them alone shows no intent.
-var commonNames = []string{"Delete", "Get", "Put", "Tables"}
+// showsIntent reports whether a method suggests its interface although other methods of that are missing.
+func showsIntent(name string) bool {
+	return !slices.Contains([]string{"Delete", "Get", "Put", "Tables"}, name)
+}
 
 func explain(t, optional reflect.Type) string {
 	if t.Implements(optional) {
@@ -43,19 +45,18 @@ func explain(t, optional reflect.Type) string {
 		case got.Name != want.Name:
 			remedies = append(remedies, fmt.Sprintf("rename %s to %s", got.Name, want.Name))
 		case got.Type != want.Type:
-			remedies = append(remedies,
-				fmt.Sprintf("declare %s, or rename the method if it has another purpose", declaration(want)))
+			remedies = append(remedies, "declare "+declaration(want))
 		}
 		meant = append(meant, got.Name)
 	}
 
-	if len(meant) == 0 || len(meant) == 1 && slices.Contains(commonNames, meant[0]) {
+	if len(meant) < optional.NumMethod() && !slices.ContainsFunc(meant, showsIntent) {
 		return ""
 	}
 	if len(remedies) == 0 {
-		remedies = []string{fmt.Sprintf("it has a pointer receiver, so pass a *%v", t)}
+		return NeverCalled(t, meant, fmt.Sprintf("it has a pointer receiver, so pass a *%v", t))
 	}
-	return NeverCalled(t, meant, strings.Join(remedies, "; "))
+	return NeverCalled(t, meant, "if it should, "+strings.Join(remedies, " and ")+"; otherwise choose another name")
 }
 
 // NeverCalled returns the warning about some methods of a type.
@@ -85,14 +86,15 @@ func find(methods []reflect.Method, want reflect.Method) (found reflect.Method, 
 		if m.Name == want.Name {
 			return m, true
 		}
-		if m.Type == want.Type && isTypo(strings.ToLower(m.Name), strings.ToLower(want.Name)) {
+		isShortened := want.Type.NumIn() > 0 && strings.HasPrefix(want.Name, m.Name)
+		if m.Type == want.Type && (isShortened || isTypo(strings.ToLower(m.Name), strings.ToLower(want.Name))) {
 			found = m
 		}
 	}
 	return found, found.Name != ""
 }
 
-// isTypo reports whether the edit distance of two names is at most 1.
+// isTypo reports whether two names differ by at most one letter, or by the order of two.
 func isTypo(a, b string) bool {
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]
@@ -100,7 +102,8 @@ func isTypo(a, b string) bool {
 	if a == "" || b == "" {
 		return len(a)+len(b) <= 1
 	}
-	return a[1:] == b || a == b[1:] || a[1:] == b[1:]
+	isSwapped := len(a) > 1 && a[1:2]+a[:1]+a[2:] == b
+	return isSwapped || a[1:] == b || a == b[1:] || a[1:] == b[1:]
 }
 
 // isUnrelated reports whether a library has chosen the name of a method, so that the user cannot change it. Such a
