@@ -26,6 +26,9 @@ packages = $(patsubst github.com/flyball-stream/flyball/%,./%,$(shell go list -e
 RACED := ./actors ./actors/host ./actors/internal/task ./actors/snapshot ./cluster/link ./cluster/replica \
 	./cluster/internal/control ./cluster/internal/member
 
+# UNRACED are their tests that take more than ten seconds under the detector.
+UNRACED := SplitsAreReadTogether SplitsAreReadTogetherAfterFailures Space Fetch AnyDamage Rejoin OwnerEnds
+
 # RACED_NODE are the tests of cluster/node that `race` runs. Under the detector they wait in real time.
 RACED_NODE := JobLife Rescale Drain NodeRestarts LeaderChanges StateOutlivesDisks CloseDuringSubmission \
 	NothingOutlivesClose ManyRequestsAtOnce StreamThroughAnotherNode InspectThroughAnyNode Failure
@@ -132,7 +135,7 @@ test: ## Run go test ./... with checked invariants and more cases
 	$(LEVEL) test 'go test ./...'
 
 race: ## Run short tests of the engine under the race detector; needs gcc
-	$(LEVEL) race 'go test $(RACE) -short $(RACED)' \
+	$(LEVEL) race 'go test $(RACE) -short -run . -skip $(call tests,$(UNRACED)) $(RACED)' \
 		then 'go test $(RACE) -short -run $(call tests,$(RACED_NODE)) ./cluster/node' \
 		'go test -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
 

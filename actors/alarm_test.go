@@ -33,6 +33,7 @@ func (r *reminder) OnProcessingTimer(c *dataflow.Context[int, ev], _ time.Time) 
 // TestProcessingTimerInSilence sets timers in a step that emits nothing and receives no further input. They fire,
 // also after a restore.
 func TestProcessingTimerInSilence(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		out, dir := newLedger[ev](), t.TempDir()

@@ -225,6 +225,7 @@ func TestSplitsAreReadTogetherAfterFailures(t *testing.T) {
 // TestSourcesAreReadTogether reads one source much faster than another source of the same flow. The fast one waits
 // for the slow one until that ends, falls silent, or has no event times.
 func TestSourcesAreReadTogether(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n, drift = 10_000, 10 * time.Minute
 	tests := []struct {

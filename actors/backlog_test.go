@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -32,6 +33,7 @@ func (k keepingUp) Step(o *governor.Observation, d *governor.Decision) {
 
 // TestSourceKeepsUp starts sources that have a backlog for the whole run.
 func TestSourceKeepsUp(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	live := func(behind time.Duration) func(*dataflow.Graph) {
 		return func(g *dataflow.Graph) {

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -109,6 +110,7 @@ func (r *skewedRun) balance(want string) {
 const skewedMean = skewedRate * float64(skewedService) / float64(time.Second) / 3
 
 func TestBalanceOnRequest(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, hosts := range []int{1, 3} {
 		t.Run(fmt.Sprint(hosts, " hosts"), func(t *testing.T) {
@@ -132,6 +134,7 @@ func TestBalanceOnRequest(t *testing.T) {
 
 // TestBalanceFollowsShifts lets a job balance itself while the load shifts from the keys of one subtask to others.
 func TestBalanceFollowsShifts(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		// One key too many is 33% above the mean. Near the tolerance of 20%, noise would decide when the job moves it.

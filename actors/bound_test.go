@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -34,6 +35,7 @@ func (s *swinging) Step(o *governor.Observation, d *governor.Decision) {
 // TestInFlightStaysInBounds runs a flow of large records with a slow last step. The batches in flight must not
 // exceed the bound that the job has announced.
 func TestInFlightStaysInBounds(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n = 20_000
 	for _, p := range []int{1, 3} {
@@ -74,6 +76,7 @@ func TestInFlightStaysInBounds(t *testing.T) {
 
 // TestStatsOverAttempts checks the counts of a flow that restarts, and the stats after its end.
 func TestStatsOverAttempts(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		src := &scripted{order: []string{"a"}, splits: map[string][]cue{}}

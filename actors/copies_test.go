@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -31,6 +32,7 @@ func (h *heavy) UnmarshalBinary(b []byte) error {
 // TestCopiesAreInTheCost delays the encoding until records have changed every entry again. The cost of the
 // checkpoint is then the time of copying the entries.
 func TestCopiesAreInTheCost(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const keys = 200
 	virtual.Test(t, func(t *testing.T) {

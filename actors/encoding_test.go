@@ -6,6 +6,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -23,6 +24,7 @@ func (k *laggard) Process(c *dataflow.Context[int, int], e ev) error {
 // as many blocks as may wait for the disk. It must take no more than a few batches, also if the step does its work at
 // watermarks.
 func TestCheckpointBehindSlowRecords(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	checkpointBehindSlowRecords(t)
 	checkpointBehindSlowRecords(t, dataflow.InOrder())

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -47,6 +48,7 @@ func copiesOf(t *testing.T, dirs ...string) copies {
 // TestAnotherLead loses two of three hosts, one of them with the leader. The third host leads the job from
 // replicas, next to a new host, and soon no longer needs the replicas.
 func TestAnotherLead(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		dir, latest := t.TempDir(), uint64(0)
@@ -105,6 +107,7 @@ func (s *onceOnly) Commit(ctx context.Context, token []byte) error {
 
 // TestAnotherLeadAfterStop has nothing to commit, although only the former leader had the files of the sink.
 func TestAnotherLeadAfterStop(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		dir, latest := t.TempDir(), uint64(0)

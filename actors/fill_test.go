@@ -220,6 +220,7 @@ func TestFillIsInterrupted(t *testing.T) {
 
 // TestChangeDuringFill deploys again before a fill has ended.
 func TestChangeDuringFill(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		s, added, sums := newShop(t, Config{Parallelism: 2}), newMirror(), newMirror()
@@ -334,6 +335,7 @@ func TestFillBehindLatest(t *testing.T) {
 
 // TestAsOfKeepsWaitingRecords changes the table of an AsOf whose last records wait for the watermark.
 func TestAsOfKeepsWaitingRecords(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		s, log := newShop(t, Config{Parallelism: 2, DropState: true}), newLedger[int]()

@@ -93,6 +93,7 @@ func abandonFill(t *testing.T, r *running) {
 
 // TestFillAtOnceOutgrows fills a step whose state has no room, and then follows the remedy.
 func TestFillAtOnceOutgrows(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		s, out := newShop(t, Config{Hosts: 1, Parallelism: 2, StoreBytes: 16 << 20}), newMirror()

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // holder holds all batches back until a barrier. It forgets them after a failure, so records are lost unless it
@@ -51,6 +52,7 @@ func holdersIn(t *testing.T, build func(g *dataflow.Graph), steps ...string) *pl
 // TestHeldBack runs steps that hold records back until barriers, chained and not chained. It stops, fails and
 // restarts them and their checkpoints. Each record arrives exactly once.
 func TestHeldBack(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const n = 100_000
 	id := func(i int) int { return i }

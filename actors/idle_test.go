@@ -7,6 +7,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -64,6 +65,7 @@ func TestIdleAndEndedSplits(t *testing.T) {
 // TestSilentSplitIsPassedBy has a split that falls silent and never ends. With Idle, neither the records of the
 // other split nor event time wait for it.
 func TestSilentSplitIsPassedBy(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, p := range []int{1, 2} {
 		virtual.Test(t, func(t *testing.T) {

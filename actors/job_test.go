@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // numbers is a source of 0 … n-1 in a number of splits.
@@ -223,6 +224,7 @@ func TestRestartAfterFailure(t *testing.T) {
 }
 
 func TestStopAndGoOn(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	n := fewerIfRaced(1_000_000)
 	dir := t.TempDir()

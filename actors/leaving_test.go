@@ -14,12 +14,14 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // TestHostClosesWhileRestoring closes a host, as on a node that is stopped, while its tasks read state from another
 // host. This counts as the loss of a host and not as a failure of the flow, which resumes when the host is back.
 func TestHostClosesWhileRestoring(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		var closing atomic.Bool

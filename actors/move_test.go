@@ -205,6 +205,7 @@ func (s *saboteur) do(deed string, j *running, r *rand.Rand) {
 // TestMovesWithFaults lets a task fail, a checkpoint fail, a host get lost or slow, the job stop, or another request
 // arrive in each phase of a move. The results equal a model.
 func TestMovesWithFaults(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for seed := range seedsOfMoves(2, 1) {
 		t.Run(fmt.Sprint("seed ", seed, ", ", zooParts[seed%4].name), func(t *testing.T) {

@@ -83,6 +83,7 @@ func (p thorough) Revise(dirty, state int64) (n estimate.Prediction, pace govern
 // TestSavepointIsNoMeasure takes a savepoint, which also saves unchanged state. The tasks learn that it is a
 // savepoint, and the checkpoints after it are not delayed.
 func TestSavepointIsNoMeasure(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		src := &scripted{order: []string{"a"}, splits: map[string][]cue{}}

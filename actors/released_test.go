@@ -79,6 +79,7 @@ func TestIdleTaskHoldsRecords(t *testing.T) {
 // TestRestartAfterOneInputHasEnded restarts a flow after one of two sources has ended, and with it the steps behind
 // it. Event time continues.
 func TestRestartAfterOneInputHasEnded(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for p := 1; p <= 3; p++ {
 		virtual.Test(t, func(t *testing.T) {

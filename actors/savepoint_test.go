@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -51,6 +52,7 @@ func wantCounts(t *testing.T, got []operator.Entry[int, int64], total int) {
 // TestSavepoint takes a savepoint in the middle of a run that reaches its end and keeps no other checkpoint. Then
 // it starts other runs from the savepoint.
 func TestSavepoint(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		dir, id := t.TempDir(), uint64(0)

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -75,6 +76,7 @@ func (r lazyReader) Read(ctx context.Context, in *operator.Intake[int]) error {
 // seconds, for each position of the step and each number of channels, and the next run has each record exactly
 // once.
 func TestSlowStop(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const took = 20 * time.Millisecond
 	for name, build := range map[string]func(in dataflow.Stream[int], out *ledger[int]){
@@ -138,6 +140,7 @@ func TestSlowStop(t *testing.T) {
 // TestSlowStepWithManySplits checks that a checkpoint and a stop do not wait for a batch of each split, and that the
 // checkpoints do not keep any split from its turn.
 func TestSlowStepWithManySplits(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	const splits, took = 30, 400 * time.Millisecond
 	virtual.Test(t, func(t *testing.T) {

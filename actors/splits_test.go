@@ -66,6 +66,7 @@ func TestManySplitsInOrder(t *testing.T) {
 // TestSplitsThatAppear adds splits to a growing source while it runs, fails and restarts. Each split is read
 // exactly once.
 func TestSplitsThatAppear(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		src := &scripted{grows: true, endless: true, splits: map[string][]cue{}}

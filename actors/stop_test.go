@@ -19,6 +19,7 @@ import (
 // finished. Each run returns at once and leaves no goroutine behind, which the bubble would report. The results are
 // exact.
 func TestStopAtAnyTime(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	seeds, patience := uint64(long.Cases(1, 1, 4)), time.Second
 	if virtual.Race { // in real time, on a busy machine

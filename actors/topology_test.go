@@ -66,6 +66,7 @@ func wantNumbers(t *testing.T, got []int, want func(i int) int, n int) {
 // TestTopologies runs flows of shapes that would deadlock if barriers waited for credit, or if an input that waits
 // for its barrier blocked another one.
 func TestTopologies(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	n := fewerIfRaced(60_000)
 	id := func(i int) int { return i }

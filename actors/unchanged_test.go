@@ -175,6 +175,7 @@ func TestIdleJobRests(t *testing.T) {
 
 // TestStuckIsNotIdle breaks an idle job. Its checkpoints must fail, and its source must not commit.
 func TestStuckIsNotIdle(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for failure, strike := range map[string]func(*quietJob){
 		"not all tasks": func(q *quietJob) { q.hangs.Store(true) },

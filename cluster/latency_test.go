@@ -12,11 +12,13 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/gen"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // TestProcessingLatency compares the metric with the age of the records that pass a slow step under overload.
 func TestProcessingLatency(t *testing.T) {
+	long.Gate(t)
 	for _, goal := range []time.Duration{0, time.Second} {
 		virtual.Test(t, func(t *testing.T) {
 			var age atomic.Int64

@@ -222,6 +222,7 @@ func attachedWithin(before []side, now side) (found []side) {
 // TestJoinsWithTTL tests joins with a TTL. The records are in the order
 // of their event times, and the watermark follows them.
 func TestJoinsWithTTL(t *testing.T) {
+	long.Gate(t)
 	models := []func([]side, side) []side{matchedWithin, attachedWithin}
 	for i, j := range joins {
 		for seed := range uint64(long.Cases(1, 1, 5)) {

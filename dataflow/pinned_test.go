@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func rowsOf(k numbers, name string) dataflow.Table[int64, int64] {
@@ -184,6 +185,7 @@ func (b *bench) memory() (bytes int64) {
 
 // TestMemoryOfVerbsAsDocumented evicts all state of each verb. The remaining memory must agree with the manual.
 func TestMemoryOfVerbsAsDocumented(t *testing.T) {
+	long.Gate(t)
 	page, err := os.ReadFile("../docs/operating/large-state.md")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // sale is a purchase by one customer.
@@ -176,6 +177,7 @@ func TestLatestOfLatest(t *testing.T) {
 // TestTableModel applies random changes. After each of them, the sum of all updates
 // must equal tables that are computed from the records.
 func TestTableModel(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		script := dataflowtest.NewScript[sale]()

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func TestTopEmitsTheRanksThatChange(t *testing.T) {
@@ -66,6 +67,7 @@ func worths(seed uint64, n int) (all []string) {
 }
 
 func TestTopAsModelled(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(5) {
 		n, all := []int{1, 2, 3, 5, 100}[seed], worths(seed, 120)
 		s := script()
@@ -166,6 +168,7 @@ func clicks(seed uint64, n int) (all []string) {
 }
 
 func TestDistinctAsModelled(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(5) {
 		all := clicks(seed, 150)
 		dataflowtest.Operator(t, script().At(1, all...), func(s dataflow.Stream[string]) {

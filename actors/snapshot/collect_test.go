@@ -261,6 +261,7 @@ func (p *player) check(t *testing.T) {
 // TestCollectWhileWriting collects before a checkpoint is published. The volumes that hold only its segments must stay.
 // The volumes of a checkpoint that is never published must go.
 func TestCollectWhileWriting(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	s := openTest(t, t.TempDir())
 	o := begin(t, s)

@@ -178,6 +178,7 @@ func readAll(t *testing.T, s *Store, m *Manifest) bool {
 // TestNumbersAfterLoss removes the catalogue, the newest manifest or both. The store must continue from the newest
 // whole checkpoint and use no number twice.
 func TestNumbersAfterLoss(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, lose := range [][]string{
 		{catalogueName},

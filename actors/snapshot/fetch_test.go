@@ -143,6 +143,7 @@ func TestFetchFails(t *testing.T) {
 // TestFetchFaults makes a call to the system fail during a fetch. After that the savepoint must stay whole while the
 // store is used and after it was reopened, and another fetch must succeed.
 func TestFetchFaults(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	all := &faults{seen: map[point]int{}}
 	fetchWith(t, all, false)

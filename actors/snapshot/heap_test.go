@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // liveHeap returns the bytes of the objects in use.
@@ -21,6 +23,7 @@ func liveHeap() int64 {
 
 // TestManySegments fills more than manyVolumes volumes with short segments, and opens them again.
 func TestManySegments(t *testing.T) {
+	long.Gate(t)
 	dir := t.TempDir()
 	s := begin(t, openTest(t, dir))
 	groups := make([]int, 36_000)

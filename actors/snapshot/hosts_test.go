@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // hosts has the stores of a flow on several hosts. The first one is the leader's.
@@ -138,6 +140,7 @@ func TestBeginAt(t *testing.T) {
 
 // TestRetain makes a store retain the same checkpoints as the leader's, which keeps a savepoint and later deletes it.
 func TestRetain(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	h := beginAll(t, openTest(t, t.TempDir()), openTest(t, t.TempDir()))
 	lead, other := h[0], h[1]

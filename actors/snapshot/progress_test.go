@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func collect(t *testing.T, s *Store) {
@@ -18,6 +20,7 @@ func collect(t *testing.T, s *Store) {
 // TestCollectAfterCrash collects in a directory whose process was killed during a checkpoint. Only the volume with the
 // published checkpoint must stay.
 func TestCollectAfterCrash(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	left, dir := t.TempDir(), filepath.Join(t.TempDir(), "state")
 	s := openTest(t, left)
@@ -40,6 +43,7 @@ func TestCollectAfterCrash(t *testing.T) {
 // TestCollectUnreadableManifest retires a checkpoint whose manifest was damaged after the store was opened. Its volume
 // must be removed.
 func TestCollectUnreadableManifest(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	cfg := testConfig(t, t.TempDir())
 	cfg.Retain = 1

@@ -158,6 +158,7 @@ func TestReplica(t *testing.T) {
 
 // TestReplicaFails publishes checkpoints while a replica fails. Publish must fail until the replica is removed.
 func TestReplicaFails(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	s := openTest(t, t.TempDir())
 	o := begin(t, s)

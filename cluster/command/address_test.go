@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func TestSplit(t *testing.T) {
@@ -31,6 +32,7 @@ func TestSplit(t *testing.T) {
 
 // TestFlagPositions sets flags before and after the name of a command, with an address as nodes print it.
 func TestFlagPositions(t *testing.T) {
+	long.Gate(t)
 	url := "http://" + startNode(t) + "/"
 	o := Options{Flows: []*dataflow.Flow{countFlow}}
 	t.Chdir(t.TempDir())

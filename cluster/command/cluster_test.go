@@ -231,6 +231,7 @@ func TestSubmitWithoutQuorum(t *testing.T) {
 // TestNodeLosesItsDirectory takes the directory away from a node with a job. The node ends, and says why. The job has
 // not failed: it goes on when the directory is back.
 func TestNodeLosesItsDirectory(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	dir := t.TempDir()
 	data, said, over := filepath.Join(dir, "data"), &buffer{news: make(chan struct{}, 1)}, make(chan int, 1)

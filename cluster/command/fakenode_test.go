@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // fakeNode is a node whose job goes from state to state as it is looked at.
@@ -132,6 +133,7 @@ func TestFlagsOfSubmitGiveWay(t *testing.T) {
 
 // TestDetachWaits until the job has opened its sources and sinks: a job that fails before that is a failure.
 func TestDetachWaits(t *testing.T) {
+	long.Gate(t)
 	accepted := &nodev1.Job{Name: "copy", Build: "b", Nodes: []string{"a"}, State: nodev1.Job_STATE_RUNNING}
 	as := func(state nodev1.Job_State) *nodev1.Job {
 		j := proto.CloneOf(accepted)
@@ -164,6 +166,7 @@ func TestDetachWaits(t *testing.T) {
 
 // TestReasonToWait has a submitted job wait. Without a terminal for a progress line, the reason is printed, once.
 func TestReasonToWait(t *testing.T) {
+	long.Gate(t)
 	waits := &nodev1.Job{Name: "copy", Build: "b", State: nodev1.Job_STATE_WAITING, Reason: "node b is unreachable"}
 	over := &nodev1.Job{Name: "copy", State: nodev1.Job_STATE_ENDED}
 	for _, flag := range []string{"-detach", "-wait", "-quiet=false"} {

@@ -22,6 +22,7 @@ import (
 	webhooks "github.com/flyball-stream/flyball/dataflow/http"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A release is the parameters of a flow that is deployed again and again.
@@ -159,6 +160,7 @@ func (d deployment) wantRefused(r refusal, state string) {
 
 // TestRefusedStartChangesNothing tries each refusal on the state directory, and on a new one with the bucket.
 func TestRefusedStartChangesNothing(t *testing.T) {
+	long.Gate(t)
 	d := newDeployment(t)
 	d.start("-1s")()
 	d.start("-1s")()
@@ -187,6 +189,7 @@ func TestRefusedStartChangesNothing(t *testing.T) {
 
 // TestRefusedStartSparesOldVersion also plans changes of the flow that runs.
 func TestRefusedStartSparesOldVersion(t *testing.T) {
+	long.Gate(t)
 	d := newDeployment(t)
 	d.start("-1s")()
 	d.start("-1s")()

@@ -14,11 +14,13 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/wire"
 	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestSendQueue queues random items while packets are sent. The items of each channel must arrive in order, complete
 // and once.
 func TestSendQueue(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(15) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var q sendQueue

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	linkv1 "github.com/flyball-stream/flyball/proto/link/v1"
 	"github.com/flyball-stream/flyball/test/kit/authority"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -161,6 +162,7 @@ func (c *brittleConn) use(b []byte, call func([]byte) (int, error)) (int, error)
 // TestResets breaks each connection after a random number of bytes, so within heads, parts and repetitions. It uses
 // sockets, and runs under the race detector.
 func TestResets(t *testing.T) {
+	long.Gate(t)
 	ca := authority.New(t)
 	for _, secure := range []bool{false, true} {
 		var mu sync.Mutex

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor/tune"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -85,7 +86,10 @@ func (tc *testCluster) applyTwice(arguments ...string) (outcomes []nodev1.ApplyJ
 }
 
 // TestApply takes a job through its life with repeated and concurrent requests. Its output stays exact.
-func TestApply(t *testing.T) { simulate(t, testApply) }
+func TestApply(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testApply)
+}
 
 func testApply(t *testing.T) {
 	tc := startClusterWith(t, withFlags, "a", "b")

@@ -153,7 +153,10 @@ func testRescale(t *testing.T) {
 
 // TestDrain drains the leader of a job and then another node, and lets both return, while records flow. The savepoint
 // from before needs neither of their disks.
-func TestDrain(t *testing.T) { simulate(t, testDrain) }
+func TestDrain(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testDrain)
+}
 
 func testDrain(t *testing.T) {
 	tc := startClusterWith(t, withoutReplicas, "a", "b", "c")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestLeaderContact checks that a node may have missed log entries if it heard no leader, or if its process stood
@@ -35,7 +36,10 @@ func TestLeaderContact(t *testing.T) {
 }
 
 // TestOutdatedNode has a node miss the end of a job. It learns of it before it answers.
-func TestOutdatedNode(t *testing.T) { simulate(t, testOutdatedNode) }
+func TestOutdatedNode(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testOutdatedNode)
+}
 
 func testOutdatedNode(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

@@ -112,7 +112,10 @@ func testNothingOutlivesClose(t *testing.T) {
 
 // TestNodeNames runs a job on nodes whose names mean something to libraries: a local address of protoactor, and a path
 // in a URL.
-func TestNodeNames(t *testing.T) { simulate(t, testNodeNames) }
+func TestNodeNames(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testNodeNames)
+}
 
 func testNodeNames(t *testing.T) {
 	tc := startCluster(t, "nonhost", "rack 1/b")

@@ -63,7 +63,10 @@ func testStreamThroughAnotherNode(t *testing.T) {
 
 // TestStreamEndsWithLink reads a stream between two nodes, which a buffered response could not be. It ends with their
 // link, although its own connection still works.
-func TestStreamEndsWithLink(t *testing.T) { simulate(t, testStreamEndsWithLink) }
+func TestStreamEndsWithLink(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testStreamEndsWithLink)
+}
 
 func testStreamEndsWithLink(t *testing.T) {
 	var isCut atomic.Bool

@@ -97,7 +97,10 @@ func testRefusedForNow(t *testing.T) {
 }
 
 // TestRefusedByLeader loses the leader of a job, and the next one cannot run it. The third node leads.
-func TestRefusedByLeader(t *testing.T) { simulate(t, testRefusedByLeader) }
+func TestRefusedByLeader(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRefusedByLeader)
+}
 
 func testRefusedByLeader(t *testing.T) {
 	var full atomic.Pointer[string]
@@ -245,7 +248,10 @@ func testLastNodeOfProgram(t *testing.T) {
 
 // TestCloseWithoutQuorum stops the only node of a job after the other servers. The node logs why the job ends without
 // a final checkpoint. The job resumes when all nodes are back.
-func TestCloseWithoutQuorum(t *testing.T) { simulate(t, testCloseWithoutQuorum) }
+func TestCloseWithoutQuorum(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testCloseWithoutQuorum)
+}
 
 func testCloseWithoutQuorum(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	nodev1alpha "github.com/flyball-stream/flyball/proto/node/v1alpha"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // rereads has what the sources of all nodes have been asked for.
@@ -56,7 +57,10 @@ func (s *rereader) Reread(_ context.Context, tables []string) (bool, error) {
 	return true, nil
 }
 
-func TestReread(t *testing.T) { simulate(t, testReread) }
+func TestReread(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testReread)
+}
 
 func testReread(t *testing.T) {
 	names, asked := []string{"a", "b", "c"}, &rereads{}

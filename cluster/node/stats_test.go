@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // awaitOpened waits until all sources and sinks of a job are open, and some records have been read.
@@ -23,7 +24,10 @@ func (tc *testCluster) awaitOpened(through, name string, more ...func(*nodev1.Jo
 
 // TestFiguresGoOn checks that the counts of a job go on when its leader is lost, and when it is stopped and submitted
 // again.
-func TestFiguresGoOn(t *testing.T) { simulate(t, testFiguresGoOn) }
+func TestFiguresGoOn(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testFiguresGoOn)
+}
 
 func testFiguresGoOn(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -58,7 +62,10 @@ func checkContinued(t *testing.T, before, after *nodev1.Job) {
 
 // TestNothingLeft drains a job, which says that it leaves input, and submits it again, which says that nothing is left
 // to do.
-func TestNothingLeft(t *testing.T) { simulate(t, testNothingLeft) }
+func TestNothingLeft(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testNothingLeft)
+}
 
 func testNothingLeft(t *testing.T) {
 	tc := startCluster(t, "a", "b")

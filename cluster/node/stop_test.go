@@ -14,7 +14,10 @@ import (
 
 // TestRequestsAfterEnd asks the leader of a job to start it again or to forget it as soon as the cluster has committed
 // that the job is over. The leader has not closed its epoch by then.
-func TestRequestsAfterEnd(t *testing.T) { simulate(t, testRequestsAfterEnd) }
+func TestRequestsAfterEnd(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRequestsAfterEnd)
+}
 
 func testRequestsAfterEnd(t *testing.T) {
 	tc := startCluster(t, "a", "b")
@@ -78,7 +81,10 @@ func testMovingJobIsAsked(t *testing.T) {
 
 // TestCancelWithoutState cancels a job that waits for a part of its state, and names the node that may have it. The
 // state is deleted, also on a node that comes back later.
-func TestCancelWithoutState(t *testing.T) { simulate(t, testCancelWithoutState) }
+func TestCancelWithoutState(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testCancelWithoutState)
+}
 
 func testCancelWithoutState(t *testing.T) {
 	tc := startClusterWith(t, oneServer, "a", "b", "c")
@@ -100,7 +106,10 @@ func testCancelWithoutState(t *testing.T) {
 
 // TestCancelWithoutLeader has the cluster end a job whose leader does not. The leader ends its epoch when it hears of
 // that. The job can be submitted again after that node has been lost.
-func TestCancelWithoutLeader(t *testing.T) { simulate(t, testCancelWithoutLeader) }
+func TestCancelWithoutLeader(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testCancelWithoutLeader)
+}
 
 func testCancelWithoutLeader(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")

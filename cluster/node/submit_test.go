@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestJobLife follows a job from its submission until its state is deleted. Any node answers.
@@ -234,6 +235,7 @@ func slowly(prepare buildFunc, asked chan<- bool, release <-chan bool) buildFunc
 
 // TestLostDuringSubmission has the client, the leader and the other node go away while that node still builds the flow.
 func TestLostDuringSubmission(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -269,7 +271,10 @@ func TestLostDuringSubmission(t *testing.T) {
 }
 
 // TestRefusedAgain submits a stopped job again, and a node refuses it. The job is as it was before.
-func TestRefusedAgain(t *testing.T) { simulate(t, testRefusedAgain) }
+func TestRefusedAgain(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRefusedAgain)
+}
 
 func testRefusedAgain(t *testing.T) {
 	tc := startCluster(t, "a", "b", "c")
@@ -312,7 +317,10 @@ func (tc *testCluster) runAlone(job *nodev1.Job, dir string) *actors.Job {
 
 // TestStateComesToCluster takes the state of a flow that ran alone to a cluster. The state stays where it is if the job
 // is refused, and outlives the node that had it.
-func TestStateComesToCluster(t *testing.T) { simulate(t, testStateComesToCluster) }
+func TestStateComesToCluster(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testStateComesToCluster)
+}
 
 func testStateComesToCluster(t *testing.T) {
 	tc := newCluster(t, "a", "b", "c")

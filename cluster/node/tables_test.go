@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // serving serves the latest number with each last digit.
@@ -52,7 +53,10 @@ func (d *digitReader) awaitRise(through string) {
 	d.await("all rows have risen", func() (bool, any) { return d.read(through) })
 }
 
-func TestTableThroughAnyNode(t *testing.T) { simulate(t, testTableThroughAnyNode) }
+func TestTableThroughAnyNode(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testTableThroughAnyNode)
+}
 
 func testTableThroughAnyNode(t *testing.T) {
 	names := []string{"a", "b", "c"}
@@ -72,7 +76,10 @@ func testTableThroughAnyNode(t *testing.T) {
 	d.awaitRise(others[1])
 }
 
-func TestTableRequests(t *testing.T) { simulate(t, testTableRequests) }
+func TestTableRequests(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testTableRequests)
+}
 
 func testTableRequests(t *testing.T) {
 	tc := startCluster(t, "a", "b")

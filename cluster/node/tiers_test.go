@@ -14,10 +14,14 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster/tiers"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestTiers measures all tiers of a node while a job runs. Nothing may be left, and the job must not notice.
-func TestTiers(t *testing.T) { simulate(t, testTiers) }
+func TestTiers(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testTiers)
+}
 
 func testTiers(t *testing.T) {
 	shared := t.TempDir()

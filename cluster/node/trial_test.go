@@ -409,7 +409,10 @@ func testBuildFailsInFill(t *testing.T) {
 }
 
 // TestCrashingBuildGoesBack loses a node during a trial, as if its program had ended the process.
-func TestCrashingBuildGoesBack(t *testing.T) { simulate(t, testCrashingBuildGoesBack) }
+func TestCrashingBuildGoesBack(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testCrashingBuildGoesBack)
+}
 
 func testCrashingBuildGoesBack(t *testing.T) {
 	tc := startRelease(t, release{name: "old"}, "x")
@@ -489,7 +492,10 @@ func testFailedJobsAreTriedAgain(t *testing.T) {
 }
 
 // TestRefusedStartChangesNothing refuses the update of a running job, and the submission of a stopped one.
-func TestRefusedStartChangesNothing(t *testing.T) { simulate(t, testRefusedStartChangesNothing) }
+func TestRefusedStartChangesNothing(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testRefusedStartChangesNothing)
+}
 
 func testRefusedStartChangesNothing(t *testing.T) {
 	var refusal atomic.Pointer[error]

@@ -8,9 +8,13 @@ import (
 	"connectrpc.com/connect"
 
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-func TestModeOfTunerOutlivesLeader(t *testing.T) { simulate(t, testModeOfTunerOutlivesLeader) }
+func TestModeOfTunerOutlivesLeader(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testModeOfTunerOutlivesLeader)
+}
 
 func testModeOfTunerOutlivesLeader(t *testing.T) {
 	names := []string{"a", "b", "c"}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -60,6 +61,7 @@ func TestBucketLatencyCounts(t *testing.T) {
 // TestBucketFails lets the store fail from each request on. The measurement must end, and either remove its objects or
 // name them.
 func TestBucketFails(t *testing.T) {
+	long.Gate(t)
 	for _, failure := range []error{errors.New("it is away"), operator.Permanent(errors.New("wrong key"))} {
 		for _, deletes := range []bool{true, false} {
 			virtual.Test(t, func(t *testing.T) {
@@ -89,6 +91,7 @@ func TestBucketFails(t *testing.T) {
 
 // TestBucketInterrupted ends the context when a request has taken effect, and before its answer.
 func TestBucketInterrupted(t *testing.T) {
+	long.Gate(t)
 	for n := 1; n < 25; n++ {
 		store := blobtest.NewMemory()
 		ctx, cancel := context.WithCancel(t.Context())

@@ -136,6 +136,7 @@ func TestInterruptLeavesNothing(t *testing.T) {
 
 // TestErrorOfOnePlace checks that a place without space writes nothing, and that its error does not end the survey.
 func TestErrorOfOnePlace(t *testing.T) {
+	long.Gate(t)
 	dir, checkUnchanged := withState(t)
 	for _, p := range placesIn(dir) {
 		if _, err := p.Checkpoint(t.Context(), 1<<62); err == nil || !strings.Contains(err.Error(), "lower -size") {

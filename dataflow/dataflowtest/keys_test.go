@@ -1,3 +1,5 @@
+//go:build system
+
 package dataflowtest_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/window"
-	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // rec is a record with one of several equal forms of its key.
@@ -317,7 +318,6 @@ func (l *level) UnmarshalBinary(data []byte) error {
 // TestKeys tests how all verbs compare keys. It uses few types of keys, because
 // each one makes the compiler generate all verbs again.
 func TestKeys(t *testing.T) {
-	long.Gate(t)
 	nan, other, minus := math.NaN(), math.Float64frombits(0xfff8_0000_0000_0abc), math.Copysign(0, -1)
 	nan32, minus32 := float32(nan), float32(minus)
 	read := func(sensor string, x, y float32, z float64) reading {

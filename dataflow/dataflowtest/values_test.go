@@ -1,3 +1,5 @@
+//go:build system
+
 package dataflowtest_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/window"
-	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // item is a record that contains a value.
@@ -178,7 +179,6 @@ func ptr[T any](v T) *T { return &v }
 // TestValues tests that all verbs which keep records emit them unchanged, with and
 // without a restart.
 func TestValues(t *testing.T) {
-	long.Gate(t)
 	nan := math.NaN()
 	at := time.Date(2024, 1, 1, 0, 30, 0, 7, time.FixedZone("", 3600))
 	h := held[*awkward]{[]*awkward{

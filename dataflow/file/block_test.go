@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // transcribe reads a source in batches of random sizes, and sometimes resumes it. It returns all records, dead letters,
@@ -177,6 +178,7 @@ func withLimits[T any](s *sourceOf[T], seed uint64) *sourceOf[T] {
 }
 
 func TestBlocksOfCSVAreLikeLines(t *testing.T) {
+	long.Gate(t)
 	type texts struct{ Name, At, Count string } // the header could be such a record
 	type single struct{ Note *string }
 	var visits, others int

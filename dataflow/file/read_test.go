@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func put(t testing.TB, path, text string) string {
@@ -159,6 +160,7 @@ func randomText(seed uint64, lines int) (text string, want []string) {
 }
 
 func TestSplitsAndOffsetsGiveEveryLineOnce(t *testing.T) {
+	long.Gate(t)
 	dir := t.TempDir()
 	text, want := randomText(1, 3000)
 	put(t, filepath.Join(dir, "plain"), text)

@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A process is a flow that follows a path. It lists, reads, stores offsets and is killed like a
@@ -262,6 +263,7 @@ func checkReadOnce(lines []string, written int) error {
 // TestFollowRotation rotates a log in all ways, at random times and several times between two
 // listings or restarts. The flow lags behind, is killed and continues. Each line is read once.
 func TestFollowRotation(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		l := &logger{t: t, r: r, path: filepath.Join(t.TempDir(), "log"), compressed: seed%3 == 0}

@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func place(generation uint64, subtask int) operator.Place {
@@ -265,6 +266,7 @@ func (r *run) check() {
 }
 
 func TestCrashesLoseAndRepeatNothing(t *testing.T) {
+	long.Gate(t)
 	for name, newSink := range map[string]func(dir string) *sinkOf[string]{
 		"one file":   func(dir string) *sinkOf[string] { return lineSink(filepath.Join(dir, "out")) },
 		"partitions": func(dir string) *sinkOf[string] { return partitioned(dir, head) },

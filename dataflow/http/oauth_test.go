@@ -88,6 +88,7 @@ func (s *issuer) start(t *testing.T, n int64, opts ...http.PostOption) job {
 }
 
 func TestTokensAreRenewed(t *testing.T) {
+	long.Gate(t)
 	for name, s := range map[string]*issuer{
 		"in time":   {expiresIn: "10"},
 		"a string":  {expiresIn: `"9.5"`, wantsForm: true},

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/http"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -182,6 +183,7 @@ func TestRateLimit(t *testing.T) {
 
 // The outbox hides from the source that the flow makes more records than the limit lets out.
 func TestBehindRateLimit(t *testing.T) {
+	long.Gate(t)
 	for perSecond, want := range map[int]stats.Verdict{4: stats.VerdictBehind, 50: stats.VerdictKeepsUp} {
 		virtual.Test(t, func(t *testing.T) {
 			cfg := slow("")

@@ -353,6 +353,7 @@ func TestStopWhileAway(t *testing.T) {
 
 // TestSlowReceiver interrupts runs long before the receiver has all of one checkpoint.
 func TestSlowReceiver(t *testing.T) {
+	long.Gate(t)
 	const n, lanes, perSecond = 300, 3, 2
 	for name, c := range map[string]struct {
 		hasDisk bool

@@ -345,6 +345,7 @@ func TestSourceRefuses(t *testing.T) {
 }
 
 func TestArrivalTimeAdvances(t *testing.T) {
+	long.Gate(t)
 	l := http.Listener{Address: port.Reserve(t), Remember: -1}
 	s := dataflowtest.SourceOf[hook](t, func(g *dataflow.Graph) {
 		http.ReadJSON(g, "in", l, http.ArrivalTime[event]())
@@ -369,6 +370,7 @@ func TestArrivalTimeAdvances(t *testing.T) {
 
 // TestFlowToFlow posts signed events to a flow on two hosts that fails once, is rescaled and is drained.
 func TestFlowToFlow(t *testing.T) {
+	long.Gate(t)
 	const n = 100
 	key, out := secretFile(t, "whsec_a2V5"), dataflowtest.NewCollected[event]()
 	l := http.Listener{Address: port.Reserve(t), Secret: key, Gather: 1}

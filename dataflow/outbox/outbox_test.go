@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -90,6 +91,7 @@ func (j job) finish(t *testing.T) {
 
 // TestOutage writes 40 MiB to a service that is away for five minutes.
 func TestOutage(t *testing.T) {
+	long.Gate(t)
 	virtual.Test(t, func(t *testing.T) {
 		const n, pad = 2500, 16 << 10
 		s := new(service)
@@ -126,6 +128,7 @@ func TestOutage(t *testing.T) {
 
 // TestMovesWhileFull rescales a flow whose sink asks for a checkpoint whenever the one before is under way.
 func TestMovesWhileFull(t *testing.T) {
+	long.Gate(t)
 	virtual.Test(t, func(t *testing.T) {
 		s := &service{delay: 10 * time.Second}
 		j := start(t, actors.Config{Parallelism: 1, Hosts: 2, CheckpointInterval: time.Hour}, func(g *dataflow.Graph) {
@@ -151,6 +154,7 @@ func TestMovesWhileFull(t *testing.T) {
 
 // TestGroup writes each record to two sinks of a group, with pauses between records, and fails some calls halfway.
 func TestGroup(t *testing.T) {
+	long.Gate(t)
 	virtual.Test(t, func(t *testing.T) {
 		const n = 60
 		failed := map[uint64]bool{}
@@ -184,6 +188,7 @@ func TestGroup(t *testing.T) {
 
 // TestSpill writes 20 MiB in a flow that takes only its final checkpoint. The first run fails in the middle of it.
 func TestSpill(t *testing.T) {
+	long.Gate(t)
 	for _, damage := range []string{"", "no such file", "checksum is wrong"} {
 		t.Run(damage, func(t *testing.T) {
 			const n = 5000

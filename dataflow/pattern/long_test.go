@@ -115,6 +115,7 @@ func TestLongRepetitions(t *testing.T) {
 
 // TestLongRepetitionsWithCondition has partial matches that refuse records which others take.
 func TestLongRepetitionsWithCondition(t *testing.T) {
+	long.Gate(t)
 	const limit = 45
 	refuses := func(first, l letter) bool { return (l.At-first.At)%23 == 22 }
 	p := pattern.Begin("a", ofKind('a')).Times(1, pattern.Many).If(func(taken pattern.Steps[letter], l letter) bool {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/remote"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 func TestTLS(t *testing.T) {
@@ -87,6 +88,7 @@ func TestRetry(t *testing.T) {
 
 // TestTransportStalls has servers that stop at each stage of a request.
 func TestTransportStalls(t *testing.T) {
+	long.Gate(t)
 	for name, serve := range map[string]func(http.ResponseWriter, *http.Request){
 		"request": func(http.ResponseWriter, *http.Request) {},
 		"header":  func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) },

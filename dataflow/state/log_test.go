@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type heldKey struct {
@@ -292,6 +293,7 @@ func (x *logTrial) step() {
 // TestLogAgainstModel holds records in a table with a log through captures, aborts, moves, evictions and restores, and
 // compares them with a map.
 func TestLogAgainstModel(t *testing.T) {
+	long.Gate(t)
 	seen := map[string]int{}
 	for seed := range uint64(max(seeds(12), 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

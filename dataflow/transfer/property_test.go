@@ -56,6 +56,7 @@ func changeRandomly(t *testing.T, r *rand.Rand, dir string) {
 // checkpoints. In the end a receiver must have the current content of each file, and never a
 // mixture.
 func TestChangesAndRestarts(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(long.Cases(20, 60, 1000)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		s := newSending(t, UntilEnd(), ChunkSize(1+r.IntN(20)), Settle(time.Duration(r.IntN(3))*time.Second))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var modified = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -112,6 +113,7 @@ func history(r *rand.Rand, inOrder bool) (chunks []Chunk, last map[string]string
 
 // TestWriteDirectory writes random versions of files, with a failure in between.
 func TestWriteDirectory(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(12) {
 		inOrder := seed%2 == 0
 		t.Run(fmt.Sprintf("seed %d, in order %t", seed, inOrder), func(t *testing.T) {

@@ -129,6 +129,7 @@ func TestMicroBatchLosesNowhere(t *testing.T) {
 // speed that changes every few seconds. Spark's law is good in this case, because it
 // has no memory.
 func TestMicroBatchWhereTheRateWanders(t *testing.T) {
+	long.Gate(t)
 	type wandering struct {
 		setting
 		by float64

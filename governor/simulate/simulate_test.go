@@ -188,6 +188,7 @@ func TestCheckpointsAreShorter(t *testing.T) {
 
 // TestLoads uses loads that the flow can process on average.
 func TestLoads(t *testing.T) {
+	long.Gate(t)
 	comes := hot(Load{Rate: 120e3}, 0)
 	comes.Stages[1].HotAt, comes.Stages[1].HotThen = 30*time.Second, 0.4
 	tests := []struct {
@@ -333,6 +334,7 @@ func swing(r Result) float64 {
 }
 
 func TestTenThousandTasks(t *testing.T) {
+	long.Gate(t)
 	n := 1000
 	if testing.Short() {
 		n = 100

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // lruMisses returns the share of random records that miss a real cache.
@@ -34,6 +36,7 @@ func lruMisses(keys, capacity int, skew float64) float64 {
 }
 
 func TestMissRatio(t *testing.T) {
+	long.Gate(t)
 	const keys = 10_000
 	for _, skew := range []float64{0, 0.6, 1, 1.3} {
 		for _, resident := range []float64{0.05, 0.5} {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var (
@@ -171,6 +173,7 @@ func hotspot(r *rand.Rand, seed, groups int) func(group int) float64 {
 // TestThousandNodes shifts the load of a cluster, which must be balanced within ten rounds and stay so for twenty more.
 // Errors of measurement may move a few more key groups later, but none may come back.
 func TestThousandNodes(t *testing.T) {
+	long.Gate(t)
 	const nodes, groups = 1000, 10_000
 	n := *seeds
 	if testing.Short() {

@@ -25,7 +25,11 @@ func TestMain(m *testing.M) {
 }
 
 func TestRuns(t *testing.T) {
-	Search(t, Sinks, 20, func(string) bool { return !long.Few() || *newList || *seeds > 0 })
+	if long.Few() && !*newList && *seeds == 0 {
+		Search(t, Sinks, 10, func(string) bool { return false })
+		return
+	}
+	Search(t, Sinks, 20, func(string) bool { return true })
 }
 
 // TestWideRuns has so many subtasks that their channels share a budget, before or after a rescale.
@@ -43,6 +47,7 @@ func TestWideRuns(t *testing.T) {
 
 // TestChanges plays few seeds, because each has many starts. Testdata has scripts with all kinds of change.
 func TestChanges(t *testing.T) {
+	long.Gate(t)
 	var wanted []string
 	if *seeds > 0 {
 		wanted = changeVocabulary()
@@ -70,6 +75,7 @@ func TestKept(t *testing.T) {
 }
 
 func TestScriptsComeBack(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(50) {
 		s := Draw(seed, Sinks)
 		parsed, err := Parse(s.String())

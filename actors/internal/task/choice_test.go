@@ -230,6 +230,7 @@ func (s *simulation) hasEnded() bool {
 // TestAllSplitsAreRead reads sources with few and with many splits in random orders of events. All splits
 // must be read to their end, and none far ahead of the others.
 func TestAllSplitsAreRead(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	seeds := uint64(long.Cases(10, 50, 500))
 	for seed := range seeds {

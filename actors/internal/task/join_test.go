@@ -175,6 +175,7 @@ func (f *saleFlow) run(t *testing.T, parallelism, hosts int) {
 // TestJoinGetsRecordsInOrder joins bids with sales that were read earlier but travel on another edge. No bid arrives
 // before its sale.
 func TestJoinGetsRecordsInOrder(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	for _, bidsFirst := range []bool{false, true} {
 		for parallelism := 1; parallelism <= 5; parallelism++ {
@@ -193,6 +194,7 @@ func TestJoinGetsRecordsInOrder(t *testing.T) {
 // TestJoinWithSlowReceivers lets the join process its records slowly while barriers come late from one of its inputs.
 // The senders run out of credit on both edges to the join, and the flow ends nevertheless.
 func TestJoinWithSlowReceivers(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	step := long.Cases(4, 2, 1)
 	for _, bidsFirst := range []bool{false, true} {

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -38,6 +39,7 @@ func (s roundTrip) Write(ctx context.Context, b *operator.Records[item]) error {
 
 // TestSlowSinkGetsManyRecords writes to a sink whose calls take long. Most calls get hundreds of records.
 func TestSlowSinkGetsManyRecords(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	type step func(dataflow.Stream[item]) dataflow.Stream[item]
 	for name, before := range map[string]step{

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor/tune"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // twoSteps is the plan of a source with one task, and a step that has the parallelism of the job.
@@ -128,6 +129,7 @@ func TestLimitOfParallelism(t *testing.T) {
 }
 
 func TestSmallerStepsWithoutRoom(t *testing.T) {
+	long.Gate(t)
 	synctest.Test(t, func(t *testing.T) {
 		b := start(t, Config{Mode: tune.On}, nil, func(n int) *Refusal {
 			if n > 6 {

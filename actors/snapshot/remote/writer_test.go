@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -119,6 +120,7 @@ func packsIn(store *blobtest.Memory) (names []string, size int) {
 
 // TestSpaceIsBounded changes key groups at very different rates, so that each pack keeps a few live segments for long.
 func TestSpaceIsBounded(t *testing.T) {
+	long.Gate(t)
 	store, r := blobtest.NewMemory(), rand.New(rand.NewPCG(1, 2))
 	s := newSite(t, store)
 	var kept []*snapshot.Manifest

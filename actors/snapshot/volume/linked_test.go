@@ -91,7 +91,8 @@ func TestBadgerOpensVolumes(t *testing.T) {
 	for _, archive := range must(filepath.Glob("../../../test/released/testdata/state/*/windows-*.tar.gz"))(t) {
 		dirs[archive] = firstVolume(t, archive)
 	}
-	if len(dirs) < 5+6 {
+	_, err := os.Stat("../../../.git") // only a clone has the stored releases
+	if err == nil && len(dirs) < 5+6 {
 		t.Fatalf("there are only %d volumes: the state of the releases has moved", len(dirs))
 	}
 

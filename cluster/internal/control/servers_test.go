@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestVoters checks which servers vote after nodes have come and gone. Names in upper case are servers. "+" marks
@@ -144,6 +146,7 @@ func TestNextRemoval(t *testing.T) {
 
 // TestVotersConverge checks that the steps end for any nodes, with an odd number of votes, one of them the leader's.
 func TestVotersConverge(t *testing.T) {
+	long.Gate(t)
 	r := rand.New(rand.NewPCG(1, 1))
 	some := func() string {
 		names := []string{"A"}

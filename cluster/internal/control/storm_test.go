@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -24,6 +25,7 @@ var storms = flag.Uint64("storms", 2, "how many seeds TestStorm tries")
 // TestStorm has three servers and a follower compete for a job while they are killed and cut off, and lose their disks.
 // A completed checkpoint stays, and no other node has completed it as well.
 func TestStorm(t *testing.T) {
+	long.Gate(t)
 	for seed := range *storms {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) { storm(t, rand.New(rand.NewPCG(seed, 0))) })

@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -120,6 +121,7 @@ func (o oracle) check(t *testing.T, a *nodev1.ReadHistoryResponse) {
 
 // TestSamples records for days, with stops, kills and pauses. Each stream must have all samples that it is to keep.
 func TestSamples(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	virtual.TestOrLive(t, func(t *testing.T) {
 		r, dir, o, now := rand.New(rand.NewPCG(1, 2)), t.TempDir(), oracle{}, midnight
@@ -209,6 +211,7 @@ func onlyFile(t *testing.T, dir, pattern string) string {
 // TestTornEnd cuts a segment at each byte, as a power cut may, also with zeros behind. The next process must keep the
 // whole frames and append to them.
 func TestTornEnd(t *testing.T) {
+	long.Gate(t)
 	t.Parallel()
 	source := t.TempDir()
 	f, ends := newFeed(Config{Dir: source}), []int{}

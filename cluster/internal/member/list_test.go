@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -313,6 +314,7 @@ func keyFile(t *testing.T, path string, keys ...string) string {
 // TestKeysChangeWhileNodesRun replaces the key of a cluster step by step. No node may be taken for dead, however long a
 // step takes. After that, only nodes with the new key can join.
 func TestKeysChangeWhileNodesRun(t *testing.T) {
+	long.Gate(t)
 	virtual.Test(t, func(t *testing.T) {
 		w, dir := newWorld(t), t.TempDir()
 		older, newer := "MDEyMzQ1Njc4OWFiY2RlZg==", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="

@@ -21,6 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/governor"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/bottleneck"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -44,6 +45,7 @@ func statusOf(job *actors.Job, isVirtual bool) *nodev1.Status {
 
 // TestBottlenecks wants the step, the cause and a remedy for each planted bottleneck, and the same for viewers.
 func TestBottlenecks(t *testing.T) {
+	long.Gate(t)
 	for _, c := range bottleneck.All() {
 		switch {
 		case !c.Computes:

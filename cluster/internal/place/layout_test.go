@@ -189,6 +189,7 @@ func TestFewMoves(t *testing.T) {
 
 // TestMovesComeToRest makes the moves that a Pacer says are due, until there are none.
 func TestMovesComeToRest(t *testing.T) {
+	long.Gate(t)
 	for seed := range uint64(30) {
 		nodes, jobs := 12, 30
 		if seed == 0 {

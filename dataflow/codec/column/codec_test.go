@@ -14,6 +14,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/codec/column"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type (
@@ -140,6 +141,7 @@ func same[T any](t *testing.T, rows codec.Codec[T], got, from *T) {
 }
 
 func TestValuesComeBackAsFromRows(t *testing.T) {
+	long.Gate(t)
 	nan, zero := math.NaN(), time.Time{}
 	at := time.Date(2024, 7, 1, 12, 0, 0, 0, time.UTC)
 	berlin := at.In(time.FixedZone("CEST", 7200))

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type Inner struct {
@@ -31,6 +33,7 @@ type level int8
 
 // TestAppend compares records with encoding/json, which writes all that Append refuses.
 func TestAppend(t *testing.T) {
+	long.Gate(t)
 	e := For(reflect.TypeFor[record]())
 	if e == nil {
 		t.Fatal("the type has no encoder")

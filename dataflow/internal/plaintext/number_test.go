@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 type measured struct {
@@ -139,6 +141,7 @@ func grouped(digits, mark string) string {
 // TestNumbersKeepTheirValue reads random numbers in the notations of several languages. With the
 // option for the notation they are exact. Without it they are exact or refused.
 func TestNumbersKeepTheirValue(t *testing.T) {
+	long.Gate(t)
 	columns, err := ColumnsToRead(reflect.TypeFor[measured]())
 	if err != nil {
 		t.Fatal(err)

@@ -129,22 +129,25 @@ func TestSeeds(t *testing.T) {
 
 // playShort plays few seeds that together have every kind of fault. It takes the seed next that promises most of the
 // hits that are still missing, for each of its jobs. So a fault that misses its moment costs one more seed, and only
-// one that misses it again and again fails the test.
+// one that misses it again and again fails the test. The search begins with the first seeds, which find all planted
+// bugs.
 func (x *search) playShort(t *testing.T) {
-	const candidates, most = 200, 40
+	const first, candidates, most = 4, 200, 40
 	stories := make([]story, candidates)
 	for i := range stories {
 		stories[i] = drawStory(uint64(i + 1))
 	}
 	wanted := shortWants()
-	for range most {
+	for round := range most {
 		none, best, bestScore := missing(wanted, x.hits), -1, 0
 		for i, s := range stories {
 			if score := 6 * s.promises(none) / max(len(s.jobs), 1); s.jobs != nil && score > bestScore {
 				best, bestScore = i, score
 			}
 		}
-		if best < 0 {
+		if round < first {
+			best = round
+		} else if best < 0 {
 			break
 		}
 		before := x.played

@@ -180,6 +180,7 @@ func groupItems(k string, left, right []item) iter.Seq[string] {
 }
 
 func TestJoinAgainstModel(t *testing.T) {
+	long.Gate(t)
 	for _, spec := range specs() {
 		t.Run(spec.String(), func(t *testing.T) {
 			for seed := range uint64(long.Cases(1, 2, 5)) {

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // forwarder passes the output of a splitter to an aggregate, and collects what that emits.
@@ -125,6 +126,7 @@ func summarize(lines []string) []string {
 // TestSplitterAgainstModel compares results, updates and late records with the model, for an aggregate that can
 // subtract, one that cannot, and one with references.
 func TestSplitterAgainstModel(t *testing.T) {
+	long.Gate(t)
 	number := func(i item) int64 { return i.N }
 	bag := bag()
 	bag.Commutative = true
