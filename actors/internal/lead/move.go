@@ -391,7 +391,10 @@ func (s *Splits) setReaders(tasks []message.TaskID, hosts []string) {
 			}
 		}
 		src.readers = readers
-		src.requests = slices.DeleteFunc(src.requests, func(r *reader) bool { return !slices.Contains(readers, r) })
+		// A request may have crossed the news that no split was left, upon which its reader has ended.
+		src.requests = slices.DeleteFunc(src.requests, func(r *reader) bool {
+			return r.hasEnded || !slices.Contains(readers, r)
+		})
 
 		src.announced, src.resumes = false, true
 		s.assign(src)

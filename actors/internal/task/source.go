@@ -162,6 +162,9 @@ func newSource(t *Task) *source {
 
 // assign adds splits from the leader.
 func (s *source) assign(m message.Assign) error {
+	if isDrained := s.ctx.Err() != nil; len(m.Splits) > 0 && s.life.hasEnded() && !isDrained {
+		return s.newError(message.Internal, fmt.Errorf("split %q came after the end of the input", m.Splits[0].ID))
+	}
 	s.addSplits(m)
 	if err := s.proceed(); err != nil || s.life.hasEnded() {
 		return err
