@@ -213,6 +213,9 @@ func (j *Job) changeLayout(l *layout, c Change) (notLive, err error) {
 	if a := j.current.Load(); a == nil || a.isHandedOver.Load() || j.stats.hasEnded() {
 		return nil, ErrNotRunning
 	}
+	if l.assignment == nil { // the caller has copied it just before the first attempt
+		return nil, ErrNotRunning
+	}
 	if notLive, err = l.apply(c, j.cfg); err == nil && !c.mayRestart {
 		err = notLive
 	}

@@ -246,3 +246,18 @@ func (s *saboteur) run(seed uint64) (ended bool) {
 	}
 	return ended
 }
+
+// TestRescaleMeetsFirstAttempt checks a change against the layout from before the attempt that now runs.
+func TestRescaleMeetsFirstAttempt(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		q := runQuietJob(t, Config{})
+		defer q.end(true)
+		time.Sleep(time.Second)
+		early := *q.layout.Load()
+		early.assignment = nil
+		if _, err := q.changeLayout(&early, Change{Parallelism: 3}); !errors.Is(err, ErrNotRunning) {
+			t.Errorf("got %v, want ErrNotRunning", err)
+		}
+	})
+}
