@@ -26,8 +26,10 @@ packages = $(patsubst github.com/flyball-stream/flyball/%,./%,$(shell go list -e
 RACED := ./actors ./actors/host ./actors/internal/task ./actors/snapshot ./cluster/link ./cluster/replica \
 	./cluster/internal/control ./cluster/internal/member
 
-# UNRACED are their tests that take more than ten seconds under the detector.
-UNRACED := SplitsAreReadTogether SplitsAreReadTogetherAfterFailures Space Fetch AnyDamage Rejoin OwnerEnds
+# UNRACED are their tests that take longest under the detector.
+UNRACED := SplitsAreReadTogether SplitsAreReadTogetherAfterFailures RestoreRefusesOrphans HeldBack \
+	SourceHearsOfCheckpoints MicroBatchesTellWhatTheySaved SplitHotKeysResumes AllSplitsAreRead Replica Fetch Retain \
+	CollectAgainstModel ManySegments SendQueue Resets AnyDamage Rejoin OwnerEnds
 
 # RACED_NODE are the tests of cluster/node that `race` runs. Under the detector they wait in real time.
 RACED_NODE := JobLife Rescale Drain NodeRestarts LeaderChanges StateOutlivesDisks CloseDuringSubmission \
@@ -142,8 +144,7 @@ race: ## Run short tests of the engine under the race detector; needs gcc
 system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
 	$(LEVEL) system \
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
-		'go test -C test/draw/lake $(TEST) .' \
-		'go test ./actors -short -hosts 3 -scatter'
+		'go test -C test/draw/lake $(TEST) .'
 
 connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba and Python
 	@$(WITH_SERVERS) $(LEVEL) -p 3 connectors \
@@ -228,10 +229,10 @@ stress/chaos: ## Cause N (500) faults of all kinds on five nodes, with certifica
 	$(E2E) -run 'TestChaos$$' -trials=$(MANY) -chaos $(FLAGS)
 
 stress/moves: ## Rescale, balance, drain and join N (200) times, with faults in every phase
-	$(E2E) -run 'TestMoves$$' -trials=$(or $(N),200) $(FLAGS)
+	$(E2E) -run 'TestMoves$$' -long -trials=$(or $(N),200) $(FLAGS)
 
 stress/spill: ## With state on disk: N (50) kills, two failed reads and a move for every five, and a full disk
-	$(E2E) -run 'TestSpill' -trials=$(or $(N),50) $(FLAGS)
+	$(E2E) -run 'TestSpill' -long -trials=$(or $(N),50) $(FLAGS)
 
 stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cluster 5 times, each with all disks deleted
 	$(WITH_SERVERS) go test -C examples/orders -count=1 -timeout 0 -v -run TestBucket . -long \
@@ -239,7 +240,7 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
-		./internal/judge -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
+		./internal/judge -long -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
 
 stress/month: ## Play N (1) months of migrations, releases and accidents on PostgreSQL, with their days in drawn order
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 2 ./internal/month -long \

@@ -125,6 +125,7 @@ func TestEventTimesStayApart(t *testing.T) {
 		})
 		for _, tasks := range [][]int{{1, 3}, {2}, {1}, {3}}[:long.Cases(1, 1, 4)] {
 			t.Run(fmt.Sprint(name, ", then with tasks ", tasks), func(t *testing.T) {
+				long.Sample(t, 2)
 				virtual.Test(t, func(t *testing.T) {
 					f, dir := newApart(t, spec), t.TempDir()
 					run := runJob(t, Config{Dir: dir, Parallelism: 2, Assign: plan.Assign}, f.build)

@@ -290,7 +290,7 @@ func (w *world) check(t *testing.T) {
 // seed, key groups, splits and tasks move as well. With every third, state is on disk. Every result comes exactly once.
 func TestChaos(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(long.Cases(2, len(laws), 4*len(laws)))
+	seeds := uint64(long.Cases(1, len(laws), 4*len(laws)))
 	for seed := range seeds {
 		law := laws[seed%uint64(len(laws))]
 		t.Run(fmt.Sprint("seed ", seed, ", ", law.name), func(t *testing.T) {

@@ -136,6 +136,7 @@ func TestFill(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 4)
 			t.Parallel()
 			virtual.Test(t, func(t *testing.T) {
 				s, kept, added, sums := newShop(t, cfg), newMirror(), newMirror(), newMirror()

@@ -51,6 +51,7 @@ func TestFillAtOnce(t *testing.T) {
 		}}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			virtual.Test(t, func(t *testing.T) {
 				s, early, late := newShop(t, c.cfg), newMirror(), newMirror()

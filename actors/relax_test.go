@@ -25,7 +25,7 @@ func (p unhurried) Step(o *governor.Observation, d *governor.Decision) {
 // TestRelax has checkpoints that take 0.8 of their interval. They come every 1.6 intervals only if records wait and
 // Relax is set.
 func TestRelax(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	t.Parallel()
 	const interval, takes, runs = time.Second, 800 * time.Millisecond, 60 * time.Second
 	for _, test := range []struct {

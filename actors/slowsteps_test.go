@@ -171,6 +171,7 @@ func TestSlowSinksAreKeptBusy(t *testing.T) {
 	for _, p := range prices {
 		for _, n := range counts {
 			t.Run(fmt.Sprintf("%v, %d subtasks", p, n), func(t *testing.T) {
+				long.Sample(t, 2)
 				want, direct := behindSink(t, p, feeding{"chained", n}, n)
 				for _, f := range []feeding{{"keyed", 1}, {"keyed", n}, {"rebalanced", 1}, {"rebalanced", n}} {
 					got, checkpoint := behindSink(t, p, f, n)

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 // runGraph runs the graph that build makes and returns the job's error.
@@ -120,6 +121,9 @@ func TestTopologies(t *testing.T) {
 	for shape, test := range tests {
 		for p, l := range settingsOf(shape) {
 			t.Run(fmt.Sprintf("%s/%d/%s", test.name, p, l.name), func(t *testing.T) {
+				if virtual.Race {
+					long.Sample(t, 4)
+				}
 				out := newLedger[int]()
 				err := runGraph(t, l.apply(tight(p)), func(g *dataflow.Graph) {
 					in := dataflow.Read(g, "numbers", &numbers{n: n, splits: 2})
@@ -273,13 +277,13 @@ func TestTypeOfStateMustFit(t *testing.T) {
 	}
 }
 
-// settingsOf returns the parallelisms and laws for the shape with some index: each law at one parallelism, each second
-// law with -short, and all pairs with -long.
+// settingsOf returns the parallelisms and laws for the shape with some index: each second law at one parallelism,
+// or all pairs with -long.
 func settingsOf(shape int) iter.Seq2[int, law] {
 	return func(yield func(int, law) bool) {
 		for i, l := range laws {
 			for wide, p := range []int{1, 3} {
-				if (shape+i+wide*long.Cases(2, 1, 0))%long.Cases(4, 2, 1) == 0 && !yield(p, l) {
+				if (shape+i+wide*long.Cases(2, 2, 0))%long.Cases(4, 4, 1) == 0 && !yield(p, l) {
 					return
 				}
 			}

@@ -155,7 +155,7 @@ func TestUnchangedCheckpoints(t *testing.T) {
 
 // TestIdleJobRests checks that an idle job has a control period a second, and saves a checkpoint an hour.
 func TestIdleJobRests(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
 		q := runQuietJob(t, Config{CheckpointInterval: time.Minute})

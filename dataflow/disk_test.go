@@ -90,6 +90,7 @@ func TestAccountsOfHandles(t *testing.T) {
 	const keys = 300 * operator.BatchSize
 	for use := range uses {
 		t.Run(use, func(t *testing.T) {
+			long.Sample(t, 2)
 			var disk derivetest.Disk
 			before := derivetest.Heap()
 			b := state.NewBackend(disk.Config(state.Config{Groups: 4, Owned: state.AllGroups(4)}))

@@ -425,6 +425,7 @@ func TestHeldByScript(t *testing.T) {
 				continue
 			}
 			t.Run(h.name+"/"+b.name, func(t *testing.T) {
+				long.Sample(t, 3)
 				dataflowtest.Operator(t, script, func(s dataflow.Stream[mark]) {
 					dataflowtest.Expect(b.use(h.hold(s), s), "out", b.oracle(all)...).InAnyOrder()
 				})

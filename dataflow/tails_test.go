@@ -50,5 +50,5 @@ func TestListsDoNotShareTails(t *testing.T) {
 			return s.list.Clear(c)
 		}
 		return err
-	}}), script().At(1, in[:1000]...).At(2, in[1000:]...), want...)
+	}}), script().At(1, in[:len(in)/2]...).At(2, in[len(in)/2:]...), want...)
 }

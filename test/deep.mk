@@ -145,9 +145,22 @@ paths.memory := actors/memory actors/spill dataflow/state test/system/memory
 deep/memory:
 	$(call all_cases,./test/system/memory)
 
+PARTS += manual
+about.manual := Follow all pages of the manual, of which the gate follows the tutorial and a sample
+paths.manual := docs/connectors docs/guides docs/recipes docs/start cluster/command dataflow/*.go test/system/manual
+deep/manual:
+	$(WITH_SERVERS) $(PART) 'go test -tags system,servers $(SLOW) -run . ./test/system/manual -long'
+
+PARTS += long-node
+about.long-node := Run all tests of nodes, and simulate every kind of fault
+paths.long-node := cluster/node cluster/replica cluster/internal/control cluster/internal/place cluster/internal/stores
+deep/long-node:
+	$(call all_cases,./cluster/node ./test/system/stack)
+
 PARTS += long-connectors
 about.long-connectors := Crash a broker, play a month on PostgreSQL, and run each test of objects on both stores
-paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres examples/orders test/lake
+paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres cluster/cmd/flyball-transfer examples/orders \
+	test/lake
 deep/long-connectors:
 	$(WITH_SERVERS) $(call all_cases,$(call long,$(patsubst %,./%/...,$(CONNECTORS) $(SQL))))
 
@@ -155,13 +168,13 @@ PARTS += long
 about.long := Run all cases of the tests of packages, which run only some by default
 paths.long := test/kit/long
 deep/long:
-	$(call all_cases,$(filter-out $(call long,./test/system/... ./test/released),$(call long,./...)))
+	$(call all_cases,$(filter-out $(call long,./cluster/node ./test/system/... ./test/released),$(call long,./...)))
 
 PARTS += long-system
 about.long-system := Run all cases of the other tests in test/system
 paths.long-system := test/kit/long test/system/e2e
 deep/long-system:
-	$(call all_cases,$(filter-out %/console %/memory,$(call long,./test/system/...)))
+	$(call all_cases,$(filter-out %/console %/manual %/memory %/stack,$(call long,./test/system/...)))
 
 PARTS += planted
 about.planted := Check that the simulator finds each planted bug

@@ -283,7 +283,7 @@ func TestCollectWhileWriting(t *testing.T) {
 // TestSpace takes many incremental checkpoints, each of which replaces a random tenth of the state, and limits the disk
 // space in use.
 func TestSpace(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	t.Parallel()
 	groups, size, rounds := long.Cases(100, 100, 400), 64<<10, long.Cases(80, 120, 300) // 6.5 to 26 MB of state
 

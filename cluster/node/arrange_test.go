@@ -61,7 +61,7 @@ func (tc *testCluster) finishUnbroken(names []string) {
 
 // TestJobsMoveToIdleNode also checks that the node which is asked does not lead all jobs.
 func TestJobsMoveToIdleNode(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		tc.parallelism = 2
@@ -80,7 +80,7 @@ func TestJobsMoveToIdleNode(t *testing.T) {
 
 // TestLeadersMove has jobs on all nodes, of which the last one has joined late and leads none.
 func TestLeadersMove(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startCluster(t, "a", "b", "c")
 		names := tc.pileUp(5)
@@ -135,7 +135,7 @@ func TestOptionalMoveDoesNoHarm(t *testing.T) {
 
 // TestPinnedJobsStay checks that a move which is due is not made.
 func TestPinnedJobsStay(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := startClusterWith(t, func(c *Config) { c.Cluster.PinJobs = true }, "a", "b", "c")
 		tc.parallelism = 2
@@ -192,7 +192,7 @@ func TestZonesComeLater(t *testing.T) {
 
 // TestReplicasFollowZones widens a job whose replicas were in their owners' zone.
 func TestReplicasFollowZones(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulateOnly(t, func(t *testing.T) {
 		inZone := func(c *Config) {
 			oneServer(c)

@@ -238,16 +238,13 @@ func (tc *bulkyCluster) loseInTransfer(position int, request string) (survivor s
 // TestNodeIsLostInTransfer loses a node in an upload, and another in the download of the next cluster, whose tables
 // evict to the disk.
 func TestNodeIsLostInTransfer(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		position int
 		request  string
 	}{"leader": {0, "get packs/"}, "member": {2, "get packs/"}, "leader afterwards": {0, "put checkpoints/"}} {
 		t.Run(name, func(t *testing.T) {
-			if name != "leader" {
-				long.Only(t)
-			}
 			simulateOnly(t, func(t *testing.T) {
 				tc := newBulkyCluster(t)
 				saved := tc.stopFilled(tc.loseInTransfer(2, "put packs/"))

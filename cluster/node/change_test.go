@@ -345,7 +345,7 @@ func (tc *testCluster) roll(name string, change func(*Config)) {
 
 // TestRollingBuild gives one node after the other a new program, the job's leader first. The job stops once.
 func TestRollingBuild(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testRollingBuild)
 }
 

@@ -14,7 +14,7 @@ import (
 // TestHistorySurvivesItsLeader loses the leader of a job with its disk. Each event and the samples from before are
 // there once: while the node runs, while it is gone, and when it is back with an empty disk.
 func TestHistorySurvivesItsLeader(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testHistorySurvivesItsLeader)
 }
 

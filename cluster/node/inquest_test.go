@@ -143,6 +143,7 @@ func TestKillerFailsAlone(t *testing.T) {
 		"panic in the build": {"a", false, true, "panic: a fault in a library"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			simulateOnly(t, func(t *testing.T) {
 				p := startPlague(t, c.isSilent, c.inBuild, strings.Fields(c.nodes)...)
 				p.submit("a", "bad", -1)

@@ -141,7 +141,7 @@ func (b *barrier) cut() (end func()) {
 // TestSpareNodeReturns cuts a node off that has no part in a job. It takes the others for dead, and says so when it is
 // back. The job stays where it is.
 func TestSpareNodeReturns(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testSpareNodeReturns)
 }
 

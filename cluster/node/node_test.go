@@ -257,7 +257,7 @@ func testAnotherCluster(t *testing.T) {
 // TestListBecomesOpen restarts the nodes of a fixed list one after the other, as nodes of a cluster that others may
 // join. Then another one joins.
 func TestListBecomesOpen(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testListBecomesOpen)
 }
 

@@ -195,7 +195,7 @@ func withAnotherProgram(change func(*Config)) func(*Config) {
 // TestAnotherProgram has a node run another program. It takes part in no job of the others. All nodes name the reason,
 // and are ready.
 func TestAnotherProgram(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testAnotherProgram)
 }
 
@@ -276,7 +276,7 @@ func testCloseWithoutQuorum(t *testing.T) {
 // TestNameIsTaken starts a second node with the name of another one. It does not get in, and a job does not notice.
 // When the first node has gone, the second gets in from another address, with an empty directory.
 func TestNameIsTaken(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulate(t, testNameIsTaken)
 }
 

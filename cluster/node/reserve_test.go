@@ -26,7 +26,7 @@ func (tc *testCluster) awaitReserved(parallelism int, nodes ...string) {
 // TestNodesReserveTheirParts has nodes with the memory for a quarter of a job. It follows the remedies of the refusal,
 // and of the warning after a loss.
 func TestNodesReserveTheirParts(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	simulateOnly(t, func(t *testing.T) {
 		tc := newCluster(t, "a", "b", "c", "d")
 		tc.parallelism = 12

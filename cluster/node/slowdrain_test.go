@@ -50,7 +50,7 @@ func init() {
 // TestDrainBehindSlowCalls drains the leader of a job or another one of its three nodes, at various times between two
 // checkpoints.
 func TestDrainBehindSlowCalls(t *testing.T) {
-	long.Gate(t)
+	long.Only(t)
 	t.Parallel()
 	for call, limit := range map[int]time.Duration{100: 10 * time.Second, 300: 25 * time.Second} {
 		for run := range long.Cases(1, 1, 20) {

@@ -223,6 +223,7 @@ func TestAnswers(t *testing.T) {
 	long.Gate(t)
 	for _, status := range []int{0, 301, 302, 307, 401, 403, 404, 408, 429, 503} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			long.Sample(t, 2)
 			virtual.Test(t, func(t *testing.T) {
 				back := time.Now().Add(5 * time.Minute)
 				r := &receiver{before: func(w nethttp.ResponseWriter, q *nethttp.Request, _ []event) bool {

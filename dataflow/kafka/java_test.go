@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // java runs one of Kafka's tools, which are installed with the broker that tests use.
@@ -47,6 +48,7 @@ func partitions(t *testing.T, c Cluster, topic string, keys int) map[string]int3
 // TestJava writes the same keys with Java's producer and with the sink, by each codec, and reads the records of the
 // sink with Java's console consumer: partitions, keys, values, headers, timestamps and tombstones.
 func TestJava(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	c := brokers(t)
 	theirs, ours := topicOf(t, c, 7), topicOf(t, c, 7)

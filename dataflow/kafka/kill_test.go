@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 12, "the most faults that TestKills causes; 6 with -short")
+	kills = flag.Int("kills", 12, "the most faults that TestKills causes; at most 6 without -long")
 	seed  = flag.Uint64("seed", 1, "seed of TestKills")
 )
 
@@ -281,7 +281,7 @@ func TestKills(t *testing.T) {
 	fill(t, c, in, keys, each)
 
 	s := siege{t: t, r: rand.New(rand.NewPCG(*seed, 0)), most: *kills, faults: map[string]int{}}
-	if testing.Short() {
+	if !long.All() {
 		s.most = min(s.most, 6)
 	}
 	s.child = child{

@@ -21,6 +21,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -85,6 +86,7 @@ func TestCausesOfRereads(t *testing.T) {
 			ALTER TABLE items ATTACH PARTITION high FOR VALUES FROM (100) TO (200)`, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			f := newFeedFlow(t, pgtest.New(t, feedParts))
 			feedBoth[int, feedItem](f)
@@ -301,6 +303,7 @@ func TestWayBack(t *testing.T) {
 // A copy of the server's files has the same timeline and slot, and its WAL grows past the flow's position. The check of
 // a start notices that, and changes nothing.
 func TestRestoredVolume(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	server, other := pgserver.Start(t), pgtest.New(t, feedParts)
 	f := newFeedFlow(t, pgtest.At(t, server.URL()))

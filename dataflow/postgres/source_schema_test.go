@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -161,6 +162,7 @@ func TestChangesThatCannotBeMended(t *testing.T) {
 			"publication"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			f := newItemFlow(t, pgtest.New(t))
 			f.startConsistent()

@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -225,6 +226,7 @@ func TestSlotIsInvalidated(t *testing.T) {
 
 // The flow goes on with a standby that has the slot and all that the flow has read. It stops with any other server.
 func TestOtherServers(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	primary := pgserver.Start(t)
 	f := newItemFlow(t, pgtest.At(t, primary.URL()))

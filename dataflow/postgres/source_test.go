@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -70,6 +71,7 @@ func TestSnapshotMeetsStream(t *testing.T) {
 			func(f *feedFlow, each func()) { feedChanges[pair, row](f, "counts", each) }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			const rows = 1500
 			f := newFeedFlow(t, pgtest.New(t,

@@ -176,7 +176,7 @@ func TestKeysAreOwned(t *testing.T) {
 	})
 }
 
-// seeds returns the number of seeds for a random test: n, or a fifth of it with -short.
+// seeds returns the number of seeds for a random test: n, or a fifth of it if few cases run.
 func seeds(n int) int {
 	if long.Few() {
 		return n / 5

@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/peek"
 	"github.com/flyball-stream/flyball/dataflow/window"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -91,6 +92,7 @@ func (x *trial) look(d time.Duration, mayGoBack bool) {
 func TestLookingChangesNoOutput(t *testing.T) {
 	for _, hosts := range []int{1, 3} {
 		t.Run(fmt.Sprint(hosts, " hosts"), func(t *testing.T) {
+			long.Sample(t, 2)
 			virtual.Test(t, func(t *testing.T) { testLooking(t, hosts) })
 		})
 	}

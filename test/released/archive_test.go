@@ -116,17 +116,12 @@ func (w *sparseWriter) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// oneInGate has the clusters of which the gate starts only the first release's. Each takes a quarter of a minute.
-var oneInGate = map[string]string{"peers-stop": firstRelease, "elastic-kill": "bd19e093", "excerpts-kill": "2e862259"}
+// gateClusters are the stored clusters that the gate starts: the oldest, which is migrated, and two with later formats.
+var gateClusters = []string{firstRelease + "/peers-stop", "bd19e093/cluster-kill", "ed8d0347/excerpts-kill"}
 
-// skipUnlessDue leaves some archives to the deep tier. The gate resumes each flow and a cluster of each release once:
-// as they were killed, if the release has that state too.
+// skipUnlessDue leaves the state of a stopped flow to the deep tier if its release has also stored it killed.
 func skipUnlessDue(t *testing.T, archive string) {
 	t.Helper()
-	release, name, _ := strings.Cut(nameOf(archive), "/")
-	if first, ok := oneInGate[name]; ok && release != first {
-		long.Only(t)
-	}
 	if prefix, isStopped := strings.CutSuffix(archive, "-stop.tar.gz"); isStopped {
 		if _, err := os.Stat(prefix + "-kill.tar.gz"); err == nil {
 			long.Only(t)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // A cluster has what the stored state of its nodes depends on.
@@ -43,7 +45,9 @@ func TestClusters(t *testing.T) {
 	for _, c := range clusters {
 		for _, archive := range archives(t, c.archive) {
 			t.Run(nameOf(archive), func(t *testing.T) {
-				skipUnlessDue(t, archive)
+				if !slices.Contains(gateClusters, nameOf(archive)) {
+					long.Only(t)
+				}
 				occupy(t, c.dir, c.job)
 				unpack(t, archive, c.dir, c.job)
 				nodes := c.start(t, resumes)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
@@ -86,6 +87,7 @@ func TestPrograms(t *testing.T) {
 	parallel(t)
 	for _, name := range append(slices.Clone(bounded), "tuned") {
 		t.Run(name, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			occupy(t, name)
 			runUndisturbed(t, name, "-interval", "500ms", "-parallelism", "2")

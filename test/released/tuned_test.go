@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
@@ -113,6 +114,7 @@ var elastic = cluster{second, "elastic", 7821, 3, false}
 
 // TestTunedCluster starts a cluster that was killed while it ran a rescaled and tuned job.
 func TestTunedCluster(t *testing.T) {
+	long.Only(t)
 	parallel(t)
 	eachRelease(t, "elastic-kill", func(t *testing.T, archive string) {
 		c := elastic

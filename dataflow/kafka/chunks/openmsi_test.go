@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/kafka/internal/kafkatest"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // hashFirst gives the chunks of a file the hashes that OpenMSIStream needs.
@@ -136,6 +137,7 @@ func TestOurFilesArriveAtOpenMSIStream(t *testing.T) {
 
 // TestFilesFromOpenMSIStreamArrive changes files while the real program sends them.
 func TestFilesFromOpenMSIStreamArrive(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	topic, from, to := newTopic(t, 3), t.TempDir(), t.TempDir()
 	upload := func(from string) *program {

@@ -8,10 +8,23 @@ import (
 // deepTests has the tests of test/INVARIANTS.md that the gate does not run, each with the part of the deep tier that
 // does. A part is a level of that name.
 var deepTests = map[string]string{
-	"dataflow/postgres/internal/month.TestMonth": "long-connectors",
-	"test/system/e2e.TestWide":                   "long-system",
-	"test/released.TestUpgrade":                  "upgrade",
-	"test/system/kubernetes.TestReplay":          "kubernetes",
+	"cluster/node.TestDrainBehindSlowCalls":          "long-node",
+	"cluster/node.TestHistorySurvivesItsLeader":      "long-node",
+	"cluster/node.TestJobsMoveToIdleNode":            "long-node",
+	"cluster/node.TestNodeIsLostInTransfer":          "long-node",
+	"cluster/node.TestNodesReserveTheirParts":        "long-node",
+	"cluster/node.TestRollingBuild":                  "long-node",
+	"cluster/node.TestSpareNodeReturns":              "long-node",
+	"dataflow/postgres.TestOtherServers":             "long-connectors",
+	"dataflow/postgres.TestRestoredVolume":           "long-connectors",
+	"dataflow/postgres/internal/judge.TestPgbench":   "long-connectors",
+	"dataflow/postgres/internal/month.TestMonth":     "long-connectors",
+	"dataflow/postgres/internal/sinktest.TestBackup": "long-connectors",
+	"test/released.TestUpgrade":                      "upgrade",
+	"test/system/e2e.TestMoves":                      "long-system",
+	"test/system/e2e.TestSpillFailedReads":           "long-system",
+	"test/system/e2e.TestWide":                       "long-system",
+	"test/system/kubernetes.TestReplay":              "kubernetes",
 }
 
 // requireDeepTests adds a problem for each test that the gate leaves to this level, unless it has passed.

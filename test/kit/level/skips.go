@@ -20,7 +20,7 @@ type excuse struct {
 // excuses has the skips that do not fail a level.
 var excuses = []excuse{
 	{Message: "make test runs this", Why: "long.Gate skips it only with -short, or in a build without tags"},
-	{Message: "the deep tier runs this", Why: "its parts named long run all packages that call long.Only"},
+	{Message: "the deep tier runs this", Why: "its parts run each package that calls long.Only"},
 	{Level: "race", Message: "the race detector crashes in virtual time",
 		Why: "https://go.dev/issue/78156; the default level runs these tests"},
 

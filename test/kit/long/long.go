@@ -68,3 +68,11 @@ func OneOf[C any](t testing.TB, cases []C) []C {
 	i := crc32.ChecksumIEEE([]byte(t.Name())) % uint32(len(cases))
 	return cases[i : i+1]
 }
+
+// Sample calls [Only] for all but about one in n subtests, which it chooses by their names.
+func Sample(t testing.TB, n uint32) {
+	t.Helper()
+	if crc32.ChecksumIEEE([]byte(t.Name()))%n != 0 {
+		Only(t)
+	}
+}

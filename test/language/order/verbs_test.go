@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/pattern"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/sequence"
 )
 
@@ -75,6 +76,7 @@ func step(kind string, values, least, most int) sequence.Step {
 func TestByScript(t *testing.T) {
 	for _, v := range verbs {
 		t.Run(v.name, func(t *testing.T) {
+			long.Sample(t, 3)
 			eachSeed(t, 1, func(t *testing.T, r *rand.Rand) {
 				left, right := randomEvents(r, 40, 3), randomEvents(r, 20, 3)
 				dataflowtest.Operator2(t, script2Of(r, left, right), func(l, r dataflow.Stream[event]) {

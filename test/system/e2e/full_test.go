@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // mountSmall mounts a file system of a few KiB in memory and returns its directory.
@@ -66,6 +68,7 @@ func TestStateDiskFull(t *testing.T) {
 	in := newInput(t, 50_000, false)
 	for _, mib := range []int{1, 8, 24, 40, 48} {
 		t.Run(fmt.Sprint(mib), func(t *testing.T) {
+			long.Sample(t, 2)
 			dir := mountSmall(t, mib<<10)
 			c := child{
 				In: in.path, Out: filepath.Join(t.TempDir(), "out"), State: filepath.Join(dir, "state"),

@@ -31,6 +31,7 @@ const firstParallelism = 4
 // TestMoves rescales and balances a job, drains nodes and lets them join. At the fault points of these moves it kills,
 // stops and cuts off nodes. The output must be right. A change only counts as a move if it passes a fault point.
 func TestMoves(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	c := startCluster(t, lopsided{newProxies(t, 4)}, nil, "a", "b", "c", "d")
 	defer c.saveLogs()

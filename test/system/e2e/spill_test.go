@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/large"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // atMark is printed by a child whose source has reached the mark of its work.
@@ -174,6 +175,7 @@ func (s *spilling) kill(i int, mark int64, rnd *rand.Rand) {
 // TestSpillFailedReads cuts off or overwrites the spill file of a running flow. Each time the flow must restart, and
 // never take an entry for missing.
 func TestSpillFailedReads(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	const perRun = 4
 	failedReads := func(p *running) int { // the log does not repeat an error

@@ -4,7 +4,7 @@
 // system run the README's main command, and follow word for word the pages in start, guides and recipes, and the
 // section "Quick start" of connectors. Pages with docker compose or go get need the tag servers instead.
 //
-//	go test -tags system ./test/system/manual -run TestLessons/guides/windows
+//	go test -tags system ./test/system/manual -run TestLessons/guides/windows -long
 //
 // # Blocks
 //

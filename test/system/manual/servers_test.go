@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/markdown"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
@@ -22,7 +23,7 @@ const (
 
 // TestLessonsWithServers follows the pages that need a server or a connector's module:
 //
-//	test/servers/with.sh ~/.cache/flyball/servers go test -tags servers ./test/system/manual -run WithServers
+//	test/servers/with.sh ~/.cache/flyball/servers go test -tags servers ./test/system/manual -run WithServers -long
 func TestLessonsWithServers(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"KAFKA_BROKERS", "KAFKA_LIBS", "POSTGRES_PROGRAMS", "DOCKER_COMPOSE"} {
@@ -33,6 +34,7 @@ func TestLessonsWithServers(t *testing.T) {
 	docker := read(t, "testdata/docker.bash")
 	for page, blocks := range lessons(t, true) {
 		t.Run(page, func(t *testing.T) {
+			long.Sample(t, 3)
 			t.Parallel()
 			database := pgserver.Database(t)
 			reader{

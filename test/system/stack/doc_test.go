@@ -41,8 +41,8 @@
 //
 // # Hits
 //
-// Each fault, trap, rule and point counts its hits. The short search fails unless it has had every kind of fault and
-// the usual branches, and one of 500 seeds or more unless it has had all; see hits_test.go. The patches in
+// Each fault, trap, rule and point counts its hits. With -long the short search fails unless it has had every kind of
+// fault and the usual branches. One of 500 seeds or more fails unless it has had all; see hits_test.go. The patches in
 // testdata/planted are bugs that a search of 100 seeds is to find.
 //
 // # Limits

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/draw"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 var (
@@ -130,7 +131,7 @@ func TestSeeds(t *testing.T) {
 // playShort plays few seeds that together have every kind of fault. It takes the seed next that promises most of the
 // hits that are still missing, for each of its jobs. So a fault that misses its moment costs one more seed, and only
 // one that misses it again and again fails the test. The search begins with the first seeds, which find all planted
-// bugs.
+// bugs. Without -long it ends two seeds later.
 func (x *search) playShort(t *testing.T) {
 	const first, candidates, most = 4, 200, 40
 	stories := make([]story, candidates)
@@ -139,6 +140,9 @@ func (x *search) playShort(t *testing.T) {
 	}
 	wanted := shortWants()
 	for round := range most {
+		if round == first+2 && !long.All() {
+			return
+		}
 		none, best, bestScore := missing(wanted, x.hits), -1, 0
 		for i, s := range stories {
 			if score := 6 * s.promises(none) / max(len(s.jobs), 1); s.jobs != nil && score > bestScore {

@@ -21,6 +21,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/process"
 	"github.com/flyball-stream/flyball/test/kit/wait"
@@ -50,6 +51,7 @@ type bench struct {
 // TestPgbench copies the tables of pgbench through faults. Each transaction adds one amount to an account, a teller, a
 // branch and the history, so the four sums agree in every state of the copy that is a state of the source.
 func TestPgbench(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	b := newBench(t)
 	b.spec.IsSlow = true

@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
@@ -172,6 +173,7 @@ func counting(db pgtest.DB, n int64) func(*dataflow.Graph) {
 
 // TestBackup restores the target from a backup after checkpoints without output. Then it follows both remedies.
 func TestBackup(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	server := pgserver.Start(t)
 	db := pgtest.At(t, server.URL())
