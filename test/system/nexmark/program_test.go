@@ -62,7 +62,6 @@ func TestProgramResumes(t *testing.T) {
 	interrupted, killed := 0, 0
 	for _, v := range all {
 		t.Run(v.String(), func(t *testing.T) {
-			long.Sample(t, 3)
 			p := job{bin: bin, variant: v, dir: t.TempDir()}
 			if signalAfter(t, p.start(t, 2, flags...), 3, os.Interrupt) {
 				interrupted++
