@@ -130,7 +130,7 @@ func TestSeeds(t *testing.T) {
 
 // playShort plays few seeds that together have every kind of fault. It takes the seed next that promises most of the
 // hits that are still missing, for each of its jobs. So a fault that misses its moment costs one more seed, and only
-// one that misses it again and again fails the test. The search begins with the first seeds, which find all planted
+// one that misses it again and again fails the test. The search begins with the first seeds, which find most planted
 // bugs. Without -long it ends two seeds later.
 func (x *search) playShort(t *testing.T) {
 	const first, candidates, most = 4, 200, 40
