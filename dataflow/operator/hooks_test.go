@@ -46,6 +46,10 @@ type (
 	hiding       struct{ Source }
 	showing      struct{ inner any }
 	typedWrapper struct{}
+	sealed       struct{ Source }
+	holding      struct{ source Source }
+	forwarding   struct{ first, second Buffered }
+	bufferedAck  struct{ acking }
 )
 
 func (*acking) Committed(context.Context, uint64, []Committed) error   { return nil }
@@ -58,8 +62,13 @@ func (shortened) Commit(context.Context, uint64, []Committed) error    { return 
 func (swapped) Strat(context.Context, Site) error                      { return nil }
 func (s showing) Unwrap() any                                          { return s.inner }
 func (typedWrapper) Unwrap() Source                                    { return nil }
+func (sealed) Unwrap() any                                             { return nil }
+func (forwarding) Buffers(subtasks int) (least, most int64)            { return 0, 0 }
+func (bufferedAck) Buffers(subtasks int) (least, most int64)           { return 0, 0 }
 
 func TestNearMisses(t *testing.T) {
+	cycle := &hiding{}
+	cycle.Source = cycle
 	source := RoleSource.NearMisses
 	for name, c := range map[string]struct {
 		got  []string
@@ -75,6 +84,12 @@ func TestNearMisses(t *testing.T) {
 		"swapped":         {source(swapped{}), "rename Strat to Start"},
 		"wrapped":         {source(showing{showing{shortAck{}}}), "Committed of operator.shortAck"},
 		"hidden":          {source(hiding{&acking{}}), "give its wrapper operator.hiding a method Unwrap() any"},
+		"hidden twice":    {source(hiding{hiding{&acking{}}}), "Committed of *operator.acking; give its wrapper"},
+		"named field":     {source(forwarding{first: &bufferedAck{}}), "that returns the field first"},
+		"two fields":      {source(forwarding{&bufferedAck{}, &bufferedAck{}}), ""},
+		"no wrapper":      {source(holding{&acking{}}), ""},
+		"on purpose":      {source(sealed{&acking{}}), ""},
+		"cycle":           {source(cycle), ""},
 		"nothing hidden":  {source(&acking{&acking{}}), ""},
 		"typed Unwrap":    {source(typedWrapper{}), "declare Unwrap() any"},
 		"embedded client": {source(withClient{}), ""},

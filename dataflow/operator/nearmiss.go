@@ -41,18 +41,16 @@ func (r Role) Start(ctx context.Context, site Site, part any) error {
 	return nil
 }
 
-// hiddenHooks returns warnings about a wrapper without Unwrap, the last of the layers. If it embeds an interface, it
-// gets only that interface's methods, and hides the hooks of the wrapped value.
+// hiddenHooks returns warnings if the last of the layers is a wrapper without Unwrap. It hides the hooks of all that it
+// wraps. A wrapper whose Unwrap returns nil does so on purpose.
 func (r Role) hiddenHooks(layers []any) (warnings []string) {
-	wrapper := reflect.Indirect(reflect.ValueOf(layers[len(layers)-1]))
-	if wrapper.Kind() != reflect.Struct {
+	last := layers[len(layers)-1]
+	if _, ok := last.(unwrapper); ok {
 		return nil
 	}
-	for field, value := range wrapper.Fields() {
-		if !field.Anonymous || !field.IsExported() || value.Kind() != reflect.Interface {
-			continue
-		}
-		if t, methods := r.missingHooks(layers, layersOf(value.Interface())); t != nil {
+	wrapper := reflect.Indirect(reflect.ValueOf(last))
+	for _, field := range nearmiss.Wrapped(wrapper) {
+		if t, methods := r.missingHooks(typesOf(layers), typesWithin(field.Value, maxWrappers)); t != nil {
 			remedy := fmt.Sprintf("give its wrapper %v a method Unwrap() any that returns the field %s",
 				wrapper.Type(), field.Name)
 			warnings = append(warnings, nearmiss.NeverCalled(t, methods, remedy))
@@ -61,10 +59,30 @@ func (r Role) hiddenHooks(layers []any) (warnings []string) {
 	return warnings
 }
 
+// maxWrappers ends the search in a value that wraps itself.
+const maxWrappers = 8
+
+// typesWithin returns the types of a value and of all that it wraps, with or without Unwrap.
+func typesWithin(v reflect.Value, depth int) []reflect.Type {
+	if !v.IsValid() || depth == 0 {
+		return nil
+	}
+	types := []reflect.Type{v.Type()}
+	if v.CanInterface() {
+		if u, ok := v.Interface().(unwrapper); ok {
+			return append(types, typesWithin(reflect.ValueOf(u.Unwrap()), depth-1)...)
+		}
+	}
+	for _, field := range nearmiss.Wrapped(v) {
+		types = append(types, typesWithin(field.Value, depth-1)...)
+	}
+	return types
+}
+
 // Misplaced returns a warning if a part lacks hooks of its role that another part of the same connector has, such as
 // a method Committed on the reader instead of the source.
 func (r Role) Misplaced(part, other any) (warnings []string) {
-	t, methods := r.missingHooks(layersOf(part), layersOf(other))
+	t, methods := r.missingHooks(typesOf(layersOf(part)), typesOf(layersOf(other)))
 	if t == nil {
 		return nil
 	}
@@ -73,7 +91,7 @@ func (r Role) Misplaced(part, other any) (warnings []string) {
 
 // missingHooks returns the methods of the role's hooks that only the other layers implement, and the type of one such
 // layer. The type is nil if there are none.
-func (r Role) missingHooks(layers, others []any) (holder reflect.Type, methods []string) {
+func (r Role) missingHooks(layers, others []reflect.Type) (holder reflect.Type, methods []string) {
 	for _, h := range hooks {
 		if h.roles&r == 0 || h.roles == everyRole || h.implementer(layers) != nil {
 			continue
@@ -88,10 +106,10 @@ func (r Role) missingHooks(layers, others []any) (holder reflect.Type, methods [
 	return holder, methods
 }
 
-// implementer returns the type of the first layer that implements the hook, or nil.
-func (h hook) implementer(layers []any) reflect.Type {
-	for _, layer := range layers {
-		if t := reflect.TypeOf(layer); t.Implements(h.Type) {
+// implementer returns the first layer that implements the hook, or nil.
+func (h hook) implementer(layers []reflect.Type) reflect.Type {
+	for _, t := range layers {
+		if t.Implements(h.Type) {
 			return t
 		}
 	}
@@ -109,4 +127,11 @@ func layersOf(part any) (layers []any) {
 		part = u.Unwrap()
 	}
 	return layers
+}
+
+func typesOf(layers []any) (types []reflect.Type) {
+	for _, layer := range layers {
+		types = append(types, reflect.TypeOf(layer))
+	}
+	return types
 }
