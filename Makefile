@@ -29,7 +29,9 @@ RACED := ./actors ./actors/host ./actors/internal/task ./actors/snapshot ./clust
 # UNRACED are their tests that take longest under the detector.
 UNRACED := SplitsAreReadTogether SplitsAreReadTogetherAfterFailures RestoreRefusesOrphans HeldBack \
 	SourceHearsOfCheckpoints MicroBatchesTellWhatTheySaved SplitHotKeysResumes AllSplitsAreRead Replica Fetch Retain \
-	CollectAgainstModel ManySegments SendQueue Resets AnyDamage Rejoin OwnerEnds
+	CollectAgainstModel ManySegments SendQueue Resets AnyDamage Rejoin OwnerEnds LatestIsACut AssignScattersKeys \
+	LongSegments PageCacheStaysSmall CollectUnreadableManifest NumbersAfterLoss CutOffAnywhere Damage Faults FetchFaults \
+	CollectAfterCrash DamageWhileRunning WipedDisk Minority
 
 # RACED_NODE are the tests of cluster/node that `race` runs. Under the detector they wait in real time.
 RACED_NODE := JobLife Rescale Drain NodeRestarts LeaderChanges StateOutlivesDisks CloseDuringSubmission \
@@ -139,7 +141,7 @@ test: ## Run go test ./... with checked invariants and more cases
 race: ## Run short tests of the engine under the race detector; needs gcc
 	$(LEVEL) race 'go test $(RACE) -short -run . -skip $(call tests,$(UNRACED)) $(RACED)' \
 		then 'go test $(RACE) -short -run $(call tests,$(RACED_NODE)) ./cluster/node' \
-		'go test -gcflags=./dataflow/...=-d=checkptr -short $(UNSHARED)'
+		'go test -gcflags=./dataflow/...=-d=checkptr -short -skip ^TestMemoryOf $(UNSHARED)'
 
 system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
 	$(LEVEL) system \
@@ -147,7 +149,7 @@ system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those wi
 		'go test -C test/draw/lake $(TEST) .'
 
 connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba and Python
-	@$(WITH_SERVERS) $(LEVEL) -p 3 connectors \
+	@$(WITH_SERVERS) $(LEVEL) -p 4 connectors \
 		$(foreach m,$(CONNECTORS) $(SQL),'go test -C $m $(TEST) ./...') \
 		'go test -tags servers $(TEST) $(filter-out $(BUILDS_RELEASES),$(call packages,./...))'
 

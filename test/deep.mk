@@ -151,6 +151,12 @@ paths.manual := docs/connectors docs/guides docs/recipes docs/start cluster/comm
 deep/manual:
 	$(WITH_SERVERS) $(PART) 'go test -tags system,servers $(SLOW) -run . ./test/system/manual -long'
 
+PARTS += runners
+about.runners := Run all tests of the programs that run the gate and the deep tier
+paths.runners := Makefile test/deep.mk test/kit/deep test/kit/level
+deep/runners:
+	$(call all_cases,./test/kit/deep ./test/kit/level)
+
 PARTS += long-node
 about.long-node := Run all tests of nodes, and simulate every kind of fault
 paths.long-node := cluster/node cluster/replica cluster/internal/control cluster/internal/place cluster/internal/stores

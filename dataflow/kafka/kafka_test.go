@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/kafka/internal/kafkatest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // brokers returns the cluster that tests use. It is a real one, because a fake does not show when
@@ -111,6 +112,7 @@ func visible(t *testing.T, c Cluster, topic string) (values []string, err error)
 }
 
 func TestSource(t *testing.T) {
+	long.Only(t)
 	c := brokers(t)
 	topic := topicOf(t, c, 3)
 	options, err := c.options()

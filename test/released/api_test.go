@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // TestAPI compares the exported names that programs use, and the schemas that they speak, with those
@@ -16,7 +18,10 @@ import (
 func TestAPI(t *testing.T) {
 	parallel(t)
 	for _, file := range glob(t, "testdata/api/*.go.txt") {
-		keeps(t, file, names(t, strings.TrimSuffix(filepath.Base(file), ".go.txt")))
+		release := strings.TrimSuffix(filepath.Base(file), ".go.txt")
+		if long.All() || !slices.Contains(superseded, release) {
+			keeps(t, file, names(t, release))
+		}
 	}
 	now := schemas(t)
 	for _, file := range glob(t, "testdata/api/*.proto.txt") {
@@ -26,6 +31,9 @@ func TestAPI(t *testing.T) {
 
 // firstRelease has its scope and its tables in files without its name.
 const firstRelease = "93adae4"
+
+// superseded are the releases whose names a later list repeats. Only the deep tier checks their own lists.
+var superseded = []string{firstRelease, "bd19e093", "d85cc961"}
 
 // names lists the exported names that are in the scope of a release.
 func names(t *testing.T, release string) string {

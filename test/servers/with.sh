@@ -14,8 +14,9 @@ here=$(dirname "${BASH_SOURCE[0]}")
 started=()
 stop() {
 	for server in "${started[@]}"; do
-		"$here/$server.sh" stop "$dir/$server"
+		"$here/$server.sh" stop "$dir/$server" &
 	done
+	wait
 }
 trap stop EXIT
 

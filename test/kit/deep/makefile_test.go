@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // enterCheckout changes to the root of the repository, and returns the parts that its Makefile defines.
@@ -35,13 +37,19 @@ func listFiles(t *testing.T, args ...string) []string {
 	return strings.Fields(out)
 }
 
-// TestPartsAreComplete finds parts without commands, and paths that a move has left behind.
-func TestPartsAreComplete(t *testing.T) {
+func TestPartsTestOrBuild(t *testing.T) {
+	long.Only(t)
 	for _, p := range enterCheckout(t) {
 		commands := shell(t, "make -n deep/"+p.name)
 		if !strings.Contains(commands, "go test") && !strings.Contains(commands, "go build") {
 			t.Errorf("the part %s neither tests nor builds:\n%s", p.name, commands)
 		}
+	}
+}
+
+// TestPathsOfPartsExist finds paths that a move has left behind.
+func TestPathsOfPartsExist(t *testing.T) {
+	for _, p := range enterCheckout(t) {
 		for _, path := range p.paths {
 			if !strings.HasPrefix(path, "*") && len(listFiles(t, "ls-files", strings.TrimPrefix(path, ":!"))) == 0 {
 				t.Errorf("the part %s has the path %s, which matches no file; correct test/deep.mk", p.name, path)

@@ -8,12 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 const suite = "go test -C testdata/suite -count=1 -vet=off "
 
 // TestVerdicts runs the go command on packages that end in all ways.
 func TestVerdicts(t *testing.T) {
+	long.Only(t)
 	tests := []struct {
 		name, level, command string
 		passes               bool

@@ -325,7 +325,7 @@ func TestStateAboveTheGoal(t *testing.T) {
 		{"grows", "-interval 200ms"},
 		{"grows", "-batch 100ms"},
 	}
-	for _, tt := range tests[:long.Cases(1, 2, len(tests))] {
+	for _, tt := range tests[:long.Cases(1, 1, len(tests))] {
 		t.Run(tt.flow+" "+tt.args, func(t *testing.T) { outgrow(t, tt.flow, tt.args) })
 	}
 }
