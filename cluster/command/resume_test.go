@@ -195,7 +195,7 @@ func TestPlanOfStateInUse(t *testing.T) {
 
 func TestPlanOfNoState(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "none")
-	got := try(t, nil, halves(nil), "plan -out x -state "+dir)
+	got := try(t, nil, halves(nil), "plan -out "+t.TempDir()+" -state "+dir)
 	if got.code != ExitOK || !strings.Contains(got.stdout, "none yet; the flow starts from the beginning") {
 		t.Errorf("exit code %d, stdout %q, stderr %q", got.code, got.stdout, got.stderr)
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,7 +14,16 @@ import (
 // sources are the files and directories from which dist is built. web/vite.config.ts has the same list.
 var sources = []string{"package-lock.json", "public", "src", "svelte.config.js", "tsconfig.json", "vite.config.ts"}
 
+// needSources skips a test in the module cache, which lacks the module of the sources.
+func needSources(t *testing.T) {
+	t.Helper()
+	if _, err := os.Stat("web"); errors.Is(err, fs.ErrNotExist) {
+		t.Skip("only a clone has the sources of the console")
+	}
+}
+
 func TestDistIsBuiltFromSources(t *testing.T) {
+	needSources(t)
 	web, hash := os.DirFS("web"), sha256.New()
 	for _, source := range sources {
 		err := fs.WalkDir(web, source, func(path string, d fs.DirEntry, err error) error {
@@ -40,6 +50,7 @@ func TestDistIsBuiltFromSources(t *testing.T) {
 
 // TestLockFileNamesNoRegistry keeps the lock file usable with any mirror.
 func TestLockFileNamesNoRegistry(t *testing.T) {
+	needSources(t)
 	lock, err := os.ReadFile("web/package-lock.json")
 	if err != nil {
 		t.Fatal(err)
