@@ -188,6 +188,9 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 	if err != nil {
 		return nil, errors.Join(err, e.flow.Close())
 	}
+	for _, w := range e.flow.Plan().Warnings { // a new build may bring some without a submission
+		j.log().Warn(w.String())
+	}
 
 	j.finishedAt = 0
 	if all := e.flow.Store().List(); len(all) > 0 {

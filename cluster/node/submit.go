@@ -104,6 +104,7 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 		}
 		return nil, connect.NewError(code, err)
 	}
+	warnings = append(warnings, f.warnings()...)
 	a := &nodev1.SubmitJobResponse{Job: proto.CloneOf(record), Warnings: warnings, NothingLeft: j.finishedAt != 0}
 	if a.NothingLeft {
 		a.Warnings = append(a.Warnings, report.NothingLeft(j.finishedAt))
@@ -155,6 +156,18 @@ func (j *job) passToLeader(
 type builtFlow struct {
 	graph  *plan.Graph
 	config actors.Config
+}
+
+// warnings returns the warnings of the flow's plan. A flow that does not compile has none: opening it fails.
+func (f builtFlow) warnings() (texts []string) {
+	p, err := plan.Compile(f.graph, plan.Config{Parallelism: f.config.Parallelism})
+	if err != nil {
+		return nil
+	}
+	for _, w := range p.Warnings {
+		texts = append(texts, w.String())
+	}
+	return texts
 }
 
 func (j *job) build(record *nodev1.Job) (f builtFlow, err error) {
