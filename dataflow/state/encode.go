@@ -43,8 +43,9 @@ func (t *Table) planOf(index int, seq uint32, full bool) plan {
 	}
 	p := choosePlan(g.runs, t.b.epoch, (uint32(index)+seq)%fanIn == 0, t.encodedBytes(g))
 	p.since = min(p.since, g.deltaSince(t.b.epoch))
-	// Only a base lets the group forget its deletions.
-	if full || g.deleted.len()+g.deleted.onDisk > g.count()+1024 {
+	// Only a base lets the group forget its deletions, and shows that it has become empty.
+	deletions := g.deleted.len() + g.deleted.onDisk
+	if full || deletions > g.count()+1024 || deletions > 0 && g.count() == 0 && g.young == 0 {
 		p.since, p.replaces, p.tier = 0, All, 0
 	}
 	return p
