@@ -89,12 +89,13 @@ func (u Update[K, V]) MarshalJSON() ([]byte, error) {
 // *held.
 func (*Update[K, V]) Conflate() (func(held, later *Update[K, V]) bool, error) {
 	equal, err := codec.EqualFor[V]()
+	equalKeys, _ := codec.EqualFor[K]() // == tells a restored time from its original
 	comparable := reflect.TypeFor[V]().Comparable()
 	same := func(a, b V) bool {
 		return comparable && any(a) == any(b) || equal != nil && equal(a, b)
 	}
 	return func(held, later *Update[K, V]) bool {
-		if held.Key != later.Key {
+		if held.Key != later.Key && (equalKeys == nil || !equalKeys(held.Key, later.Key)) {
 			*held = *later
 			return true
 		}
