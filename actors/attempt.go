@@ -101,7 +101,7 @@ func (a *attempt) finish(stop context.Context, o lead.Outcome) lead.Outcome {
 	if a.isHandedOver.Load() {
 		o = lead.Outcome{Err: ErrHandedOver}
 	}
-	if o.Err == nil && !o.IsAbandoned && (!o.Reassigns || o.IsSaved) {
+	if o.Err == nil && (!o.Reassigns || o.IsSaved) {
 		a.checkpoints.settle()
 	}
 

@@ -183,6 +183,13 @@ func (j *jobStats) Failed(checkpoint uint64, err error) {
 	j.job.Recovering = false
 }
 
+// Holding implements [lead.Observer].
+func (j *jobStats) Holding(holds []stats.Hold) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.job.Holds = holds
+}
+
 // Scheduled implements [lead.Observer].
 func (j *jobStats) Scheduled(p governor.Proposal) {
 	j.mu.Lock()
@@ -241,7 +248,7 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 	for i := range s.Waits {
 		s.Waits[i].Lasted = max(0, now.Sub(s.Waits[i].Since))
 	}
-	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, j.scattered, s.Checkpoints.Overdue())
+	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, s.BadRows(), j.scattered, s.Checkpoints.Overdue())
 	j.past.Observe(now, &s)
 	return s
 }

@@ -202,12 +202,9 @@ func (j *Job) outgrownError(o lead.Outcome) error {
 	}
 	bound := j.Bound()
 	cause, remedy := bound.Explain(o.Outgrown, j.Stats())
-	switch {
-	case j.temp != "":
+	if j.temp != "" {
 		remedy += ", and keep the state in a directory (-state) to resume from there"
-	case o.IsAbandoned:
-		remedy = "its state is as before the fill: " + remedy + ", and run again"
-	default:
+	} else {
 		remedy = "its state is saved: " + remedy + ", and run again"
 	}
 	return fmt.Errorf("run flow %q: stopped because %s; %s", j.graph.Flow, cause, remedy)

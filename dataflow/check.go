@@ -23,9 +23,12 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 	}
 	g.checkResources()
 	g.checkAliases()
+	g.passAliasesToHeld()
 	if len(g.errs) == 0 { // a broken graph would give misleading messages
 		g.orderTables()
 		g.checkEventTimes()
+		g.plan.MarkCompleteness()
+		g.warnOfRawJoins()
 		g.warnUnconsumed()
 		g.warnNearMisses()
 		g.warnKeyedCopies()

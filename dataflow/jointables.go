@@ -91,13 +91,16 @@ func JoinBy[K, F comparable, A, B, U any](
 			return shown.There
 		}))
 		return m
-	}, readsRows(opts, "rows of join")...)
+	}, readsRows(opts, joinByRowsKind)...)
 	takesRows(s.port, func(m unsafe.Pointer) uint64 { return right.hash((*matched[K, F, U])(m).Result.Foreign) })
 	markJoinBy(matches.port, byKey, s.port)
 	return Table[K, U]{s, left.hash}
 }
 
 const joinByMatchKind = "join by foreign key"
+
+// joinByRowsKind is the kind of the last step of [JoinBy].
+const joinByRowsKind = "rows of join"
 
 // markJoinBy gives the inner steps of JoinBy the options of the last.
 func markJoinBy(match, byKey, last port) {

@@ -23,6 +23,9 @@ type Release struct {
 // same input: the records that the sources had read when the checkpoint began. So the
 // output that transactional sinks publish for a checkpoint never contains only a part of
 // a change, also after failures. Different sinks still publish it one after the other.
+//
+// Records that come from a table also wait while that is being loaded or filled, unless
+// the step has the option [EarlyResults].
 func AtBarrier() Release { return Release{} }
 
 // AtEnd releases records when the input has ended, so a flow with bounded input emits
@@ -55,7 +58,7 @@ func (r Release) String() string {
 // Latest holds back the last record of each key and emits it later, in place of all
 // records of the key since the last release. This reduces the number of updates and makes
 // results consistent; see [AtBarrier]. The released records are in the order in which
-// their keys first came.
+// their keys first came, unless they come from a table and their keys outgrow the memory.
 //
 // The last record is the last one to arrive. So all records of a key must come from one
 // subtask, as the output of keyed steps and tables does.

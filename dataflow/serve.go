@@ -16,7 +16,8 @@ import (
 //
 // A read sees the latest committed checkpoint, so no failure takes back what it returns,
 // and a change becomes visible after up to one checkpoint interval. During a restart or a
-// move, a read waits for a few seconds and then fails with the status 503.
+// move, a read waits for a few seconds and then fails with the status 503. While a source
+// loads its tables, a read gets the last complete row, or that status if there is none.
 //
 // Serve keeps the rows as state. It also keeps the committed value of each row that has
 // changed since; these go to the disk like the rows. It adds two steps: one called name, and
@@ -38,7 +39,7 @@ func serve(in port, name string, batch operator.Batch, opts []Option) {
 	}
 	in.g.failIf(name, err)
 	in.g.add(&plan.Step{
-		Name: name, Kind: "serve", NeedsRows: true, Served: text,
+		Name: name, Kind: "serve", NeedsRows: true, Publishes: true, Served: text,
 		New: func() operator.Operator { return tablesteps.NewServer(view) },
 	}, []port{in}, opts)
 }

@@ -42,8 +42,9 @@ const (
 // between runs. It is filled with the stored rows before the flow reads on.
 //
 // Every record updates the tables downstream immediately and separately. So a row made
-// from two other rows can be emitted when only one of them has changed. To hide such
-// intermediate rows, write the table through [Latest].
+// from two other rows can be emitted when only one of them has changed. [Serve] and the
+// sinks of tables show no such intermediate rows, nor those of a load. To hide them from
+// other steps, pass the updates through [Latest] with [AtBarrier].
 type Table[K comparable, V any] struct {
 	updates Stream[Update[K, V]]
 	hash    func(K) uint64
@@ -65,7 +66,8 @@ func TableOf[K comparable, V any](updates Stream[Update[K, V]]) Table[K, V] {
 	err = about("key", err)
 	name := ""
 	if updates.g != nil {
-		name = updates.g.plan.Steps[updates.step].Name
+		s := updates.g.plan.Steps[updates.step]
+		name, s.MakesTable = s.Name, true
 	}
 	updates.g.failIf(name, err)
 	return Table[K, V]{updates, hash}

@@ -16,6 +16,9 @@ import (
 // and a late record is ignored if the row is from a later one. A deleted row leaves no
 // trace, so a late record inserts it again. Rows stay until they are deleted, unless the
 // step has the option [Expire].
+//
+// If the records come from files or a topic and do not expire, the first start loads the
+// table: its results are held back until the source has caught up; see [EarlyResults].
 func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bool), opts ...Option) Table[K, V] {
 	k.g.Need(name, "function", f)
 	k.g.failIf(name, checkState[V]("row"))
@@ -31,5 +34,6 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 //go:noinline
 func addUpsert(in port, name string, spec *process.Spec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
 	s, byEventTime := &plan.Step{Name: name, Kind: "upsert", HasRows: true}, usesEventTime(opts)
+	s.Upserts = settingOf(opts, expire) == nil // rows that expire are a window on a stream
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewUpsert(spec, f, byEventTime) }, opts)
 }

@@ -21,6 +21,8 @@ type (
 		Resumes bool
 		// Preloading says that sources are being preloaded. These send [CaughtUp], and the others emit nothing.
 		Preloading bool
+		// Loading says that this source sends [CaughtUp], because results wait for it.
+		Loading bool
 		// Listed comes from the latest [SplitsFound] that has one. Tasks have received all splits from before it.
 		Listed operator.Timestamp
 	}
@@ -35,8 +37,8 @@ type (
 	}
 	// Inject makes a source send a checkpoint barrier.
 	Inject struct{ Barrier }
-	// Drain makes a source end its input at its current position.
-	Drain struct{}
+	// Drain makes a source end its input at its current position. Completeness is as in [Barrier].
+	Drain struct{ Completeness Completeness }
 	// Durable says that a checkpoint is durable, so that sinks commit the output that they prepared for it.
 	Durable struct {
 		Checkpoint uint64
@@ -61,6 +63,11 @@ type Barrier struct {
 	Assignment uint64 // version of the assignment behind the barrier
 	Final      bool   // sources read no more behind the barrier
 	Savepoint  bool
+	// Completeness is that of the step which has sent the barrier, or as far as the leader knows it for a source.
+	Completeness Completeness
+	EndsFill     bool // it follows all rows of the attempt's fill
+	// IsConfirmed says that each task sends [Committed], because groups of sinks commit even without tokens.
+	IsConfirmed bool
 }
 
 // Extent says how much of the state a checkpoint captures.
@@ -95,7 +102,7 @@ type (
 		At             operator.Timestamp
 		Idle           bool // or has ended
 	}
-	// CaughtUp says that a task has emitted all records that a split of a preloaded source had when it was opened.
+	// CaughtUp says that a task has emitted all records that a split of a loading source had when it was opened.
 	CaughtUp struct {
 		Task  TaskID
 		Split string
@@ -120,6 +127,7 @@ type (
 		Disk         stats.PartTime // the longest wait
 		Acknowledges bool           // the task sends [Committed] even without output: it has readers to tell or fills
 		Unsent       []Unsent
+		Publication  Publication
 		IsAwaited    bool // one of these readers cannot wait for a bucket that is behind
 		HasRead      bool // the task has read input before the barrier, and moved past it
 		HasNewInput  bool // it has emitted records since the barrier before, or owes a reader an acknowledgement

@@ -85,7 +85,7 @@ func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
 		case x.isEmpty:
 			action = Reset
 		}
-		if x.why == isNew && action == Add || givesKeys(s) {
+		if x.why == isNew && action == Add || isAuxiliary(s) {
 			x.why = ""
 		} else if action == Fill && s.StreamInputs > 0 {
 			x.why += "; records that are older than a stored row get that row, too"
@@ -148,6 +148,7 @@ func (f *filler) apply(m *snapshot.Manifest) *snapshot.Manifest {
 			r.Unsent = state.AllGroups(f.graph.Groups)
 		}
 	}
+	f.continueLoads(m)
 	return m
 }
 

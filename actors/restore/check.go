@@ -14,6 +14,7 @@ import (
 // errors. It changes nothing outside r, which gets a fill for the sinks that differ from their tables. Of base it needs
 // State, IsOwner, GoesBack and Rereads.
 func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial) error {
+	defer r.expectLoads(g, base)
 	differing, err := r.askCheckers(ctx, g, base)
 	if len(differing) == 0 {
 		return err

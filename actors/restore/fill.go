@@ -54,6 +54,7 @@ func planFill(c *comparison, forced map[string]string) *filler {
 	f := &filler{comparison: c, forced: map[string]string{}}
 	f.earlier, f.present = lineageOf(c.manifest.Steps), lineageOf(recordsOf(c.graph))
 	maps.Copy(f.forced, forced)
+	defer f.keepHeld()
 	f.decide()
 	if !c.manifest.IsFilling() {
 		return f
@@ -87,7 +88,7 @@ func (f *filler) decide() {
 		for i, s := range f.graph.Steps { // each comes after its inputs
 			x, in := f.courseOf(s), f.inputOf(s)
 			x.origin = s.Name
-			if in.isStale && (x.why == in.why || givesKeys(s)) {
+			if in.isStale && (x.why == in.why || isAuxiliary(s)) {
 				x.origin = in.origin
 			}
 			f.courses[i] = x
@@ -116,7 +117,7 @@ func (f *filler) inputOf(s *plan.Step) (sum course) {
 		sum.isStale, sum.breaks = sum.isStale || from.isStale, sum.breaks || from.breaks
 		sum.ofTable = sum.ofTable || from.ofTable
 	}
-	if !sum.ofTable || sum.breaks || s.NeedsRows || givesKeys(s) {
+	if !sum.ofTable || sum.breaks || s.NeedsRows || isAuxiliary(s) {
 		return sum
 	}
 	if table := f.lostTable(s); table != "" {
@@ -140,10 +141,13 @@ func (f *filler) courseOf(s *plan.Step) course {
 	case s.Sink != nil:
 		return f.courseOfSink(s, x, in)
 	case f.letsRowsPass(s):
-		if s.PassesRows { // it holds nothing, so its types may change
+		if s.PassesRows { // its types may change; but see keepHeld
 			f.drop(s)
 		}
 		x.why = cmp.Or(f.changeOf(s, x), in.why)
+		if s.PassesRows && f.mayHaveEntries(s.Name) {
+			x.why = cmp.Or(x.why, f.unfitState(s))
+		}
 		x.isStale, x.ofTable = x.why != "", in.ofTable
 		x.breaks = in.breaks || in.ofTable && !x.isNew && f.newVersion(s) != ""
 		return x
@@ -213,6 +217,9 @@ func (f *filler) courseOfStateful(s *plan.Step, x, in course) course {
 
 // letsRowsPass reports whether a step hands the rows of a fill on without keeping any.
 func (f *filler) letsRowsPass(s *plan.Step) bool {
+	if s.Kind == plan.HoldKind || s.PassesRows && f.manifest.Step(s.Name).Passes {
+		return true
+	}
 	if s.PassesRows { // updates that it holds are older than the rows
 		return s.Kind != "latest at end" && !f.mayHaveEntries(s.Name)
 	}
@@ -260,9 +267,9 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 			f.supply(from, to, seen)
 		case from.HasRows:
 			x.emits = f.hasState(from)
-		case from.NeedsRows:
+		case from.NeedsRows || holdsResults(from) && f.leadsOnlyToTables(in.From):
 			f.forced[from.Name] = fmt.Sprintf("step %q behind it is rebuilt", to.Name)
-		case to.NeedsRows && (from.Sink != nil || f.hasContents(from)):
+		case to.NeedsRows && (from.Sink != nil || f.hasContents(from)), holdsResults(from):
 			f.lost = append(f.lost, Refusal{Step: to.Name, Err: unlistedError(from), IsFinal: true})
 		}
 	}
@@ -274,6 +281,8 @@ func unlistedError(from *plan.Step) error {
 	switch {
 	case from.New == nil:
 		advice = "run the flow from the beginning with new state"
+	case holdsResults(from):
+		advice = "run the earlier flow until it no longer holds results back, and change it then"
 	case from.PassesRows:
 		advice = remedy.Say("use the table before it, or ") + advice
 	default:
@@ -304,11 +313,11 @@ func (f *filler) isNew(s *plan.Step) bool {
 // changeOf returns how the definition of a step differs from the checkpoint's, or "".
 func (f *filler) changeOf(s *plan.Step, x course) string {
 	switch r := f.manifest.Step(s.Name); {
-	case givesKeys(s) && x.isNew:
+	case isAuxiliary(s) && x.isNew:
 		return ""
 	case x.isNew:
 		return isNew
-	case givesKeys(s) || f.newVersion(s) != "" || r.Name == "": // an earlier release has stored no records
+	case isAuxiliary(s) || f.newVersion(s) != "" || r.Name == "": // an earlier release has stored no records
 		return f.newVersion(s)
 	case !slices.Equal(r.Inputs, inputsOf(f.graph, s)):
 		return "it has other inputs"

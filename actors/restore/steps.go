@@ -10,12 +10,13 @@ import (
 
 // recordsOf returns the records of a graph's steps, by their index. A flow without tables and versions needs none.
 func recordsOf(g *plan.Graph) (all []snapshot.StepRecord) {
-	if !slices.ContainsFunc(g.Steps, func(s *plan.Step) bool { return s.NeedsRows || s.HasRows || s.Version != 0 }) {
+	needsRecord := func(s *plan.Step) bool { return s.NeedsRows || s.HasRows || s.Publishes || s.Version != 0 }
+	if !slices.ContainsFunc(g.Steps, needsRecord) {
 		return nil
 	}
 	for _, s := range g.Steps {
 		all = append(all, snapshot.StepRecord{
-			Name: s.Name, Version: s.Version, Inputs: inputsOf(g, s), IsDerived: s.NeedsRows,
+			Name: s.Name, Version: s.Version, Inputs: inputsOf(g, s), IsDerived: s.NeedsRows || s.Kind == plan.HoldKind,
 			IsTable: s.NeedsRows || s.HasRows || s.Kind == "map rows",
 		})
 	}
@@ -25,7 +26,7 @@ func recordsOf(g *plan.Graph) (all []snapshot.StepRecord) {
 // inputsOf returns the inputs of a step as its record has them.
 func inputsOf(g *plan.Graph, s *plan.Step) (all []snapshot.StepInput) {
 	for _, in := range s.RowInputs() {
-		for givesKeys(g.Steps[in.From]) {
+		for isAuxiliary(g.Steps[in.From]) {
 			in = g.Steps[in.From].Inputs[0]
 		}
 		all = append(all, snapshot.StepInput{Step: g.Steps[in.From].Name, Port: in.Port})
@@ -33,24 +34,31 @@ func inputsOf(g *plan.Graph, s *plan.Step) (all []snapshot.StepInput) {
 	return all
 }
 
-// givesKeys reports whether a step only gives records their keys. Verbs add such steps, which follow no alias.
-func givesKeys(s *plan.Step) bool { return s.Kind == "key by" }
+// isAuxiliary reports whether a step only gives records their keys, or holds them for a sink. Verbs add such steps, and
+// they make no other table.
+func isAuxiliary(s *plan.Step) bool { return s.Kind == "key by" || s.Kind == plan.HoldKind }
 
-// NextSteps returns the field Steps of a checkpoint of an attempt that has resumed from a manifest, which may be nil.
-// Unsent has the key groups that are left of a fill, by step. The fill ends with the attempt's final checkpoint if that
-// has none, so a sink is told of the end once.
-func NextSteps(g *plan.Graph, m *snapshot.Manifest, unsent map[string][]int, isFinal bool) []snapshot.StepRecord {
-	if m == nil {
-		return recordsOf(g)
-	}
-	all, ends := slices.Clone(m.Steps), isFinal && len(unsent) == 0
+// An Outcome is what the tasks have reported of fills and loads at a checkpoint.
+type Outcome struct {
+	Unsent              map[string][]int // the key groups that are left of a fill, by step
+	EndsFill            bool             // its barriers have followed all rows of the attempt's fill
+	Incomplete, Partial []string         // as in message.Publication
+}
+
+// NextSteps returns the field Steps of a checkpoint from that of the durable one before. A sink is told of the end of
+// its fill once, with the first checkpoint that has the rows of a complete barrier.
+func NextSteps(g *plan.Graph, before []snapshot.StepRecord, o Outcome) []snapshot.StepRecord {
+	all := slices.Clone(before)
 	for i := range all {
 		r := &all[i]
 		if r.IsLast {
 			r.Fill = 0
 		}
-		r.IsFirst, r.IsLast, r.Passes = false, r.Fill != 0 && ends, r.Passes && !ends
-		r.Unsent = slices.Sorted(slices.Values(unsent[r.Name]))
+		r.IsIncomplete, r.IsPartial = slices.Contains(o.Incomplete, r.Name), slices.Contains(o.Partial, r.Name)
+		isEmitted := r.Fill != 0 && (o.EndsFill || r.IsHeld)
+		r.IsHeld = isEmitted && r.IsPartial && g.Step(r.Name).Sink != nil
+		r.IsFirst, r.IsLast, r.Passes = false, isEmitted && !r.IsHeld, r.Passes && !o.EndsFill
+		r.Unsent = slices.Sorted(slices.Values(o.Unsent[r.Name]))
 	}
 	return all
 }
@@ -59,13 +67,4 @@ func NextSteps(g *plan.Graph, m *snapshot.Manifest, unsent map[string][]int, isF
 func FillOf(m *snapshot.Manifest, step string) operator.Fill {
 	r := m.Step(step)
 	return operator.Fill{ID: r.Fill, IsFirst: r.IsFirst, IsLast: r.IsLast}
-}
-
-// FillsAtOnce reports whether an attempt that resumes from a manifest, which may be nil, fills a step that has
-// [plan.Step.FillsAtOnce], or passes rows through one.
-func FillsAtOnce(g *plan.Graph, m *snapshot.Manifest) bool {
-	return m.IsFilling() && slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
-		r := m.Step(s.Name)
-		return s.FillsAtOnce && (r.IsFilling() || r.Passes)
-	})
 }

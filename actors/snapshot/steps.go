@@ -22,6 +22,12 @@ type StepRecord struct {
 	Passes bool
 	// Unsent has the key groups whose rows the step has yet to emit for the fill, in ascending order.
 	Unsent []int
+	// IsHeld says that all rows of a sink's fill have been emitted, and wait before it for a complete barrier.
+	IsHeld bool
+	// IsIncomplete says that the barrier of the checkpoint was not complete behind the step.
+	IsIncomplete bool
+	// IsPartial says that the rows of a server or sink are not those of any complete barrier.
+	IsPartial bool
 }
 
 // A StepInput is an output port of a step.
@@ -34,19 +40,26 @@ type StepInput struct {
 func (r StepRecord) Equal(o StepRecord) bool {
 	return r.Name == o.Name && r.Version == o.Version && r.IsDerived == o.IsDerived && r.Renewal == o.Renewal &&
 		r.IsTable == o.IsTable && r.Fill == o.Fill && r.IsLast == o.IsLast && slices.Equal(r.Inputs, o.Inputs) &&
-		slices.Equal(r.Unsent, o.Unsent)
+		slices.Equal(r.Unsent, o.Unsent) && r.IsHeld == o.IsHeld && r.IsIncomplete == o.IsIncomplete &&
+		r.IsPartial == o.IsPartial
 }
 
 // IsFilling reports whether the step lacks rows that a fill will bring.
-func (r StepRecord) IsFilling() bool { return r.Fill != 0 && !r.IsLast }
+func (r StepRecord) IsFilling() bool { return r.Fill != 0 && !r.IsLast && !r.IsHeld }
 
 // Step returns the record of a step. It is zero if the manifest is nil or has none.
 func (m *Manifest) Step(name string) StepRecord {
-	if m != nil {
-		for _, r := range m.Steps {
-			if r.Name == name {
-				return r
-			}
+	if m == nil {
+		return StepRecord{}
+	}
+	return FindStep(m.Steps, name)
+}
+
+// FindStep returns the record with a name, or a zero one.
+func FindStep(all []StepRecord, name string) StepRecord {
+	for i := range all {
+		if all[i].Name == name {
+			return all[i]
 		}
 	}
 	return StepRecord{}

@@ -115,6 +115,8 @@ const (
 	StalledDisk       // the disks of the nodes Name do not answer
 	SilentNode        // the nodes Name do not answer, and are not lost yet
 	Fill              // it fills changed steps with stored rows
+	Load              // a source has read Count records of tables for which results wait
+	BadRows           // results wait for the correction of Count rows of the hold Other, one with the error Private
 	NearLimit         // the room Other, whose limit is Name, is nearly used up
 	SilentSplit       // a silent split of a task holds the watermark of the waiter Other
 	QuietInput        // all splits before that waiter are silent
@@ -179,6 +181,8 @@ const (
 	CauseRestarts          Cause = "restarts"           // restarts recur
 	CauseQuorum            Cause = "quorum"             // too few servers of the cluster answer
 	CauseFill              Cause = "fill"               // changed steps are being filled
+	CauseLoad              Cause = "load"               // results wait until a source has loaded its tables
+	CauseBadRows           Cause = "bad rows"           // results wait until rows are corrected
 	CauseLimit             Cause = "limit"              // state nears a limit at which the job stops
 	CauseStuck             Cause = "stuck"              // code does not return
 	CauseWatermark         Cause = "watermark"          // a watermark stands still

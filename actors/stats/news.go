@@ -51,6 +51,9 @@ func (n *News) Update(s Job) (came, gone []Notice) {
 			if f.Kind == HotKey {
 				f.Private = "one key"
 			}
+			if f.Kind == BadRows {
+				f.Private = s.Holds[f.Other].Cause
+			}
 			open.Words, open.isTold = s.Words(f), true
 			came = append(came, open.Notice)
 		}

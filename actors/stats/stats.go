@@ -67,7 +67,9 @@ type Job struct {
 	// Tuning describes the tuner. It is nil if that has never been on.
 	Tuning *tune.Status
 	// Filling is set while the attempt fills changed steps with stored rows.
-	Filling     bool
+	Filling bool
+	// Holds has the reasons why results are held back, as of the latest checkpoint.
+	Holds       []Hold
 	LatencyGoal time.Duration // 0 for none
 	Rooms       []Room        // of all hosts
 	Past        Past

@@ -108,7 +108,7 @@ func (j *judge) findLeaps() {
 
 // findStands finds the watermarks that stand still while a step waits for them.
 func (j *judge) findStands() {
-	if j.Filling || slices.ContainsFunc(j.Tasks, func(t Task) bool { return t.AwaitsPreload }) {
+	if j.Filling || len(j.Holds) > 0 || slices.ContainsFunc(j.Tasks, func(t Task) bool { return t.AwaitsPreload }) {
 		return
 	}
 	for i, w := range j.Past.Waiters {

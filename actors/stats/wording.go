@@ -309,6 +309,8 @@ var wordings = [endOfKinds]wording{
 		return fmt.Sprintf("Steps have sent %s so far. Sources do not read meanwhile.",
 			counted(v.Count, "row", "rows")), "nothing; the job reads on when all rows are sent"
 	}},
+	Load:    {CauseLoad, titled("results are held back while %q loads its tables"), loadText},
+	BadRows: {CauseBadRows, titled("results are held back because of a bad row in %q"), badRowsText},
 	StepWaits: {CauseOutside, waitTitle, func(v view) (string, string) {
 		return fmt.Sprintf("%q %v", v.Step, v.Wait), v.waitRemedy()
 	}},

@@ -80,9 +80,10 @@ func (t *trial) examine(ctx context.Context) {
 	}
 }
 
-// prove takes a checkpoint. The program has passed when that is committed.
+// prove takes a checkpoint. The program has passed when that is committed with all results.
 func (t *trial) prove(ctx context.Context) {
-	if t.epoch.flow.ChangeHosts(ctx, func(ch *actors.Changer) error { return ch.Checkpoint(ctx) }) == nil {
+	err := t.epoch.flow.ChangeHosts(ctx, func(ch *actors.Changer) error { return ch.Checkpoint(ctx) })
+	if err == nil && len(t.epoch.flow.Stats().Holds) == 0 {
 		t.conclude(controlv1.Trial_STATE_PASSED, "")
 	}
 }

@@ -284,6 +284,11 @@ func (n *node) advance(at operator.Timestamp) error {
 	if at < operator.MaxTimestamp {
 		return n.passWatermark()
 	}
+	if a, ok := n.op.(operator.Auditor); ok {
+		if err := n.wrapError(a.Audit().Example); err != nil {
+			return err
+		}
+	}
 	if f, ok := n.op.(operator.Finisher); ok {
 		if err := n.wrapError(f.Finish(n)); err != nil {
 			return err

@@ -89,8 +89,8 @@ func (d Differs) Error() string { return string(d) }
 
 // A Fill says that a sink is getting all rows of its table. The zero value means that it is not.
 //
-// From its first checkpoint to its last, a fill writes each row of the table at least once, and nothing else: no
-// source reads meanwhile. A row that is made of others may change or be deleted on the way.
+// From its first checkpoint to its last, a fill writes each row of the table at least once. A row that is made of
+// others may change or be deleted on the way. If a source is loading its tables, the fill lasts until it has done so.
 type Fill struct {
 	// ID is the same in all checkpoints of the fill, also after a restart. A fill that is given up has no last
 	// checkpoint, and another one follows with another ID.

@@ -30,7 +30,7 @@
 // The engine looks for these interfaces with [As]:
 //
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
-//     [Keeper], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
+//     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
 //     [Restorer], [Resumer], [SplitDescriber], [Starter], [Unordered]
 //   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], and a method Origin() Origin
 //   - sink: [Buffered], [Checker], [Claimer], [Describer], [Expirer], [Forgetter], [GroupCommitter], [GroupMember],

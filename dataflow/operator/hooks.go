@@ -52,6 +52,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Catcher](), RoleSource},
 	{reflect.TypeFor[Committer](), RoleSource},
 	{reflect.TypeFor[Endless](), RoleSource},
+	{reflect.TypeFor[Loader](), RoleSource},
 	{reflect.TypeFor[Omitter](), RoleSource},
 	{reflect.TypeFor[Pacer](), RoleSource},
 	{reflect.TypeFor[Poller](), RoleSource},

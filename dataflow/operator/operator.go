@@ -93,6 +93,9 @@ type Finisher interface {
 // Finish is called first and must emit everything, because the steps that follow
 // may have finished before the last barrier. Records held back must be part of the
 // operator's state.
+//
+// A step that publishes a table gets neither call while its input is incomplete; see
+// [Runtime.Publishes].
 type Barrierer interface {
 	Barrier(out Outbox) error
 }
@@ -126,6 +129,9 @@ type Runtime struct {
 	// Groups holds the watermarks of the key groups that were ahead of Watermark,
 	// or nil if there were none.
 	Groups *GroupTimes
+	// Publishes says that the step is told only of complete barriers, so it may have to hold
+	// a whole table. IsPartial says that it begins in a load or a fill, without rows to show.
+	Publishes, IsPartial bool
 	// Now returns the processing time at the start of the call in progress.
 	Now func() Timestamp
 	// OwnsKey reports whether a key with the given hash may occur in this subtask. The

@@ -86,6 +86,9 @@ type SourceSpec struct {
 	Drift time.Duration
 	// Preload says that the other sources wait until a durable checkpoint has what this one had at first.
 	Preload bool
+	// Loads says that the source is an [operator.Catcher] whose records are the rows of a table. That is incomplete
+	// until all splits have caught up for the first time.
+	Loads bool
 	// MaxBehind, if not nil, is how far a record may lie behind the latest earlier one of its split. Others are counted
 	// as late, and emitted on [LatePort] if the step has it.
 	MaxBehind *time.Duration
@@ -176,9 +179,18 @@ type Step struct {
 	Version int
 	// VersionOf names what Version is a hash of, such as "query". It is empty if the author has chosen the number.
 	VersionOf string
-	// FillsAtOnce says that the step would show or check a part of its rows at a barrier. A fill of it, or through it,
-	// has no checkpoint but the last.
-	FillsAtOnce bool
+
+	// Upserts says that the step keeps the last record of each key as a row. MakesTable says that its output is used as
+	// a table.
+	Upserts, MakesTable bool
+	// Publishes says that the step shows the changes of a table at barriers, and must not at an incomplete one. IsEarly
+	// lets it do so during a load.
+	Publishes, IsEarly bool
+	// MayBeIncomplete says that the step depends on a table that is loaded, or whose bad rows can be corrected.
+	MayBeIncomplete bool
+	// IsBehindPublisher says that the step gets records only ahead of complete barriers, except in a fill.
+	IsBehindPublisher bool
+
 	// Served is nil unless the operator is an [operator.Server].
 	Served operator.RowText
 	// Settings has the options that only some verbs take, by the names of their functions, such as "InOrder". Takes

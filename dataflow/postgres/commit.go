@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -26,36 +25,28 @@ type commit struct {
 	checkpoint uint64
 	batches    []outbox.Batch
 	refused    map[string]bool // records that the policy has got
-	unswept    map[*sink]bool
 }
 
 func (s *sink) Send(ctx context.Context, checkpoint uint64, batches []outbox.Batch) error {
-	c := &commit{
-		site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}, unswept: map[*sink]bool{},
-	}
+	c := &commit{site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}}
 	return s.commits.do(ctx, func(conn *pgx.Conn) error { return c.run(ctx, conn) })
 }
 
 func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
-	if err := c.transact(ctx, conn, func() ([]commitPart, error) { return c.plan(ctx, conn) }); err != nil {
+	if err := c.transact(ctx, conn); err != nil {
 		return err
 	}
-	for _, b := range slices.Backward(c.batches) { // rows that refer to others go first
+	for _, b := range c.batches {
 		s := b.To.(*sink)
 		s.opening.isDue = s.opening.isDue && b.Fill.IsFirst
-		if c.unswept[s] {
-			if err := c.sweep(ctx, conn, s); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }
 
 // transact writes parts in one transaction, with more care after each refusal.
-func (c *commit) transact(ctx context.Context, conn *pgx.Conn, plan func() ([]commitPart, error)) error {
+func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 	for care := apply.Bulk; ; care++ {
-		parts, err := plan()
+		parts, err := c.plan(ctx, conn)
 		if err != nil {
 			return err
 		}
@@ -66,7 +57,7 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn, plan func() ([]co
 		if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
 			return failure
 		}
-		if err := c.diagnose(ctx, conn, failure, plan); err != nil {
+		if err := c.diagnose(ctx, conn, failure); err != nil {
 			return err
 		}
 		if !apply.IsRefusal(failure) || care == apply.Undeferred {
@@ -88,6 +79,8 @@ type commitPart struct {
 	// the database lacks it, and reports whether the records must be written.
 	enter     func(context.Context, *pgx.Conn, *commitPart) (isDue bool, err error)
 	committed uint64
+	isUnswept bool // the transaction must delete the rows that the fill has not written
+	swept     int64
 }
 
 // plan looks up the tables.
@@ -201,11 +194,12 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 		return err
 	}
 	var writes []apply.Write
-	for _, p := range parts {
+	for i := range parts {
+		p := &parts[i]
 		if p.committed, err = p.entry.Lock(ctx, conn); err != nil {
 			return err
 		}
-		if isDue, err := p.enter(ctx, conn, &p); err != nil {
+		if isDue, err := p.enter(ctx, conn, p); err != nil {
 			return err
 		} else if isDue {
 			writes = append(writes, p.Write)
@@ -215,14 +209,24 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 	if _, err := conn.Exec(ctx, "SET LOCAL lock_timeout = 0"); err != nil {
 		return err
 	}
-	if err := (&apply.Transaction{Conn: conn, Care: care}).Write(ctx, writes); err != nil {
+	x := &apply.Transaction{Conn: conn, Care: care}
+	if err := x.Write(ctx, writes); err != nil {
+		return err
+	}
+	if err := c.sweepAll(ctx, x, parts); err != nil {
 		return err
 	}
 	tag, err := conn.Exec(ctx, "COMMIT")
-	if err == nil && tag.String() != "COMMIT" {
+	if err != nil {
+		return err
+	}
+	if tag.String() != "COMMIT" {
 		return errors.New("the server has rolled the transaction back")
 	}
-	return err
+	for i := range parts {
+		parts[i].reportSweep()
+	}
+	return nil
 }
 
 // enter is [commitPart.enter] where only the checkpoints matter.
@@ -252,12 +256,12 @@ WHERE usename = current_user AND datname = current_database() AND pid <> pg_back
 	AND application_name COLLATE "C" BETWEEN $1 AND $2`
 
 // diagnose removes the cause of a failed transaction, or returns a better error for it, if it can.
-func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error, plan func() ([]commitPart, error)) error {
+func (c *commit) diagnose(ctx context.Context, conn *pgx.Conn, failure error) error {
 	if catalog.SQLState(failure) == "55P03" { // a lock has timed out
 		_, err := conn.Exec(ctx, endOthers, c.name(0), c.name(c.site.Generation))
 		return err
 	}
-	parts, err := plan() // the transaction may have waited for a change of a table
+	parts, err := c.plan(ctx, conn) // the transaction may have waited for a change of a table
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (d Dynamic[R]) Write(s dataflow.Stream[R], name string, to Target, opts ...
 
 // WriteTable is like the function [WriteTable].
 func (d Dynamic[R]) WriteTable(t dataflow.Table[R, R], name string, to Target, opts ...dataflow.Option) {
-	updates := t.Updates()
+	updates := dataflow.Publish(t, name)
 	sink := d.newSink(updates.Graph(), name, to)
 	key, _ := d.fields()
 	sink.key = &schema.Key{Fields: key}

@@ -91,8 +91,8 @@ func CommitTime() dataflow.ReadOption[Event] {
 }
 
 // MaxTransactionWait limits the time for which a checkpoint waits until a large transaction has been read. After that
-// the checkpoint divides the transaction, and the counter "divided" counts it. The default is 10 seconds. A stop must
-// fit this time into -stop-timeout.
+// the checkpoint divides the transaction, and the counter "divided" counts it. Tables that depend on the feed are
+// held back until the rest has come. The default is 10 seconds. A stop must fit this time into -stop-timeout.
 func MaxTransactionWait(d time.Duration) dataflow.ReadOption[Event] {
 	return feedOption("MaxTransactionWait", func(s *source, _ *plan.SourceSpec) error {
 		s.transactionWait = d

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"reflect"
 
 	"github.com/jackc/pgx/v5"
@@ -17,9 +16,9 @@ import (
 // The ledger says which table and columns a sink keeps, and how far its fill has come. That changes only in the
 // transaction of a durable checkpoint, so a start that ends before the first one finds the same difference again.
 //
-// A sink that deletes other rows lists the keys of a fill in the transactions that write them. After the last one it
-// deletes the rows of all other keys, in short transactions. This sweep belongs to the commit: no later checkpoint is
-// written before it has ended, and an attempt that repeats the commit goes on with it.
+// A sink that deletes other rows lists the keys of a fill in the transactions that write them. In the last one it
+// also deletes the rows of all other keys, so no reader sees old and new rows together. Earlier releases have swept
+// afterwards; an attempt that repeats such a commit ends the sweep.
 
 // An opening is a fill that begins in this attempt, and that the ledger does not have yet.
 type opening struct {
@@ -57,7 +56,7 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 	}
 	switch isOwn := status.Committed == s.opening.claimed || status.Committed == s.site.Restored; {
 	case s.opening.isDue && isOwn:
-		if s.site.Restored == 0 { // a new flow has no other rows than those of its first commit
+		if s.site.Restored == 0 && p.fill.ID == 0 { // a new flow without a load has no other rows than those of its first commit
 			turn.Fill.IsLast = true
 		}
 		if err := p.entry.Keys().Delete(ctx, conn); err != nil {
@@ -91,7 +90,7 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 
 // record enters a target into the ledger, unless that has it.
 func (c *commit) record(ctx context.Context, conn *pgx.Conn, p *commitPart, s ledger.Status, next ledger.Target) error {
-	c.unswept[p.sink] = next.Phase == ledger.Sweeping
+	p.isUnswept = next.Phase == ledger.Sweeping
 	if reflect.DeepEqual(s.Target, next) {
 		return nil
 	}
@@ -104,51 +103,49 @@ func (c *commit) record(ctx context.Context, conn *pgx.Conn, p *commitPart, s le
 	return p.entry.SetTarget(ctx, conn, next)
 }
 
-var errSwept = errors.New("another attempt has ended the sweep")
-
-// sweep deletes the rows whose keys the fill of a sink has not written, and ends the fill. Deletions that the table
-// refuses go to the sink's policy.
-func (c *commit) sweep(ctx context.Context, conn *pgx.Conn, s *sink) error {
+// sweep deletes the rows whose keys the fill of a sink has not written, and ends the fill, in the open transaction.
+// Deletions that the table refuses go to the sink's policy. It returns the number of rows.
+func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart, slot int) (int64, error) {
+	s := p.sink
 	defer s.site.Idle("the deletion of other rows from table " + s.encoder.Layout.Table)()
-	plan, err := apply.NewPlan(ctx, conn, s.encoder.Layout, 0)
+	plan, err := apply.NewPlan(ctx, x.Conn, s.encoder.Layout, slot)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	status, err := s.entry.Status(ctx, conn)
-	if err != nil || status.Target.Phase != ledger.Sweeping {
-		return err
-	}
-	others, err := plan.FindOthers(ctx, conn, s.entry.Keys().Select(status.Target.Fill))
+	status, err := s.entry.Status(ctx, x.Conn)
 	if err != nil {
-		return err
+		return 0, err
 	}
+	others, err := plan.FindOthers(ctx, x.Conn, s.entry.Keys().Select(status.Target.Fill))
+	if err != nil {
+		return 0, err
+	}
+	w := apply.Write{Plan: &others.Plan, Pieces: others.Deletions(), Refuse: refuseOnce(c.refused, s.site.Refuse)}
+	if err := x.Write(ctx, []apply.Write{w}); err != nil {
+		return 0, err
+	}
+	if err := others.Drop(ctx); err != nil {
+		return 0, err
+	}
+	next := status.Target
+	next.Phase = ledger.Filled
+	return others.Count, c.record(ctx, x.Conn, p, status, next)
+}
 
-	// Each transaction first makes sure that the sweep is still due, and so that the list was whole.
-	step := func(next ledger.Phase, pieces ...apply.Piece) error {
-		part := commitPart{Write: apply.Write{Plan: &others.Plan, Pieces: pieces}, sink: s, entry: s.entry}
-		part.Refuse = refuseOnce(map[string]bool{}, s.site.Refuse)
-		part.enter = func(ctx context.Context, conn *pgx.Conn, p *commitPart) (bool, error) {
-			now, err := s.entry.Status(ctx, conn)
-			if err == nil && !reflect.DeepEqual(now, status) {
-				err = errSwept
-			}
-			now.Target.Phase = next
-			if err == nil {
-				err = c.record(ctx, conn, p, status, now.Target)
-			}
-			return len(pieces) > 0, err
+// sweepAll sweeps the tables whose fills end with the open transaction.
+func (c *commit) sweepAll(ctx context.Context, x *apply.Transaction, parts []commitPart) (err error) {
+	for i := len(parts) - 1; i >= 0 && err == nil; i-- { // rows that refer to others go first
+		if p := &parts[i]; p.isUnswept {
+			p.swept, err = c.sweep(ctx, x, p, len(parts)+i)
 		}
-		return c.transact(ctx, conn, func() ([]commitPart, error) { return []commitPart{part}, nil })
 	}
-	for piece, n := range others.Deletions() {
-		if err := step(ledger.Sweeping, piece); err != nil {
-			return err
-		}
-		s.site.Count("swept_rows", n)
+	return err
+}
+
+// reportSweep counts the rows that a committed transaction has swept.
+func (p *commitPart) reportSweep() {
+	if s := p.sink; p.swept > 0 {
+		s.site.Count("swept_rows", p.swept)
+		s.site.Log.Info("deleted the rows that the flow's table lacks", "table", s.encoder.Layout.Table, "rows", p.swept)
 	}
-	if err := step(ledger.Filled); err != nil {
-		return err
-	}
-	s.site.Log.Info("deleted the rows that the flow's table lacks", "table", plan.Table.SQL, "rows", others.Count)
-	return others.Drop(ctx)
 }

@@ -27,6 +27,7 @@ type reader struct {
 	firstEnd    position.LSN // of the WAL when the first session began
 	firstSerial uint64       // of the positions in the present slot
 	withdrawal  string       // the statement for tables that the flow no longer reads, or ""
+	hasBegun    bool         // a call of Read has returned
 	hasFailed   bool         // the server has refused the latest range
 	reviewDue   time.Time    // of the next comparison with the catalog
 	uncounted   int          // changes of the estimates of rows that the offset lacks
@@ -65,6 +66,10 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 	before, edits := r.at.Head, r.at.Edits
 	for ctx.Err() == nil {
 		err := r.outage.Retry(ctx, func() error { return r.during(ctx, r.start) }, r.awaited)
+		if err == nil && !r.hasBegun { // results wait for the first offset
+			r.hasBegun = true
+			return nil
+		}
 		if err == nil {
 			err = r.during(ctx, r.read)
 		}

@@ -79,8 +79,6 @@ func (r *reader) sweep(b *binding) error {
 			r.site.Log.Info("deleting the rows that are gone", "table", b.table.SQL, "percent", 100*t.Swept/r.groups)
 			if t.IsTruncated {
 				r.site.Count("divided", 1)
-				r.site.Log.Warn("a truncated table is too large to be emptied at once, and sinks may show a part of it",
-					"table", b.table.SQL)
 			}
 			t.IsTruncated = false
 			break

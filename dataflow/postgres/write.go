@@ -54,6 +54,8 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 }
 
 // WriteTable keeps a table of the database equal to t, by upserts and deletes. It has the guarantees of [Write].
+// During a load or a fill the table keeps its rows, and then gets the difference in one transaction; see
+// [dataflow.EarlyResults].
 //
 // The sink is filled with all rows of t when it is added to a flow. It is filled again when t is rebuilt, when it gets
 // another table or more columns, and when its table no longer has what it has written, as after a restore. That needs
@@ -65,7 +67,7 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 //
 // The sink has the parallelism of the step that makes t, which keeps the updates of a key in order.
 func WriteTable[K comparable, V any](t dataflow.Table[K, V], name string, to Target, opts ...dataflow.Option) {
-	updates := t.Updates()
+	updates := dataflow.Publish(t, name)
 	d := newSink(updates.Graph(), name, to, reflect.TypeFor[K](), reflect.TypeFor[V]())
 	dataflow.Write(updates, name, outbox.Sink(d, func(dst []byte, u *dataflow.Update[K, V]) ([]byte, error) {
 		if u.Kind == dataflow.Deleted {

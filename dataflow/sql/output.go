@@ -33,7 +33,7 @@ func Stream[T any](s *Stage, name, query string) (out dataflow.Stream[T]) {
 }
 
 // Table returns the result of a query as a table, which changes at checkpoints. Its updates have no event times. Two
-// rows with one key fail the flow.
+// rows with one key are bad rows: they hold the table back if an [InputTable] can correct them, and else fail the flow.
 //
 // The fields of K and V get the columns with their names. If K is no struct, it gets the first column; if V is none, it
 // gets the last. Later queries can read the result as the view name.

@@ -101,14 +101,22 @@ func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 // markBytes is the length of an encoded mark.
 const markBytes = 58
 
-// The flags of a barrier share a byte with its extent.
+// The flags of a barrier share a byte with its extent and its completeness, which take two bits each.
 const (
 	finalFlag     = 1 << 7
 	savepointFlag = 1 << 6
+	endsFillFlag  = 1 << 5
+	confirmedFlag = 1 << 4
 )
 
 func (m *Mark) append(dst []byte) []byte {
-	extent := byte(m.Barrier.Extent)
+	extent := byte(m.Barrier.Extent) | byte(m.Barrier.Completeness)<<2
+	if m.Barrier.EndsFill {
+		extent |= endsFillFlag
+	}
+	if m.Barrier.IsConfirmed {
+		extent |= confirmedFlag
+	}
 	if m.Barrier.Final {
 		extent |= finalFlag
 	}
@@ -127,7 +135,7 @@ func (m *Mark) append(dst []byte) []byte {
 
 func parseMark(b []byte) (Mark, error) {
 	if len(b) != markBytes || MarkKind(b[0]) == NoMark || MarkKind(b[0]) > ReplayMark ||
-		extentOf(b[1]) > message.Nothing {
+		completenessOf(b[1]) > message.Loading {
 		return Mark{}, fmt.Errorf("invalid mark % x", b)
 	}
 	return Mark{
@@ -135,14 +143,17 @@ func parseMark(b []byte) (Mark, error) {
 		Barrier: message.Barrier{
 			Extent: extentOf(b[1]), Checkpoint: binary.LittleEndian.Uint64(b[10:]),
 			Durable: binary.LittleEndian.Uint64(b[18:]), Assignment: binary.LittleEndian.Uint64(b[26:]),
-			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0,
+			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0, Completeness: completenessOf(b[1]),
+			EndsFill: b[1]&endsFillFlag != 0, IsConfirmed: b[1]&confirmedFlag != 0,
 		},
 		Batch: binary.LittleEndian.Uint64(b[34:]), Own: operator.Timestamp(binary.LittleEndian.Uint64(b[42:])),
 		Arrival: operator.Timestamp(binary.LittleEndian.Uint64(b[50:])),
 	}, nil
 }
 
-func extentOf(b byte) message.Extent { return message.Extent(b &^ (finalFlag | savepointFlag)) }
+func extentOf(b byte) message.Extent { return message.Extent(b & 3) }
+
+func completenessOf(b byte) message.Completeness { return message.Completeness(b >> 2 & 3) }
 
 // A receiver receives the items of a channel from another host.
 type receiver struct {

@@ -91,6 +91,8 @@ type Observer interface {
 	Committed(longest stats.PartTime)
 	// Failed reports that a checkpoint has failed.
 	Failed(checkpoint uint64, err error)
+	// Holding reports why results are held back, at the start and before each call of Durable for a new checkpoint.
+	Holding(holds []stats.Hold)
 	// Scheduled reports a decision about the checkpoint interval.
 	Scheduled(p governor.Proposal)
 }
@@ -117,7 +119,7 @@ type (
 
 // An Outcome says how an attempt ended.
 type Outcome struct {
-	Err  error // nil if the final checkpoint is committed, or a fill is abandoned
+	Err  error // nil if the final checkpoint is committed
 	Kind message.Kind
 	// Retriable says that another attempt may succeed although this one was the first.
 	Retriable bool
@@ -128,8 +130,6 @@ type Outcome struct {
 	IsSaved bool
 	// IsFilled says that the attempt has completed a fill.
 	IsFilled bool
-	// IsAbandoned says that the attempt has stopped in a fill without any checkpoint.
-	IsAbandoned bool
 	// Outgrown is not nil if the keyed state has had no more room, and so ended the attempt.
 	Outgrown *message.StateOverLimit
 }

@@ -32,12 +32,12 @@ type coordinator struct {
 	id             uint64 // the latest checkpoint
 	final          bool
 	started        time.Time               // of the latest checkpoint; before the first one, start of the interval
+	advanced       time.Time               // from which its timeout counts
 	unacknowledged map[message.TaskID]bool // tasks whose part of the latest checkpoint is not durable yet
 	uncommitted    map[message.TaskID]bool // tasks that have output to commit for the latest checkpoint
 	failures       int                     // in a row
 
 	isHeld     bool        // only switchAssignment starts a checkpoint
-	isLastOnly bool        // no checkpoint starts but the final one
 	isDeferred bool        // no periodic checkpoint starts
 	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
 	isSwitch   bool        // the latest checkpoint puts another assignment in force
@@ -127,7 +127,7 @@ func (c *coordinator) missing() (tasks []message.TaskID) {
 // nextDue returns the time at which the next checkpoint is due, or the zero time if none is scheduled. It may be in
 // the past while a checkpoint is under way.
 func (c *coordinator) nextDue() time.Time {
-	if c.cfg.Interval <= 0 || c.started.IsZero() || c.isDeferred || c.isLastOnly || c.life >= finishing {
+	if c.cfg.Interval <= 0 || c.started.IsZero() || c.isDeferred || c.life >= finishing {
 		return time.Time{}
 	}
 	return c.started.Add(c.cfg.Interval)
@@ -150,7 +150,7 @@ func (c *coordinator) tick(now time.Time) []command {
 		}
 	}
 
-	if c.stage == capturing && c.cfg.Timeout > 0 && now.Sub(c.started) >= c.cfg.Timeout {
+	if c.stage == capturing && c.cfg.Timeout > 0 && now.Sub(c.advanced) >= c.cfg.Timeout {
 		return c.abort(fmt.Errorf("not all tasks acknowledged within %v; raise -timeout, "+
 			"or find the slow step with the command why", c.cfg.Timeout))
 	}
@@ -226,12 +226,12 @@ func (c *coordinator) switchAssignment(tasks []message.TaskID) []command {
 	return c.begin(inject{Checkpoint: c.cfg.Next, Switch: true})
 }
 
-// isWithheld reports whether no barrier may be sent until the final checkpoint is asked for.
-func (c *coordinator) isWithheld() bool { return c.isLastOnly && c.life == running }
+// handlePublishing restarts the timeout, because the checkpoint under way waits for results that are flowing.
+func (c *coordinator) handlePublishing() { c.advanced = c.now }
 
 // start starts a checkpoint if one is due and none is under way.
 func (c *coordinator) start() []command {
-	if c.stage != idle || c.isHeld || c.isWithheld() || c.now.IsZero() || c.life == draining || c.life == finished {
+	if c.stage != idle || c.isHeld || c.now.IsZero() || c.life == draining || c.life == finished {
 		return nil
 	}
 
@@ -252,7 +252,7 @@ func (c *coordinator) start() []command {
 // begin starts a checkpoint.
 func (c *coordinator) begin(in inject) []command {
 	c.cfg.Next++
-	c.requested, c.isUrged = false, false
+	c.requested, c.isUrged, c.advanced = false, false, c.now
 	c.stage, c.id, c.final, c.started, c.isSwitch = capturing, in.Checkpoint, in.Final, c.now, in.Switch
 	for _, t := range c.tasks {
 		c.unacknowledged[t] = true

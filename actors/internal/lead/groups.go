@@ -57,8 +57,8 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 
 // handleCommitted records that a task has committed its output.
 func (l *Leader) handleCommitted(m message.Committed) {
-	isFill := l.cfg.Deploy.Restored.IsFilling() // then groups commit even without tokens, and all tasks answer
-	if l.groups.running > 0 && (isFill || slices.ContainsFunc(l.pending.parts[m.Task].Commits, l.isGrouped)) {
+	if p := l.pending; l.groups.running > 0 &&
+		(p.isConfirmed || slices.ContainsFunc(p.parts[m.Task].Commits, l.isGrouped)) {
 		l.groups.kept = append(l.groups.kept, m)
 		return
 	}

@@ -43,10 +43,11 @@ type Leader struct {
 	schedule      message.Schedule // the latest that the hosts have received
 	knobs         message.Knobs    // of the latest [Tune]
 
-	baseline baseline
-	groups   groupCommits
-	filling  filling
-	outgrown *message.StateOverLimit // see [Outcome]
+	baseline    baseline
+	groups      groupCommits
+	filling     filling
+	publication publication
+	outgrown    *message.StateOverLimit // see [Outcome]
 
 	notifying      int   // notifications of sources under way
 	notifyDeadline int64 // for the notifications, monotonic; set when the final checkpoint is committed
@@ -67,15 +68,17 @@ type checkpoint struct {
 	started    time.Time
 	parts      map[message.TaskID]snapshot.TaskSnapshot
 	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
-	unsent     map[string][]int                   // key groups that are left of a fill, by step
-	manifest   *snapshot.Manifest                 // nil until it has all parts
-	runs       snapshot.Runs                      // the state with this checkpoint's changes, once it has all parts
-	alignment  time.Duration                      // the longest of a task
-	paused     time.Duration                      // the same
-	disk       stats.PartTime                     // the longest wait
-	reply      chan<- Saved                       // for a savepoint, until it is answered
+	outcome    restore.Outcome
+	badRows    []stats.Hold
+	manifest   *snapshot.Manifest // nil until it has all parts
+	runs       snapshot.Runs      // the state with this checkpoint's changes, once it has all parts
+	alignment  time.Duration      // the longest of a task
+	paused     time.Duration      // the same
+	disk       stats.PartTime     // the longest wait
+	reply      chan<- Saved       // for a savepoint, until it is answered
 
 	isPreloaded bool   // its barriers follow all that the preloaded sources had at first
+	isConfirmed bool   // see [message.Barrier]
 	isAwaited   bool   // see [message.Acked]
 	hasRead     bool   // the same
 	uncopied    uint64 // see [message.Durable]
@@ -128,7 +131,7 @@ func New(cfg Config) *Leader {
 
 	cfg.Checkpoints.Resumes = cfg.Deploy.Restored != nil
 	l.coordinator = newCoordinator(cfg.Checkpoints, l.tasks)
-	l.coordinator.isLastOnly = restore.FillsAtOnce(cfg.Plan.Graph, cfg.Deploy.Restored)
+	l.startPublication()
 	l.mover = newMover(cfg.Plan, cfg.Deploy.Assignment)
 	if cfg.Batches != nil {
 		l.batcher = newBatcher(*cfg.Batches, len(l.tasks))
@@ -191,7 +194,7 @@ func (l *Leader) Receive(msg any) {
 
 	// of a checkpoint
 	case Savepoint:
-		l.handleSavepoint(m)
+		l.carryOut(l.coordinator.requestSavepoint(m))
 	case message.Acked:
 		l.handleAcked(m)
 	case message.Declined:
@@ -209,6 +212,10 @@ func (l *Leader) Receive(msg any) {
 		l.handleFilled(m)
 	case message.Urged:
 		l.handleUrged(m)
+	case message.Loaded:
+		l.handleLoadEnded(m)
+	case message.Publishing:
+		l.coordinator.handlePublishing()
 
 	// of a move
 	case Move:
@@ -240,6 +247,7 @@ func (l *Leader) Receive(msg any) {
 		l.resign(m)
 	}
 
+	l.continueLoads()
 	l.continuePreload()
 	l.continueHold()
 	if l.phase == closing && (l.notifying == 0 || l.cfg.Clock.Mono() >= l.notifyDeadline) {
@@ -379,8 +387,8 @@ func (l *Leader) sendSchedule() {
 	if l.pending != nil {
 		s.Injected = l.pending.Checkpoint
 	}
-	// If a sink is full, sources and fills wait for the next barrier, unless that waits for them.
-	if c := l.coordinator; c.requested && l.batcher == nil && !c.isWithheld() {
+	// If a sink is full, sources and fills wait for the next barrier.
+	if c := l.coordinator; c.requested && l.batcher == nil {
 		s.Injected, s.Full = c.cfg.Next, true
 	}
 	if b := l.cfg.Batches; b != nil {
@@ -400,7 +408,8 @@ func (l *Leader) injectBarriers(c inject) {
 	l.cfg.Fault(env.BeforeInject)
 	l.pending = &checkpoint{
 		inject: c, started: l.cfg.Clock.Wall(), parts: map[message.TaskID]snapshot.TaskSnapshot{},
-		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(), unsent: map[string][]int{},
+		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(), isConfirmed: l.publication.owesRows(),
+		outcome: restore.Outcome{Unsent: map[string][]int{}, EndsFill: c.Final && l.filling.isDone},
 	}
 	extent := message.Changed
 	switch {
@@ -421,7 +430,8 @@ func (l *Leader) injectBarriers(c inject) {
 		l.sendTask(t, message.Inject{
 			Barrier: message.Barrier{
 				Checkpoint: c.Checkpoint, Durable: l.durable, Extent: extent, Assignment: l.mover.version(),
-				Final: c.Final, Savepoint: c.Savepoint != nil,
+				Final: c.Final, Savepoint: c.Savepoint != nil, Completeness: l.splits.completenessOf(t),
+				EndsFill: l.pending.outcome.EndsFill, IsConfirmed: l.pending.isConfirmed,
 			},
 		})
 	}
@@ -429,6 +439,9 @@ func (l *Leader) injectBarriers(c inject) {
 
 // handleAcked records a task's part of a checkpoint.
 func (l *Leader) handleAcked(m message.Acked) {
+	if l.failTrial(&m) {
+		return
+	}
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
 		// This needs no common clock: the task tells how long ago the barriers had reached it.
 		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
@@ -436,8 +449,9 @@ func (l *Leader) handleAcked(m message.Acked) {
 		p.disk, p.hasRead = stats.Slower(p.disk, m.Disk), p.hasRead || m.HasRead
 		p.isChanged = p.isChanged || hasChanges(&m)
 		for _, u := range m.Unsent {
-			p.unsent[u.Step] = append(p.unsent[u.Step], u.Groups...)
+			p.outcome.Unsent[u.Step] = append(p.outcome.Unsent[u.Step], u.Groups...)
 		}
+		p.addPublication(m.Publication)
 		p.alignment, p.paused = max(p.alignment, m.Alignment), max(p.paused, m.Paused)
 		if l.batcher != nil {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
@@ -456,7 +470,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 			Final: p.Final && len(l.active) == 0,
 		},
 		Flow: g.Flow, Fingerprint: l.cfg.Plan.Fingerprint, Attempt: l.cfg.Deploy.Attempt, KeyGroups: g.Groups,
-		PreviousOutputs: l.groups.previous, Steps: restore.NextSteps(g, l.cfg.Deploy.Restored, p.unsent, p.Final),
+		PreviousOutputs: l.groups.previous, Steps: restore.NextSteps(g, l.publication.steps, p.outcome),
 	}
 	if p.Savepoint != nil {
 		m.Kind, m.Label = snapshot.Savepoint, p.Savepoint.Label
@@ -524,6 +538,7 @@ func (l *Leader) handleSaved(m saved) {
 		l.mover.loader.recordMemory(p.parts)
 		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
 		c.Duration, c.IsProgress = c.At.Sub(p.started), l.isProgress(p)
+		l.setPublication(p.manifest.Steps, p.badRows)
 		l.cfg.Observer.Durable(c)
 		p.timeline.durable, p.uncopied = c, m.uncopied
 		l.baseline = baseline{c, p.outline, !p.isChanged && m.uncopied == 0}
@@ -597,10 +612,10 @@ func (l *Leader) handleEnding(msg any) {
 		}
 	case message.StateOverLimit:
 		l.outgrown = &m
-		l.stop()
+		l.carryOut(l.coordinator.stop())
 	case Stop:
 		if !l.drainsLater { // a drain is final
-			l.stop()
+			l.carryOut(l.coordinator.stop())
 		}
 	case Drain:
 		if l.mover.stage >= preparing { // the sources give splits back, and cannot end before they have others
@@ -609,7 +624,7 @@ func (l *Leader) handleEnding(msg any) {
 		}
 		l.carryOut(l.coordinator.drain())
 		for _, t := range l.readers {
-			l.sendTask(t, message.Drain{})
+			l.sendTask(t, message.Drain{Completeness: l.splits.completenessOf(t)})
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (s *Splits) startPreloading(restored *snapshot.Manifest) {
 // await adds splits that a source has at the start of the attempt to those that must catch up.
 func (src *source) await(splits ...message.Split) {
 	for _, split := range splits {
-		if src.step.Source.Preload && !split.Done {
+		if (src.step.Source.Preload || src.step.Source.Loads) && !split.Done {
 			src.loading[split.ID] = true
 		}
 	}

@@ -36,7 +36,8 @@ type source struct {
 	announcedStart          operator.Timestamp // start of the unassigned splits, as in the latest Assign
 	waiting                 *member            // stands for the unassigned splits; nil if the source is not aligned
 	listed, announcedListed operator.Timestamp // see [message.Assign]
-	loading                 map[string]bool    // IDs of the splits that must catch up before other sources start
+	loading                 map[string]bool    // IDs of the splits that must catch up for a preload or a load
+	isLoading               bool               // results wait for these splits
 }
 
 // NewSplits returns a Splits without sources. It calls send to send a message to a task.
@@ -162,7 +163,7 @@ func (s *Splits) assign(src *source) {
 	for _, r := range src.readers {
 		s.send(r.task, message.Assign{
 			Splits: assigned[r], Unassigned: start, LastFinished: src.lastFinished, Resumes: src.resumes,
-			Preloading: s.isPreloading, Listed: src.listed,
+			Preloading: s.isPreloading, Loading: src.isLoading, Listed: src.listed,
 		})
 	}
 	s.align(src)

@@ -28,11 +28,12 @@ var skipPoint = failpoint.New("lead.skip")
 // An outline is the part of a checkpoint that can change without a segment or a token.
 type outline struct {
 	tasks      []snapshot.TaskSnapshot
+	steps      []snapshot.StepRecord
 	isProgress bool
 }
 
 func outlineOf(m *snapshot.Manifest, isProgress bool) outline {
-	o := outline{slices.Clone(m.Tasks), isProgress}
+	o := outline{slices.Clone(m.Tasks), m.Steps, isProgress}
 	for i := range o.tasks {
 		t := &o.tasks[i]
 		t.States, t.Commits, t.Memory, t.Costs = nil, nil, 0, nil // the last two are hints

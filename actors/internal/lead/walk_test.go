@@ -69,6 +69,7 @@ func (w *walk) save(m *snapshot.Manifest) error {
 func (w *walk) Collect(context.Context) error               { return nil }
 func (w *walk) Pending(uint64, time.Time, []message.TaskID) {}
 func (w *walk) Committed(stats.PartTime)                    {}
+func (w *walk) Holding([]stats.Hold)                        {}
 func (w *walk) Scheduled(governor.Proposal)                 {}
 func (w *walk) Failed(id uint64, _ error)                   { w.aborted[id] = true }
 

@@ -172,7 +172,7 @@ func (c *chain) finishCalls() error {
 		if s.caller == nil {
 			continue
 		}
-		if err := s.releaseHeld(); err != nil {
+		if err := s.releaseHeld(s); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,8 @@ type chain struct {
 	task     *Task
 	stages   []*stage // the head first
 	outputs  []*outputBuffer
-	hasEnded bool // finish has run
+	hasEnded bool        // finish has run
+	badRows  *stats.Hold // of the head at the latest barrier, or nil
 }
 
 func (c *chain) head() *stage { return c.stages[0] }
@@ -86,9 +87,10 @@ func (c *chain) hasUnsent() bool {
 	return slices.ContainsFunc(c.outputs, func(o *outputBuffer) bool { return o.hasUnsent })
 }
 
-// sendMark sends a mark to all next tasks, behind all records.
+// sendMark sends a mark to all next tasks, behind all records. It gets the completeness of the sending step.
 func (c *chain) sendMark(m channel.Mark) error {
 	for _, o := range c.outputs {
+		m.Barrier.Completeness = o.from.completeness
 		if err := o.sendMark(m); err != nil {
 			return err
 		}
@@ -110,13 +112,16 @@ func (c *chain) endBatch(batch uint64) error {
 
 // finish ends the stream of the task: its input has ended. The task goes on to take part in checkpoints until
 // the final one.
-func (c *chain) finish() error {
+func (c *chain) finish(input message.Completeness, bad operator.BadRows) error {
 	if c.hasEnded { // a task that has joined since has ended, too
 		return nil
 	}
 	c.hasEnded = true
 	c.task.Meter.Silent.Store(false)
 	c.task.Meter.Watermark.Store(int64(operator.MaxTimestamp))
+	if err := c.assess(input, bad); err != nil {
+		return err
+	}
 	if err := c.head().finish(); err != nil {
 		return err
 	}
@@ -153,6 +158,8 @@ type stage struct {
 	calls   estimate.Calls    // of the step with the rest of its chain, without waiting for credit or services
 	isTimed bool              // the latest call was long enough for an exact clock
 	fill    stageFill
+	stageCompleteness
+	stageServer
 	backend
 	probes
 
@@ -331,14 +338,14 @@ func (s *stage) firstHeld() (at operator.Timestamp, err error) {
 }
 
 // releaseHeld emits the records that the operator holds back until a barrier.
-func (s *stage) releaseHeld() error {
+func (s *stage) releaseHeld(out operator.Outbox) error {
 	if s.task.fill.isOn {
 		if err := s.releaseRows(); err != nil {
 			return err
 		}
 	}
 	if b, ok := s.op.(operator.Barrierer); ok {
-		if err := s.call(func() error { return b.Barrier(s) }); err != nil {
+		if err := s.call(func() error { return b.Barrier(out) }); err != nil {
 			return err
 		}
 	}
@@ -351,8 +358,10 @@ func (s *stage) finish() error {
 	if err := s.setWatermark(operator.MaxTimestamp); err != nil {
 		return err
 	}
-	if f, ok := s.op.(operator.Finisher); ok {
-		if err := s.call(func() error { return f.Finish(s) }); err != nil {
+	if s.holdsResults() {
+		s.env.WarnOnce("the input has ended during a load, so the results that were held back are not published")
+	} else if f, ok := s.op.(operator.Finisher); ok {
+		if err := s.call(func() error { return f.Finish(s.outboxOfResults()) }); err != nil {
 			return err
 		}
 	}

@@ -56,6 +56,8 @@ type part struct {
 	isStateless bool // the checkpoint contains no state
 	splits      []snapshot.SplitOffset
 	unsent      []message.Unsent
+	publication message.Publication
+	isConfirmed bool // see [message.Barrier]
 	readers     []acknowledgement
 	watermarks  []int64              // of the steps
 	groups      []snapshot.GroupTime // key groups ahead of the watermark
@@ -91,7 +93,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 	}
 	chain := &c.task.chain
 	for _, s := range chain.stages {
-		if err := s.releaseHeld(); err != nil {
+		if err := s.passBarrier(); err != nil {
 			return err
 		}
 	}
@@ -130,6 +132,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 	}
 	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
+	p.publication, p.isConfirmed = t.chain.publication(), b.IsConfirmed
 	p.hasRead = t.source != nil && t.source.hasRead
 	p.hasNewInput = t.source != nil && update(&c.records, t.Meter.RecordsIn.Load()) > 0 ||
 		slices.ContainsFunc(p.readers, acknowledgement.isOwed)
@@ -279,7 +282,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 		Task: t.ID, Checkpoint: p.id, Part: c.describe(p), Dirty: p.cost.Dirty, State: p.cost.State,
 		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused + result.sinkTime,
 		Disk: disk, HasRead: p.hasRead, HasNewInput: p.hasNewInput,
-		Acknowledges: len(p.readers) > 0 || t.fill.isOn, Unsent: p.unsent,
+		Acknowledges: len(p.readers) > 0 || p.isConfirmed, Unsent: p.unsent, Publication: p.publication,
 		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 	})
 }
@@ -335,7 +338,7 @@ func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
 	transactions := c.transactions
 	c.transactions = nil
 	acknowledge := t.source.acknowledge(c.withheld.pass(checkpoint, p.readers, uncopied))
-	if len(transactions) > 0 || len(p.readers) > 0 || t.fill.isOn {
+	if len(transactions) > 0 || len(p.readers) > 0 || p.isConfirmed {
 		t.env.Go(func() {
 			acknowledge()
 			t.commitTransactions(checkpoint, transactions)

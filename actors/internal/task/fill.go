@@ -6,6 +6,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // fill is a task's part in an attempt that fills steps with stored rows; see fill.go in package restore. All records of
@@ -17,6 +18,7 @@ type fill struct {
 	isOn        bool
 	isScheduled bool // an emitRows is in the mailbox
 	isOver      bool // the leader knows that no group is left, or the final barrier has passed
+	isEnding    bool // the latest barrier follows all rows
 }
 
 // emitRows is a message of a task to itself.
@@ -25,8 +27,13 @@ type emitRows struct{}
 // stageFill is a step's part in a fill.
 type stageFill struct {
 	ignoredInputs int   // the first input ports, whose records it drops
-	isFilled      bool  // it lacks rows until the attempt ends
+	getsRows      bool  // it is filled, or passes rows on
 	unsent        []int // key groups whose rows it has yet to emit
+	// isSuspended says that it may hold results from before the fill. They must wait, because the next steps would take
+	// them for rows that they have.
+	isSuspended bool
+	// mustRelease says that it must not hold rows beyond the attempt, after which such steps would take them for new.
+	mustRelease bool
 }
 
 // planFill returns the part of a step.
@@ -35,16 +42,35 @@ func (t *Task) planFill(s *stage) (f stageFill) {
 		return f
 	}
 	r := t.env.Restored.Manifest.Step(s.step.Name)
-	f.ignoredInputs, f.isFilled = len(s.step.Inputs), r.IsFilling()
-	if f.isFilled || r.Passes {
+	f.ignoredInputs, f.getsRows = len(s.step.Inputs), r.IsFilling() || r.Passes
+	if f.getsRows {
 		f.ignoredInputs = s.step.StreamInputs
 	}
+	f.isSuspended = !f.getsRows && r.IsIncomplete
+	f.mustRelease = r.Passes && s.step.Publishes && t.feedsKeptStep(s.step)
 	for _, g := range r.Unsent {
 		if _, isOwn := slices.BinarySearch(t.groups, g); isOwn {
 			f.unsent = append(f.unsent, g)
 		}
 	}
 	return f
+}
+
+// feedsKeptStep reports whether a step that passes rows on leads to one that has no part in the fill.
+func (t *Task) feedsKeptStep(from *plan.Step) bool {
+	steps := t.env.Plan.Graph.Steps
+	return slices.ContainsFunc(steps, func(s *plan.Step) bool {
+		if !slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return steps[in.From] == from }) {
+			return false
+		}
+		r := t.env.Restored.Manifest.Step(s.Name)
+		return !r.IsFilling() && (!r.Passes || t.feedsKeptStep(s))
+	})
+}
+
+// awaitsFill reports whether the fill keeps the output of the step incomplete at the latest barrier.
+func (s *stage) awaitsFill() bool {
+	return s.fill.isSuspended || s.fill.getsRows && !s.task.fill.isEnding
 }
 
 // continueFill ends each message of a fill. It asks for the next key group, or tells the leader that none is left.

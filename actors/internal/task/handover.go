@@ -36,6 +36,7 @@ func (t *Task) handOverStep(s *stage, groups []int, isRemote bool) (h message.St
 	for _, g := range groups {
 		h.Watermarks = append(h.Watermarks, int64(s.groups.GroupWatermark(g, s.watermark)))
 	}
+	h.IsPartial = s.isPartial
 	if s.state == nil {
 		return h, nil
 	}
@@ -128,6 +129,9 @@ func (t *Task) takeOverGroups() error {
 
 // takeOverStep adds the received key groups to a step. The step continues from the lowest event time of all its groups.
 func (t *Task) takeOverStep(s *stage) error {
+	if slices.ContainsFunc(t.move.received, func(h message.Handover) bool { return h.Steps[s.index].IsPartial }) {
+		s.isPartial, s.stageServer = true, stageServer{isUnavailable: true}
+	}
 	var arriving []*state.Detached
 	reopens := t.isOpen && !t.canAttach(s)
 	if reopens {

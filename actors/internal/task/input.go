@@ -21,6 +21,8 @@ type input struct {
 	seenAt  int64               // the task's count of records behind the latest batch of this input; 0 before the first
 	batch   uint64              // latest micro-batch that has ended
 
+	completeness message.Completeness // of its latest barrier, or of its end
+
 	isTable, owesReplay bool // it brings a shared table, and has yet to bring all rows; see shared.go
 }
 
@@ -38,9 +40,9 @@ func (t *Task) AddInput(in *channel.In) {
 }
 
 // isBlocked reports whether an input must wait for the barriers of other inputs, for state that moves to the task, or
-// for the rows of a shared table.
+// for votes or the rows of a shared table.
 func (t *Task) isBlocked(in *input) bool {
-	return t.aligner.isBlocked(in) || t.move.awaited > 0 || t.owedReplays > 0 && !in.isTable
+	return t.aligner.isBlocked(in) || t.move.awaited > 0 || t.ballot.barrier != nil || t.owedReplays > 0 && !in.isTable
 }
 
 // receive processes an item, or holds it back while its input is blocked.
@@ -91,10 +93,11 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 
 	case channel.EndMark:
 		in.time.advance(operator.MaxTimestamp)
+		in.completeness = d.Mark.Barrier.Completeness
 		if t.anyInput(func(in *input) bool { return !in.joins && !in.time.hasEnded() }) {
 			return t.mergeWatermarks()
 		}
-		return t.chain.finish()
+		return t.chain.finish(t.inputCompleteness(), operator.BadRows{})
 	}
 	return nil
 }
@@ -198,6 +201,7 @@ func (t *Task) alignBarrier(in *input, b message.Barrier) error {
 		t.checkpoints.alignBegan = t.env.Clock.Mono()
 		t.Meter.Aligning.Begin(t.checkpoints.alignBegan)
 	}
+	in.completeness = b.Completeness
 	aligned, err := t.aligner.addBarrier(in, b.Checkpoint)
 	if err != nil || !aligned {
 		return err
@@ -206,6 +210,17 @@ func (t *Task) alignBarrier(in *input, b message.Barrier) error {
 	if err := t.flushGathered(); err != nil {
 		return err
 	}
+	if err := t.assessBarrier(b, t.inputCompleteness(), operator.BadRows{}); err != nil {
+		return err
+	}
+	if t.needsVote() {
+		return t.vote(b)
+	}
+	return t.endAlignment(b)
+}
+
+// endAlignment lets a barrier pass that has arrived on all inputs.
+func (t *Task) endAlignment(b message.Barrier) error {
 	t.checkpoints.alignTime = t.env.Clock.Mono() - t.checkpoints.alignBegan
 	t.Meter.Aligning.End(t.checkpoints.alignTime)
 	if err := t.passBarrier(b, nil); err != nil {

@@ -13,6 +13,7 @@ import (
 // An outputBuffer sends the output of a step to the tasks at the other end of an edge. It collects records into
 // batches of a full size.
 type outputBuffer struct {
+	from     *stage // whose records it sends
 	task     *Task
 	edge     *plan.Edge
 	shape    operator.Shape   // of the batches that it sends

@@ -16,11 +16,12 @@ import (
 // An openSplit is a split that the task has and that has not ended.
 type openSplit struct {
 	message.Split
-	*reader            // nil while the split is closed, so that others can be read
-	index    int       // in source.splits, if the source grows
-	time     splitTime // event time of the emitted records
-	ready    *fetched  // batch to be emitted, or nil
-	wasEmpty bool      // the latest batch had no records
+	*reader              // nil while the split is closed, so that others can be read
+	index      int       // in source.splits, if the source grows
+	time       splitTime // event time of the emitted records
+	ready      *fetched  // batch to be emitted, or nil
+	wasEmpty   bool      // the latest batch had no records
+	hasEmitted bool      // its offset is from a reader of this task
 	// continues is 0 unless the emitted records end within a unit; see [operator.Continuer].
 	continues time.Duration
 
@@ -110,7 +111,7 @@ func reopenCost(in operator.Reader) int64 {
 func (s *source) startReader(split *openSplit) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &reader{requests: make(chan *fetched, 1), cancel: cancel, isSampled: len(s.splits) <= MaxReaders}
-	r.isLoading, r.unneeded = s.supply.isPreloading && s.spec.Preload, make(chan struct{})
+	r.isLoading, r.unneeded = s.supply.isLoading || s.supply.isPreloading && s.spec.Preload, make(chan struct{})
 	split.reader, split.lastActive = r, s.env.Conditions.Up.Load()
 	r.requests <- &fetched{split: split, reader: r, maxRecords: s.batchSize()}
 	from := split.Split

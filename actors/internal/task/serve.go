@@ -22,6 +22,13 @@ type served struct {
 	owned      []bool // by key group, behind the barrier of the checkpoint; nil in a task that has just joined
 }
 
+// stageServer says whether a server has rows to show. While results are held back, it answers with the earlier values
+// that it keeps. These are no state, so it cannot if it was restored, or has got key groups, with partial rows.
+type stageServer struct {
+	isUnavailable bool
+	isSealed      bool // a complete barrier has passed since it became unavailable
+}
+
 // serveCheckpoint lets the servers answer from a checkpoint that is durable. It does nothing if a later barrier has
 // passed, because they cannot tell the two apart.
 func (t *Task) serveCheckpoint(checkpoint uint64) {
@@ -32,6 +39,7 @@ func (t *Task) serveCheckpoint(checkpoint uint64) {
 	for _, s := range t.chain.stages {
 		if server, ok := s.op.(operator.Server); ok {
 			server.Committed()
+			s.isUnavailable = s.isUnavailable && !s.isSealed
 		}
 	}
 }
@@ -47,7 +55,7 @@ func (t *Task) readRow(m ReadRow) error {
 
 	for _, s := range t.chain.stages {
 		server, ok := s.op.(operator.Server)
-		if !ok || s.step.Name != m.Step || s.fill.isFilled {
+		if !ok || s.step.Name != m.Step || s.isUnavailable {
 			continue
 		}
 		err := s.call(func() (err error) {

@@ -51,6 +51,7 @@ func (t *Task) Wire(outputs map[*plan.Edge][]*channel.Out, hops int) {
 		o := newOutputBuffer(t, e, outputs[e])
 		t.chain.outputs = append(t.chain.outputs, o)
 		from := stages[e.Step]
+		o.from = from
 		from.outputs[e.Port] = append(from.outputs[e.Port], o)
 	}
 	t.chain.orderConsumers()
@@ -85,6 +86,8 @@ func (t *Task) newStage(step *plan.Step) *stage {
 		watermark: operator.MinTimestamp, announced: operator.MinTimestamp, task: t, probes: t.newProbes(step),
 	}
 	s.calls, s.fill = t.firstCalls(step.Name), t.planFill(s)
+	s.stageCompleteness = t.restoreCompleteness(s)
+	s.isUnavailable = s.isPartial
 
 	switch {
 	case t.move.joins: // the inputs, or the owners of its key groups, tell the event time
@@ -168,6 +171,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 			}
 		},
 		OwnsKey: t.ownsKey(), OwnWatermark: t.ownTime,
+		Publishes: s.step.Publishes, IsPartial: s.isPartial || t.fill.isOn,
 		Count: func(name string, n int) { e.Counters.Add(s.step.Name, name, int64(n)) },
 	})
 	if err != nil {

@@ -48,6 +48,7 @@ type source struct {
 	life   life
 	pause  pause
 	supply supply
+	load   load
 
 	time      sourceTime
 	following following
@@ -106,6 +107,7 @@ type supply struct {
 	mayGrow      bool               // the source may find more splits
 	isHeld       bool               // splits move between tasks: announce no event time, and do not end
 	isPreloading bool               // see [message.Assign]
+	isLoading    bool               // the same
 }
 
 // isOver reports whether no more splits will come.
@@ -155,7 +157,7 @@ func newSource(t *Task) *source {
 		supply: supply{mayGrow: step.Source.Source.Grows(), unassigned: never},
 		time:   sourceTime{watermark: t.env.Restored.Watermark(step.Name), lastTime: never, endedAt: never},
 		drift:  drift{limit: never, reported: never}, extremes: extremes{peak: never},
-		rate: meter.NewRateMeter(), following: newFollowing(t.ID),
+		rate: meter.NewRateMeter(), following: newFollowing(t.ID), load: newLoad(t),
 		microBatch: microBatch{isEnabled: t.env.MicroBatches, deadline: operator.MaxTimestamp},
 	}
 }
@@ -197,7 +199,7 @@ func (s *source) addSplits(m message.Assign) {
 		s.supply.isPreloading = m.Preloading
 		s.meter.Preloading.Store(m.Preloading)
 	}
-	s.supply.listed = max(s.supply.listed, m.Listed)
+	s.supply.listed, s.supply.isLoading = max(s.supply.listed, m.Listed), m.Loading
 	s.supply.unassigned, s.supply.isHeld = m.Unassigned, s.supply.isHeld && !m.Resumes
 	if s.supply.stage == unlisted || m.Unassigned == operator.MaxTimestamp { // without splits the leader drops requests
 		s.supply.stage = listed
@@ -325,7 +327,7 @@ func (s *source) emit(split *openSplit) error {
 	if !s.hasRead && !split.wasEmpty {
 		s.hasRead = isLast || !bytes.Equal(split.Offset, f.offset) || !s.spec.Source.Replayable()
 	}
-	split.ready, split.Offset = nil, f.offset
+	split.ready, split.Offset, split.hasEmitted = nil, f.offset, true
 	s.setContinues(split, f.continues)
 	s.recordEmitted(f)
 	if f.isUrgent {
@@ -367,6 +369,7 @@ func (s *source) emit(split *openSplit) error {
 	if isLast {
 		s.finishSplit(split)
 	}
+	s.watchLoad()
 	return s.advance()
 }
 
@@ -469,6 +472,7 @@ func (s *source) emitRefused(
 func (s *source) finishSplit(split *openSplit) {
 	split.Done, split.Watermark = true, split.time.watermark()
 	s.extremes.raise(split)
+	s.load.endSplit(split)
 	s.time.lastTime = max(s.time.lastTime, split.time.latest)
 	if s.supply.mayGrow {
 		s.time.endedAt = max(s.time.endedAt, split.Watermark)
@@ -540,17 +544,18 @@ func (s *source) finish() error {
 		s.reportWatermark(true)
 	}
 	s.time.watermark, s.time.isIdle = operator.MaxTimestamp, false
-	return s.chain.finish()
+	return s.chain.finish(completenessOf(s.load.final), s.load.final.BadRows)
 }
 
 // drain ends the stream at the next offsets at which no unit is open.
-func (s *source) drain() error {
-	s.cut.drains = true
+func (s *source) drain(m message.Drain) error {
+	s.cut.drains, s.supply.isLoading = true, m.Completeness == message.Loading
 	return s.proceed()
 }
 
 // endSplits ends all splits at their current offsets.
 func (s *source) endSplits() {
+	s.load.final = s.tableStatus(s.supply.isLoading)
 	s.cancel()
 	for _, split := range s.splits {
 		split.endEmitting()
@@ -608,6 +613,10 @@ func (s *source) startCheckpoint(m message.Inject) error {
 	s.captured = m.Checkpoint
 	if m.Final {
 		s.life = s.life.halt()
+	}
+	status := s.tableStatus(m.Completeness == message.Loading)
+	if err := s.chain.task.assessBarrier(m.Barrier, completenessOf(status), status.BadRows); err != nil {
+		return err
 	}
 	return s.chain.task.passBarrier(m.Barrier, s.offsets())
 }

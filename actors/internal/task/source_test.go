@@ -32,6 +32,7 @@ func (*ledger) Pending(uint64, time.Time, []message.TaskID) {}
 func (*ledger) Durable(stats.Checkpoint)                    {}
 func (*ledger) Failed(uint64, error)                        {}
 func (*ledger) Committed(stats.PartTime)                    {}
+func (*ledger) Holding([]stats.Hold)                        {}
 func (*ledger) Scheduled(governor.Proposal)                 {}
 
 // growingJob has a leader and two tasks of a source that grows.

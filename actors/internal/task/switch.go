@@ -152,6 +152,7 @@ func (t *Task) changeOfGroups(next *plan.Assignment, keyed int) (leaving map[mes
 
 // continueOutputs replaces the output channels, and sends the barrier on the new ones.
 func (t *Task) continueOutputs(outputs map[*plan.Edge][]*channel.Out, b message.Barrier) {
+	b.Completeness = message.Complete // it follows no records
 	for _, o := range t.chain.outputs {
 		for _, c := range outputs[o.edge] {
 			if slices.Contains(o.channels, c) {

@@ -49,6 +49,7 @@ type Task struct {
 	inputs      []*input     // by channel.In.Number
 	queued      atomic.Int64 // see [channel.In.Queued]
 	aligner     aligner
+	ballot      ballot
 	merger      merger
 	mayFollow   bool // see [plan.Graph.MayFollow]
 	gathered    gathered
@@ -208,6 +209,8 @@ func (t *Task) handle(msg any) error {
 	// from other tasks
 	case *channel.Delivery:
 		return t.receive(m)
+	case message.Vote:
+		return t.countVote(m)
 
 	// from the readers of splits
 	case *fetched:
@@ -260,7 +263,7 @@ func (t *Task) handle(msg any) error {
 	case message.Release:
 		return t.source.startBatch(m)
 	case message.Drain:
-		return t.source.drain()
+		return t.source.drain(m)
 
 	// from other tasks, when key groups move
 	case message.Handover:
@@ -358,7 +361,8 @@ func (t *Task) nextAlarm() operator.Timestamp {
 
 // hasWaitingRecords reports whether records wait on an input that is not blocked.
 func (t *Task) hasWaitingRecords() bool {
-	if n := t.queued.Load(); n == 0 || t.aligner.aligning == 0 && t.move.awaited == 0 && t.owedReplays == 0 {
+	isAligning := t.aligner.aligning != 0 || t.ballot.barrier != nil
+	if n := t.queued.Load(); n == 0 || !isAligning && t.move.awaited == 0 && t.owedReplays == 0 {
 		return n > 0
 	}
 	for _, in := range t.inputs {

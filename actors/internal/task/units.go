@@ -60,8 +60,8 @@ func (s *source) mayCut() bool {
 			return false
 		}
 		s.env.Counters.Add(s.step.Name, "divided", int64(c.openUnits))
-		s.env.WarnOnce("a checkpoint could not wait for the end of a transaction, and sinks may show a part of it",
-			"step", s.step.Name)
+		s.env.WarnOnce("a checkpoint could not wait for the end of a transaction, and sinks of streams may show a "+
+			"part of it", "step", s.step.Name)
 		for _, split := range s.splits {
 			s.setContinues(split, 0)
 		}

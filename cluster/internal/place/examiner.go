@@ -28,6 +28,7 @@ type Examiner struct {
 	attempt   int
 	completed int64 // checkpoints
 	fill      fillProgress
+	load      loadProgress
 	began     time.Time // of the first observation
 	well      time.Time // when the job last had nothing to prove
 	// Since when, without a break, the attempt has had records, has had none, and has had a task that is stuck.
@@ -47,20 +48,22 @@ const (
 )
 
 // Observe returns the finding for the stats of the job at some time, and a reason for the last two. IsOpen says that
-// all tasks have opened, and isFilling that the attempt is a fill. The rows of a fill count once it is complete.
+// all tasks have opened, and isFilling that the attempt is a fill. The rows of a fill count once it is complete,
+// and no records count while results are held back.
 func (x *Examiner) Observe(s *stats.Job, isOpen, isFilling bool, now time.Time) (f Finding, why string) {
 	if x.began.IsZero() {
 		x.began, x.well = now, now
 	}
 	if s.Attempt != x.attempt {
 		x.busy, x.idle, x.stuck = time.Time{}, time.Time{}, time.Time{}
-		x.fill.earlier = rowsSent(s)
+		x.fill.earlier, x.load.earlier = rowsSent(s), x.load.latest
 	}
 	total, runs := s.Total(), isOpen && s.Phase == stats.Running
 	hasRecords, stuck := total.Read+total.Written > 0, slices.IndexFunc(s.Tasks, isStuck)
-	busy := lasted(&x.busy, runs && !isFilling && hasRecords, now)
-	idle := lasted(&x.idle, runs && !isFilling && !hasRecords && stuck < 0 && len(s.Waits) == 0, now)
-	if x.fill.advance(s) || idle > 0 || isFilling && s.Checkpoints.Completed > x.completed {
+	publishes := runs && !isFilling && len(s.Holds) == 0
+	busy := lasted(&x.busy, publishes && hasRecords, now)
+	idle := lasted(&x.idle, publishes && !hasRecords && stuck < 0 && len(s.Waits) == 0, now)
+	if x.fill.advance(s) || x.load.advance(s, total.Read+total.Written) || idle > 0 || isFilling && s.Checkpoints.Completed > x.completed {
 		x.well = now
 	}
 	x.attempt, x.completed = s.Attempt, s.Checkpoints.Completed
@@ -85,8 +88,7 @@ func (x *Examiner) Observe(s *stats.Job, isOpen, isFilling bool, now time.Time) 
 	return Undecided, ""
 }
 
-// A fillProgress follows a fill, which may have no checkpoint but the last. An attempt that only sends the rows of a
-// failed one again does not get on.
+// A fillProgress follows a fill. An attempt that only sends the rows of a failed one again does not get on.
 type fillProgress struct {
 	earlier int64 // rows that were sent before this attempt
 	most    int64 // rows of one attempt
@@ -98,6 +100,23 @@ func (p *fillProgress) advance(s *stats.Job) bool {
 	before := *p
 	p.most, p.fills = max(p.most, rowsSent(s)-p.earlier), s.Fills
 	return *p != before
+}
+
+// A loadProgress follows a load and the publication of its results, by the records that are read and written.
+type loadProgress struct {
+	earlier, latest int64 // before this attempt, and with it
+	most            int64 // in one attempt
+}
+
+// advance reports whether a load has got on since the last call.
+func (p *loadProgress) advance(s *stats.Job, records int64) bool {
+	p.latest = records
+	isLoading := s.Filling || len(s.Holds) > 0 && s.BadRows() == ""
+	if !isLoading || records-p.earlier <= p.most {
+		return false
+	}
+	p.most = records - p.earlier
+	return true
 }
 
 func rowsSent(s *stats.Job) (rows int64) {

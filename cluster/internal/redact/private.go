@@ -28,6 +28,8 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.Job.restart_reason":                  marked,
 	"node.v1.JobEvent.caller":                     nil,
 	"node.v1.JobEvent.detail":                     nil,
+	"node.v1.JobStats.Hold.cause":                 marked,
+	"node.v1.JobStats.Hold.example":               nil,
 	"node.v1.JobStats.Wait.for":                   always("something outside the flow"),
 	"node.v1.JobStats.failure":                    marked,
 	"node.v1.JobStats.trouble":                    marked,

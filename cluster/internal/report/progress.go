@@ -44,6 +44,10 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 		phase = "downloaded " + Bytes(b.Downloaded)
 	case phase == "" && s.Fills == 0 && rowsSent(s) > 0:
 		phase = "filling, " + Number(rowsSent(s)) + " rows"
+	case phase == "" && s.BadRows() != "":
+		phase = "bad rows hold results back"
+	case phase == "" && len(s.Holds) > 0:
+		phase = "loading"
 	}
 	if total.Entries > 0 {
 		state = "state " + Number(total.Entries) + " in " + StateSize(total.StateBytes, total.DiskBytes)
@@ -129,6 +133,9 @@ func Summary(s stats.Job, outcome string, took time.Duration) string {
 	if total.Entries > 0 {
 		line += ", state of " + humanize.Comma(total.Entries) + " entries in " +
 			StateSize(total.StateBytes, total.DiskBytes)
+	}
+	if len(s.Holds) > 0 {
+		line += ", " + s.Holds[0].String()
 	}
 	return strings.Join(slices.Concat([]string{line}, leftOut(s), otherCounters(s)), ", ")
 }

@@ -69,10 +69,14 @@ func (m *Operator) EmitRows(group int, out operator.Outbox) error {
 	return operator.Permanent(errors.New("the step stores no rows"))
 }
 
-// RangeKeys calls f for the keys of a key group, once for each Value and List that they have. F must not use the state.
-func (m *Operator) RangeKeys(group int, f func(key unsafe.Pointer)) (err error) {
+// RangeKeys calls f for the keys of a key group, once for each Value and List that they have, or only for the named
+// one. F must not use the state.
+func (m *Operator) RangeKeys(group int, name string, f func(key unsafe.Pointer)) (err error) {
 	s := m.s
 	for _, t := range s.whole.tables {
+		if name != "" && t.Name() != name {
+			continue
+		}
 		t.RangeGroups([]int{group}, func(entry, _ unsafe.Pointer) bool {
 			if err = s.keys.restore(s.typedKey, s.whole.streamKey(entry)); err == nil {
 				f(s.typedKey)

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/flyball-stream/flyball/dataflow/internal/keylist"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -56,7 +55,7 @@ func (l *latest[K, T]) Open(rt *operator.Runtime) error {
 		}
 	}
 
-	l.keys = newHeldKeys(rt.State, l.rows.run.table, reflect.TypeOf((*K)(nil)).Elem(),
+	l.keys = newHeldKeys(rt, l.rows.run.table, reflect.TypeOf((*K)(nil)).Elem(),
 		func(key, value unsafe.Pointer) (hash, order uint64, at operator.Timestamp) {
 			h := (*operator.Held[T])(value)
 			return l.hash(*(*K)(key)), h.Order, h.At
@@ -103,6 +102,10 @@ func (l *latest[K, T]) Barrier(out operator.Outbox) error {
 func (l *latest[K, T]) Finish(out operator.Outbox) error { return l.release(out) }
 
 func (l *latest[K, T]) release(out operator.Outbox) error {
+	return l.keys.drain(func() error { return l.releaseListed(out) })
+}
+
+func (l *latest[K, T]) releaseListed(out operator.Outbox) error {
 	for i, key := range raw.Typed[K](l.keys.Keys) {
 		if i%state.LocateSize == 0 {
 			l.keys.fetch(i)
@@ -117,69 +120,5 @@ func (l *latest[K, T]) release(out operator.Outbox) error {
 			return err
 		}
 	}
-	l.keys.clear()
 	return l.to.Flush(out)
-}
-
-// heldKeys lists the keys of a [Latest] in the order of their first records. It is
-// derived from the rows.
-type heldKeys struct {
-	keylist.List
-	store     keylist.Store
-	rows      *state.Table
-	nextOrder uint64 // position of the next key in the order
-	// earliest is the earliest event time of all records since the last release.
-	// The held rows may all be later. But a search for their earliest time would cost
-	// more than it gains, because the next release lets the watermark go on.
-	earliest operator.Timestamp
-}
-
-// newHeldKeys returns the keys of the rows, which follow the key groups of a backend.
-// The keys of groups that come go behind the others.
-//
-//go:noinline
-func newHeldKeys(
-	b *state.Backend, rows *state.Table, key reflect.Type,
-	read func(key, value unsafe.Pointer) (hash, order uint64, at operator.Timestamp),
-) *heldKeys {
-	k := &heldKeys{store: keylist.NewStore(key), rows: rows, earliest: operator.MaxTimestamp}
-	add := func(groups []int) {
-		rows.RangeGroups(groups, func(key, value unsafe.Pointer) bool {
-			hash, order, at := read(key, value)
-			k.store.Restore(&k.List, key, hash, order)
-			k.nextOrder, k.earliest = max(k.nextOrder, order+1), min(k.earliest, at)
-			return true
-		})
-		k.store.Sort(&k.List)
-	}
-	remove := func(_ []int, leaves func(hash uint64) bool) {
-		k.store.Remove(&k.List, leaves)
-		if len(k.Hashes) == 0 {
-			k.earliest = operator.MaxTimestamp
-		}
-	}
-	b.Derive(state.Derivation{Add: add, Remove: remove, Memory: k.store.Memory})
-	return k
-}
-
-// add appends a key, and returns its position in the order.
-func (k *heldKeys) add(key unsafe.Pointer, hash uint64) uint64 {
-	k.store.Add(&k.List, key, hash)
-	k.nextOrder++
-	return k.nextOrder - 1
-}
-
-// fetch fetches the rows of some keys, from i on, if rows are on the disk.
-//
-//go:noinline
-func (k *heldKeys) fetch(i int) {
-	if k.rows.HasEvicted() {
-		k.rows.Fetch(k.Hashes[i:min(i+state.LocateSize, len(k.Hashes))])
-	}
-}
-
-//go:noinline
-func (k *heldKeys) clear() {
-	k.store.Clear(&k.List)
-	k.earliest = operator.MaxTimestamp
 }

@@ -841,7 +841,7 @@ type Finding struct {
 	Severity Finding_Severity       `protobuf:"varint,1,opt,name=severity,proto3,enum=node.v1.Finding_Severity" json:"severity,omitempty"`
 	// A cause as in the JSON of the command why, such as "sink" or "hot key", or one of "failure", "checkpoint failure",
 	// "dropped", "preload", "leader", "replicas", "watermark", "future", "all dropped", "limit", "stuck", "restarts",
-	// "fill" and "quorum".
+	// "fill", "load", "bad rows" and "quorum".
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Where it is; empty if it concerns the whole job. Subtask and host are set only with vertex.
 	Step    string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`

@@ -407,7 +407,9 @@ type JobStats struct {
 	// Limits of state on all hosts.
 	Rooms []*JobStats_Room `protobuf:"bytes,26,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	// Its time is unset if the leader runs an earlier release.
-	Past          *JobStats_Past `protobuf:"bytes,27,opt,name=past,proto3" json:"past,omitempty"`
+	Past *JobStats_Past `protobuf:"bytes,27,opt,name=past,proto3" json:"past,omitempty"`
+	// Why results are held back, as of the latest checkpoint.
+	Holds         []*JobStats_Hold `protobuf:"bytes,28,rep,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -627,6 +629,13 @@ func (x *JobStats) GetRooms() []*JobStats_Room {
 func (x *JobStats) GetPast() *JobStats_Past {
 	if x != nil {
 		return x.Past
+	}
+	return nil
+}
+
+func (x *JobStats) GetHolds() []*JobStats_Hold {
+	if x != nil {
+		return x.Holds
 	}
 	return nil
 }
@@ -2118,6 +2127,78 @@ func (x *TunerStatus) GetMaxParallelism() int64 {
 	return 0
 }
 
+// Hold is a source that loads its tables, or a step with bad rows.
+type JobStats_Hold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// 0 for a load.
+	BadRows int64 `protobuf:"varint,2,opt,name=bad_rows,json=badRows,proto3" json:"bad_rows,omitempty"`
+	// The error of one bad row.
+	Example string `protobuf:"bytes,3,opt,name=example,proto3" json:"example,omitempty"`
+	// The same without the values of the row.
+	Cause         string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_Hold) Reset() {
+	*x = JobStats_Hold{}
+	mi := &file_node_v1_stats_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_Hold) ProtoMessage() {}
+
+func (x *JobStats_Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_Hold.ProtoReflect.Descriptor instead.
+func (*JobStats_Hold) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+}
+
+func (x *JobStats_Hold) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_Hold) GetBadRows() int64 {
+	if x != nil {
+		return x.BadRows
+	}
+	return 0
+}
+
+func (x *JobStats_Hold) GetExample() string {
+	if x != nil {
+		return x.Example
+	}
+	return ""
+}
+
+func (x *JobStats_Hold) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
 // Room is the space that a limit leaves on one host, in bytes.
 type JobStats_Room struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2135,7 +2216,7 @@ type JobStats_Room struct {
 
 func (x *JobStats_Room) Reset() {
 	*x = JobStats_Room{}
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2228,7 @@ func (x *JobStats_Room) String() string {
 func (*JobStats_Room) ProtoMessage() {}
 
 func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2241,7 @@ func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Room.ProtoReflect.Descriptor instead.
 func (*JobStats_Room) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
 }
 
 func (x *JobStats_Room) GetLimit() string {
@@ -2217,7 +2298,7 @@ type JobStats_Past struct {
 
 func (x *JobStats_Past) Reset() {
 	*x = JobStats_Past{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2229,7 +2310,7 @@ func (x *JobStats_Past) String() string {
 func (*JobStats_Past) ProtoMessage() {}
 
 func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2242,7 +2323,7 @@ func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Past.ProtoReflect.Descriptor instead.
 func (*JobStats_Past) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
 }
 
 func (x *JobStats_Past) GetTime() *timestamppb.Timestamp {
@@ -2308,7 +2389,7 @@ type JobStats_Waiter struct {
 
 func (x *JobStats_Waiter) Reset() {
 	*x = JobStats_Waiter{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2401,7 @@ func (x *JobStats_Waiter) String() string {
 func (*JobStats_Waiter) ProtoMessage() {}
 
 func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2414,7 @@ func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Waiter.ProtoReflect.Descriptor instead.
 func (*JobStats_Waiter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
 }
 
 func (x *JobStats_Waiter) GetStep() string {
@@ -2378,7 +2459,7 @@ type JobStats_Drop struct {
 
 func (x *JobStats_Drop) Reset() {
 	*x = JobStats_Drop{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2471,7 @@ func (x *JobStats_Drop) String() string {
 func (*JobStats_Drop) ProtoMessage() {}
 
 func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2484,7 @@ func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Drop.ProtoReflect.Descriptor instead.
 func (*JobStats_Drop) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
 }
 
 func (x *JobStats_Drop) GetStep() string {
@@ -2447,7 +2528,7 @@ type JobStats_Loss struct {
 
 func (x *JobStats_Loss) Reset() {
 	*x = JobStats_Loss{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2540,7 @@ func (x *JobStats_Loss) String() string {
 func (*JobStats_Loss) ProtoMessage() {}
 
 func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2553,7 @@ func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Loss.ProtoReflect.Descriptor instead.
 func (*JobStats_Loss) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 6}
 }
 
 func (x *JobStats_Loss) GetStep() string {
@@ -2515,7 +2596,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2527,7 +2608,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2540,7 +2621,7 @@ func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Schedule.ProtoReflect.Descriptor instead.
 func (*JobStats_Schedule) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 7}
 }
 
 func (x *JobStats_Schedule) GetIntervalNanos() int64 {
@@ -2577,7 +2658,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2670,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2683,7 @@ func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Spill.ProtoReflect.Descriptor instead.
 func (*JobStats_Spill) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 8}
 }
 
 func (x *JobStats_Spill) GetUsed() int64 {
@@ -2630,7 +2711,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2723,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2736,7 @@ func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Counter.ProtoReflect.Descriptor instead.
 func (*JobStats_Counter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 9}
 }
 
 func (x *JobStats_Counter) GetStep() string {
@@ -2690,7 +2771,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2702,7 +2783,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2715,7 +2796,7 @@ func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Gauge.ProtoReflect.Descriptor instead.
 func (*JobStats_Gauge) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 10}
 }
 
 func (x *JobStats_Gauge) GetStep() string {
@@ -2756,7 +2837,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2849,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2862,7 @@ func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Wait.ProtoReflect.Descriptor instead.
 func (*JobStats_Wait) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 10}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 11}
 }
 
 func (x *JobStats_Wait) GetStep() string {
@@ -2842,7 +2923,7 @@ type TaskStats_Splits struct {
 
 func (x *TaskStats_Splits) Reset() {
 	*x = TaskStats_Splits{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2854,7 +2935,7 @@ func (x *TaskStats_Splits) String() string {
 func (*TaskStats_Splits) ProtoMessage() {}
 
 func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +2991,7 @@ type TaskStats_Split struct {
 
 func (x *TaskStats_Split) Reset() {
 	*x = TaskStats_Split{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +3003,7 @@ func (x *TaskStats_Split) String() string {
 func (*TaskStats_Split) ProtoMessage() {}
 
 func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3056,7 @@ type TaskStats_Hang struct {
 
 func (x *TaskStats_Hang) Reset() {
 	*x = TaskStats_Hang{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2987,7 +3068,7 @@ func (x *TaskStats_Hang) String() string {
 func (*TaskStats_Hang) ProtoMessage() {}
 
 func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3057,7 +3138,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3069,7 +3150,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3221,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3233,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3192,7 +3273,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3204,7 +3285,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3240,7 +3321,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3252,7 +3333,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +3388,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3400,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3469,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3481,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3466,7 +3547,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3559,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3538,7 +3619,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3550,7 +3631,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3596,7 +3677,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3608,7 +3689,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3698,7 +3779,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3710,7 +3791,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3759,7 +3840,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3771,7 +3852,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3853,7 +3934,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3865,7 +3946,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3936,7 +4017,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3948,7 +4029,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4001,7 +4082,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4013,7 +4094,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4172,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4184,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4154,7 +4235,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4166,7 +4247,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4238,7 +4319,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4250,7 +4331,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4381,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4393,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4453,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4384,7 +4465,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4498,7 +4579,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4510,7 +4591,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4597,7 +4678,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4609,7 +4690,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +4751,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4763,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4765,7 +4846,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4777,7 +4858,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +4940,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +4952,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4964,7 +5045,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4976,7 +5057,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5063,7 +5144,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5075,7 +5156,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5221,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5233,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5215,7 +5296,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
 	"\bstopping\x18\x06 \x01(\bR\bstopping\x12\x0e\n" +
-	"\x02at\x18\a \x01(\tR\x02at\"\xf3\x12\n" +
+	"\x02at\x18\a \x01(\tR\x02at\"\x88\x14\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
@@ -5246,10 +5327,16 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\afilling\x18\x18 \x01(\bR\afilling\x12,\n" +
 	"\x12latency_goal_nanos\x18\x19 \x01(\x03R\x10latencyGoalNanos\x12,\n" +
 	"\x05rooms\x18\x1a \x03(\v2\x16.node.v1.JobStats.RoomR\x05rooms\x12*\n" +
-	"\x04past\x18\x1b \x01(\v2\x16.node.v1.JobStats.PastR\x04past\x1aS\n" +
+	"\x04past\x18\x1b \x01(\v2\x16.node.v1.JobStats.PastR\x04past\x12,\n" +
+	"\x05holds\x18\x1c \x03(\v2\x16.node.v1.JobStats.HoldR\x05holds\x1aS\n" +
 	"\x0eProcessesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
-	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1ap\n" +
+	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1ae\n" +
+	"\x04Hold\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x19\n" +
+	"\bbad_rows\x18\x02 \x01(\x03R\abadRows\x12\x18\n" +
+	"\aexample\x18\x03 \x01(\tR\aexample\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x1ap\n" +
 	"\x04Room\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
@@ -5721,7 +5808,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -5739,134 +5826,136 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*CheckpointStats)(nil),           // 13: node.v1.CheckpointStats
 	(*TunerStatus)(nil),               // 14: node.v1.TunerStatus
 	nil,                               // 15: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Room)(nil),             // 16: node.v1.JobStats.Room
-	(*JobStats_Past)(nil),             // 17: node.v1.JobStats.Past
-	(*JobStats_Waiter)(nil),           // 18: node.v1.JobStats.Waiter
-	(*JobStats_Drop)(nil),             // 19: node.v1.JobStats.Drop
-	(*JobStats_Loss)(nil),             // 20: node.v1.JobStats.Loss
-	(*JobStats_Schedule)(nil),         // 21: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 22: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 23: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 24: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 25: node.v1.JobStats.Wait
-	(*TaskStats_Splits)(nil),          // 26: node.v1.TaskStats.Splits
-	(*TaskStats_Split)(nil),           // 27: node.v1.TaskStats.Split
-	(*TaskStats_Hang)(nil),            // 28: node.v1.TaskStats.Hang
-	(*TaskStats_Timing)(nil),          // 29: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 30: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 31: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 32: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 33: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 34: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 35: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 36: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 37: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 38: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 39: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 40: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 41: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 42: node.v1.WorkloadStats.Partition
-	nil,                               // 43: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 44: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 45: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 46: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 47: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 48: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 49: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 50: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 51: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 52: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 53: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 54: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 55: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 56: node.v1.TunerStatus.Rejection
-	nil,                               // 57: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 58: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 59: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 60: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 61: google.protobuf.Timestamp
+	(*JobStats_Hold)(nil),             // 16: node.v1.JobStats.Hold
+	(*JobStats_Room)(nil),             // 17: node.v1.JobStats.Room
+	(*JobStats_Past)(nil),             // 18: node.v1.JobStats.Past
+	(*JobStats_Waiter)(nil),           // 19: node.v1.JobStats.Waiter
+	(*JobStats_Drop)(nil),             // 20: node.v1.JobStats.Drop
+	(*JobStats_Loss)(nil),             // 21: node.v1.JobStats.Loss
+	(*JobStats_Schedule)(nil),         // 22: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 23: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 24: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 25: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 26: node.v1.JobStats.Wait
+	(*TaskStats_Splits)(nil),          // 27: node.v1.TaskStats.Splits
+	(*TaskStats_Split)(nil),           // 28: node.v1.TaskStats.Split
+	(*TaskStats_Hang)(nil),            // 29: node.v1.TaskStats.Hang
+	(*TaskStats_Timing)(nil),          // 30: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 31: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 32: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 33: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 34: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 35: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 36: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 37: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 38: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 39: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 40: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 41: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 42: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 43: node.v1.WorkloadStats.Partition
+	nil,                               // 44: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 45: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 46: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 47: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 48: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 49: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 50: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 51: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 52: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 53: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 54: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 55: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 56: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 57: node.v1.TunerStatus.Rejection
+	nil,                               // 58: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 59: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 60: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 61: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 62: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
 	12, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
 	13, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	21, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	22, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
 	15, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	22, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	23, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	24, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	25, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	23, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	24, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	25, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	26, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
 	14, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	16, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
-	17, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
-	9,  // 14: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	10, // 15: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
-	7,  // 16: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	11, // 17: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	29, // 18: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	30, // 19: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	31, // 20: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	32, // 21: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	33, // 22: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	8,  // 23: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
-	26, // 24: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
-	28, // 25: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
-	35, // 26: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	36, // 27: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	34, // 28: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	8,  // 29: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
-	37, // 30: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	38, // 31: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	39, // 32: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	40, // 33: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	39, // 34: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	39, // 35: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	41, // 36: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	42, // 37: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	43, // 38: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	49, // 39: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	50, // 40: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	48, // 41: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	47, // 42: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	51, // 43: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	52, // 44: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	53, // 45: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	55, // 46: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	56, // 47: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 48: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	61, // 49: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
-	18, // 50: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
-	19, // 51: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
-	20, // 52: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
-	1,  // 53: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 54: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	61, // 55: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	27, // 56: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
-	27, // 57: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
-	0,  // 58: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 59: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 60: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	44, // 61: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	45, // 62: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	46, // 63: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	61, // 64: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	50, // 65: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	61, // 66: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	57, // 67: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	58, // 68: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	54, // 69: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	54, // 70: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	61, // 71: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	61, // 72: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	59, // 73: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	60, // 74: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	17, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
+	18, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
+	16, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
+	9,  // 15: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	10, // 16: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	7,  // 17: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
+	11, // 18: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	30, // 19: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	31, // 20: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	32, // 21: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	33, // 22: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	34, // 23: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	8,  // 24: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
+	27, // 25: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
+	29, // 26: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
+	36, // 27: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	37, // 28: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	35, // 29: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	8,  // 30: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
+	38, // 31: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	39, // 32: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	40, // 33: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	41, // 34: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	40, // 35: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	40, // 36: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	42, // 37: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	43, // 38: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	44, // 39: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	50, // 40: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	51, // 41: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	49, // 42: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	48, // 43: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	52, // 44: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	53, // 45: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	54, // 46: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	56, // 47: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	57, // 48: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 49: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	62, // 50: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
+	19, // 51: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
+	20, // 52: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
+	21, // 53: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
+	1,  // 54: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 55: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	62, // 56: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	28, // 57: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
+	28, // 58: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
+	0,  // 59: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 60: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 61: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	45, // 62: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	46, // 63: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	47, // 64: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	62, // 65: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	51, // 66: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	62, // 67: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	58, // 68: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	59, // 69: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	55, // 70: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	55, // 71: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	62, // 72: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	62, // 73: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	60, // 74: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	61, // 75: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -5880,7 +5969,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -22,7 +22,8 @@ func NewServer(in operator.View) operator.Operator {
 // checkpoint.
 //
 // Invariant: the committed row of a key is the one in sealed, or else the one in open, or else the stored one. The
-// earlier values are no state, because after a restart the stored rows are the committed ones.
+// earlier values are no state, because after a restart the stored rows are the committed ones, or else
+// the task does not answer.
 type server struct {
 	in                      operator.View
 	row                     reflect.Type
@@ -36,6 +37,8 @@ type server struct {
 	sealed *state.Table // between the committed checkpoint and the latest barrier
 	open   *state.Table // since the latest barrier
 	buf    []byte
+	// isPartial says that there are no committed rows before the next barrier, and so no earlier values.
+	isPartial bool
 }
 
 func (s *server) OpenState(b *state.Backend) (err error) {
@@ -63,7 +66,7 @@ func (s *server) openEarlier(b *state.Backend, name string) (*state.Table, error
 }
 
 func (s *server) Open(rt *operator.Runtime) (err error) {
-	s.count = rt.Count
+	s.count, s.isPartial = rt.Count, rt.IsPartial
 	if err = s.OpenState(rt.State); err != nil {
 		return err
 	}
@@ -101,7 +104,7 @@ func (s *server) Process(_ int, b operator.Batch, _ operator.Outbox) error {
 
 // keepEarlier is called before a row changes. Stored is its value, or nil.
 func (s *server) keepEarlier(key unsafe.Pointer, hash uint64, stored unsafe.Pointer) (err error) {
-	if s.open.Get(key, hash) != nil {
+	if s.isPartial || s.open.Get(key, hash) != nil {
 		return nil
 	}
 	var earlier row[string]
@@ -117,6 +120,7 @@ func (s *server) keepEarlier(key unsafe.Pointer, hash uint64, stored unsafe.Poin
 
 // Barrier seals the changes so far. Those of a checkpoint that has failed are still sealed, and are older.
 func (s *server) Barrier(operator.Outbox) error {
+	s.isPartial = false
 	if s.sealed.Len() == 0 {
 		s.sealed, s.open = s.open, s.sealed
 		return nil

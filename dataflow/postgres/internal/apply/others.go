@@ -13,7 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 )
 
-// portion is the number of keys in a piece of a list, and of the rows that one transaction of a sweep deletes.
+// portion is the number of keys in a piece of a list, or of the deletions of a sweep.
 const portion = 4096
 
 // stagedKey returns the columns of the key in the stage.
@@ -43,19 +43,20 @@ type Others struct {
 
 // findOthers reads the list and the table once, and locks no row. With nested loops it would take quadratic time.
 const findOthers = `
-DROP TABLE IF EXISTS pg_temp.flyball_others;
-CREATE TEMPORARY TABLE flyball_keys (%[1]s) ON COMMIT DROP AS SELECT %[2]s FROM %[3]s WITH NO DATA;
+CREATE TEMPORARY TABLE flyball_keys (%[1]s) AS SELECT %[2]s FROM %[3]s WITH NO DATA;
 INSERT INTO pg_temp.flyball_keys
 	SELECT k.* FROM (%[4]s) q, unnest(convert_from(data, 'UTF8')::pg_temp.flyball_keys[]) k;
 ANALYZE pg_temp.flyball_keys;
 SET LOCAL enable_nestloop = off;
 CREATE TEMPORARY TABLE flyball_others (n, %[1]s) AS SELECT row_number() OVER (), %[2]s FROM %[3]s t
 	WHERE ROW(%[2]s) IS NOT NULL AND NOT EXISTS (SELECT FROM pg_temp.flyball_keys k WHERE %[5]s);
+SET LOCAL enable_nestloop = DEFAULT;
+DROP TABLE pg_temp.flyball_keys;
 CREATE INDEX ON pg_temp.flyball_others (n);
 ANALYZE pg_temp.flyball_others (n)`
 
 // FindOthers finds the rows whose keys are not among the pieces of [Plan.StagedKeys] that a query has. The connection
-// is in no transaction.
+// is in a transaction.
 func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*Others, error) {
 	var equal []string
 	for i, c := range p.columns[:p.keys] {
@@ -71,22 +72,18 @@ func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*
 	return o, conn.QueryRow(ctx, "SELECT count(*) FROM pg_temp.flyball_others", pgx.QueryExecModeExec).Scan(&o.Count)
 }
 
-// Deletions yields the records that delete the rows, in pieces with their lengths. They are loaded through the
-// connection.
-func (o *Others) Deletions() iter.Seq2[Piece, int64] {
-	return func(yield func(Piece, int64) bool) {
-		for n := int64(0); n < o.Count; n += portion {
-			load := func(ctx context.Context) (Records, error) {
-				var text bytes.Buffer
-				_, err := o.conn.PgConn().CopyTo(ctx, &text, fmt.Sprintf("COPY (%s FROM pg_temp.flyball_others "+
-					"WHERE n > %d AND n <= %d) TO STDOUT", o.query, n, n+portion))
-				return lines(text.Bytes()), err
-			}
-			if !yield(Piece{fmt.Sprint("others-", n), load}, min(portion, o.Count-n)) {
-				return
-			}
+// Deletions returns the records that delete the rows. They are loaded through the connection.
+func (o *Others) Deletions() (all []Piece) {
+	for n := int64(0); n < o.Count; n += portion {
+		load := func(ctx context.Context) (Records, error) {
+			var text bytes.Buffer
+			_, err := o.conn.PgConn().CopyTo(ctx, &text, fmt.Sprintf("COPY (%s FROM pg_temp.flyball_others "+
+				"WHERE n > %d AND n <= %d) TO STDOUT", o.query, n, n+portion))
+			return lines(text.Bytes()), err
 		}
+		all = append(all, Piece{fmt.Sprintf("others-%d-%d", o.Plan.Table.OID, n), load})
 	}
+	return all
 }
 
 // Drop drops the temporary table.

@@ -62,6 +62,8 @@ func (s Status) Difference(t Turn) error {
 		why = fmt.Sprintf("has the output up to checkpoint %d, and the flow resumes from %d", s.Committed, t.Checkpoint)
 	case s.Committed < t.Previous:
 		return Lacks(t.Target.Name, t.Previous)
+	case s.Committed == 0 && t.Fill.ID == operator.FirstLoad:
+		return nil
 	case s.Committed == 0 && t.Sweeps:
 		why = "may have rows from before the sink"
 	case t.Fill.ID == 0 && s.Target.Phase != Filled && (s.Target.Phase != Sweeping || s.Committed < t.Checkpoint):

@@ -137,6 +137,7 @@ func (f *Flow) step(at fault.Pos, role, query string, inputs ...stream) *step {
 	for _, in := range inputs {
 		s.updates, s.hasTable, s.grows = s.updates || in.updates, s.hasTable || in.hasTable, cmp.Or(s.grows, in.grows)
 		s.isStored, s.isTimed = s.isStored && in.isStored, s.isTimed && in.isTimed
+		s.isCorrectable = s.isCorrectable || in.isCorrectable
 		s.digest, s.origin = hash(s.digest, in.digest), hash(s.origin, in.origin)
 	}
 	if len(inputs) == 1 {
@@ -173,7 +174,10 @@ func (s *step) stores(updates bool) dataflow.Option {
 	s.isStored, s.isTimed = s.hasTable, s.isTimed && !s.hasTable
 	return func(p *plan.Step) {
 		s.timed()(p)
-		p.NeedsRows, p.HasRows, p.FillsAtOnce, p.ByEventTime = needsRows, s.hasTable, true, false
+		p.NeedsRows, p.HasRows, p.MayBeIncomplete, p.ByEventTime = needsRows, s.hasTable, s.isCorrectable, false
+		if s.catalog.Drops {
+			steps.DropFailures(p)
+		}
 	}
 }
 
@@ -181,9 +185,9 @@ func (s *step) stores(updates bool) dataflow.Option {
 func (s *step) calc(in stream, part string, to any, keys, values []*expr.Expr) {
 	c := &steps.Calc{
 		Columns: in.layout, Names: in.names, Stages: in.stages, Keys: keys, Values: values,
-		Updates: in.updates, Drops: s.catalog.Drops,
+		Name: s.name + part, Updates: in.updates, Drops: s.catalog.Drops, HasProblem: in.hasProblem,
 	}
-	p := &plan.Step{Name: s.name + part, Kind: "calc", Parallelism: s.builder.Parallelism(in.from), FillsAtOnce: true}
+	p := &plan.Step{Name: s.name + part, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
 	p.New = func() operator.Operator { return c.New(p.Outputs[0]) }
 	added := process.Step{Step: p, From: []any{in.from}, To: []any{to}}
 	if _, ok := to.(*steps.Keyed); ok {
@@ -211,6 +215,7 @@ func (s *step) output(from any) stream {
 func (s *step) checked(out *stream) {
 	problem := s.column(row.Text)
 	out.add(problem, "")
+	out.hasProblem = true
 	out.stages = []*rel.Node{{Kind: rel.Filter, Cond: []*expr.Expr{steps.Check(problem)}}}
 }
 

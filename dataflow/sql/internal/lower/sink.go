@@ -47,7 +47,7 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 	case keys != nil && t.Use != rel.Printed:
 		s := f.step(t.At, "net", in.list("", values)+in.list("by", keys), in)
 		table := dataflow.TableOf(s.updatesOf(t, in, keys, values))
-		checkConnector(t.At, &t.Table, t.Connector.Upsert(table, &t.Table, dataflow.Fill()))
+		checkConnector(t.At, &t.Table, t.Connector.Upsert(table, &t.Table, tableOptions(t)...))
 	case in.updates && t.Use == rel.Passed:
 		fault.Throw(t.At, "the result of %s updates; use sql.Table, or group by a window of event time", t.Name)
 	case in.updates:
@@ -57,6 +57,14 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 	default:
 		f.append(t, in, values)
 	}
+}
+
+// tableOptions returns the options of a sink whose rows come from a table.
+func tableOptions(t *rel.Sink) []dataflow.Option {
+	if t.Options.Bool("early_results", false) {
+		return []dataflow.Option{dataflow.Fill(), dataflow.EarlyResults()}
+	}
+	return []dataflow.Option{dataflow.Fill()}
 }
 
 func notNull(e *expr.Expr, t *rel.Sink, column string) *expr.Expr {
@@ -95,7 +103,7 @@ func (f *Flow) append(t *rel.Sink, in stream, values []*expr.Expr) {
 	f.step(t.At, "calc", "", in).calc(in, "", &rows, nil, values)
 	var opts []dataflow.Option
 	if in.hasTable {
-		opts = append(opts, dataflow.Fill())
+		opts = tableOptions(t)
 	}
 	checkConnector(t.At, &t.Table, t.Connector.Append(rows, &t.Table, opts...))
 }

@@ -63,6 +63,7 @@ func (f *Flow) scan(n *rel.Node) stream {
 	s.origin, s.digest = hash(t.Name), hash(t.Name)
 	if t.Key != nil {
 		s.from, s.updates, s.hasTable, s.isStored = in.Table.Updates(), true, true, true
+		s.isCorrectable = true
 	} else {
 		s.from, s.grows, s.isTimed = *in.Rows, t.Name, n.Clock != nil
 	}

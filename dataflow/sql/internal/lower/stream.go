@@ -17,10 +17,11 @@ import (
 // A stream is the output of a step, with operators that have no step yet.
 type stream struct {
 	lineage
-	from   any // a dataflow.Stream of a type that a calc reads
-	layout []*expr.Expr
-	names  []string // of the layout, for errors
-	stages []*rel.Node
+	from       any // a dataflow.Stream of a type that a calc reads
+	layout     []*expr.Expr
+	names      []string // of the layout, for errors
+	stages     []*rel.Node
+	hasProblem bool // see [steps.Calc]
 
 	// columns has the layout and the columns of the stages. Their texts say how they are computed from the sources, and
 	// do not depend on aliases. Columns with the same text are equal.
@@ -39,6 +40,8 @@ type lineage struct {
 	grows    string // a stream with which the number of rows grows, or ""
 	origin   string // a hash of the sources' names
 	digest   string // a hash of all that the rows of a fill depend on, or else origin
+
+	isCorrectable bool // some rows come from a table with a key
 }
 
 // maxText keeps the texts of columns from growing with each level of a query.

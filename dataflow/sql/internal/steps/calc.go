@@ -17,6 +17,7 @@ import (
 // A Calc has the operators without state between two other steps. It reads rows, updates or changes, and emits rows,
 // changes, or changes with keys.
 type Calc struct {
+	Name    string       // of the step
 	Columns []*expr.Expr // of the input
 	Names   []string     // of these, for errors
 	Stages  []*rel.Node  // of the kinds Filter, Map and Expand
@@ -24,6 +25,8 @@ type Calc struct {
 	Keys, Values []*expr.Expr
 	// Updates says that the input has retractions. Drops says that a row which fails is counted and left out.
 	Updates, Drops bool
+	// HasProblem says that the last column of the input is a problem; see [Check].
+	HasProblem bool
 }
 
 // New returns the operator of a subtask, which emits batches of a pool.
@@ -54,13 +57,6 @@ type calc struct {
 	out   operator.Outbox
 	err   error // ends the call
 
-	// failed has the rows that have failed since the last barrier, unless they have been retracted.
-	failed map[row.Row]failure
-}
-
-type failure struct {
-	weight int64
-	err    *fault.Error
 }
 
 // define adds columns to the values, and returns the index of the first.
@@ -189,7 +185,7 @@ func (c *calc) compileOutput() func() {
 
 // Open implements [operator.Opener].
 func (c *calc) Open(rt *operator.Runtime) error {
-	c.rt, c.failed = rt, map[row.Row]failure{}
+	c.rt = rt
 	return nil
 }
 
@@ -224,57 +220,42 @@ func (c *calc) Process(_ int, b operator.Batch, out operator.Outbox) (err error)
 }
 
 func (c *calc) apply(in Change, at operator.Timestamp) {
-	if c.err == nil {
-		c.in, c.at = in, at
-		in.Row.Decode(c.values[:c.width])
-		c.try(c.run)
+	if c.err != nil {
+		return
 	}
+	c.in, c.at = in, at
+	if isFailure(in.Row) { // of a branch of a union
+		c.emit(keyOfFailure(in.Row), in.Row)
+		return
+	}
+	in.Row.Decode(c.values[:c.width])
+	c.try(c.run)
 }
 
 // try calls f, and handles its error as one of the change in progress.
 func (c *calc) try(f func()) {
 	switch err := fault.Try(f); {
 	case err == nil || c.err != nil:
-	case !c.Updates:
-		c.err = c.report(c.in.Row, failure{1, err})
-	case c.failed[c.in.Row].weight == -c.in.Weight:
-		delete(c.failed, c.in.Row)
+	case c.Updates:
+		in := c.in.Row
+		if c.HasProblem { // it has a place in the script
+			in = row.Of(in.Values()[:len(c.Columns)-1]...)
+		}
+		r := c.failureOf(err).encode(c.Name, in)
+		c.emit(keyOfFailure(r), r)
+	case c.Drops:
+		c.rt.Count("dropped", 1)
 	default:
-		c.failed[own(c.in.Row)] = failure{c.failed[c.in.Row].weight + c.in.Weight, err}
+		c.err = c.failureOf(err).err()
 	}
 }
 
-// Barrier reports the rows that have failed and are still there. A row and its retraction come from one subtask of the
-// step before, which has the same parallelism. A negative weight retracts a row that has been dropped.
-func (c *calc) Barrier(operator.Outbox) error {
-	defer clear(c.failed)
-	for r, f := range c.failed {
-		if f.weight < 0 {
-			continue
-		}
-		if err := c.report(r, f); err != nil {
-			return err
-		}
+func (c *calc) failureOf(err *fault.Error) failure {
+	f := failure{Cause: err.Err.Error(), Columns: c.describe(c.in.Row)}
+	if err.At.Script != nil {
+		f.Place = err.At.Position().String() + ": "
 	}
-	return nil
-}
-
-// Finish implements [operator.Finisher].
-func (c *calc) Finish(out operator.Outbox) error { return c.Barrier(out) }
-
-func (c *calc) report(r row.Row, f failure) error {
-	if c.Drops {
-		c.rt.Count("dropped", int(f.weight))
-		return nil
-	}
-	at := ""
-	if f.err.At.Script != nil {
-		at = f.err.At.Position().String() + ": "
-	}
-	return operator.Permanent(operator.Errorf(
-		"%s%s; the row has %s; exclude such rows with WHERE or CASE, or count and "+
-			"drop them with SET on_error = 'drop'", at, operator.Private(f.err.Err.Error()),
-		operator.Private(c.describe(r))))
+	return f
 }
 
 // describe returns the columns of a row that have names.

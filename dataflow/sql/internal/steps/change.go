@@ -3,7 +3,7 @@
 // Invariant: when a barrier has aligned at a step, the weights that the step has received add up to its input relation,
 // computed from what the sources have read before that barrier. Between barriers, any order and any negative sum may
 // occur: a join pairs the new row of one side with the old row of the other. So a step either is linear in the weights,
-// or waits for the barrier to emit its results and to report errors.
+// or waits for the barrier to emit its results. Errors, and the results for sinks, wait for a complete barrier.
 //
 // The names of the states and their types are a stored format.
 package steps

@@ -5,11 +5,12 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// A Net describes the step before a sink, which adds up the changes between two barriers.
+// A Net describes the step before a sink, which adds up the changes between two complete barriers.
 type Net struct {
 	Query string
 	At    fault.Pos
@@ -25,15 +26,23 @@ func (d *Net) duplicate(key row.Row) error {
 // Updates adds the step for a sink with a key.
 func (d *Net) Updates(in Keyed, name string, opts ...dataflow.Option) dataflow.Stream[Update] {
 	return dataflow.Process(in, name, func() *updates {
-		return &updates{Net: d, rows: newBag("rows", query(d.Query)), before: dataflow.NewValue[row.Row]("before")}
-	}, visited(opts)...)
+		return &updates{
+			Net: d, visitor: visitor{pending: "before"}, rows: newBag("rows", query(d.Query)),
+			before: dataflow.NewValue[row.Row]("before"), duplicates: dataflow.NewValue[bool](duplicatesState),
+		}
+	}, append(visited(opts), publishes)...)
 }
+
+func publishes(s *plan.Step) { s.Publishes = true }
+
+const duplicatesState = "duplicates"
 
 type updates struct {
 	*Net
 	visitor
-	rows   bag
-	before dataflow.Value[row.Row] // of a key that has changed; "" for no row
+	rows       bag
+	before     dataflow.Value[row.Row] // of a key that has changed; "" for no row
+	duplicates dataflow.Value[bool]    // for a key with several rows
 }
 
 // Process implements [dataflow.Processor].
@@ -45,17 +54,24 @@ func (n *updates) Process(c *dataflow.Context[row.Row, Update], in Change) error
 			n.touch(c.Key())
 			check(n.before.Set(c, n.rows.head(c).First.Row))
 		}
-		n.rows.add(c, entry{Row: in.Row, Weight: in.Weight})
-		return nil
+		return n.add(c, in)
 	}
 
 	h := n.rows.head(c)
 	u := Update{Key: in.Row, Kind: dataflow.Changed, Before: before, After: h.First.Row}
 	switch {
+	case n.reason == listing:
+		if isChanged { // the change has not been emitted
+			u.After = before
+		}
+		if u.After != "" {
+			c.Emit(Update{Key: u.Key, After: u.After})
+		}
+		return nil
 	case h.Weight < h.Len:
 		return errNegative
-	case h.Weight > 1:
-		n.err = n.duplicate(c.Key())
+	case h.Weight > 1: // among early results
+		n.touch(c.Key())
 		return nil
 	case u.Before == "":
 		u.Kind = dataflow.Inserted
@@ -68,18 +84,32 @@ func (n *updates) Process(c *dataflow.Context[row.Row, Update], in Change) error
 	return n.before.Clear(c)
 }
 
+func (n *updates) add(c dataflow.Scope, in Change) error {
+	before := n.rows.add(c, entry{Row: in.Row, Weight: in.Weight})
+	switch was, is := before > 1, before+in.Weight > 1; {
+	case is && !was:
+		return n.duplicates.Set(c, true)
+	case was && !is:
+		return n.duplicates.Clear(c)
+	}
+	return nil
+}
+
 // Weights adds the step for a sink of changes. The keys of its input are whole rows, each as one bytea. It emits each
 // row that has changed once, followed by its weight.
 func (d *Net) Weights(in Keyed, name string, opts ...dataflow.Option) Stream {
 	return dataflow.Process(in, name, func() *weights {
-		return &weights{visitor: visitor{hasRoot: true}, sums: dataflow.NewValue[int64]("weights", query(d.Query))}
-	}, visited(opts)...)
+		return &weights{
+			visitor: visitor{hasRoot: true, pending: "weights"},
+			sums:    dataflow.NewValue[int64]("weights", query(d.Query)),
+		}
+	}, append(visited(opts), publishes)...)
 }
 
 type weights struct {
 	visitor
-	// sums is empty at a barrier, but for the empty key. That entry stands for the sink's output: another query would
-	// not retract its rows, and so is refused.
+	// sums is empty at a complete barrier, but for the empty key. That entry stands for the sink's output: another
+	// query would not retract its rows, and so is refused.
 	sums dataflow.Value[int64]
 	rows row.Builder
 }

@@ -16,12 +16,18 @@ import (
 // A visitor lets a processor work on keys without a record: at a barrier, and for a fill. The processor embeds it, and
 // its method for the first input looks at reason before anything else.
 //
-// The changed keys are not state. A barrier leaves none, and state is captured and moved only at barriers.
+// The changed keys are not state. A barrier leaves none, and state is captured and moved only at barriers. A step that
+// publishes misses the incomplete ones, and so finds its changed keys again in one of its states.
 type visitor struct {
 	reason  reason
 	changed []row.Row
 	bytes   int64
 	keys    row.Builder
+	// pending names the state that has an entry for each changed key, if the step publishes. IsUnlisted says that only
+	// that state has them all.
+	pending    string
+	isUnlisted bool
+	drops      bool // rows that fail are counted and left out
 	// hasRoot says that the empty key must be settled once, even if it has had no record.
 	hasRoot bool
 	err     error // fails the step
@@ -39,8 +45,32 @@ func (v *visitor) self() *visitor { return v }
 
 // touch has a key settled at the next barrier.
 func (v *visitor) touch(key row.Row) {
+	if v.isUnlisted {
+		return
+	}
 	v.changed = append(v.changed, v.keys.End(append(v.keys.Begin(), key...)))
 	v.bytes += int64(len(key)) + 2*int64(unsafe.Sizeof(key))
+}
+
+// unlist gives up the list of changed keys, if a state has them.
+func (v *visitor) unlist() {
+	if v.pending != "" {
+		v.changed, v.bytes, v.isUnlisted = nil, 0, true
+	}
+}
+
+func visitorOf(op operator.Operator) *visitor {
+	return op.(*process.Operator).User.(interface{ self() *visitor }).self()
+}
+
+// DropFailures is an option for a step whose input updates. It counts the rows that fail, and leaves them out.
+func DropFailures(s *plan.Step) {
+	inner := s.New
+	s.New = func() operator.Operator {
+		op := inner()
+		visitorOf(op).drops = true
+		return op
+	}
 }
 
 // visited returns opts and an option for a processor with a visitor.
@@ -49,7 +79,7 @@ func visited(opts []dataflow.Option) []dataflow.Option {
 		inner, pool := s.New, operator.NewKeyedPool[row.Row, Change]()
 		s.New = func() operator.Operator {
 			p := inner().(*process.Operator)
-			return &visiting{Operator: p, v: p.User.(interface{ self() *visitor }).self(), pool: pool}
+			return &visiting{Operator: p, v: visitorOf(p), pool: pool}
 		}
 	})
 }
@@ -57,28 +87,101 @@ func visited(opts []dataflow.Option) []dataflow.Option {
 // visiting is the operator of a processor with a visitor.
 type visiting struct {
 	*process.Operator
-	v    *visitor
-	pool operator.Shape
-	rt   *operator.Runtime
+	v        *visitor
+	pool     operator.Shape
+	rt       *operator.Runtime
+	failures failures
+}
+
+// OpenState implements [operator.Stateful].
+func (o *visiting) OpenState(b *state.Backend) error {
+	if err := o.Operator.OpenState(b); err != nil {
+		return err
+	}
+	return o.failures.open(b)
 }
 
 // Open implements [operator.Opener].
 func (o *visiting) Open(rt *operator.Runtime) error {
 	o.rt = rt
-	rt.State.Derive(state.Derivation{Memory: func() int64 { return o.v.bytes }})
-	return o.Operator.Open(rt)
+	if err := o.Operator.Open(rt); err != nil {
+		return err
+	}
+	regroup := func([]int) {
+		o.failures.isUnchecked = true
+		if o.entries(o.v.pending) > 0 {
+			o.v.unlist()
+		}
+	}
+	rt.State.Derive(state.Derivation{
+		Add: regroup, Remove: func(groups []int, _ func(uint64) bool) { regroup(groups) },
+		Memory: func() int64 { return o.v.bytes },
+	})
+	return o.failures.open(rt.State)
+}
+
+// entries returns the number of entries of a state, or 0 if the step has none of that name.
+func (o *visiting) entries(name string) int {
+	for _, t := range o.rt.State.Tables() {
+		if t.Name() == name {
+			return t.Len()
+		}
+	}
+	return 0
+}
+
+// maxListed is the memory for the changed keys of a step that can do without the list.
+const maxListed = 16 << 20
+
+// Process implements [operator.Operator].
+func (o *visiting) Process(port int, b operator.Batch, out operator.Outbox) error {
+	o.failures.take(b.(*operator.Keyed[row.Row, Change]))
+	if o.v.bytes > maxListed || o.rt.State.IsCrowdedBy(o.v.bytes) {
+		o.v.unlist()
+	}
+	return o.Operator.Process(port, b, out)
+}
+
+// Audit implements [operator.Auditor].
+func (o *visiting) Audit() operator.BadRows {
+	bad, dropped := o.failures.audit(o.v.drops)
+	if dropped > 0 {
+		o.rt.Count("dropped", int(dropped))
+	}
+	duplicates := o.entries(duplicatesState)
+	bad.Count += duplicates
+	for groups := o.rt.State.Owned(); duplicates > 0 && bad.Example == nil; groups = groups[1:] {
+		if keys := must(o.keysOf(groups[0], duplicatesState)); len(keys) > 0 {
+			bad.Example = o.User.(*updates).duplicate(keys[0])
+		}
+	}
+	return bad
 }
 
 // Barrier implements [operator.Barrierer].
 func (o *visiting) Barrier(out operator.Outbox) error {
 	v, b := o.v, o.rt.State
+	keys, isUnlisted := v.changed, v.isUnlisted
+	v.changed, v.bytes, v.isUnlisted = nil, 0, false
 	if v.hasRoot && b.Owns(state.GroupOf(Hash(""), uint64(b.Groups()))) {
-		v.hasRoot = false
-		v.touch("")
+		v.hasRoot, keys = false, append(keys, "")
 	}
-	keys := v.changed
-	v.changed, v.bytes = nil, 0
-	return o.visit(settling, keys, out)
+	err := o.visit(settling, keys, out)
+	for groups := b.Owned(); isUnlisted && err == nil && len(groups) > 0; groups = groups[1:] {
+		if keys, err = o.keysOf(groups[0], v.pending); err == nil {
+			err = o.visit(settling, keys, out)
+		}
+	}
+	return err
+}
+
+// keysOf returns the keys that a key group has in a state, or in all for "".
+func (o *visiting) keysOf(group int, name string) (keys []row.Row, err error) {
+	var b row.Builder
+	err = o.RangeKeys(group, name, func(key unsafe.Pointer) {
+		keys = append(keys, b.End(append(b.Begin(), *(*row.Row)(key)...)))
+	})
+	return keys, err
 }
 
 // Finish implements [operator.Finisher].
@@ -86,8 +189,8 @@ func (o *visiting) Finish(out operator.Outbox) error { return o.Barrier(out) }
 
 // EmitRows implements [operator.RowEmitter].
 func (o *visiting) EmitRows(group int, out operator.Outbox) error {
-	var keys []row.Row
-	if err := o.RangeKeys(group, func(key unsafe.Pointer) { keys = append(keys, own(*(*row.Row)(key))) }); err != nil {
+	keys, err := o.keysOf(group, "")
+	if err != nil {
 		return err
 	}
 	slices.Sort(keys)
@@ -104,7 +207,7 @@ func (o *visiting) visit(why reason, keys []row.Row, out operator.Outbox) error 
 			b.Keys, b.Hashes = append(b.Keys, keys[0]), append(b.Hashes, Hash(keys[0]))
 			b.Values, b.Times = append(b.Values, Change{Row: keys[0]}), append(b.Times, operator.MinTimestamp)
 		}
-		if err := o.Process(0, b, out); err != nil {
+		if err := o.Operator.Process(0, b, out); err != nil {
 			return err
 		}
 		if o.rt.Stopped != nil && o.v.err == nil {

@@ -48,7 +48,8 @@ func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...
 		s.NeedsRows, s.VersionOf = true, "query, topic or key"
 		s.Version = int(crc32.ChecksumIEEE(fmt.Appendln(nil, s.Version, target)) >> 1)
 	})
-	return writeTopic(rows.Updates(), k, rowformat.KeyTable(t), opts, func(u update) (key, value row, _ error) {
+	updates := dataflow.Publish(rows, t.Step)
+	return writeTopic(updates, k, rowformat.KeyTable(t), opts, func(u update) (key, value row, _ error) {
 		return u.Key, u.After, nil
 	})
 }

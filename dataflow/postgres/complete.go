@@ -1,0 +1,14 @@
+package postgres
+
+import (
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+)
+
+var _ operator.Loader = (*source)(nil)
+
+// TablesAt implements [operator.Loader]. The tables are complete between two transactions, if all have been read.
+func (s *source) TablesAt(offset []byte) operator.TableStatus {
+	at, err := position.DecodeHead(offset) // it fails for a feed that has read nothing
+	return operator.TableStatus{IsLoading: err != nil || at.Loading || at.Open != 0}
+}
