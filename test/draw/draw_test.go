@@ -97,7 +97,8 @@ func TestScriptsComeBack(t *testing.T) {
 func TestAllFunctionsAreDrawn(t *testing.T) {
 	known := []string{
 		"Define", "EventTime", "Write", "Of1", // most runs have these
-		"IsOfLatest", // belongs to the engine
+		"IsOfLatest",              // belongs to the engine
+		"Publish", "EarlyResults", // package loads has these
 	}
 	for _, word := range append(Vocabulary(Sinks), changeVocabulary()...) {
 		known = append(known, strings.Fields(word)...)

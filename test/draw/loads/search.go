@@ -1,0 +1,41 @@
+package loads
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+)
+
+var seeds = flag.Int("loads", 0, "play this many runs with loads in place of the usual number")
+
+// Search plays the first n seeds, each with one of the queries. With ten or more, each event must have come while
+// results were held back.
+func Search(t *testing.T, n int, queries []Query) {
+	if *seeds > 0 {
+		n = *seeds
+	}
+	var mu sync.Mutex
+	var hits []string
+	played := 0
+	t.Cleanup(func() {
+		for _, event := range Events {
+			if played >= 10 && !t.Failed() && !slices.Contains(hits, event) {
+				t.Errorf("no run had the event %q while results were held back", event)
+			}
+		}
+	})
+	for seed := range n {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			whileHeld, err := Play(t, uint64(seed), queries[seed%len(queries)])
+			if err != nil {
+				t.Error(err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			hits, played = append(hits, whileHeld...), played+1
+		})
+	}
+}
