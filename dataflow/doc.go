@@ -112,6 +112,7 @@
 //   - [JoinBy] joins two tables on a foreign key.
 //   - [Rank] keeps the first n rows of each group.
 //   - [Serve] lets clients look up rows over HTTP.
+//   - [Publish] gives your own sink only the complete results of a table.
 //
 // # Event time and order
 //

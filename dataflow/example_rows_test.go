@@ -122,3 +122,13 @@ func ExampleServe() {
 	// Output:
 	// [price]
 }
+
+// The sink "out" keeps a copy of the table, so it must not get the rows of a load one by one.
+func ExamplePublish() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		cents := centsOf(g, price{"pen", 120})
+		file.WriteJSON(dataflow.Publish(cents, "out"), "out", "-", dataflow.Fill())
+	})
+	// Output:
+	// {"Key":"pen","Kind":"insert","After":120}
+}

@@ -38,7 +38,7 @@
 // start changes nothing.
 //
 // [Search] plays many seeds, and fails if a verb, option, event, or sink with a setting has not occurred. The module
-// in the directory lake adds the sinks of other modules.
+// in the directory lake adds the sinks of other modules. Package loads has runs whose source loads its tables.
 //
 // [DrawFlow] and [Flow] give the same flows and oracles to tests that run them elsewhere, as test/system/stack does.
 package draw

@@ -201,12 +201,23 @@ func TestExaminer(t *testing.T) {
 		"long fill": {edit: func(s *stats.Job, i int) {
 			s.Tasks[0].Written, s.Checkpoints.Completed = 1, int64(i/50)
 		}, fillsFor: 5001, finding: Provable, at: 5004, notBefore: Failing},
-		"fill at once": {edit: func(s *stats.Job, i int) {
+		"fill without checkpoints": {edit: func(s *stats.Job, i int) {
 			s.Counters = map[stats.CounterKey]int64{{Name: stats.RowsSent}: int64(min(i, 1000))}
 		}, fillsFor: 5000, finding: Failing, at: 1063, notBefore: Quiet},
 		"repeated fill": {edit: func(s *stats.Job, i int) {
 			s.Attempt, s.Counters = 1+i/10, map[stats.CounterKey]int64{{Name: stats.RowsSent}: int64(i)}
 		}, fillsFor: 5000, finding: Failing, at: 72, notBefore: Quiet},
+		"long load": {edit: func(s *stats.Job, i int) {
+			s.Tasks[0].RecordsIn = int64(i)
+			if i < 1000 {
+				s.Holds = []stats.Hold{{Step: "feed"}}
+			}
+		}, finding: Provable, at: 1003, notBefore: Failing},
+		"stalled load": {edit: func(s *stats.Job, _ int) { s.Holds = []stats.Hold{{Step: "feed"}} },
+			finding: Failing, at: 63, notBefore: Quiet},
+		"bad row": {edit: func(s *stats.Job, i int) {
+			s.Tasks[0].RecordsIn, s.Holds = int64(i), []stats.Hold{{Step: "sums", BadRows: 1}}
+		}, finding: Failing, at: 63, notBefore: Provable},
 		"stalled fill": {edit: func(*stats.Job, int) {}, fillsFor: 5000, finding: Failing, at: 63, notBefore: Quiet},
 	} {
 		x := Examiner{Timeout: time.Minute}
