@@ -29,7 +29,7 @@ func (s *source) Describe() (string, error) {
 		return path + ", followed", nil
 	}
 
-	l, err := paths.List(s.path)
+	l, err := paths.ListCommitted(s.path)
 	if err != nil {
 		return "", err
 	}

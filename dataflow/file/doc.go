@@ -20,7 +20,9 @@
 // # Reading
 //
 // A path is a file, a pattern or a directory. Hidden files, whose names begin with a dot, are read
-// only if the path is the file, or a pattern with a dot in that place. Below a directory, symbolic
+// only if the path is the file, or a pattern with a dot in that place. Likewise, the path must ask
+// for a directory with uncommitted files: _temporary, _staging, _tmp, _task_tmp, __magic or
+// _impala_insert_staging, also with a suffix such as -1. Below a directory, symbolic
 // links to directories are not followed, and entries such as pipes are skipped. An entry that
 // cannot be inspected, such as a directory without permission or a dangling link, is an error.
 //

@@ -27,7 +27,7 @@ func (s *source) Omitted(held []operator.Committed) operator.Unlisted {
 		}
 	}
 
-	l, err := paths.List(s.path)
+	l, err := paths.ListCommitted(s.path)
 	if err != nil {
 		return operator.Unlisted{err}
 	}

@@ -130,7 +130,7 @@ func (s *source) Splits(ctx context.Context) (splits []operator.Split, err error
 
 // list returns the files of a bounded source. It has at least one.
 func (s *source) list() ([]string, error) {
-	switch l, err := paths.List(s.path); {
+	switch l, err := paths.ListCommitted(s.path); {
 	case err != nil:
 		return nil, err
 	case len(l.Unlisted) > 0:

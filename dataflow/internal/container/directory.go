@@ -61,22 +61,17 @@ func (d Directory) List(ctx context.Context) (found Listing, err error) {
 	} else if len(l.Unlisted) > 0 {
 		return found, l.Unlisted[0]
 	}
-	isPattern := paths.IsPattern(d.Path)
-	found.IsChosen = isPattern || IsPartition(filepath.ToSlash(d.Path))
+	found.IsChosen = paths.IsPattern(d.Path) || IsPartition(filepath.ToSlash(d.Path))
 	var visible []string
 	found.ToleratesHudi = true
 	seen := map[string]bool{}
 	for _, path := range l.Files {
-		below, err := filepath.Rel(d.Path, path)
-		if err != nil || isPattern {
-			below = filepath.Base(path)
-		}
-		if d.hides(filepath.ToSlash(below)) {
-			found.addHidden(filepath.ToSlash(path), len(path)-len(below))
+		if from, ok := d.hides(path); ok {
+			found.addHidden(filepath.ToSlash(path), from)
 			continue
 		}
 		visible = append(visible, path)
-		for dir := filepath.Dir(path); below != "." && !seen[dir]; dir = filepath.Dir(dir) {
+		for dir := filepath.Dir(path); path != d.Path && !seen[dir]; dir = filepath.Dir(dir) {
 			seen[dir] = true
 			if err := addLogs(&found, dir); err != nil {
 				return found, err
@@ -95,10 +90,14 @@ func (d Directory) List(ctx context.Context) (found Listing, err error) {
 	return found, ctx.Err()
 }
 
-// hides reports whether a path below that of the store is left out. A hidden name can be asked for, also by a pattern.
-func (d Directory) hides(below string) bool {
-	isChosen := below == "." || paths.IsPattern(d.Path) && isHiddenName(filepath.Base(d.Path))
-	return !isChosen && IsHidden(below) && !(d.IsText && isOutput(below))
+// hides reports whether a listed file is left out, and returns the offset of the element that hides it.
+func (d Directory) hides(file string) (from int, ok bool) {
+	for at, name := range paths.Discovered(d.Path, file) {
+		if isLast := at+len(name) == len(file); isHiddenName(name) || isLast && IsHidden(name) {
+			return at, !d.IsText || !paths.IsOutput(filepath.ToSlash(file[at:]))
+		}
+	}
+	return 0, false
 }
 
 // hasParentOf reports whether the search for files has passed through the parent of a directory that it has found.

@@ -17,7 +17,8 @@ import (
 // All readers hide names that begin with a dot. The sources of this package also hide those that begin with an
 // underscore, as Hadoop does. A sink escapes the first byte of a partition if its readers would hide it. Text is the
 // exception: file.ReadCSV and its like read names with an underscore, so those stay as they are, and a [Directory]
-// reads the sinks' text below them. Any other output that a source hides gets a warning.
+// reads the sinks' text below them. Any other output that a source hides gets a warning. No source reads the staging
+// directories of other writers; see [paths.ListCommitted].
 
 // isHiddenName reports whether the sources of this package hide an element of a path.
 func isHiddenName(e string) bool {
@@ -40,14 +41,6 @@ func hiddenPart(path string) string {
 		}
 	}
 	return ""
-}
-
-// outputName matches the end of the names that sinks give to committed files and objects.
-var outputName = regexp.MustCompile(`-\d{4,}-\d{8,}-\d{3,}\.\w+(\.gz|\.zst)?$`)
-
-// isOutput reports whether a sink may have written the file at a relative path. None writes below a dot.
-func isOutput(path string) bool {
-	return outputName.MatchString(path) && !strings.Contains("/"+path, "/.")
 }
 
 // PlainDir returns the name of the directory for an element of a partition's path. It escapes control characters,

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -65,7 +66,7 @@ func (l *Listing) AddLog(f File, from int) {
 
 // addHidden notes a file if the end of its name, from an offset, shows that it is hidden output.
 func (l *Listing) addHidden(name string, from int) {
-	if part := hiddenPart(name[from:]); part != "" && isOutput(name[from:]) {
+	if part := hiddenPart(name[from:]); part != "" && paths.IsOutput(name[from:]) {
 		if l.Hidden == nil {
 			l.Hidden = map[string]string{}
 		}

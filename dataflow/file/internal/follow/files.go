@@ -110,7 +110,7 @@ const firstPart = time.Second
 // reading can begin, and continues with the next call.
 func (f *Files) Splits(ctx context.Context) ([]operator.Split, error) {
 	if f.round.next == 0 {
-		found, err := paths.List(f.cfg.Path)
+		found, err := paths.ListCommitted(f.cfg.Path)
 		if err != nil {
 			return nil, err
 		}
