@@ -26,6 +26,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 	if len(g.errs) == 0 { // a broken graph would give misleading messages
 		g.orderTables()
 		g.checkEventTimes()
+		g.warnHeldRows()
 		g.warnUnconsumed()
 		g.warnNearMisses()
 		g.warnKeyedCopies()

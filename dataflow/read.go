@@ -175,7 +175,9 @@ func MaxDrift[T any](d time.Duration) ReadOption[T] {
 // one does not wait again; one that fails earlier goes on loading.
 //
 // A source that grows is then read on, together with the others. It must be an
-// [operator.Catcher], as topics and followed files are. [MaxDrift] does not apply.
+// [operator.Catcher], as topics and followed files are. [MaxDrift] does not apply. Its
+// watermark stays behind its latest records, so a step with [InOrder], [Expire] or windows
+// still holds these. [AsOf] waits for them; a step that does not gets a warning.
 //
 // The source needs no event time. Without one, it holds no watermark back, and may be an
 // input of [Connect] and of the joins with tables, whose other input determines event time.
