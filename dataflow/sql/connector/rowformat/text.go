@@ -3,6 +3,7 @@ package rowformat
 import (
 	"encoding/csv"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -48,9 +49,38 @@ func Word(s string) string {
 
 // ParseKey parses the key of a table as people type it: a value, or several as in a line of CSV. \N is NULL.
 func ParseKey(t *connector.Table, text string) (key connector.Row, err error) {
+	return parseKey(t, text, func(line string) ([]string, bool) {
+		texts, err := csv.NewReader(strings.NewReader(line)).Read()
+		return texts, err == nil
+	})
+}
+
+// ParseExactKey is like [ParseKey], but line ends are part of the values.
+func ParseExactKey(t *connector.Table, text string) (key connector.Row, err error) {
+	return parseKey(t, text, splitExact)
+}
+
+// firstField matches the first field of CSV, with or without quotes, and the comma after it.
+var firstField = regexp.MustCompile(`^(?:"((?:[^"]|"")*)"|([^",]*)),`)
+
+// splitExact returns the fields of a CSV record. Package csv would stop at a line end, and drop carriage returns.
+func splitExact(record string) (fields []string, ok bool) {
+	for rest := record + ","; rest != ""; {
+		m := firstField.FindStringSubmatch(rest)
+		if m == nil {
+			return nil, false
+		}
+		fields = append(fields, strings.ReplaceAll(m[1], `""`, `"`)+m[2])
+		rest = rest[len(m[0]):]
+	}
+	return fields, true
+}
+
+func parseKey(t *connector.Table, text string, split func(string) ([]string, bool)) (key connector.Row, err error) {
 	texts := []string{text}
 	if len(t.Key) > 1 {
-		if texts, err = csv.NewReader(strings.NewReader(text)).Read(); err != nil || len(texts) != len(t.Key) {
+		var ok bool
+		if texts, ok = split(text); !ok || len(texts) != len(t.Key) {
 			return "", fmt.Errorf("the key has the columns %q; write their values with commas between them",
 				namesOf(KeyTable(t)))
 		}

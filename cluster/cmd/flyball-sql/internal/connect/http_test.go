@@ -58,6 +58,7 @@ func TestHTTP(t *testing.T) {
 		`cities/a,%20<b>`: `{"city":"a, <b>","sum":3.25}`, `cities/%5CN`: `{"city":null,"sum":null}`,
 		`pairs/1.250,"a,%20<b>"`: `{"city":"a, <b>","n":1.25}`,
 		`pairs/1.251,"a,%20<b>"`: "404", `pairs/x,a`: "400", `pairs/1`: "400",
+		`pairs/1.250,"a,%20<b>"%0Ac`: "400", `pairs/1.250,"a,%20<b>%0D%0A"`: "404", `pairs/1.250,"a""b"`: "404",
 	} {
 		p.await(func() string {
 			w := httptest.NewRecorder()

@@ -30,7 +30,7 @@ type rowText struct {
 }
 
 func (r rowText) ParseKey(text string) (encoded []byte, hash uint64, err error) {
-	key, err := rowformat.ParseKey(r.table, text)
+	key, err := rowformat.ParseExactKey(r.table, text)
 	if err != nil {
 		return nil, 0, err
 	}
