@@ -330,7 +330,8 @@ func (e *epoch) start() {
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	j.begunEpoch = record.Run
 	j.mu.Lock()
-	j.record, j.epoch, j.graph = record, e, e.built.graph
+	j.record, j.epoch = record, e
+	j.graph, j.graphEpoch = e.built.graph, record.Run
 	j.mu.Unlock()
 	j.node.running.Go(e.run)
 }

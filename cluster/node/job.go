@@ -51,6 +51,7 @@ type job struct {
 	// stopReplication ends the replication of the host's state.
 	stopReplication func()
 	graph           *plan.Graph // the flow as this node has last run it, or nil
+	graphEpoch      uint64      // the epoch in which it did
 	reserved        part
 
 	history *history.Store // nil until it is used

@@ -571,7 +571,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.host, j.joinedEpoch, j.stopReplication = h, q.Job.Run, n.stores.Replicate(h.Store, q.Job.Name, q.Job.Run)
-	j.graph, j.hostConfig = f.graph, f.config
+	j.graph, j.graphEpoch, j.hostConfig = f.graph, q.Job.Run, f.config
 	return nil
 }
 

@@ -17,21 +17,75 @@ import (
 // tables reads the tables that jobs serve. The leader of a job finds the owner of a key.
 type tables struct{ node *Node }
 
-// GetRow returns the committed row of a key.
+// GetRow returns the committed row of a key. Clients take the code NotFound for a missing row, so it is only for a job
+// or table that does not exist, and never for one that is not ready.
 func (t tables) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, api.RowTime)
 	defer cancel()
+	if api.Caller(ctx) != "" {
+		return t.answerNode(ctx, q)
+	}
+	ask, epochs := t.askJob, t.knownEpochs()
 	if q.Name == "" {
-		return t.askAllJobs(ctx, q)
+		ask = t.askAllJobs
+	}
+	a, err := ask(ctx, q)
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		if outdated := t.checkCurrent(ctx, q.Name, epochs); outdated != nil {
+			return nil, connect.NewError(connect.CodeUnavailable, outdated)
+		}
+	}
+	return a, err
+}
+
+// answerNode answers a node that takes this one for the leader of a job.
+func (t tables) answerNode(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
+	if _, err := t.node.findJob(ctx, q.Name); err != nil { // the caller may have learned of the job first
+		return nil, connect.NewError(connect.CodeUnavailable, api.Plain(err))
 	}
 	return t.askJob(ctx, q)
 }
 
-// askJob asks the leader of a job.
+// knownEpochs returns the epoch in this node's record of each job.
+func (t tables) knownEpochs() map[string]uint64 {
+	epochs := map[string]uint64{}
+	for _, j := range t.node.allJobs() {
+		r := j.currentRecord()
+		epochs[r.Name] = r.Run
+	}
+	return epochs
+}
+
+// checkCurrent returns an error if a job, or any job if the name is empty, may run in a later epoch than the known one.
+// That epoch may serve other tables.
+func (t tables) checkCurrent(ctx context.Context, name string, known map[string]uint64) error {
+	if err := t.node.syncIfOutdated(ctx); err != nil {
+		return err
+	}
+	for _, j := range t.node.control.State().GetJobs() {
+		if r := j.Job; (name == "" || name == r.Name) && !isOver(r) && r.Run > known[r.Name] {
+			return fmt.Errorf("job %s is starting; ask again", r.Name)
+		}
+	}
+	return nil
+}
+
+// askJob asks the leader of a job. The code FailedPrecondition says that the job does not run, and may have the table.
 func (t tables) askJob(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
-	return askRunning(ctx, t.node, q, api.Client.GetRow, func(e *epoch) (*nodev1.GetRowResponse, error) {
+	a, err := askRunning(ctx, t.node, q, api.Client.GetRow, func(e *epoch) (*nodev1.GetRowResponse, error) {
 		return api.ReadRow(ctx, e.flow, q)
 	})
+	if connect.CodeOf(err) == connect.CodeFailedPrecondition && t.node.job(q.Name).lacksTable(q.Table) {
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("job %s has no table %q", q.Name, q.Table))
+	}
+	return a, err
+}
+
+// lacksTable reports whether the latest epoch of the job has run in this process, and has not served a table.
+func (j *job) lacksTable(table string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.graph != nil && j.graphEpoch == j.record.Run && !slices.Contains(j.graph.ServedTables(), table)
 }
 
 // askRunning is [askLeader] for a request whose ctx ends after [api.RowTime]. If a client has sent the request, it
@@ -64,15 +118,22 @@ func (t tables) askAllJobs(ctx context.Context, q *nodev1.GetRowRequest) (a *nod
 	if err := t.node.checkCaughtUp(); err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
-	var serving []string
+	var serving, stopped []string
 	for _, j := range t.node.allJobs() {
 		r := j.currentRecord()
-		if r.Flow == "" || isOver(r) {
+		if r.Flow == "" {
+			continue
+		}
+		if isOver(r) {
+			stopped = append(stopped, r.Name)
 			continue
 		}
 		answer, why := t.askJob(ctx, &nodev1.GetRowRequest{Name: r.Name, Table: q.Table, Key: q.Key})
 		switch connect.CodeOf(why) {
-		case connect.CodeNotFound, connect.CodeFailedPrecondition, connect.CodeUnimplemented: // or it has just ended
+		case connect.CodeNotFound, connect.CodeUnimplemented:
+			continue
+		case connect.CodeFailedPrecondition: // it has just ended
+			stopped = append(stopped, r.Name)
 			continue
 		case connect.CodeUnavailable:
 			return nil, why
@@ -83,10 +144,27 @@ func (t tables) askAllJobs(ctx context.Context, q *nodev1.GetRowRequest) (a *nod
 	slices.Sort(serving)
 	switch {
 	case len(serving) == 0:
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no running job serves a table %q", q.Table))
+		return nil, t.errNotServed(ctx, q.Table, stopped)
 	case len(serving) > 1:
 		return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("the jobs %s serve a table %q; name one, "+
 			"as in /jobs/%s/tables/NAME/KEY", strings.Join(serving, ", "), q.Table, serving[0]))
 	}
 	return a, err
+}
+
+// errNotServed returns the error for a table that no running job serves. The table is unavailable if one of the jobs
+// that do not run may have it, as during a deployment.
+func (t tables) errNotServed(ctx context.Context, table string, stopped []string) error {
+	slices.Sort(stopped)
+	for _, name := range stopped {
+		if t.node.job(name).lacksTable(table) {
+			continue
+		}
+		_, err := t.askJob(ctx, &nodev1.GetRowRequest{Name: name, Table: table})
+		if connect.CodeOf(err) != connect.CodeNotFound {
+			return connect.NewError(connect.CodeUnavailable, fmt.Errorf("table %q may belong to job %s, which does "+
+				"not run; ask again after its deployment, or submit it", table, name))
+		}
+	}
+	return connect.NewError(connect.CodeNotFound, fmt.Errorf("no running job serves a table %q", table))
 }

@@ -121,3 +121,43 @@ func testTableRequests(t *testing.T) {
 	check("/jobs/y/tables/latest/7", 503, "does not run")
 	check("/tables/latest/7", 200, "7\n")
 }
+
+func TestTableOfStoppedJobIsUnavailable(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testTableOfStoppedJobIsUnavailable)
+}
+
+func testTableOfStoppedJobIsUnavailable(t *testing.T) {
+	d := &digitReader{testCluster: startCluster(t, "a", "b", "c")}
+	d.interval = 500 * time.Millisecond
+	check := func(through, table string, want int) {
+		t.Helper()
+		for _, route := range []string{"/tables/", "/jobs/x/tables/"} {
+			if code, text := call(t, d.http, "GET http://"+d.address(through)+route+table+"/7", ""); code != want {
+				t.Errorf("%s%s through %s: got %d %s, want %d", route, table, through, code, text, want)
+			}
+		}
+	}
+	runAndStop := func() {
+		if _, err := d.trySubmit("a", "x", "serve", -1); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range d.names {
+			d.awaitRise(name)
+		}
+		d.mustEnd("a", "x", nodev1.StopJobRequest_HOW_STOP)
+		for _, name := range d.names {
+			check(name, "latest", http.StatusServiceUnavailable)
+			check(name, "other", http.StatusNotFound)
+		}
+	}
+	runAndStop()
+
+	for _, name := range d.names { // in the end, no process has run the job
+		d.stop(name)
+		d.start(name, nil)
+		check(name, "latest", http.StatusServiceUnavailable)
+	}
+	d.awaitReady()
+	runAndStop()
+}
