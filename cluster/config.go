@@ -75,9 +75,10 @@ type Config struct {
 	// RestartBackoff is the wait before a restart. It doubles up to 10 s. Default 100 ms.
 	RestartBackoff time.Duration
 
-	// Token is needed for all requests to [Job.Handler], and ViewToken allows only those for metrics and status. Each
-	// is a token, env:NAME or @FILE. Without both, the handler relies on the service's login.
-	Token, ViewToken string
+	// Token allows all requests to [Job.Handler], ViewToken only those for metrics and status, and ReadToken only
+	// lookups in served tables. Each is a token, env:NAME or @FILE. Without any, the handler relies on the service's
+	// login.
+	Token, ViewToken, ReadToken string
 	// Inspect says whether the handler shows records and state: "on" or "off". By default it shows them to clients
 	// with the Token, or on the same machine.
 	Inspect string

@@ -83,6 +83,11 @@ func TestHandlerRights(t *testing.T) {
 			{cluster.Config{Inspect: "on", ReadOnly: true}, []request{
 				{records, nil, 200, "totals"}, {savepoint, nil, 403, "-read-only is Config.ReadOnly"},
 			}},
+			{cluster.Config{ReadToken: "read"}, []request{
+				{"GET /tables/totals/0", nil, 401, "-read-token is Config.ReadToken"},
+				{"GET /tables/none/0", []string{"Authorization", "Bearer read"}, 404, "serves totals"},
+				{"POST /stop", []string{"Authorization", "Bearer read"}, 403, "Config.ReadToken"},
+			}},
 			{cluster.Config{Token: "all", ViewToken: "view"}, []request{
 				{"GET /why", nil, 401, "-token is Config.Token"},
 				{"GET /why", []string{"Authorization", "Bearer view"}, 200, "sums"},

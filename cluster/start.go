@@ -151,6 +151,9 @@ func (j *Job) Wait() error {
 //
 //	mux.Handle("/admin/flows/", login(job.Handler()))
 //
+// A ServeMux redirects a path with empty or dot segments before the handler sees it, which changes a key such as
+// "/cart". Clients must therefore percent-encode the keys of lookups, as in tables/pages?key=%2Fcart.
+//
 // Without a Token in the [Config], any client that reaches it may see keys and stop the job, so put it behind the
 // service's login. It accepts any Host header, and refuses actions that a page of another site requests. After the end
 // of the job it shows how that has ended.

@@ -11,8 +11,10 @@ import (
 // Serve lets clients look up the rows of a table while the flow runs: as JSON at
 // GET /tables/NAME/KEY, and by the TableService of the node API. A single process needs
 // the flag -http. In a cluster, any node answers. Requests need the credentials of the
-// port. KEY is the text of a string or an [encoding.TextUnmarshaler], and JSON for other
-// keys, such as 42. A service that embeds the flow reads rows with cluster.Job.Row.
+// port, such as its -read-token. KEY is the text of a string or an
+// [encoding.TextUnmarshaler], and JSON for other keys, such as 42. It is percent-encoded,
+// and may also be given as /tables/NAME?key=KEY. A service that embeds the flow reads rows
+// with cluster.Job.Row.
 //
 // A read sees the latest committed checkpoint, so no failure takes back what it returns,
 // and a change becomes visible after up to one checkpoint interval. During a restart or a

@@ -70,7 +70,9 @@ func Embed(e Embedding) (r Embedded, err error) {
 		return cause, remedy
 	}
 	s := &a.settings
-	r.Guard, err = newGuard(token, access.Limits{ViewToken: s.ViewToken, Inspect: s.Inspect, ReadOnly: s.ReadOnly})
+	r.Guard, err = newGuard(token, access.Limits{
+		ViewToken: s.ViewToken, ReadToken: s.ReadToken, Inspect: s.Inspect, ReadOnly: s.ReadOnly,
+	})
 	return r, err
 }
 

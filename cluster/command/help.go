@@ -23,7 +23,7 @@ var flagTopics = []topic{
 	{"Goals", "latency recovery memory disk spill-dir"},
 	{"Speed", "governor balance credits credit-bytes linger batch batch-checkpoint"},
 	{"Tuner", "tune tune-also tune-processors tune-max-parallelism"},
-	{"Access to -http", "token view-token inspect read-only allow-host"},
+	{"Access to -http", "token view-token read-token inspect read-only allow-host"},
 	{"Messages", "log-level log-format quiet verbose picture"},
 }
 

@@ -43,6 +43,7 @@ type nodeFlags struct {
 	Insecure           bool          `help:"speak plain text on a network that others can reach"`
 	Token              string        `help:"for requests without a certificate: the token, env:NAME or @FILE"`
 	ViewToken          string        `help:"token that only shows figures: the token, env:NAME or @FILE"`
+	ReadToken          string        `help:"token that only reads served tables: the token, env:NAME or @FILE"`
 	Inspect            string        `want:"on or off" help:"serve records and state; default locally or with a token"`
 	ReadOnly           bool          `help:"refuse all actions of clients, such as submit and stop"`
 	AllowHost          []string      `help:"further names by which this machine may ask without a token"`
@@ -114,7 +115,9 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, controller *memory.Contro
 	if err := cmp.Or(f.check(), f.normalize(), m.CheckGoal(int64(f.Memory))); err != nil {
 		return c, nil, &usageError{err}
 	}
-	guard, err := newGuard(f.Token, access.Limits{ViewToken: f.ViewToken, Inspect: f.Inspect, ReadOnly: f.ReadOnly})
+	guard, err := newGuard(f.Token, access.Limits{
+		ViewToken: f.ViewToken, ReadToken: f.ReadToken, Inspect: f.Inspect, ReadOnly: f.ReadOnly,
+	})
 	if err != nil {
 		return c, nil, err
 	}
@@ -135,7 +138,7 @@ func (a *app) nodeConfig(f *nodeFlags) (c node.Config, controller *memory.Contro
 
 	c = node.Config{
 		Cluster: f.ClusterConfig, Dir: f.Data, SpillDir: f.SpillDir, Token: guard.Token, Hosts: f.AllowHost,
-		ViewToken: guard.ViewToken, Inspect: guard.Inspect, ReadOnly: guard.ReadOnly,
+		ViewToken: guard.ViewToken, ReadToken: guard.ReadToken, Inspect: guard.Inspect, ReadOnly: guard.ReadOnly,
 		Memory: cmp.Or(int64(f.Memory), m.Available()), Log: newLogger(a.out, f.LogLevel, f.LogFormat),
 		Link: link.Config{Name: f.Name, Address: f.Listen, Cluster: f.Cluster, Insecure: f.Insecure},
 

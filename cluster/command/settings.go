@@ -60,6 +60,7 @@ type settings struct {
 	HTTP      string   `flag:"http" help:"address for console and metrics, such as localhost:8080"`
 	AllowHost []string `help:"further names by which this machine may ask -http without a token"`
 	ViewToken string   `help:"token for -http that only shows figures: the token, env:NAME or @FILE"`
+	ReadToken string   `help:"token for -http that only reads tables: the token, env:NAME or @FILE"`
 	Inspect   string   `want:"on or off" help:"serve records and state at -http; default locally or with a token"`
 	ReadOnly  bool     `help:"refuse all actions at -http, such as stop"`
 	Picture   string   `help:"SVG file for a chart of the run, written at its end"`

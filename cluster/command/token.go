@@ -27,26 +27,35 @@ func (a *app) tokenFlag() *param { return selectParams(a.clusterFlags, "token")[
 // serverGuard returns the guard of -http. Only the command line sets its tokens: FLYBALL_TOKEN is for clusters, and
 // programs that have run beside one stay open to their monitors.
 func (a *app) serverGuard() (g access.Guard, err error) {
-	s, token := &a.settings, ""
-	if a.tokenFlag().set {
-		token = a.cluster.Token
-		if token == "" {
-			return g, usagef("-token is empty; give a token, env:NAME or @FILE")
-		}
+	s := &a.settings
+	token, err := explicitToken(a.tokenFlag())
+	if err != nil {
+		return g, err
 	}
 	limits := access.Limits{Inspect: s.Inspect, ReadOnly: s.ReadOnly}
-	if selectParams(a.settingFlags, "view-token")[0].set {
-		limits.ViewToken = s.ViewToken
-		if s.ViewToken == "" {
-			return g, usagef("-view-token is empty; give a token, env:NAME or @FILE")
-		}
+	if limits.ViewToken, err = explicitToken(selectParams(a.settingFlags, "view-token")[0]); err != nil {
+		return g, err
+	}
+	if limits.ReadToken, err = explicitToken(selectParams(a.settingFlags, "read-token")[0]); err != nil {
+		return g, err
 	}
 	g, err = newGuard(token, limits)
 	g.Hosts = append([]string{s.HTTP}, s.AllowHost...)
 	return g, err
 }
 
-// newGuard returns a guard with the tokens that two flags have or refer to.
+// explicitToken returns the value of a token's flag if the command line sets it, and otherwise "".
+func explicitToken(flag *param) (string, error) {
+	switch {
+	case !flag.set:
+		return "", nil
+	case flag.value.IsZero():
+		return "", usagef("-%s is empty; give a token, env:NAME or @FILE", flag.name)
+	}
+	return flag.value.String(), nil
+}
+
+// newGuard returns a guard with the tokens that the flags have or refer to.
 func newGuard(token string, flags access.Limits) (g access.Guard, err error) {
 	g.Limits = flags
 	if g.Token, err = readToken("-token", token); err != nil {
@@ -55,11 +64,19 @@ func newGuard(token string, flags access.Limits) (g access.Guard, err error) {
 	if g.ViewToken, err = readToken("-view-token", flags.ViewToken); err != nil {
 		return g, err
 	}
-	if g.ViewToken != "" && g.ViewToken == g.Token {
+	if g.ReadToken, err = readToken("-read-token", flags.ReadToken); err != nil {
+		return g, err
+	}
+	switch {
+	case g.ViewToken != "" && g.ViewToken == g.Token:
 		return g, usagef("-view-token is the same as -token, which allows everything; choose another one")
+	case g.ReadToken != "" && g.ReadToken == g.Token:
+		return g, usagef("-read-token is the same as -token, which allows everything; choose another one")
+	case g.ReadToken != "" && g.ReadToken == g.ViewToken:
+		return g, usagef("-read-token is the same as -view-token, which has other rights; choose another one")
 	}
 	return g, nil
 }
 
 // rightsFlags limit the clients of a server. They are no arguments of a job, which are stored and shown.
-var rightsFlags = []string{"view-token", "inspect", "read-only"}
+var rightsFlags = []string{"view-token", "read-token", "inspect", "read-only"}

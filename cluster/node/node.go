@@ -50,6 +50,8 @@ type Config struct {
 	Token string
 	// ViewToken authorizes requests for figures only: their answers have no keys, flags or texts of errors.
 	ViewToken string
+	// ReadToken authorizes only lookups in served tables.
+	ReadToken string
 	// Inspect says whether clients may tap records and read state: "on", "off", or "" for those that have credentials
 	// or are on the same machine.
 	Inspect string

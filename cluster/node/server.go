@@ -21,7 +21,9 @@ func (n *Node) serve() {
 	hosts := slices.Concat([]string{n.Link.Name, n.Link.Address, n.Cluster.Address}, n.Cluster.Join, n.Hosts)
 	guard := access.Guard{
 		Token: n.Token, TLS: n.Link.TLS != nil, Hosts: hosts,
-		Limits: access.Limits{ViewToken: n.ViewToken, Inspect: n.Inspect, ReadOnly: n.ReadOnly},
+		Limits: access.Limits{
+			ViewToken: n.ViewToken, ReadToken: n.ReadToken, Inspect: n.Inspect, ReadOnly: n.ReadOnly,
+		},
 	}
 	n.server = api.New(api.Config{
 		Process: b, Cluster: b, Name: n.Link.Name, Address: n.Addr().String(),

@@ -22,7 +22,7 @@ import (
 
 // A Guard decides which requests a server answers. Everyone may ask for /healthz, /readyz and /readyz/node.
 type Guard struct {
-	// Token authorizes requests that come without a client certificate. If neither it, ViewToken nor TLS is set,
+	// Token authorizes requests that come without a client certificate. Without any token and without TLS,
 	// requests need no credentials.
 	Token string
 	Limits
@@ -44,6 +44,8 @@ type Guard struct {
 type Limits struct {
 	// ViewToken authorizes requests that only need the right [View].
 	ViewToken string
+	// ReadToken authorizes requests that only need the right [Read].
+	ReadToken string
 	// Inspect says who has the right [Records]: with "on" all who have [Inspect], with "off" nobody. Otherwise a client
 	// needs credentials, or must be on the same machine.
 	Inspect string
@@ -74,7 +76,9 @@ func (g Guard) Handler(h http.Handler) http.Handler {
 }
 
 // IsOpen reports whether requests need no credentials.
-func (g Guard) IsOpen() bool { return g.Token == "" && g.ViewToken == "" && !g.TLS }
+func (g Guard) IsOpen() bool {
+	return g.Token == "" && g.ViewToken == "" && g.ReadToken == "" && !g.TLS
+}
 
 // admit returns the rights of a request. With an error it has none.
 func (g Guard) admit(req *http.Request, hosts []string) (Grant, error) {
@@ -92,7 +96,13 @@ func (g Guard) admit(req *http.Request, hosts []string) (Grant, error) {
 	case hasToken(req, g.ViewToken):
 		const why = "the token is that of -view-token, which only shows figures; give that of -token, or a certificate"
 		grant.Who += " with the view token"
-		grant.refusals = [rights]string{Inspect: why, Records: why, Operate: why}
+		grant.refusals = [rights]string{Read: why, Inspect: why, Records: why, Operate: why}
+		return grant, nil
+	case hasToken(req, g.ReadToken):
+		const why = "the token is that of -read-token, which only reads served tables; give that of -token, or a " +
+			"certificate"
+		grant.Who += " with the read token"
+		grant.refusals = [rights]string{View: why, Inspect: why, Records: why, Operate: why}
 		return grant, nil
 	case !g.IsOpen():
 		return grant.refuseAll(connect.CodeUnauthenticated, g.whyUnauthorized(req))
@@ -124,8 +134,14 @@ func isLocal(req *http.Request) bool {
 
 func (g Guard) whyUnauthorized(req *http.Request) string {
 	flag := "-token"
-	if g.Token == "" && g.ViewToken != "" {
+	switch {
+	case g.Token != "":
+	case g.ViewToken != "" && g.ReadToken != "":
+		flag = "-view-token or -read-token"
+	case g.ViewToken != "":
 		flag = "-view-token"
+	case g.ReadToken != "":
+		flag = "-read-token"
 	}
 	switch {
 	case tokenOf(req) != "":

@@ -10,11 +10,12 @@ import (
 // A Right allows some requests.
 type Right int
 
-// The rights. Who has Records or Operate also has Inspect, and who has Inspect also has View.
+// The rights. Who has Records or Operate also has Inspect, and who has Inspect also has View and Read.
 const (
 	Probe   Right = iota // ask whether the server is alive and ready; everyone has it
 	View                 // see figures, history and metrics
-	Inspect              // see keys, flags, logs, profiles, rows of served tables and the texts of errors
+	Read                 // look up rows of served tables
+	Inspect              // see keys, flags, logs, profiles and the texts of errors
 	Records              // tap records and read state
 	Operate              // change jobs and nodes
 	rights

@@ -12,11 +12,11 @@ import (
 // that has called it from the path, unless [http.StripPrefix] has done so.
 func Mounted(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		asked, rest := req.URL, req.URL.EscapedPath()
+		asked, rest := req.URL, rawPath(req.URL)
 		if u, err := url.ParseRequestURI(req.RequestURI); err == nil {
 			asked = u
 		}
-		whole := asked.EscapedPath()
+		whole := rawPath(asked)
 		removed := segments(strings.TrimSuffix(strings.TrimSuffix(whole, rest), "/"))
 		parts, mount := segments(rest), mountOf(req.Pattern)
 		isStripped := len(removed) >= len(mount) && begins(removed[len(removed)-len(mount):], mount)
@@ -32,8 +32,7 @@ func Mounted(h http.Handler) http.Handler {
 		}
 
 		local := req.Clone(req.Context())
-		local.URL.RawPath = rest
-		local.URL.Path, _ = url.PathUnescape(rest) // it consists of escaped segments
+		local.URL.Path, local.URL.RawPath = unescape(rest), rest
 		h.ServeHTTP(w, local)
 	})
 }
@@ -59,7 +58,6 @@ func mountOf(pattern string) []string {
 // begins reports whether the segments of a path begin with a pattern.
 func begins(path, pattern []string) bool {
 	return len(path) >= len(pattern) && slices.EqualFunc(path[:len(pattern)], pattern, func(got, want string) bool {
-		unescaped, _ := url.PathUnescape(got)
-		return got == want || unescaped == want || strings.HasPrefix(want, "{")
+		return got == want || unescape(got) == want || strings.HasPrefix(want, "{")
 	})
 }

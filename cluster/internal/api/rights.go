@@ -20,19 +20,22 @@ var rights = map[string]access.Right{
 	"GET /readyz":      access.Probe,
 	"GET /readyz/node": access.Probe,
 
-	"GET /{$}":                     access.View,
-	"GET /console/{file}":          access.View,
-	"GET /jobs/{name}":             access.View,
-	"GET /jobs/{name}/{$}":         access.View,
-	"/jobs/{name}/{page...}":       access.View,
-	metricsRoute:                   access.View,
-	"GET /why":                     access.View,
-	"GET /workload":                access.View,
-	profilesRoute:                  access.Inspect,
-	"GET /tables/{table}/{key...}": access.Inspect,
-	"GET /jobs/{name}/tables/{table}/{key...}": access.Inspect,
-	"POST /savepoint":                          access.Operate,
-	"POST /stop":                               access.Operate,
+	"GET /{$}":               access.View,
+	"GET /console/{file}":    access.View,
+	"GET /jobs/{name}":       access.View,
+	"GET /jobs/{name}/{$}":   access.View,
+	"/jobs/{name}/{page...}": access.View,
+	metricsRoute:             access.View,
+	"GET /why":               access.View,
+	"GET /workload":          access.View,
+	profilesRoute:            access.Inspect,
+	"POST /savepoint":        access.Operate,
+	"POST /stop":             access.Operate,
+
+	"GET /tables/{table}":                      access.Read,
+	"GET /tables/{table}/{key...}":             access.Read,
+	"GET /jobs/{name}/tables/{table}":          access.Read,
+	"GET /jobs/{name}/tables/{table}/{key...}": access.Read,
 
 	"AdminService/DeleteCheckpoint": access.Operate,
 	"AdminService/ListCheckpoints":  access.View,
@@ -82,7 +85,7 @@ var rights = map[string]access.Right{
 	"StatusService/GetStatus":   access.View,
 	"StatusService/WatchStatus": access.View,
 
-	"TableService/GetRow": access.Inspect,
+	"TableService/GetRow": access.Read,
 
 	"TierService/ListTiers":      access.Inspect,
 	"TierService/MeasureTier":    access.Operate,
@@ -113,7 +116,7 @@ func (r *router) Handle(pattern string, h http.Handler) {
 		if !permit(w, req, pattern) {
 			return
 		}
-		if isViewer(req.Context()) {
+		if isViewer(req.Context()) && rights[pattern] != access.Read { // GetRow hides the errors of lookups
 			w = &errorHider{ResponseWriter: w}
 		}
 		h.ServeHTTP(w, req)

@@ -72,7 +72,7 @@ func New(c Config) *Server {
 	}
 	s.closing, s.beginClosing = context.WithCancel(context.Background())
 	routes := s.routes()
-	public := http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(routes), MaxRequest)
+	public := http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(withEscapedKeys(routes)), MaxRequest)
 
 	s.clients = s.newHTTPServer(withHeaders(c.Guard.Handler(public)))
 	s.clients.ReadHeaderTimeout, s.clients.IdleTimeout = 5*time.Second, time.Minute

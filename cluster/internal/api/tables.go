@@ -50,13 +50,18 @@ func ReadRow(ctx context.Context, j RowReader, q *nodev1.GetRowRequest) (*nodev1
 // are not searched for passwords.
 func (s services) registerTables(mux *router) {
 	mux.Handle(nodev1connect.NewTableServiceHandler(s, connect.WithReadMaxBytes(MaxRequest)))
-	mux.HandleFunc("GET /tables/{table}/{key...}", s.serveRow)
-	mux.HandleFunc("GET /jobs/{name}/tables/{table}/{key...}", s.serveRow)
+	for _, route := range []string{"GET /tables/{table}", "GET /jobs/{name}/tables/{table}"} {
+		mux.HandleFunc(route, s.serveRow)
+		mux.HandleFunc(route+"/{key...}", s.serveRow)
+	}
 }
 
 // GetRow reads a row.
 func (s services) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
 	a, err := s.Process.GetRow(ctx, q)
+	if connect.CodeOf(err) == connect.CodeNotFound { // it has only names of jobs and tables
+		err = publicErrorf(connect.CodeNotFound, "%w", Plain(err))
+	}
 	if err != nil {
 		return nil, s.server.convertError(ctx, err)
 	}
@@ -65,14 +70,23 @@ func (s services) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.
 
 // serveRow serves a row as JSON.
 func (s services) serveRow(w http.ResponseWriter, req *http.Request) {
-	q := &nodev1.GetRowRequest{Name: req.PathValue("name"), Table: req.PathValue("table"), Key: req.PathValue("key")}
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if !utf8.ValidString(q.Name) || !utf8.ValidString(q.Table) || !utf8.ValidString(q.Key) {
-		writeError(w, http.StatusBadRequest, errors.New("the path is not UTF-8"))
+	key, err := keyOf(req)
+	if err != nil {
+		writeError(w, http.StatusBadRequest, err)
 		return
 	}
+	q := &nodev1.GetRowRequest{Name: req.PathValue("name"), Table: req.PathValue("table"), Key: key}
+	if !utf8.ValidString(q.Name) || !utf8.ValidString(q.Table) || !utf8.ValidString(q.Key) {
+		writeError(w, http.StatusBadRequest, errors.New("the URL is not UTF-8"))
+		return
+	}
+
 	a, err := s.GetRow(req.Context(), q)
+	if err == nil && !a.Found && a.Checkpoint == 0 {
+		err = fmt.Errorf("table %q is not ready before the first checkpoint; ask again", q.Table)
+	}
 	if err != nil {
 		code := cmp.Or(rowStatuses[connect.CodeOf(err)], http.StatusServiceUnavailable)
 		if code == http.StatusServiceUnavailable {

@@ -25,8 +25,8 @@ import (
 
 // The tokens of all servers.
 const (
-	full, view = "full-token", "view-token"
-	tokens     = " -token " + full + " -view-token " + view
+	full, view, read = "full-token", "view-token", "read-token"
+	tokens           = " -token " + full + " -view-token " + view + " -read-token " + read
 )
 
 // A program runs command lines in this process.
@@ -167,8 +167,8 @@ func requests(job string) []string {
 	return all
 }
 
-// checkAll asks everything about a job as a viewer and without credentials. It returns the marks that the full token
-// gets.
+// checkAll asks everything about a job as a viewer, as a reader and without credentials. It returns the marks that the
+// full token gets.
 func (p program) checkAll(address, job string, more ...string) (shown []string) {
 	for _, request := range append(requests(job), more...) {
 		status, body := p.ask(address, view, request, job)
@@ -181,11 +181,16 @@ func (p program) checkAll(address, job string, more ...string) (shown []string) 
 		if strings.Contains(body, mark) || !isProbe && !strings.Contains(body, "the token is wrong") {
 			p.Errorf("%s of %s: a stranger gets %d, %s", request, job, status, around(body))
 		}
+		status, body = p.ask(address, read, request, job)
+		isAllowed := isProbe || strings.Contains(request, "/tables/") || request == "TableService/GetRow"
+		if strings.Contains(body, mark) || isAllowed == strings.Contains(body, "only reads served tables") {
+			p.Errorf("%s of %s: a reader gets %d, %s", request, job, status, around(body))
+		}
 		if changes.MatchString(request) {
 			continue
 		}
 		status, body = p.ask(address, full, request, job)
-		if status == http.StatusForbidden || strings.Contains(body, view) {
+		if status == http.StatusForbidden || strings.Contains(body, view) || strings.Contains(body, read) {
 			p.Errorf("%s of %s: the full token gets %d, %s", request, job, status, around(body))
 		}
 		for _, m := range marks {
@@ -248,6 +253,8 @@ func TestProcess(t *testing.T) {
 		{"top" + to + view, " waits for something outside the flow"},
 		{"top -o json" + to + view, `"verdict": "VERDICT_WAITING"`},
 		{alone + " -token a -view-token a", "-view-token is the same as -token"},
+		{alone + " -token a -read-token a", "-read-token is the same as -token"},
+		{alone + " -view-token a -read-token a", "-read-token is the same as -view-token"},
 		{alone + " -view-token @" + t.TempDir() + "/none", "-view-token: "},
 	} {
 		p.await(regexp.QuoteMeta(c.want), func() string { return p.run(c.line) })
