@@ -29,6 +29,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 		g.checkEventTimes()
 		g.plan.MarkCompleteness()
 		g.warnOfRawJoins()
+		g.warnHeldRows()
 		g.warnUnconsumed()
 		g.warnNearMisses()
 		g.warnKeyedCopies()
