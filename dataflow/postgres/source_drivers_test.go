@@ -75,3 +75,26 @@ func TestValuesAsWithPgx(t *testing.T) {
 		t.Errorf("got\n%v, want\n%v, %v", got, want, err)
 	}
 }
+
+// The null of JSON leaves a pointer nil, as with pgx. The sink writes it back where the column takes no NULL.
+func TestJSONNull(t *testing.T) {
+	t.Parallel()
+	type row struct {
+		Object, Required *struct{ N int }
+		Number           *int
+		Numbers          []*int
+		Text             *string
+	}
+	f := newFeedFlow(t, pgtest.New(t, `CREATE TABLE v (id int PRIMARY KEY, object jsonb, required jsonb NOT NULL,
+		number json, numbers jsonb[], text jsonb); CREATE TABLE copy (LIKE v INCLUDING ALL);
+		INSERT INTO v VALUES (1, 'null', 'null', ' null ', '{0,"null"}', 'null')`))
+	f.tables = append(f.tables, func(feed *postgres.Feed) {
+		rows := postgres.ReadTable[int, row](feed, "v", "v", postgres.FixedKeys())
+		postgres.WriteTable(rows, "copy", postgres.Target{Database: f.from, Table: "copy"})
+	})
+	f.start()
+	f.awaitThat("row", func() bool { return f.Value("TABLE copy") != "" })
+	if got, want := f.Value("TABLE copy"), "1|NULL|null|NULL|{0,NULL}|null"; got != want {
+		t.Errorf("the copy has %s, want %s", got, want)
+	}
+}

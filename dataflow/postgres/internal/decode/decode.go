@@ -100,8 +100,9 @@ func pointerSetter(t reflect.Type, oid uint32) setter {
 	if set == nil {
 		return nil
 	}
+	isDocument := schema.IsDocument(t, oid, scanner)
 	return func(text []byte, p unsafe.Pointer) error {
-		if text == nil {
+		if text == nil || isDocument && string(bytes.TrimSpace(text)) == "null" {
 			return nil
 		}
 		v := reflect.New(t.Elem()).UnsafePointer()
@@ -116,9 +117,8 @@ func is(oid uint32, types ...uint32) bool { return oid == unknown || slices.Cont
 // valueSetter is setterOf for text that is not nil.
 func valueSetter(t reflect.Type, oid uint32) setter {
 	isBytes := t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
-	isJSON := oid == pgtype.JSONOID || oid == pgtype.JSONBOID
 	switch {
-	case isJSON && t.Kind() != reflect.String && !isBytes:
+	case schema.IsDocument(t, oid, scanner):
 		return func(text []byte, p unsafe.Pointer) error {
 			return json.Unmarshal(text, reflect.NewAt(t, p).Interface())
 		}

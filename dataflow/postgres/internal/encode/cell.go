@@ -33,6 +33,9 @@ func Cells(fields []schema.Field, columns []schema.Column) ([]Cell, error) {
 		cells[i] = Cell{Field: f, Column: c, append: appenderOf(f.Type, c.Base)}
 		cells[i].isPlain = f.Type.PkgPath() == "" && f.Type.Kind() <= reflect.Float64 ||
 			f.Type == reflect.TypeFor[time.Time]()
+		if c.NotNull && schema.IsDocument(f.Type, c.Base, valuer) { // nil can only be the null of JSON
+			cells[i].append = valueAppender(f.Type, c.Base)
+		}
 		if f.Dynamic != nil {
 			cells[i].append = func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 				if grown, ok := f.Dynamic.Append(dst, *(*string)(p)); ok {

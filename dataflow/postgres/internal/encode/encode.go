@@ -89,9 +89,8 @@ func appenderOf(t reflect.Type, oid uint32) appender {
 // valueAppender is appenderOf for values that are not nil.
 func valueAppender(t reflect.Type, oid uint32) appender {
 	isBytes := t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
-	isJSON := oid == pgtype.JSONOID || oid == pgtype.JSONBOID
 	switch {
-	case isJSON && t.Kind() != reflect.String && !isBytes:
+	case schema.IsDocument(t, oid, valuer):
 		return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			text, err := json.Marshal(reflect.NewAt(t, p).Interface())
 			return append(dst, text...), err
