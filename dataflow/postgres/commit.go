@@ -131,6 +131,7 @@ func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart,
 	}
 
 	p.Plan, p.Refuse = plan, refuseOnce(c.refused, site.Refuse)
+	p.Merged = p.sink.noteMerge
 	if isSuperseded {
 		p.Refuse = refuseOnce(c.refused, func(any, error) error { site.Count("superseded", 1); return nil })
 	}

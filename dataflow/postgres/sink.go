@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type sink struct {
 	commits *sessions
 	aside   *sessions // for the requests of writers, and those during a commit
 
+	merges    sync.Map // the kinds that noteMerge has logged
 	hasLedger atomic.Bool
 	opening   opening // Claim sets it, and commits use it
 }

@@ -22,6 +22,9 @@ type Layout struct {
 	// Keys is the number of columns of the key. If it is 0, records are appended. Otherwise each begins with one more
 	// column, which is true for a deletion.
 	Keys int
+	// KeyTypes has the type in SQL that each column of the key has in the flow, or "" for a type of Go that has none.
+	// Earlier releases have not stored it.
+	KeyTypes []string `json:",omitempty"`
 }
 
 // An Encoder makes the records for a table.
@@ -60,6 +63,9 @@ func NewEncoder(
 	}
 
 	e.Layout.Keys = len(e.key)
+	for _, c := range e.key {
+		e.Layout.KeyTypes = append(e.Layout.KeyTypes, keyTypeOf(c.Field))
+	}
 	for _, c := range slices.Concat(e.key, e.row) {
 		e.Layout.Columns = append(e.Layout.Columns, c.Column.Name)
 	}

@@ -53,8 +53,7 @@ func (c change) row() rowID {
 	if c.Plan.keys == 0 {
 		return rowID{c.Plan, c.id()}
 	}
-	tab := []byte("\t")
-	return rowID{c.Plan, string(bytes.Join(bytes.SplitN(c.record, tab, c.Plan.keys+2)[1:c.Plan.keys+1], tab))}
+	return rowID{c.Plan, string(c.Plan.keyOf(c.record))}
 }
 
 func (c change) refuse() error {
@@ -63,7 +62,7 @@ func (c change) refuse() error {
 
 func (h *halver) write(ctx context.Context, writes []Write) error {
 	for _, w := range writes {
-		if err := h.exec(ctx, w.Plan.create); err != nil {
+		if err := h.exec(ctx, w.Plan.create, w.Plan.createHistory); err != nil {
 			return err
 		}
 		if err := h.try(ctx, &w); err != nil { // no record is to blame
@@ -152,16 +151,16 @@ func (h *halver) try(ctx context.Context, w *Write, changes ...change) error {
 	if err := h.exec(ctx, "SAVEPOINT records"); err != nil {
 		return err
 	}
-	p, finish := w.Plan, "RELEASE records"
+	p, finish := w.Plan, []string(nil)
 	if p.keys > 0 {
-		finish = fmt.Sprintf("%s; %s; %s; TRUNCATE %s; %s", p.delete, p.upsert, w.List, p.stage, finish)
+		finish = []string{w.List, p.mark, p.recall, p.delete, p.upsert, p.remember, "TRUNCATE " + p.stage}
 	}
 	for _, c := range changes {
 		h.add(p, c.record)
 	}
 	err := h.copy(ctx, p)
 	if err == nil {
-		err = h.exec(ctx, finish)
+		err = h.exec(ctx, append(finish, "RELEASE records")...)
 	}
 	if IsRefusal(err) {
 		return cmp.Or(h.exec(ctx, "ROLLBACK TO records; RELEASE records"), err)

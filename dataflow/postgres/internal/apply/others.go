@@ -16,15 +16,6 @@ import (
 // portion is the number of keys in a piece of a list, and of the rows that one transaction of a sweep deletes.
 const portion = 4096
 
-// stagedKey returns the columns of the key in the stage.
-func (p *Plan) stagedKey() string {
-	names := make([]string, p.keys)
-	for i := range names {
-		names[i] = fmt.Sprint("c", i)
-	}
-	return strings.Join(names, ", ")
-}
-
 // StagedKeys returns a query for the keys of the upserts in the stage, in pieces. Each has a number and a bytea.
 func (p *Plan) StagedKeys() string {
 	return fmt.Sprintf("SELECT min(n), convert_to(array_agg(ROW(%s))::text, 'UTF8') FROM %s WHERE NOT deletes "+
@@ -57,16 +48,14 @@ ANALYZE pg_temp.flyball_others (n)`
 // FindOthers finds the rows whose keys are not among the pieces of [Plan.StagedKeys] that a query has. The connection
 // is in no transaction.
 func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*Others, error) {
-	var equal []string
-	for i, c := range p.columns[:p.keys] {
-		equal = append(equal, fmt.Sprintf("t.%s = k.c%d", c.SQL, i))
-	}
 	_, err := conn.Exec(ctx, fmt.Sprintf(findOthers, p.stagedKey(), schema.List(p.columns[:p.keys]),
-		p.Table.SQL, pieces, strings.Join(equal, " AND ")))
+		p.Table.SQL, pieces, p.hasKey("k")))
 	if err != nil {
 		return nil, err
 	}
 	o := &Others{Plan: *p, conn: conn}
+	o.Plan.coarseKey = coarseKey{} // the keys are the table's own
+	o.Plan.planChanges(0)
 	o.query, o.Plan.isParent = "SELECT true, "+p.stagedKey()+strings.Repeat(", NULL", len(p.columns)-p.keys), false
 	return o, conn.QueryRow(ctx, "SELECT count(*) FROM pg_temp.flyball_others", pgx.QueryExecModeExec).Scan(&o.Count)
 }

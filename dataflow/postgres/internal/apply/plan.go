@@ -16,17 +16,18 @@ import (
 // A Plan has the statements that write records to a table. Their names come from the catalog.
 //
 // Rows are appended by COPY. Changes are copied to a temporary table, the stage, with their numbers. One statement
-// deletes and one upserts the rows that the last change of each key there asks for. So the database decides which keys
-// are equal.
+// deletes and one upserts the rows that the last change of each key there asks for.
 type Plan struct {
 	Table *schema.Table
 
 	columns  []schema.Column
 	keys     int
+	key      []keyColumn
 	isParent bool // it takes changes, and a foreign key refers to it
 
 	copy                          string
 	stage, create, delete, upsert string // empty if rows are appended
+	coarseKey                            // empty unless the table may merge keys of the flow
 }
 
 // NewPlan returns the plan for a layout. Plans of one transaction need different slots.
@@ -49,7 +50,14 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 		p.copy = fmt.Sprintf("COPY %s (%s) FROM STDIN", t.SQL, schema.List(p.columns))
 		return p, nil
 	}
-	p.planChanges(slot)
+	if err := p.describeKey(ctx, conn, l.KeyTypes); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(p.key, keyColumn.isCoarse) {
+		p.planCoarseChanges(slot)
+	} else {
+		p.planChanges(slot)
+	}
 	const isParent = "SELECT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE confrelid = $1)"
 	return p, conn.QueryRow(ctx, isParent, t.OID).Scan(&p.isParent)
 }
@@ -58,16 +66,39 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 func (p *Plan) Columns() (key, others []schema.Column) { return p.columns[:p.keys], p.columns[p.keys:] }
 
 func (p *Plan) planChanges(slot int) {
-	var selected, staged, equal, set []string
+	p.planStage(slot)
+	p.copy = "COPY " + p.stage + " FROM STDIN"
+	last := fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s ORDER BY %[1]s, n DESC)", p.stagedKey(), p.stage)
+	p.delete = fmt.Sprintf("DELETE FROM %s t USING %s s WHERE s.deletes AND %s", p.Table.SQL, last, p.hasKey("s"))
+	p.planUpsert(last)
+}
+
+// planStage plans a stage that has some more columns than the records.
+func (p *Plan) planStage(slot int, more ...string) {
+	var selected []string
 	for i, c := range p.columns {
-		name := fmt.Sprint("c", i)
-		staged = append(staged, name)
 		if i < p.keys {
-			selected = append(selected, c.SQL+" AS "+name)
-			equal = append(equal, fmt.Sprintf("t.%s = s.%s", c.SQL, name))
+			selected = append(selected, fmt.Sprintf("%s%s AS c%d", c.SQL, p.key[i].collate, i))
 		} else {
 			// The type below a domain takes the NULL of a deletion.
-			selected = append(selected, fmt.Sprintf("coalesce(%s, NULL) AS %s", c.SQL, name))
+			selected = append(selected, fmt.Sprintf("coalesce(%s, NULL) AS c%d", c.SQL, i))
+		}
+	}
+	selected = append(selected, more...)
+
+	// The stage lasts as long as the connection. It gets another name when the types of the columns change.
+	sum := sha256.Sum256(fmt.Append(nil, slot, p.Table.OID, selected, p.columns))
+	p.stage = fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
+	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s ON COMMIT DELETE ROWS AS SELECT 0::bigint AS n, "+
+		"false AS deletes, %s FROM %s WITH NO DATA", p.stage, strings.Join(selected, ", "), p.Table.SQL)
+}
+
+// planUpsert plans the upserts among the changes of a query, which has one for each row. They also set some columns of
+// the key.
+func (p *Plan) planUpsert(changes string, ofKey ...string) {
+	var set []string
+	for i, c := range p.columns {
+		if i >= p.keys || slices.Contains(ofKey, c.SQL) {
 			set = append(set, fmt.Sprintf("%s = excluded.%[1]s", c.SQL))
 		}
 	}
@@ -75,21 +106,21 @@ func (p *Plan) planChanges(slot int) {
 	if len(set) > 0 {
 		onConflict = "UPDATE SET " + strings.Join(set, ", ")
 	}
+	p.upsert = fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s WHERE NOT deletes "+
+		"ORDER BY %s ON CONFLICT (%s) DO %s", p.Table.SQL, schema.List(p.columns), numbered("c", len(p.columns)),
+		changes, p.stagedKey(), schema.List(p.columns[:p.keys]), onConflict)
+}
 
-	// The stage lasts as long as the connection. It gets another name when the types of the columns change.
-	sum := sha256.Sum256(fmt.Append(nil, slot, p.Table.OID, p.keys, p.columns))
-	p.stage = fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
-	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s ON COMMIT DELETE ROWS AS SELECT 0::bigint AS n, "+
-		"false AS deletes, %s FROM %s WITH NO DATA", p.stage, strings.Join(selected, ", "), p.Table.SQL)
-	p.copy = "COPY " + p.stage + " FROM STDIN"
+// stagedKey returns the columns of the key in the stage.
+func (p *Plan) stagedKey() string { return numbered("c", p.keys) }
 
-	key := p.stagedKey()
-	last := fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s ORDER BY %[1]s, n DESC) s", key, p.stage)
-	p.delete = fmt.Sprintf("DELETE FROM %s t USING %s WHERE s.deletes AND %s", p.Table.SQL, last,
-		strings.Join(equal, " AND "))
-	p.upsert = fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s WHERE NOT deletes "+
-		"ORDER BY %s ON CONFLICT (%s) DO %s", p.Table.SQL, schema.List(p.columns), strings.Join(staged, ", "),
-		last, key, schema.List(p.columns[:p.keys]), onConflict)
+// numbered returns a list of n names, such as "c0, c1".
+func numbered(prefix string, n int) string {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = fmt.Sprint(prefix, i)
+	}
+	return strings.Join(names, ", ")
 }
 
 // describe returns a record for messages.

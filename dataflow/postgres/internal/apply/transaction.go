@@ -14,6 +14,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -27,6 +28,8 @@ type Write struct {
 	// Refuse gets a record that the server refuses, as text. ID is the same in each transaction. Its error ends the
 	// transaction.
 	Refuse func(id, record string, err error) error
+	// Merged gets the keys that the table does not keep apart.
+	Merged func(Merge)
 }
 
 // A Piece has some records, which may be on a disk.
@@ -83,12 +86,20 @@ func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 	if err := write(ctx, writes); err != nil {
 		return err
 	}
-	return x.exec(ctx, immediate)
+	if err := x.exec(ctx, immediate); err != nil {
+		return err
+	}
+	for _, w := range writes {
+		if err := x.reportMerges(ctx, w); err != nil {
+			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+		}
+	}
+	return nil
 }
 
 // exec runs statements, if there are any.
-func (x *Transaction) exec(ctx context.Context, sql string) (err error) {
-	if sql != "" {
+func (x *Transaction) exec(ctx context.Context, statements ...string) (err error) {
+	if sql := strings.Trim(strings.Join(statements, ";"), ";"); sql != "" {
 		_, err = x.Conn.Exec(ctx, sql)
 	}
 	return err
@@ -104,6 +115,9 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		err := x.exec(ctx, w.Plan.create)
 		if err == nil {
 			err = x.copyPieces(ctx, w)
+		}
+		if err == nil {
+			err = x.exec(ctx, w.Plan.mark)
 		}
 		if x.deletes && w.Plan.isParent {
 			parents = append(parents, w.Plan)
@@ -156,6 +170,9 @@ func (x *Transaction) add(p *Plan, record []byte) {
 		x.number++
 		x.lines = append(strconv.AppendInt(x.lines, x.number, 10), '\t')
 		x.deletes = x.deletes || record[0] == deletion
+	}
+	if p.isCoarse() {
+		x.lines = append(append(x.lines, p.keyOf(record)...), '\t')
 	}
 	x.lines = append(x.lines, record...)
 }

@@ -61,3 +61,24 @@ func TestPostgres(t *testing.T) {
 	psql(`INSERT INTO sales VALUES (7, 8, NULL)`)
 	p.refuses(p.job.Wait(), "public.sales, key (8.0, 7)", `column "a \"b\", c" has no value`)
 }
+
+// TestPostgresCoarseKey changes keys of a source to others that the target takes for the same, and then deletes some.
+func TestPostgresCoarseKey(t *testing.T) {
+	t.Parallel()
+	p, db := newPlace(t), pgserver.Database(t)
+	psql := func(s string) string { return pgserver.SQL(t, db, s) }
+	p.add("url", db)
+	psql(`CREATE EXTENSION citext;
+		CREATE TABLE a (mail citext, x numeric, at timestamptz, PRIMARY KEY (mail, x, at));
+		CREATE TABLE b (mail citext, x numeric(5,1), at timestamptz(0), PRIMARY KEY (mail, x, at));
+		INSERT INTO a SELECT 'User', i + 0.01, '2026-01-01 00:00:00.1Z' FROM generate_series(1, 40) i`)
+	const table = `(mail text, x numeric, at timestamptz, PRIMARY KEY (mail, x, at))
+		WITH (connector = 'postgres', url = '@$DIR/url');`
+	p.must(p.start("CREATE TABLE a " + table + "CREATE TABLE b " + table + "INSERT INTO b TABLE a"))
+	for _, change := range []string{
+		"", "UPDATE a SET mail = 'user'", "UPDATE a SET x = x + 0.01, at = at + '0.1 s'; DELETE FROM a WHERE x < 9",
+	} {
+		want := psql(change + "; SELECT mail, round(x, 1), at::timestamptz(0) FROM a ORDER BY x")
+		p.await(func() string { return psql("TABLE b ORDER BY x") }, want)
+	}
+}
