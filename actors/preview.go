@@ -26,6 +26,7 @@ type Resumption struct {
 	Changes    []restore.Change  // what the run would do with each step
 	Refusals   []error           // why it would not start
 	Unchecked  []error           // of the sources and sinks whose services do not answer
+	Warnings   []string          // of the sources and sinks
 	Damaged    []snapshot.Damage // newer checkpoints, and other damage, that the run would skip
 	Bucket     string            // URL of the bucket from which the run would download the checkpoint; "" for none
 	IsInUse    bool              // another process has the state directory open, so only its manifests were read
@@ -53,7 +54,13 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 	if cfg.Dir == "" {
 		cfg.Dir, p.lacksFiles = os.TempDir(), true
 	}
-	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, p.trial(g, cfg))
+	t := p.trial(g, cfg)
+	t.Warn = func(text string) {
+		if !slices.Contains(r.Warnings, text) { // a connector may be asked twice
+			r.Warnings = append(r.Warnings, text)
+		}
+	}
+	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, t)
 	r.Changes, r.Refusals, r.Unchecked = withRefusals(v.changes, v.refusals), v.refusals, v.unanswered
 	if v.restored != nil {
 		v.restored.LowerWatermarks(cfg.LowerWatermarks)

@@ -159,6 +159,7 @@ type startJSON struct {
 	Steps      []changeJSON `json:"steps"`
 	Refusals   []errorJSON  `json:"refusals"`
 	Unchecked  []errorJSON  `json:"unchecked"`
+	Warnings   []string     `json:"warnings,omitempty"`
 }
 
 type changeJSON struct {
@@ -177,7 +178,7 @@ func (a *app) encodePlan(p *plan.Plan, r *actors.Resumption) error {
 	if r == nil {
 		return a.encode(p)
 	}
-	start := startJSON{r.Checkpoint, []changeJSON{}, errorsJSON(r.Refusals), errorsJSON(r.Unchecked)}
+	start := startJSON{r.Checkpoint, []changeJSON{}, errorsJSON(r.Refusals), errorsJSON(r.Unchecked), r.Warnings}
 	for _, c := range r.Changes {
 		start.Steps = append(start.Steps, changeJSON(c))
 	}

@@ -35,6 +35,8 @@ type Trial struct {
 	// IsRepeated says that the run has passed the checks before. A connector that repeats them when it opens may
 	// return at once.
 	IsRepeated bool
+	// Warn, if not nil, takes the warnings that the connector would log in a run. The command plan shows them.
+	Warn func(text string)
 
 	// Generation, Kept, Host and Interval are as in [Site], as far as they are known.
 	Generation uint64
