@@ -39,6 +39,7 @@ func (r *reader) prepare() error {
 		r.firstEnd = max(position.LSN(r.session.identity.XLogPos), r.at.LSN)
 		r.site.Log.Info("following the database", "slot", r.slot)
 		r.warnOfSettings()
+		r.warnOfUses(all)
 		err = errors.Join(r.warnOfIdleSlots(), r.checkClock())
 	}
 	return err

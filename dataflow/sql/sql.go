@@ -62,6 +62,7 @@ func (s *Stage) Exec(file, text string) {
 func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.Connector) {
 	s, script := New(g), &fault.Script{File: file, Text: text}
 	s.catalog.Connectors, s.catalog.IsWhole = connectors, true
+	s.catalog.Uses = usesIn(script, connectors)
 	s.try(func() {
 		sinks := s.catalog.Script(script)
 		if sinks == nil {

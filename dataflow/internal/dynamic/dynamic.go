@@ -33,6 +33,9 @@ type Column struct {
 	Parse func(text []byte) (cell string, err error)
 	// Append appends the text of a cell, or returns false for NULL.
 	Append func(dst []byte, cell string) ([]byte, bool)
+	// Uses returns the operations of queries on the column of a source. Zone is their time zone.
+	Uses func() []Use
+	Zone *time.Location
 }
 
 // Index returns the index of a name, or else that of the only one which differs from it in case, or else -1.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -42,6 +43,8 @@ type Table struct {
 	Options *Options
 	// Zone is the time zone of the script.
 	Zone *time.Location
+	// Uses returns the script's operations on a column of one of its sources.
+	Uses func(table, column string) []dynamic.Use
 	// Drops says that input which cannot be read, and output which the service refuses, are counted and dropped.
 	Drops bool
 	// Changes is "weights" or "debezium" if the rows of a sink describe changes. Columns then ends with the bigint

@@ -107,6 +107,7 @@ func Cells(t *connector.Table) dynamic.Table {
 	for _, c := range columnsOf(t) {
 		d.Columns = append(d.Columns, dynamic.Column{
 			Name: c.Name, Type: c.Type.String(), Parse: c.parseCell, Append: c.appendCell,
+			Uses: func() []dynamic.Use { return t.Uses(t.Name, c.Name) }, Zone: t.Zone,
 		})
 	}
 	return d

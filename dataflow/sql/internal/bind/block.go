@@ -83,7 +83,8 @@ func (c *Catalog) block(parent *block) *block {
 func (b *block) bind(n *ast.Node, clause string, allows parts) *expr.Expr {
 	defer func(clause string, allows parts) { b.clause, b.allows = clause, allows }(b.clause, b.allows)
 	b.clause, b.allows = clause, allows
-	return (&expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook}).Bind(n)
+	x := &expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook, KeepsCasts: b.KeepsCasts}
+	return x.Bind(n)
 }
 
 func (b *block) bindAll(nodes []*ast.Node, clause string, allows parts) []*expr.Expr {

@@ -11,6 +11,7 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -25,6 +26,9 @@ type Catalog struct {
 	Warn       func(at fault.Pos, text string)
 	// IsWhole says that the flow has one script and no other queries, so sources may skip columns.
 	IsWhole bool
+	// Uses is as in [connector.Table], and KeepsCasts as in [expr.Binder].
+	Uses       func(table, column string) []dynamic.Use
+	KeepsCasts bool
 
 	// The settings of SET.
 	Zone             *time.Location

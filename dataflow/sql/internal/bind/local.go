@@ -40,11 +40,14 @@ func localAggregate(n *rel.Node, call *rel.Call) *expr.Expr {
 		return true
 	}
 	outer, _ := rel.Split(n.Where(call.Inputs()...).Free(), define)
+	definition := &rel.Local{Rows: n, Call: call, Outer: outer}
 	for ; n.Kind != rel.Unit; n = n.In[0] {
 		l.stages = slices.Insert(l.stages, 0, n)
 		apply(n.New, define)
 	}
-	return expr.Custom(l.String(), call.Type, call.At, l.compile, outer...)
+	e := expr.Custom(l.String(), call.Type, call.At, l.compile, outer...)
+	e.Definition = definition
+	return e
 }
 
 // String describes the aggregate. Stored state depends on it.

@@ -79,6 +79,7 @@ func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.
 	g := &rel.Node{Kind: rel.Group, At: at, New: append(b.columnsLike(inner), count)}
 	for _, e := range inner {
 		least := stepCall("min", e, at)
+		least.IsOnly = true
 		least.Extreme, g.Calls = -1, append(g.Calls, least)
 	}
 	g.Calls = append(g.Calls, b.count(at))

@@ -185,6 +185,7 @@ func (c *Catalog) connect(
 	fault.Check(at, o.Err())
 	return connector.Table{
 		Name: name, Step: name, Options: o, Zone: c.Zone, Drops: onError == "drop" || onError == "" && c.Drops,
+		Uses: c.Uses,
 	}, kind
 }
 

@@ -218,7 +218,7 @@ func keyFor(column *expr.Expr, cond []*expr.Expr, others rel.Columns) *expr.Expr
 		own, op, key := rel.Comparison(c, rel.ColumnsOf(column))
 		switch {
 		case op != "=" || !others.Cover(key):
-		case own.Equal(column):
+		case own.Equal(column), own.Op == expr.OpCast && own.Args[0].Equal(column) && own.Type == column.Type:
 			return key
 		case own.Op == expr.OpCast && own.Args[0].Equal(column) && isInteger(own) && isInteger(column):
 			// A cast would fail for a value that is out of range, and so matches nothing.

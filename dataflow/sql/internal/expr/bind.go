@@ -24,6 +24,8 @@ type Binder struct {
 	// Hook, if set, is asked first and once for each node that has a value. It returns nil to leave the node to the
 	// Binder, which knows no columns, subqueries, aggregates or sets.
 	Hook func(n *ast.Node) *Expr
+	// KeepsCasts says that a cast with :: or CAST from text to text stays in the expression.
+	KeepsCasts bool
 
 	depth  int
 	isLazy bool // the current node may never be computed, as under CASE
@@ -269,5 +271,5 @@ func (b *Binder) fold(e *Expr) *Expr {
 		return e
 	}
 	v.S = strings.Clone(v.S)
-	return Const(v, e.Type, e.At)
+	return e.folded(v)
 }

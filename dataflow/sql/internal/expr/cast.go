@@ -78,7 +78,7 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	site, f := b.site(e.At, cmp.Or(to.Elem, to.Kind)), conversion(from, to, isCut)
 	r.compile = func(_ *Expr, args []Eval) Eval { return compileOne(site, f, args[0]) }
 	if from.Kind == row.Null && e.Op == OpConst { // a bad literal is a mistake even where it is never used
-		return Const(r.Compile(nil)(nil), to, e.At)
+		return r.folded(r.Compile(nil)(nil))
 	}
 	return b.fold(r)
 }
@@ -222,6 +222,9 @@ func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 		return b.array(list, b.Type(n.TypeName).Element())
 	}
 	e := b.Bind(n.Arg)
+	if b.KeepsCasts && e.Type == t && cmp.Or(t.Elem, t.Kind) == row.Text {
+		return b.fold(Custom(OpCast, t, e.At, func(args []Eval) Eval { return args[0] }, e))
+	}
 	if unit == "" || t.Kind == row.Array {
 		return b.Cast(e, b.Type(n.TypeName), Explicit)
 	}

@@ -22,9 +22,13 @@ type Expr struct {
 
 	Column ID        // of OpColumn
 	Value  row.Value // of OpConst; a quoted literal whose type is still unknown is a text
+	// Definition describes a [Custom] expression whose arguments do not tell all that it computes. It may be nil.
+	Definition any
 
 	// detail has all else that the result depends on, such as the time zone.
 	detail string
+	// isZoned says that a constant would have another value in another time zone.
+	isZoned bool
 	// compile makes the function of an expression from its compiled arguments. It is nil for columns and constants.
 	compile func(e *Expr, args []Eval) Eval
 }
@@ -40,7 +44,8 @@ const (
 	OpNot         = "not"
 	OpIsNull      = "is null"
 	OpNotDistinct = "is not distinct from"
-	OpCase        = "case" // pairs of a condition and a result, and the result for all others
+	OpCase        = "case"    // pairs of a condition and a result, and the result for all others
+	OpCaseOf      = "case of" // a subject, and then the arguments of OpCase
 	OpCoalesce    = "coalesce"
 )
 

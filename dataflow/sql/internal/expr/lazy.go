@@ -6,9 +6,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// opCaseOf is CASE with a subject, which precedes the arguments of an [OpCase].
-const opCaseOf = "case of"
-
 // MayFail reports whether an expression does more than compare and choose values.
 func (e *Expr) MayFail() bool {
 	switch e.Op {
@@ -32,7 +29,7 @@ func (b *Binder) Reaches(e *Expr, i int) *Expr {
 		return b.Call(OpCase, e.At, b.negated(e.Op == OpAnd, earlier()), no, yes)
 	case OpCoalesce:
 		return b.Call(OpIsNull, e.At, earlier())
-	case OpCase, opCaseOf:
+	case OpCase, OpCaseOf:
 		// The same CASE, whose results say whether it has come to the argument.
 		c, last := *e, len(e.Args)-1
 		c.Type, c.Args = boolType, slices.Clone(e.Args)

@@ -162,7 +162,7 @@ func (b *Binder) caseExpr(n *ast.CaseExpr, at fault.Pos) *Expr {
 	for i := range tests {
 		tests[i] = b.test("=", at, &args[0], &args[1+2*i])
 	}
-	return b.tested(opCaseOf, b.castResults(at, args[1:]), at, args, tests, func(args []Eval, tests []testFunc) Eval {
+	return b.tested(OpCaseOf, b.castResults(at, args[1:]), at, args, tests, func(args []Eval, tests []testFunc) Eval {
 		return func(values []row.Value) row.Value {
 			subject := args[0](values)
 			for i, equals := range tests {

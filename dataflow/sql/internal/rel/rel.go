@@ -103,6 +103,7 @@ type Frame struct {
 // A Call is an aggregate or a window function. The steps know those without code by their names.
 type Call struct {
 	aggregate.Func
+	IsOnly   bool // it picks the value of a scalar subquery, whatever the order of its type
 	At       fault.Pos
 	Distinct bool
 	Filter   *expr.Expr // may be nil

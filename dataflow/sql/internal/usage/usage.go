@@ -1,0 +1,184 @@
+// Package usage finds the operations of queries on source columns, so that a connector can tell whether its
+// service would give another answer.
+//
+// It follows each output and each condition back to the sources. An expression that nothing reads has no uses.
+package usage
+
+import (
+	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+)
+
+// A Column names a column of a source.
+type Column struct{ Table, Name string }
+
+// Of returns the uses of the columns that some sinks depend on. Their queries must not be optimized.
+func Of(sinks []*rel.Sink) map[Column][]dynamic.Use {
+	a := &analysis{
+		uses: map[Column][]dynamic.Use{}, isVisited: map[*rel.Node]bool{}, definitions: map[expr.ID]func() value{},
+	}
+	for _, s := range sinks {
+		a.visit(s.Query.Node)
+		a.all(s.Query.Exprs)
+	}
+	return a.uses
+}
+
+type analysis struct {
+	uses        map[Column][]dynamic.Use
+	isVisited   map[*rel.Node]bool
+	definitions map[expr.ID]func() value
+}
+
+// define records how a column is computed. F is called when the column is first read. A node that passes a column on
+// under the same ID does not change its definition.
+func (a *analysis) define(column *expr.Expr, f func() value) {
+	if a.definitions[column.Column] != nil {
+		return
+	}
+	a.definitions[column.Column] = func() value {
+		v := f()
+		a.definitions[column.Column] = func() value { return v }
+		return v
+	}
+}
+
+// visit defines the columns of a tree, and records the uses that decide which rows it has.
+func (a *analysis) visit(n *rel.Node) {
+	if a.isVisited[n] {
+		return
+	}
+	a.isVisited[n] = true
+	for _, in := range n.In {
+		a.visit(in)
+	}
+
+	switch n.Kind {
+	case rel.Scan, rel.AsOf: // a later node has the condition of as_of
+		a.scan(n)
+	case rel.Ref:
+		a.view(n)
+	case rel.Union:
+		a.union(n)
+	case rel.Expand:
+		a.expand(n)
+	case rel.Map, rel.Group:
+		for i, e := range n.Exprs {
+			a.define(n.New[i], func() value { return a.value(e) })
+		}
+	}
+	for i, c := range n.Calls {
+		a.define(n.New[len(n.New)-len(n.Calls)+i], func() value { return a.call(c) })
+	}
+
+	if slices.Contains([]rel.Kind{rel.Group, rel.Top, rel.Over, rel.Window, rel.Dedupe}, n.Kind) {
+		a.group(n.Exprs)
+	}
+	a.all(n.Cond)
+	a.order(rel.Sorted(n.Order))
+}
+
+func (a *analysis) scan(n *rel.Node) {
+	table := &instance{n.Source}
+	for i, c := range n.Source.Columns {
+		a.define(n.New[i], func() value {
+			v := value{origins: []origin{{Column: Column{n.Source.Name, c.Name}}}, table: table, index: i}
+			a.use(dynamic.Read, n.At, v)
+			return v
+		})
+	}
+}
+
+// view defines the columns of a reference. Each reference has rows of its own.
+func (a *analysis) view(n *rel.Node) {
+	a.visit(n.View.Node)
+	own := map[*instance]*instance{}
+	for i, column := range n.New {
+		a.define(column, func() value {
+			v := a.value(n.View.Exprs[i])
+			if v.table != nil && own[v.table] == nil {
+				own[v.table] = new(*v.table)
+			}
+			v.table = own[v.table]
+			return v
+		})
+	}
+}
+
+func (a *analysis) union(n *rel.Node) {
+	for i, column := range n.New {
+		a.define(column, func() (v value) {
+			for _, branch := range n.Branches {
+				v = oneOf(v, a.value(branch[i]))
+			}
+			return v
+		})
+	}
+}
+
+func (a *analysis) expand(n *rel.Node) {
+	args, width := a.all(n.Exprs), len(n.Set.Types)
+	if n.Set.Name == "generate_series" && n.Exprs[0].IsInstant() && n.Exprs[2].MayHaveDays() {
+		a.use(dynamic.InZone, n.At, oneOf(args...))
+	}
+	for i, column := range n.New[:width] {
+		var v value
+		if n.Set.Name == "values" {
+			for values := range slices.Chunk(args, width) {
+				v = oneOf(v, values[i])
+			}
+		} else {
+			v = a.apply(&expr.Expr{Op: n.Set.Name, At: n.At, Type: column.Type, Args: n.Exprs}, args)
+		}
+		a.define(column, func() value { return v })
+	}
+}
+
+// group records the keys of a grouping. Beside the primary key of their table, columns divide no group.
+func (a *analysis) group(keys []*expr.Expr) {
+	values := a.all(keys)
+	for i, v := range values {
+		if !v.isFixedBy(values) {
+			a.useAs(dynamic.Group, keys[i], v)
+		}
+	}
+}
+
+func (a *analysis) order(keys []*expr.Expr) {
+	for _, e := range keys {
+		a.useAs(dynamic.Order, e, a.value(e))
+	}
+}
+
+// call returns the value of an aggregate or a window function.
+func (a *analysis) call(c *rel.Call) value {
+	if c.Filter != nil {
+		a.value(c.Filter)
+	}
+	a.order(rel.Sorted(c.Order))
+	if c.Distinct {
+		a.group(c.Args)
+	}
+	if c.Extreme != 0 && !c.IsOnly || c.Distinct && c.Fold != nil { // DISTINCT also sorts
+		a.order(c.Args)
+	}
+
+	args := a.all(c.Args)
+	if slices.Contains(operations[c.Name], dynamic.JSON) && slices.ContainsFunc(c.Args, (*expr.Expr).IsInstant) {
+		a.use(dynamic.InZone, c.At, oneOf(args...))
+	}
+	return a.apply(&expr.Expr{Op: c.Name, At: c.At, Type: c.Type, Args: c.Args}, args)
+}
+
+// local returns the value of an aggregate within an expression.
+func (a *analysis) local(l *rel.Local, args []value) value {
+	inner := &analysis{uses: a.uses, isVisited: map[*rel.Node]bool{}, definitions: map[expr.ID]func() value{}}
+	for i, column := range l.Outer {
+		inner.define(column, func() value { return args[i] })
+	}
+	inner.visit(l.Rows)
+	return inner.call(l.Call)
+}
