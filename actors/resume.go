@@ -166,6 +166,9 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 	for _, refusal := range r.Left {
 		j.cfg.Logger.Warn("discarded saved state", "what", refusal)
 	}
+	for _, p := range r.Postponed {
+		j.cfg.Logger.Warn("a step goes on as before, without a correction", "step", p.Step, "result", p.String())
+	}
 	for _, c := range r.Changes {
 		if c.Action != restore.Keep {
 			j.cfg.Logger.Info("changed", "step", c.Step, "action", c.Action, "why", c.Why)

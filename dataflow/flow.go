@@ -83,14 +83,24 @@ func (f *Flow) Params() any { return reflect.New(f.params).Interface() }
 
 // Build builds the flow's graph from params, a pointer as returned by [Flow.Params]. It
 // returns all mistakes in the definition at once, each as a [BuildError] with its source
-// line.
+// line. It may call the build function several times; the graph is that of the last call.
 func (f *Flow) Build(params any) (g *plan.Graph, err error) {
+	var e edition
+	g, err = f.buildEdition(params, &e)
+	if err != nil || e.match == nil {
+		return g, err
+	}
+	return f.buildWithFormer(params, e.match)
+}
+
+// buildEdition calls the build function once.
+func (f *Flow) buildEdition(params any, e *edition) (g *plan.Graph, err error) {
 	if got := reflect.TypeOf(params); got != reflect.PointerTo(f.params) {
 		return nil, fmt.Errorf("build flow %q: parameters must be a *%[3]v, not %[2]v", f.name, got, f.params)
 	}
 
 	b := newGraph(f.name, f.guarantee)
-	b.dir = f.dir
+	b.dir, b.edition = f.dir, e
 	f.groups.apply(b)
 	defer func() {
 		if v := recover(); v != nil {

@@ -26,6 +26,8 @@ type Graph struct {
 	at     plan.Position            // see process.Builder.At
 	built  bool                     // no more steps can be added
 
+	edition *edition // see process.Builder.IsFormer
+
 	processors map[int]*process.Config // the steps of Process and Connect, by index
 	inner      map[int]bool            // the steps that a verb adds before its own; see passOptions
 }

@@ -69,6 +69,8 @@ func (h *Host) newDeployment(order message.Deploy) (*deployment, error) {
 	if err := order.Assignment.Validate(p, len(order.Hosts)); err != nil {
 		return nil, err
 	}
+	p = new(*p)
+	p.Graph = restore.AsStored(p.Graph, order.Restored)
 
 	d := &deployment{
 		host: h, connectors: h.connectors, ownsConnectors: order.Leader != h.Name,

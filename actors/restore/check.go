@@ -14,7 +14,7 @@ import (
 // errors. It changes nothing outside r, which gets a fill for the sinks that differ from their tables. Of base it needs
 // State, IsOwner, GoesBack and Rereads.
 func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial) error {
-	differing, err := r.askCheckers(ctx, g, base)
+	differing, err := r.checkCorrected(ctx, g, base)
 	if len(differing) == 0 {
 		return err
 	}
@@ -69,5 +69,6 @@ func (r *Restored) trialOf(g *plan.Graph, step int, t operator.Trial) operator.T
 	t.Fill = FillOf(m, name)
 	t.IsFilled = t.Fill.IsFirst
 	t.IsRefilled = t.IsFilled && !r.fill.courses[step].isNew
+	t.HasSameKeys = t.IsRefilled && !t.GoesBack && r.corrector.hasSameKeys(step)
 	return t
 }

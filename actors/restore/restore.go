@@ -19,7 +19,9 @@ type Restored struct {
 	Declared  declarations
 	Left      []Refusal // the reasons why contents were discarded
 	Changes   []Change  // of all steps of the graph, then of those that it no longer has
+	Postponed []Postponed
 
+	corrector corrector
 	compared  *comparison
 	dropState bool
 	fill      *filler // nil without a checkpoint that has state
@@ -33,16 +35,26 @@ func New(m *snapshot.Manifest, store *snapshot.Store, g *plan.Graph, dropState b
 			"the number is fixed for the life of the state, so define the flow with WithKeyGroups(%[2]d)",
 			m.ID, m.KeyGroups, g.Groups)
 	}
-	c, err := compare(g, m)
-	if err != nil {
+	r := &Restored{Store: store, corrector: corrector{graph: g, manifest: m}, dropState: dropState}
+	var err error
+	if r.Postponed, err = r.corrector.decide(); err != nil {
 		return nil, err
 	}
-	c.nameReserved()
-	r := &Restored{Store: store, Declared: c.declared, compared: c, dropState: dropState}
-	if err := r.plan(nil); err != nil {
+	if err := r.compareAndPlan(); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// compareAndPlan plans a start without the postponed corrections.
+func (r *Restored) compareAndPlan() error {
+	c, err := compare(r.corrector.graph.Without(correctionsOf(r.Postponed)), r.corrector.manifest)
+	if err != nil {
+		return err
+	}
+	c.nameReserved()
+	r.Declared, r.compared = c.declared, c
+	return r.plan(nil)
 }
 
 // plan decides what becomes of each step. Forced has sinks that need a fill, with the reason.
@@ -59,6 +71,7 @@ func (r *Restored) plan(forced map[string]string) error {
 	}
 	r.Left = f.losses()
 	r.Changes = f.changes(r.Left, r.dropState)
+	r.explainCorrections()
 
 	refusals := slices.DeleteFunc(slices.Clone(r.Left), func(x Refusal) bool { return r.dropState && !x.IsFinal })
 	if len(refusals) > 0 { // another attempt would fail in the same way

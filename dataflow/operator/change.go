@@ -58,6 +58,8 @@ type Trial struct {
 	// table may no longer have. Fill is as in the sink's Output for Restored.
 	IsFilled, IsRefilled bool
 	Fill                 Fill
+	// HasSameKeys says that the fill would only correct values, and bring all keys that the sink has written.
+	HasSameKeys bool
 }
 
 // Site returns a site for code that a [Checker] shares with [Starter.Start]. Its functions have no effect. Its Dir is

@@ -172,6 +172,10 @@ type Step struct {
 	HasRows bool
 	// PassesRows says that the step has state, but only delays or merges the updates of its input.
 	PassesRows bool
+	// Former is nil unless the step is part of a [Correction].
+	Former *Former
+	// KeysDigest is a hash of all that decides which keys the step's table has, or "". See [Former.HasSameKeys].
+	KeysDigest string
 	// Version numbers the functions of the step; see dataflow.Version.
 	Version int
 	// VersionOf names what Version is a hash of, such as "query". It is empty if the author has chosen the number.

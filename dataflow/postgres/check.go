@@ -54,7 +54,7 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 	}
 	hasMovedOn := c.status.Committed > c.Restored && !c.IsOwner && !c.GoesBack // with another process
 	switch isRefilled := c.IsRefilled || c.status.Committed > 0 && !hasMovedOn; {
-	case c.sink.key != nil && c.IsFilled && isRefilled && c.sink.target.Others == 0:
+	case c.sink.key != nil && c.IsFilled && isRefilled && !c.HasSameKeys && c.sink.target.Others == 0:
 		return c.undecided()
 	case c.sink.key != nil && c.IsFilled:
 		if _, _, err := c.tokens(ctx, conn); !isUnfit(err) {

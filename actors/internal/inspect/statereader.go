@@ -54,6 +54,7 @@ func (x Inspector) readState(ctx context.Context, q message.ReadState) (a messag
 
 // StoredState returns a reader of the state that a checkpoint has of a flow. A read loads one key group.
 func StoredState(g *plan.Graph, from *restore.Restored) StateReader {
+	g = restore.AsStored(g, from.Manifest)
 	r := StateReader{steps: peek.Steps(g), groups: from.Manifest.KeyGroups}
 	r.read = func(_ context.Context, q message.ReadState) (a message.KeyState, err error) {
 		group := []int{state.GroupOf(q.Hash, uint64(r.groups))}

@@ -16,6 +16,9 @@ type Builder interface {
 	At(p plan.Position)
 	// Steps returns the steps that have been added.
 	Steps() []*plan.Step
+	// IsFormer reports whether the steps must be defined as before a [plan.Correction]. A flow that asks is built in
+	// both ways, and match then sets [plan.Step.Former] in the corrected graph.
+	IsFormer(match func(corrected, former *plan.Graph)) bool
 }
 
 // A Step is a step with the streams that it reads and makes.

@@ -60,7 +60,7 @@ type noRefill string
 var _ operator.Checker = noRefill("")
 
 func (topic noRefill) Check(_ context.Context, t operator.Trial) error {
-	if !t.IsRefilled {
+	if !t.IsRefilled || t.HasSameKeys {
 		return nil
 	}
 	return operator.Permanent(fmt.Errorf("topic %q must get all rows again, and earlier rows that the result no "+

@@ -1,0 +1,25 @@
+package dataflow
+
+import "github.com/flyball-stream/flyball/dataflow/plan"
+
+// An edition says whether a build has the corrections of results; see [plan.Correction].
+type edition struct {
+	isFormer bool
+	match    func(corrected, former *plan.Graph) // nil unless a correction concerns the flow
+}
+
+func (b builder) IsFormer(match func(corrected, former *plan.Graph)) bool {
+	b.g.edition.match = match
+	return b.g.edition.isFormer
+}
+
+// buildWithFormer returns the graph of a flow with the former definitions of its corrected steps. That graph is built
+// last, because the build function may keep what it has made.
+func (f *Flow) buildWithFormer(params any, match func(corrected, former *plan.Graph)) (*plan.Graph, error) {
+	former, formerErr := f.buildEdition(params, &edition{isFormer: true})
+	g, err := f.buildEdition(params, &edition{})
+	if err == nil && formerErr == nil { // a flow that was refused has left no state
+		match(g, former)
+	}
+	return g, err
+}
