@@ -72,6 +72,10 @@ var timedQueries = []string{
 	`SELECT id, count(*) OVER w, max(v) FILTER (WHERE v < 4) OVER w FROM l WINDOW w AS (PARTITION BY k ORDER BY at RANGE '4 s' PRECEDING)`,
 	`SELECT id, sum(v) OVER w, max(v) OVER w, rank() OVER w, dense_rank() OVER w FROM l WINDOW w AS (ORDER BY at)`,
 	`SELECT id, lag(v, 2, -1) OVER w, row_number() OVER w FROM l WINDOW w AS (PARTITION BY k ORDER BY at, id DESC)`,
+	`SELECT array_agg(v) FROM (SELECT v, window_end FROM tumble(l, at, '10 s') w ORDER BY 2, id DESC) o
+		GROUP BY window_end`,
+	pairs(`SELECT array_agg(v) x, array_agg(id) y FROM tumble(l, at, '10 s') w GROUP BY window_start`),
+	pairs(`SELECT array_agg(v) OVER w x, array_agg(id) OVER w y FROM l WINDOW w AS (ORDER BY at RANGE '1 s' PRECEDING)`),
 	`SELECT id FROM dedupe(l, '7 s', k) d WHERE v > 0`,
 	`SELECT id, c.v FROM l JOIN as_of(rates, l.at) c ON c.k = l.k`,
 	`SELECT id, c.v, c.at FROM l LEFT JOIN as_of(rates, l.at) c ON c.k = l.k AND c.v > l.v`,

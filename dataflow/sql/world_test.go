@@ -96,6 +96,10 @@ func (w *world) start(script string) {
 	w.t.Helper()
 	g, err := w.build(script)
 	w.must(err)
+	w.run(g)
+}
+
+func (w *world) run(g *plan.Graph) {
 	ctx, stop := context.WithCancel(context.Background())
 	job, err := actors.New(g, w.cfg)
 	done := make(chan error, 1)

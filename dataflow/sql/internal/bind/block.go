@@ -20,8 +20,9 @@ type block struct {
 	parent *block
 	ctes   map[string]*rel.View
 	scope
-	node    *rel.Node          // the rows so far
-	targets []connector.Column // of INSERT, which give VALUES its types
+	node     *rel.Node          // the rows so far
+	ordering rel.Ordering       // of these
+	targets  []connector.Column // of INSERT, which give VALUES its types
 
 	// The expression that is being bound.
 	clause string
@@ -30,6 +31,8 @@ type block struct {
 	aggregates []*rel.Call
 	results    []*expr.Expr // their columns
 	deferred   []*deferred
+	collectors []collector
+	expansion  *rel.Node    // of the set-returning function in the list of SELECT; may be nil
 	wanted     []*expr.Expr // all that is computed behind the window functions
 	windows    map[string]*ast.WindowDef
 	isTest     map[*ast.SubLink]bool // subqueries for which NULL is equivalent to false

@@ -25,6 +25,8 @@ type Catalog struct {
 	Warn       func(at fault.Pos, text string)
 	// IsWhole says that the flow has one script and no other queries, so sources may skip columns.
 	IsWhole bool
+	// IsFormer reports whether queries inherit no order, as in release 0.5.0. It is called only where that matters.
+	IsFormer func() bool
 
 	// The settings of SET.
 	Zone             *time.Location
@@ -37,6 +39,8 @@ type Catalog struct {
 	lastID    expr.ID
 	selects   int
 	hasBegun  bool // there has been a statement other than SET
+
+	unusedOrders []fault.Pos // each ORDER BY that nothing has depended on so far
 
 	// The script and the statement that are being bound.
 	x     *expr.Binder // without a hook
@@ -110,6 +114,10 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, CREATE FUNCTION, INSERT and SELECT")
 		}
 	}
+	if !c.IsWhole { // later queries may depend on them
+		c.unusedOrders = nil
+	}
+	c.warnOfUnusedOrders()
 	return c.sinks
 }
 
@@ -120,7 +128,9 @@ func (c *Catalog) Query(name string, s *fault.Script) rel.Query {
 		fault.Throw(s.At(0), "the text is not one query; pass other statements to Exec")
 	}
 	c.enter(s, all[0])
-	return c.refer(c.createView(&ast.RangeVar{Relname: name}, nil, all[0].Stmt), c.start)
+	v := c.createView(&ast.RangeVar{Relname: name}, nil, all[0].Stmt)
+	c.warnOfUnusedOrders()
+	return c.refer(v, c.start)
 }
 
 func (c *Catalog) set(s *ast.VariableSetStmt) {
@@ -185,15 +195,18 @@ func (c *Catalog) createView(r *ast.RangeVar, columns []*ast.Node, query *ast.No
 			fault.Throw(c.at(r), "%s has two columns %q; give each its own name with AS", v.Name, name)
 		}
 	}
-	c.views[v.Name] = v
+	c.views[v.Name] = hide(v, rel.Sorted(v.Ordering.Sorts))
 	return v
 }
 
 // refer returns a query that reads a view.
 func (c *Catalog) refer(v *rel.View, at fault.Pos) rel.Query {
 	v.Refs++
-	n := &rel.Node{Kind: rel.Ref, At: at, View: v, New: c.columnsLike(v.Exprs)}
-	return rel.Query{Node: n, Exprs: slices.Clone(n.New), Names: v.Names, Key: v.Key}
+	n := &rel.Node{Kind: rel.Ref, At: at, View: v, New: c.columnsLike(v.Outputs())}
+	return rel.Query{
+		Node: n, Exprs: slices.Clone(n.New[:len(v.Exprs)]), Names: v.Names, Key: v.Key,
+		Ordering: renamed(through(v.Ordering, v), v.Outputs(), n.New),
+	}
 }
 
 // rename returns names of which the first are replaced by aliases.

@@ -15,7 +15,8 @@ import (
 
 // An item is a part of FROM.
 type item struct {
-	node *rel.Node
+	node     *rel.Node
+	ordering rel.Ordering
 	scope
 }
 
@@ -26,9 +27,10 @@ func (b *block) from(nodes []*ast.Node) {
 	all := item{node: &rel.Node{Kind: rel.Unit, At: b.start}}
 	for i, n := range nodes {
 		next := b.item(n, all.scope)
+		all.ordering = joined(all, next)
 		switch {
 		case i == 0:
-			all.node = next.node
+			all.node, all.ordering = next.node, next.ordering
 		case slices.ContainsFunc(next.node.Free(), all.node.Columns().Touch):
 			all.node = b.lateral(rel.Inner, all.node, next.node, nil)
 		case all.node.Kind == rel.Cross:
@@ -38,7 +40,7 @@ func (b *block) from(nodes []*ast.Node) {
 		}
 		all.scope = all.and(next.scope, next.node.At)
 	}
-	b.node, b.scope = all.node, all.scope
+	b.node, b.ordering, b.scope = all.node, all.ordering, all.scope
 }
 
 // and returns the names of two scopes.
@@ -89,7 +91,7 @@ func (b *block) item(n *ast.Node, before scope) item {
 }
 
 func (it item) query() rel.Query {
-	q := rel.Query{Node: it.node}
+	q := rel.Query{Node: it.node, Ordering: it.ordering}
 	for _, c := range it.columns {
 		q.Names, q.Exprs = append(q.Names, c.name), append(q.Exprs, c.Expr)
 	}
@@ -99,7 +101,7 @@ func (it item) query() rel.Query {
 // itemOf gives names to a query. The alias may be nil.
 func (b *block) itemOf(q rel.Query, name string, a *ast.Alias) item {
 	q = b.computed(q)
-	it := item{node: q.Node}
+	it := item{node: q.Node, ordering: q.Ordering}
 	for i, column := range rename(q.Names, a.GetColnames(), q.Node.At) {
 		it.columns = append(it.columns, named{column, q.Exprs[i]})
 	}
@@ -164,7 +166,9 @@ func (b *block) function(r *ast.RangeFunction, before scope) item {
 func (b *block) join(j *ast.JoinExpr, before scope) item {
 	left, at := b.item(j.Larg, before), b.at(j.Rarg)
 	if f := callOf(j.Rarg.GetRangeFunction()); f != nil && funcName(f) == "as_of" {
-		return b.asOf(j, left, f)
+		it := b.asOf(j, left, f)
+		it.ordering = left.ordering
+		return it
 	}
 	right := b.item(j.Rarg, scope{
 		slices.Concat(before.aliases, left.aliases), slices.Concat(before.columns, left.columns),
@@ -191,7 +195,12 @@ func (b *block) join(j *ast.JoinExpr, before scope) item {
 		on.node = b.lateral(n.Join, left.node, right.node, n.Cond)
 	}
 	on.where(cond)
-	return b.merged(j, on.node, left, right)
+	it := b.merged(j, on.node, left, right)
+	it.ordering = joined(left, right)
+	if j.Jointype == ast.JoinType_JOIN_RIGHT || j.Jointype == ast.JoinType_JOIN_FULL {
+		it.ordering = it.ordering.Lost("a join")
+	}
+	return it
 }
 
 // shared returns the names of USING or NATURAL.

@@ -128,6 +128,13 @@ func (b *block) group(keys []*expr.Expr, following ...[]*expr.Expr) {
 		g.At = cmp.Or(all[0].At, g.At)
 	}
 	g.Calls, g.New = b.aggregates, append(g.New, b.results...)
+	for _, c := range g.Calls {
+		b.orderCall(c, keys)
+	}
+	b.ordering = b.ordering.Lost("GROUP BY")
+	if keys == nil {
+		b.ordering = rel.Ordering{}
+	}
 	b.attach(g.Uses()...)
 	for _, d := range b.deferred {
 		if d.add != nil {

@@ -71,7 +71,7 @@ func (b *block) over(f *ast.FuncCall) *expr.Expr {
 		n.Rank = name
 		return b.later(windowCalls, n.New[0], n.Uses(), func(args []*expr.Expr) {
 			n.Exprs, n.Order = args[:len(n.Exprs)], resort(n.Order, args[len(n.Exprs):])
-			b.add(n)
+			b.addTop(n, "row_number()")
 		})
 	case name == "lag":
 		return b.lag(n, f, allows)
@@ -115,7 +115,11 @@ func (b *block) lag(n *rel.Node, f *ast.FuncCall, allows parts) *expr.Expr {
 // operator if they follow each other.
 func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Expr {
 	column := b.column(c.Type, c.At)
-	return b.later(windowCalls, column, slices.Concat(like.Uses(), c.Inputs()), func(args []*expr.Expr) {
+	all, width := slices.Concat(like.Uses(), c.Inputs()), len(like.Uses())
+	if c.Collects() {
+		b.collectors = append(b.collectors, collector{all[:width], all[width:][:len(c.Args)]})
+	}
+	return b.later(windowCalls, column, all, func(args []*expr.Expr) {
 		take := func(n int) (first []*expr.Expr) {
 			first, args = args[:n:n], args[n:]
 			return first
@@ -126,10 +130,15 @@ func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Exp
 		if c.Filter != nil {
 			c.Filter = args[0]
 		}
+		if c.Collects() {
+			c.Peers = b.peersIn(all[:width])
+			b.attach(c.Peers...)
+		}
 		if len(n.Order) == 0 && frame == (rel.Frame{Before: rel.NoLimit}) && isAggregate(c.Name) {
 			b.overPartition(n.Exprs, c, column)
 			return
 		}
+		b.orderCall(c, n.Exprs)
 		if o := b.node; o.Kind != rel.Over || o.Frame != frame ||
 			!slices.EqualFunc(o.Exprs, n.Exprs, (*expr.Expr).Equal) ||
 			!slices.EqualFunc(o.Order, n.Order, rel.Sort.Equal) ||
@@ -148,7 +157,9 @@ func (b *block) overPartition(partition []*expr.Expr, c *rel.Call, column *expr.
 		wanted = append(wanted, d.args...)
 	}
 	v := &rel.View{Query: rel.Query{Node: b.node, Exprs: within(b.node, wanted)}, Refs: 2}
-	rows, keys := &rel.Node{Kind: rel.Ref, At: c.At, View: v, New: v.Exprs}, b.columnsLike(partition)
+	b.ordering = through(b.ordering, hide(v, within(b.node, rel.Sorted(b.ordering.Sorts))))
+	b.orderCall(c, partition)
+	rows, keys := &rel.Node{Kind: rel.Ref, At: c.At, View: v, New: v.Outputs()}, b.columnsLike(partition)
 	g := b.grouping(keys, c.At).On(rows.With(keys, partition...))
 	g.Calls, g.New = []*rel.Call{c}, append(g.New, column)
 	b.node = &rel.Node{Kind: rel.Join, Join: rel.Inner, At: c.At, In: []*rel.Node{rows, g}}

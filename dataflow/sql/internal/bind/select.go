@@ -33,9 +33,9 @@ func (b *block) query(s *ast.SelectStmt) (q rel.Query) {
 	default:
 		return b.plain(s)
 	}
-	b.node = q.Node
+	b.node, b.ordering = q.Node, q.Ordering
 	b.limit(s, b.order(s.SortClause, func(n *ast.Node) *expr.Expr { return b.output(n, q, "ORDER BY") }))
-	q.Node = b.node
+	q.Node, q.Ordering = b.node, b.ordering
 	return q
 }
 
@@ -54,7 +54,7 @@ func (b *block) with(w *ast.WithClause) {
 		q := b.computed(b.Catalog.query(b, cte.Ctequery.GetSelectStmt()))
 		refuseFree(q.Node)
 		q.Names = rename(q.Names, cte.Aliascolnames, at)
-		b.ctes[cte.Ctename] = &rel.View{Query: q}
+		b.ctes[cte.Ctename] = hide(&rel.View{Query: q}, rel.Sorted(q.Ordering.Sorts))
 	}
 }
 
@@ -69,7 +69,7 @@ func (c *Catalog) computed(q rel.Query) rel.Query {
 		columns, values = append(columns, c.column(e.Type, e.At)), append(values, e)
 		return columns[len(columns)-1]
 	})
-	q.Node = q.Node.With(columns, values...)
+	q.Node, q.Ordering = q.Node.With(columns, values...), renamed(q.Ordering, values, columns)
 	return q
 }
 
@@ -114,7 +114,10 @@ func (b *block) plain(s *ast.SelectStmt) rel.Query {
 		q.Key = positions(on, q.Exprs)
 	}
 	b.limit(s, order)
-	q.Node = b.node
+	if on != nil {
+		b.ordering = upToKey(b.ordering, on)
+	}
+	q.Node, q.Ordering = b.node, b.ordering
 	return q
 }
 
@@ -255,6 +258,7 @@ func (b *block) distinct(q rel.Query, order []rel.Sort) (rel.Query, []rel.Sort) 
 	}
 	g := b.grouping(q.Exprs, cmp.Or(q.Exprs[0].At, b.node.At))
 	b.add(g)
+	b.ordering = b.ordering.Lost("DISTINCT")
 	keyOf := func(e *expr.Expr) *expr.Expr {
 		i := slices.IndexFunc(g.Exprs, e.Equal)
 		if i < 0 {
@@ -274,7 +278,8 @@ func (b *block) distinctOn(on []*expr.Expr, order []rel.Sort) {
 	if first < len(order) && positions(on, rel.Sorted(order[:first])) == nil {
 		fault.Throw(order[first].At, "ORDER BY must begin with the expressions of DISTINCT ON; put them first")
 	}
-	b.add(b.top(on, order[first:], 1, on[0].At))
+	b.addTop(b.top(on, order[first:], 1, on[0].At), "DISTINCT ON")
+	b.ordering = upToKey(b.ordering, on)
 }
 
 func (b *block) top(partition []*expr.Expr, order []rel.Sort, limit int64, at fault.Pos) *rel.Node {
@@ -309,9 +314,12 @@ func (b *block) limit(s *ast.SelectStmt, order []rel.Sort) {
 		if hasTies {
 			n.Rank = "rank"
 		}
-		b.add(n)
+		b.addTop(n, "LIMIT")
 	case order != nil && (s.DistinctClause == nil || s.DistinctClause[0].GetNode() == nil):
-		b.Warn(b.at(s.SortClause[0]), "ORDER BY without LIMIT has no effect, because results have no order; "+
-			"sort them where they are read")
+		b.unusedOrders = append(b.unusedOrders, b.at(s.SortClause[0]))
+	}
+	b.sortBy(s, order)
+	if limit <= 1 && !hasTies || isSingle(b.node) {
+		b.ordering = rel.Ordering{}
 	}
 }

@@ -38,7 +38,8 @@ func (c *Catalog) unionAll(left, right rel.Query, at fault.Pos) rel.Query {
 			n.In, n.Branches = append(n.In, q.Node), append(n.Branches, values)
 		}
 	}
-	return rel.Query{Node: n, Exprs: slices.Clone(n.New), Names: left.Names}
+	ordering := left.Ordering.Or(right.Ordering).Lost("UNION, INTERSECT or EXCEPT")
+	return rel.Query{Node: n, Exprs: slices.Clone(n.New), Names: left.Names, Ordering: ordering}
 }
 
 // setOperation binds UNION, INTERSECT and EXCEPT. The last two count how often each side has a row.
@@ -106,6 +107,7 @@ func (b *block) setCall(f *ast.FuncCall) *expr.Expr {
 	return b.later(setCalls, n.New[0], slices.Clone(n.Exprs), func(args []*expr.Expr) {
 		n.Exprs = args
 		b.add(n)
+		b.ordering, b.expansion = expanded(b.ordering, n), n
 	})
 }
 

@@ -24,6 +24,7 @@ func (f *Flow) group(n *rel.Node) stream {
 
 	g, closer := f.grouping(n, in, nil), in.closerOf(n.Exprs)
 	s := f.step(n.At, "group", g.query+in.mode()+closer.String(), in)
+	s.members = hash(s.members, in.list("by", g.keys))
 	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: len(n.Exprs) == 0, Closing: closer.closing()}
 	option := s.timed()
 	if closer == nil {

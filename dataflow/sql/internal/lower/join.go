@@ -48,6 +48,10 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 	}
 	s := f.step(n.At, role, string(n.Join)+" join"+query, left, right)
 	d.Query = s.query
+	s.members = hash(s.members, left.list("by", keys[0]), right.list("by", keys[1]))
+	if d.Cond != nil {
+		s.members = hash(s.members, both.text(d.Cond))
+	}
 	l, r := s.keyed(left, "left", keys[0], d.Columns[0]), s.keyed(right, "right", keys[1], d.Columns[1])
 	var out stream
 	if isBounded {

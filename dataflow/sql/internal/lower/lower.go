@@ -42,10 +42,12 @@ type Flow struct {
 
 // New returns a flow that adds steps to g.
 func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
-	return &Flow{
+	f := &Flow{
 		g: g, builder: process.BuilderOf(g), catalog: c,
 		sources: map[*rel.Source]connector.Source{}, views: map[*rel.View]stream{}, roles: map[string]int{},
 	}
+	c.IsFormer = f.isFormer
+	return f
 }
 
 // Write adds the steps of sinks. All queries are optimized first, which lets sources skip unused columns.
@@ -72,13 +74,13 @@ func (f *Flow) lower(n *rel.Node) stream {
 	case rel.Join:
 		return f.join(n, f.lower(n.In[0]), f.lower(n.In[1]))
 	case rel.Group:
-		return f.group(n)
+		return f.group(f.paired(n))
 	}
 	switch s := f.lower(n.In[0]); n.Kind {
 	case rel.Top:
 		return f.top(n, s)
 	case rel.Over:
-		return f.over(n, s)
+		return f.over(f.paired(n), s)
 	case rel.Window:
 		return f.window(n, s)
 	case rel.Dedupe:
@@ -100,10 +102,10 @@ func (f *Flow) view(n *rel.Node) stream {
 		s = f.lower(n.View.Optimized().Node)
 		f.views[n.View], f.owner = s, owner
 	}
-	output := &rel.Node{Kind: rel.Map}
+	output, values := &rel.Node{Kind: rel.Map}, n.View.Outputs()
 	for i, column := range n.New {
 		if n.Needed[column.Column] {
-			output.New, output.Exprs = append(output.New, column), append(output.Exprs, n.View.Exprs[i])
+			output.New, output.Exprs = append(output.New, column), append(output.Exprs, values[i])
 		}
 	}
 	return s.then(output)
@@ -138,6 +140,10 @@ func (f *Flow) step(at fault.Pos, role, query string, inputs ...stream) *step {
 		s.updates, s.hasTable, s.grows = s.updates || in.updates, s.hasTable || in.hasTable, cmp.Or(s.grows, in.grows)
 		s.isStored, s.isTimed = s.isStored && in.isStored, s.isTimed && in.isTimed
 		s.digest, s.origin = hash(s.digest, in.digest), hash(s.origin, in.origin)
+		s.members = hash(s.members, in.members)
+	}
+	if role != "group" && role != "join" { // these add only their keys and conditions
+		s.members = hash(s.members, s.query)
 	}
 	if len(inputs) == 1 {
 		s.origin = inputs[0].origin

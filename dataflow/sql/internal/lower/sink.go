@@ -81,7 +81,8 @@ func (s *step) updatesOf(t *rel.Sink, in stream, keys, values []*expr.Expr) data
 		s.unbounded(in.grows, "each row from %[1]s, because the table has a key; remove the key, or read "+
 			"recent(%[1]s, interval)")
 	}
-	return s.net(t).Updates(s.keyed(in, "in", keys, values), s.name, s.stores(true))
+	return s.net(t).Updates(s.keyed(in, "in", keys, values), s.name, s.stores(true),
+		func(p *plan.Step) { p.KeysDigest = hash(in.members, in.list("by", keys)) })
 }
 
 func (f *Flow) addColumns(out *stream, t *rel.Sink) {

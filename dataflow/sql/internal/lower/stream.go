@@ -39,6 +39,7 @@ type lineage struct {
 	grows    string // a stream with which the number of rows grows, or ""
 	origin   string // a hash of the sources' names
 	digest   string // a hash of all that the rows of a fill depend on, or else origin
+	members  string // a hash of all that decides which rows there are, whatever their other columns; is not stored
 }
 
 // maxText keeps the texts of columns from growing with each level of a query.
@@ -98,6 +99,7 @@ func (s stream) then(n *rel.Node) stream {
 			s.distinct(column, text+"."+strconv.Itoa(i+1))
 		}
 	}
+	s.members = hash(s.members, text)
 	if s.hasTable {
 		s.digest = hash(s.digest, text, string(n.Join), strconv.Itoa(len(n.New)))
 	}

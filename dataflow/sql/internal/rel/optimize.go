@@ -36,7 +36,7 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 		return n.On().Where(cond...)
 	case Ref:
 		if o.isCopied(n.View) {
-			return o.push(n.View.Node.With(n.New, n.View.Exprs...), cond)
+			return o.push(n.View.Node.With(n.New, n.View.Outputs()...), cond)
 		}
 		return n.On().Where(cond...)
 	case Filter:
@@ -219,8 +219,10 @@ func prune(n *Node, needed Columns) {
 	case Ref:
 		if v := n.View; !v.isPruned {
 			v.isPruned = true
-			prune(v.optimized.Node, ColumnsOf(v.Exprs...))
+			prune(v.optimized.Node, v.stored())
 		}
+	case Top:
+		pruneInherited(n)
 	case Map:
 		n.Exprs, n.New = keep(n.Exprs, n.New, needed), keep(n.New, n.New, needed)
 	case Union:

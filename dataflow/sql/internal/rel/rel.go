@@ -1,7 +1,7 @@
 // Package rel has queries as trees of relational operators, and the rules that rewrite them.
 //
 // A flow is built without a look at its state. So a rule that shapes state must never change; a new one may apply only
-// under another value of SET planner.
+// under another value of SET planner, or as a correction of wrong results; see plan.Correction.
 package rel
 
 import (
@@ -71,6 +71,7 @@ type Node struct {
 	Join          JoinKind // also of Expand
 	Rank          string   // row_number, rank or dense_rank
 	Order         []Sort
+	Inherited     int // elements at the end of Order that come from the [Ordering] of the input
 	Offset, Limit int64
 	Frame         Frame
 	Windows       *windows.Spec
@@ -107,6 +108,10 @@ type Call struct {
 	Distinct bool
 	Filter   *expr.Expr // may be nil
 	Order    []Sort
+	// Inherited is the number of elements at the end of Order that the call was not written with.
+	Inherited int
+	// Peers has the arguments of all calls that collect the rows of its window, which may be in other nodes.
+	Peers []*expr.Expr
 }
 
 // Inputs returns the arguments, the expressions of the order, and the filter.
@@ -132,6 +137,8 @@ type Query struct {
 	Exprs []*expr.Expr
 	Names []string
 	Key   []int // the keys of GROUP BY, if the output has them all
+
+	Ordering Ordering
 }
 
 // A View is a query whose steps others share.
@@ -140,9 +147,12 @@ type View struct {
 	// Name is empty for a part of one statement, which has Refs references.
 	Name string
 	Refs int
+	// Hidden has the sort expressions that the output lacks. References have columns for them, too.
+	Hidden []*expr.Expr
 
-	optimized *Query
-	isPruned  bool
+	optimized  *Query
+	isPruned   bool
+	isRevealed bool
 }
 
 // A Source is a table that queries read.
@@ -218,6 +228,7 @@ func (n *Node) Uses() []*expr.Expr {
 	all := slices.Concat(n.Exprs, n.Cond, Sorted(n.Order), slices.Concat(n.Branches...))
 	for _, c := range n.Calls {
 		all = append(all, c.Inputs()...)
+		all = append(all, c.Peers...)
 	}
 	if n.Time != nil {
 		all = append(all, n.Time)

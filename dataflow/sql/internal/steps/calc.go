@@ -34,6 +34,9 @@ func (d *Calc) New(pool operator.Shape) operator.Operator {
 	return c
 }
 
+// InputWidth returns the number of columns of the input.
+func (d *Calc) InputWidth() int { return len(d.Columns) }
+
 type calc struct {
 	*Calc
 	slots  map[expr.ID]int
