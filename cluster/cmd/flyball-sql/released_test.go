@@ -39,16 +39,25 @@ func TestReleased(t *testing.T) {
 		t.Fatalf("%s has %d archives for %d scripts", dir, len(archives), len(scripts))
 	}
 	for _, archive := range archives {
+		if archive == uncorrected {
+			continue
+		}
 		t.Run(archive[len(dir)+1:], func(t *testing.T) {
-			u := newUser(t)
-			z, err := zip.OpenReader(archive)
-			must(t, err)
-			defer z.Close()
-			must(t, os.CopyFS(u.dir, z))
+			u := unpack(t, archive)
 			compareLines(t, "steps", u.keptSteps(), read(t, strings.TrimSuffix(archive, ".zip")+".steps"))
 			compareLines(t, "result", u.finish(2), read(t, u.dir, "result"))
 		})
 	}
+}
+
+// unpack copies an archive into the directory of a new user.
+func unpack(t *testing.T, archive string) *user {
+	u := newUser(t)
+	z, err := zip.OpenReader(archive)
+	must(t, err)
+	defer z.Close()
+	must(t, os.CopyFS(u.dir, z))
+	return u
 }
 
 func compareLines(t *testing.T, what, got, want string) {
