@@ -20,6 +20,7 @@ func usesIn(script *fault.Script, connectors map[string]connector.Connector) fun
 		c := bind.NewCatalog()
 		c.Connectors, c.IsWhole, c.KeepsCasts = connectors, true, keepsCasts
 		c.Warn = func(fault.Pos, string) {}
+		c.IsFormer = func() bool { return false }
 		return c.Script(script)
 	}
 	all := sync.OnceValue(func() map[usage.Column][]dynamic.Use {

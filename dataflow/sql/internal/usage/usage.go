@@ -98,7 +98,7 @@ func (a *analysis) view(n *rel.Node) {
 	own := map[*instance]*instance{}
 	for i, column := range n.New {
 		a.define(column, func() value {
-			v := a.value(n.View.Exprs[i])
+			v := a.value(n.View.Outputs()[i])
 			if v.table != nil && own[v.table] == nil {
 				own[v.table] = new(*v.table)
 			}

@@ -56,6 +56,7 @@ var refusedQueries = []typedQuery{
 	{`id FROM t ORDER BY sev LIMIT 1`, position, `id FROM t ORDER BY ` + position + ` LIMIT 1`},
 	{`array_agg(id ORDER BY coalesce(CASE WHEN id > 0 THEN sev END, 'low')) FROM t`, "an enum", ""},
 	{`array_agg(DISTINCT sev) FROM t`, "an enum", ""},
+	{`a FROM (WITH v AS (SELECT id FROM t ORDER BY sev) SELECT array_agg(id) AS a FROM v) o`, "an enum", ""},
 	{`concat(max(sev::text), max(sev)) FROM t`, "an enum", ""},
 	{`max(s) FROM (WITH v AS (SELECT sev AS s FROM t) SELECT NULL AS s UNION ALL TABLE v) u`, "an enum", ""},
 	{`greatest((SELECT sev FROM t WHERE id = 3), 'low')`, "an enum", ""},
@@ -92,6 +93,7 @@ var warnedQueries = []typedQuery{
 
 var harmlessQueries = []string{
 	`mail FROM users`,
+	`cardinality(array_agg(sev)) + cardinality(array_agg(mail)) FROM t`,
 	`count(*) FROM (SELECT t.mail FROM t GROUP BY id) g`,
 	`count(DISTINCT ip) + count(DISTINCT sev) + count(DISTINCT name) FROM t`,
 	`count(*) FROM t a JOIN t b USING (sev, ip, n, code, uid) WHERE sev IN ('low', 'high') AND code LIKE 'a%'`,
