@@ -35,6 +35,8 @@ type Trial struct {
 	// IsRepeated says that the run has passed the checks before. A connector that repeats them when it opens may
 	// return at once.
 	IsRepeated bool
+	// Warn, if not nil, takes the warnings that the connector would log in a run. The command plan shows them.
+	Warn func(text string)
 
 	// Generation, Kept, Host and Interval are as in [Site], as far as they are known.
 	Generation uint64
@@ -58,6 +60,8 @@ type Trial struct {
 	// table may no longer have. Fill is as in the sink's Output for Restored.
 	IsFilled, IsRefilled bool
 	Fill                 Fill
+	// HasSameKeys says that the fill would only correct values, and bring all keys that the sink has written.
+	HasSameKeys bool
 }
 
 // Site returns a site for code that a [Checker] shares with [Starter.Start]. Its functions have no effect. Its Dir is

@@ -20,8 +20,9 @@ type block struct {
 	parent *block
 	ctes   map[string]*rel.View
 	scope
-	node    *rel.Node          // the rows so far
-	targets []connector.Column // of INSERT, which give VALUES its types
+	node     *rel.Node          // the rows so far
+	ordering rel.Ordering       // of these
+	targets  []connector.Column // of INSERT, which give VALUES its types
 
 	// The expression that is being bound.
 	clause string
@@ -30,6 +31,8 @@ type block struct {
 	aggregates []*rel.Call
 	results    []*expr.Expr // their columns
 	deferred   []*deferred
+	collectors []collector
+	expansion  *rel.Node    // of the set-returning function in the list of SELECT; may be nil
 	wanted     []*expr.Expr // all that is computed behind the window functions
 	windows    map[string]*ast.WindowDef
 	isTest     map[*ast.SubLink]bool // subqueries for which NULL is equivalent to false
@@ -83,7 +86,8 @@ func (c *Catalog) block(parent *block) *block {
 func (b *block) bind(n *ast.Node, clause string, allows parts) *expr.Expr {
 	defer func(clause string, allows parts) { b.clause, b.allows = clause, allows }(b.clause, b.allows)
 	b.clause, b.allows = clause, allows
-	return (&expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook}).Bind(n)
+	x := &expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook, KeepsCasts: b.KeepsCasts}
+	return x.Bind(n)
 }
 
 func (b *block) bindAll(nodes []*ast.Node, clause string, allows parts) []*expr.Expr {

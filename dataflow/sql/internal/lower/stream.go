@@ -40,6 +40,7 @@ type lineage struct {
 	grows    string // a stream with which the number of rows grows, or ""
 	origin   string // a hash of the sources' names
 	digest   string // a hash of all that the rows of a fill depend on, or else origin
+	members  string // a hash of all that decides which rows there are, whatever their other columns; is not stored
 
 	isCorrectable bool // some rows come from a table with a key
 }
@@ -101,6 +102,7 @@ func (s stream) then(n *rel.Node) stream {
 			s.distinct(column, text+"."+strconv.Itoa(i+1))
 		}
 	}
+	s.members = hash(s.members, text)
 	if s.hasTable {
 		s.digest = hash(s.digest, text, string(n.Join), strconv.Itoa(len(n.New)))
 	}
