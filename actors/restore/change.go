@@ -27,6 +27,7 @@ const (
 	Keep   Action = "keep"   // the step goes on, with its state if it has any
 	Add    Action = "add"    // it is new, and gets only what comes from now on
 	Fill   Action = "fill"   // it starts empty, and gets the stored rows of its tables
+	Reread Action = "reread" // it starts empty, and its source reads its rows again
 	Reset  Action = "reset"  // it loses state, which nothing rebuilds
 	Remove Action = "remove" // the flow no longer has it, and its state is dropped
 	Refuse Action = "refuse" // the flow does not start
@@ -52,7 +53,7 @@ func (f *filler) losses() (left []Refusal) {
 		}
 		left = append(left, r)
 	}
-	return append(left, f.lost...)
+	return append(left, f.withoutReloads(f.lost)...)
 }
 
 // unfilledSink returns a sink that has had the updates of a step, and does not get the rows of its rebuild, or "".
@@ -82,6 +83,8 @@ func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
 			action = Fill
 		case x.isNew:
 			action = Add
+		case f.reloadOf(s) != nil:
+			action = Reread
 		case x.isEmpty:
 			action = Reset
 		}
@@ -124,12 +127,15 @@ func (f *filler) apply(m *snapshot.Manifest) *snapshot.Manifest {
 			return f.dropped[content{step: s.Step, state: s.State}]
 		})
 	})
+	for _, r := range f.rewinds() {
+		m = editCopy(m, r.rewind)
+	}
 	m.Steps = recordsOf(f.graph)
 	id, isNeeded := newID(), f.isNeeded()
 	for i := range m.Steps {
 		r, x, before := &m.Steps[i], f.courses[i], f.manifest.Step(m.Steps[i].Name)
 		r.Renewal = before.Renewal
-		if x.isEmpty || x.isLossy {
+		if x.isEmpty || x.isLossy && f.graph.Steps[i].Reloads { // a sum that keeps some state must not be recounted
 			r.Renewal = newID()
 		}
 		r.Passes = isNeeded && x.passes

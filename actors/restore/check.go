@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -14,6 +15,9 @@ import (
 // errors. It changes nothing outside r, which gets a fill for the sinks that differ from their tables. Of base it needs
 // State, IsOwner, GoesBack and Rereads.
 func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial) error {
+	if err := r.checkRewinds(ctx); err != nil {
+		return err
+	}
 	differing, err := r.askCheckers(ctx, g, base)
 	if len(differing) == 0 {
 		return err
@@ -43,17 +47,22 @@ func (r *Restored) askCheckers(
 		if why, ok := errors.AsType[operator.Differs](err); ok && mayFill {
 			differing[s.Name] = string(why)
 		} else if err != nil {
-			kind := message.Source
-			if s.Sink != nil {
-				kind = message.Sink
-			}
-			all = errors.Join(all, &message.TaskError{
-				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, kind),
-				Err: fmt.Errorf("check: %w", s.Conceal(err)),
-			})
+			all = errors.Join(all, checkError(g, s, err))
 		}
 	}
 	return differing, all
+}
+
+// checkError returns the error for a source or sink that has failed its check.
+func checkError(g *plan.Graph, s *plan.Step, err error) error {
+	kind := message.Source
+	if s.Sink != nil {
+		kind = message.Sink
+	}
+	return &message.TaskError{
+		Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, kind),
+		Err: fmt.Errorf("check: %w", s.Conceal(err)),
+	}
 }
 
 // trialOf describes the start for the source or sink of a step.
@@ -69,5 +78,24 @@ func (r *Restored) trialOf(g *plan.Graph, step int, t operator.Trial) operator.T
 	t.Fill = FillOf(m, name)
 	t.IsFilled = t.Fill.IsFirst
 	t.IsRefilled = t.IsFilled && !r.fill.courses[step].isNew
+	if r.fill != nil {
+		t.IsFresh, t.Discarded = r.fill.isFresh, r.compared.discardedPositions()
+	}
 	return t
+}
+
+// isFresh reports whether a step is new or loses all its state.
+func (f *filler) isFresh(step string) bool {
+	i := slices.Index(f.graph.Steps, f.graph.Step(step))
+	return i >= 0 && (f.courses[i].isNew || f.courses[i].isEmpty)
+}
+
+// discardedPositions returns the splits that no source takes over.
+func (c *comparison) discardedPositions() (all []operator.Committed) {
+	for x := range c.refused {
+		if x.kind == positions {
+			all = append(all, message.CommittedOf(c.manifest.SplitsOf(x.step))...)
+		}
+	}
+	return all
 }

@@ -24,6 +24,7 @@ type comparison struct {
 	refusals []Refusal
 	refused  map[content]bool // the contents that the refusals are about
 	declared declarations
+	gone     map[string]error // why a source cannot read the rows of a step again
 }
 
 // declarations are the names of the states that each step opens.
@@ -46,7 +47,7 @@ const (
 
 // compare compares a graph with a manifest, which may be nil.
 func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
-	c := &comparison{graph: g, refused: map[content]bool{}, declared: declarations{}}
+	c := &comparison{graph: g, refused: map[content]bool{}, declared: declarations{}, gone: map[string]error{}}
 	if m != nil {
 		c.manifest = c.renameSteps(m)
 		c.contents = contentsOf(c.manifest)

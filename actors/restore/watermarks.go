@@ -109,11 +109,7 @@ func (r *Restored) LowerWatermarks(to time.Time) (lowered int) {
 	}
 	limit := int64(operator.TimestampOf(to))
 	r.Manifest = editCopy(r.Manifest, func(t *snapshot.TaskSnapshot) {
-		t.Watermarks, t.Groups = slices.Clone(t.Watermarks), slices.Clone(t.Groups)
-		t.StepGroups = slices.Clone(t.StepGroups)
-		for i, groups := range t.StepGroups {
-			t.StepGroups[i] = slices.Clone(groups)
-		}
+		cloneWatermarks(t)
 		eachWatermark(t, func(_ string, at *int64) {
 			if *at > limit {
 				*at = limit
@@ -122,6 +118,15 @@ func (r *Restored) LowerWatermarks(to time.Time) (lowered int) {
 		})
 	})
 	return lowered
+}
+
+// cloneWatermarks lets the copy of a task change its watermarks.
+func cloneWatermarks(t *snapshot.TaskSnapshot) {
+	t.Watermarks, t.Groups = slices.Clone(t.Watermarks), slices.Clone(t.Groups)
+	t.StepGroups = slices.Clone(t.StepGroups)
+	for i, groups := range t.StepGroups {
+		t.StepGroups[i] = slices.Clone(groups)
+	}
 }
 
 // LoweredTo returns the field LoweredTo of the checkpoints of an attempt that was asked to lower watermarks to a time,
@@ -154,11 +159,15 @@ func (r *Restored) HighestWatermark() (step string, highest operator.Timestamp) 
 
 // eachWatermark calls f with the watermarks of a task's splits, steps and key groups, unless their input has ended.
 func eachWatermark(t *snapshot.TaskSnapshot, f func(step string, at *int64)) {
-	visit := func(step string, at *int64) {
+	eachStoredWatermark(t, func(step string, at *int64) {
 		if operator.Timestamp(*at) != operator.MaxTimestamp {
 			f(step, at)
 		}
-	}
+	})
+}
+
+// eachStoredWatermark is eachWatermark with the inputs that have ended.
+func eachStoredWatermark(t *snapshot.TaskSnapshot, visit func(step string, at *int64)) {
 	for i := range t.Splits {
 		visit(t.Splits[i].Step, &t.Splits[i].Watermark)
 	}

@@ -47,6 +47,10 @@ type Trial struct {
 
 	// Positions has the splits of a source in the checkpoint.
 	Positions []Committed
+	// Discarded has the splits of all sources that the start discards.
+	Discarded []Committed
+	// IsFresh reports whether a step is new or loses its state at this start. It is nil without a checkpoint.
+	IsFresh func(step string) bool
 	// Renewal and Rereads are as in [Site].
 	Renewal func(step string) uint64
 	Rereads map[string]string

@@ -31,7 +31,7 @@
 //
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
 //     [Keeper], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
-//     [Restorer], [Resumer], [SplitDescriber], [Starter], [Unordered]
+//     [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
 //   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], and a method Origin() Origin
 //   - sink: [Buffered], [Checker], [Claimer], [Describer], [Expirer], [Forgetter], [GroupCommitter], [GroupMember],
 //     [Keeper], [Located], [Progressor], [ResourceWriter], [Sharded], [Starter], [TokenChecker]

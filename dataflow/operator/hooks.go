@@ -61,6 +61,7 @@ var hooks = []hook{
 	{reflect.TypeFor[ResourceReader](), RoleSource},
 	{reflect.TypeFor[Restorer](), RoleSource},
 	{reflect.TypeFor[Resumer](), RoleSource},
+	{reflect.TypeFor[Rewinder](), RoleSource},
 	{reflect.TypeFor[SplitDescriber](), RoleSource},
 	{reflect.TypeFor[Unordered](), RoleSource},
 

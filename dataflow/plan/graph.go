@@ -170,6 +170,8 @@ type Step struct {
 	RowStates []string
 	// HasRows says that the first output is a table, and that the operator is an [operator.RowEmitter] for it.
 	HasRows bool
+	// Reloads says that the step stores the rows of a source, which reads them again if the step gets another Version.
+	Reloads bool
 	// PassesRows says that the step has state, but only delays or merges the updates of its input.
 	PassesRows bool
 	// Version numbers the functions of the step; see dataflow.Version.
