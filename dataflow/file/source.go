@@ -45,6 +45,7 @@ var _ interface {
 	operator.ResourceReader
 	operator.Restorer
 	operator.Resumer
+	operator.Rewinder
 	operator.SplitDescriber
 	operator.Starter
 	operator.Unordered

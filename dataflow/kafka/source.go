@@ -64,6 +64,7 @@ var _ interface {
 	operator.Poller
 	operator.Restorer
 	operator.Resumer
+	operator.Rewinder
 	operator.SplitDescriber
 	operator.Starter
 } = (*source[any])(nil)

@@ -29,7 +29,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	// Changed scripts.
 	{"undo the change, or discard that with -drop-state",
 		"undo the change, choose another -name for new state, or submit once with -drop-state, after which the " +
-			"query counts streams from now on and stored rows in full; a changed table in files or Kafka starts empty"},
+			"query counts streams from now on and stored rows in full; a listed table in files or Kafka starts empty"},
 	{"Undo the change, or resume with the program that took the checkpoint.",
 		"Undo the change, start with new state, or start once with -drop-state."},
 	{"-drop-state discards what is listed: such state starts empty, and output",

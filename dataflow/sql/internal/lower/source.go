@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -21,7 +22,7 @@ func (f *Flow) read(t *rel.Source) connector.Source {
 		return in
 	}
 	f.builder.At(t.At.Position())
-	t.Stored = []dataflow.Option{version("list of columns", declaration(t))}
+	t.Stored = []dataflow.Option{version("list of columns", declaration(t)), func(s *plan.Step) { s.Reloads = true }}
 	if t.EventTime != nil {
 		t.Stored = append(t.Stored, dataflow.InOrder())
 	}
