@@ -29,6 +29,9 @@ type binding struct {
 	progress *position.Table
 	load     load
 
+	counts  bool                     // the result of isCounted
+	origins map[int16]catalog.Origin // of the columns, if it counts
+
 	free  unsafe.Pointer // the last change that was handed out
 	nFree int            // changes behind it in the same allocation
 }
@@ -72,12 +75,21 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 	if err != nil {
 		return nil, err
 	}
-	needs := catalog.Needs{Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0}
+	hasEventKey := t.isEvents && !t.skipsSnapshot
+	needs := catalog.Needs{Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0 || hasEventKey}
 	if err := server.Check(table, needs); err != nil {
 		return nil, err
 	}
 
-	b := &binding{followed: t, table: table}
+	b := &binding{followed: t, table: table, counts: t.isCounted()}
+	if b.counts {
+		if b.origins, err = catalog.DescribeOrigins(ctx, conn, table); err != nil {
+			return nil, err
+		}
+	}
+	if hasEventKey {
+		b.key = bindTexts(table.Key)
+	}
 	if b.row, err = bindColumns(t.rowFields, columns); err == nil && len(t.keyFields) > 0 {
 		var fields []schema.Field
 		if fields, err = t.fieldsOfKey(table.Key); err == nil {
@@ -108,6 +120,17 @@ func bindColumns(fields []schema.Field, columns []schema.Column) (bound []boundC
 		bound, err = append(bound, boundColumn{columns[i], f, set}), errors.Join(err, failed)
 	}
 	return bound, err
+}
+
+// bindTexts binds columns that have no fields, and of which the source needs only the text.
+func bindTexts(columns []schema.Column) (bound []boundColumn) {
+	for _, c := range columns {
+		bound = append(bound, boundColumn{
+			Column: c, field: schema.Field{Type: reflect.TypeFor[string]()},
+			decode: func([]byte, unsafe.Pointer) error { return nil },
+		})
+	}
+	return bound
 }
 
 func tablesOf(all []*binding) (tables []*catalog.Table) {

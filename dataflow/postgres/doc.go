@@ -1,7 +1,7 @@
 // Package postgres reads and writes the tables of PostgreSQL. It is a Go module of its own.
 //
-// A [Database] says how to connect. [Follow] reads its changes, of which [ReadTable] and [ReadChanges] choose tables.
-// [Write] and [WriteTable] are sinks, and [Lookup] finds a row for each record.
+// A [Database] says how to connect. [Follow] reads its changes, of which [ReadTable], [ReadEvents] and [ReadChanges]
+// choose tables. [Write] and [WriteTable] are sinks, and [Lookup] finds a row for each record.
 //
 // # Rows
 //

@@ -72,7 +72,8 @@ func Publication(name string) dataflow.ReadOption[Event] {
 //
 // It applies to a table whose columns, key or partitions have changed, or that was made anew, and to all tables if the
 // slot is lost, the database is restored or upgraded, or the flow goes back to an earlier checkpoint. So the flow also
-// follows a URL that names another database by mistake.
+// follows a URL that names another database by mistake. It repeats no rows into steps that have counted them; see
+// [ReadChanges].
 func AutoReread() dataflow.ReadOption[Event] {
 	return feedOption("AutoReread", func(s *source, _ *plan.SourceSpec) error {
 		s.isAuto = true

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
@@ -22,6 +23,14 @@ type followed struct {
 	skipsSnapshot bool
 	label         string
 	aliases       []string
+
+	isEvents   bool // it is read by ReadEvents
+	skipsKeys  bool
+	gapLabel   string              // see AcceptGap
+	repeatable []string            // see AllowRepeats
+	steps      func() []*plan.Step // of the flow
+	findOnce   sync.Once
+	found      []holder
 
 	change, row          reflect.Type
 	keyOffset, rowOffset uintptr        // in a change
@@ -46,6 +55,11 @@ func (t *followed) setType(change reflect.Type) (err error) {
 		return errors.New("option postgres.NoSnapshot is for ReadChanges; a table needs all its rows")
 	case t.skipsSnapshot && t.label != "":
 		return errors.New("options postgres.NoSnapshot and postgres.Reread exclude each other")
+	case t.skipsKeys && !t.isEvents:
+		return errors.New("option postgres.NoKeys is for ReadEvents")
+	case t.keepsRows && (t.gapLabel != "" || t.repeatable != nil):
+		return errors.New("options postgres.AcceptGap and postgres.AllowRepeats are for ReadEvents and ReadChanges")
+	case t.isEvents: // any key will do
 	case t.keepsRows && hasTime(key.Type):
 		return errTimeInKey
 	case t.isKeyValue:

@@ -140,5 +140,8 @@ func (v *survey) tryStream() error {
 			return nil
 		}
 	}
-	return v.accept(err)
+	if err = v.accept(err); err == nil && v.lost != nil { // counted tables may not get over the loss
+		_, _, err = v.inspect()
+	}
+	return err
 }

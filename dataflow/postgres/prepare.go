@@ -162,7 +162,10 @@ func (r *reader) createSlot(replaces bool) error {
 		System: c.identity.SystemID, Timeline: c.identity.Timeline, Time: cmp.Or(r.at.Time, now.UnixNano()),
 	}
 	for _, f := range r.tables {
-		if t := r.at.Tables[f.step]; t != nil {
+		if t := r.at.Tables[f.step]; t != nil && f.isCounted() { // adopt decides how it goes on
+			t.Gaps, t.Counting.Lost = nil, r.lost.Error()
+			r.at.Changed()
+		} else if t != nil {
 			t.Gaps = nil
 			r.restart(f, from, r.lost.Error())
 			r.addGap(f, r.at.LSN)
@@ -194,6 +197,8 @@ func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
 		switch {
 		case t == nil:
 			t = r.addTable(b.followed, from)
+		case b.counts:
+			r.adoptCounted(b, v, from)
 		case v.why != "":
 			r.restart(b.followed, from, v.why)
 		}
@@ -204,6 +209,7 @@ func (r *reader) adopt(all []*binding, p *catalog.Publication) error {
 			v.suspect = cmp.Or(v.suspect, earlierSuspicion)
 		}
 		b.progress, t.Wishes = t, r.wishes(b.followed)
+		r.noteHolders(b)
 		r.keepShape(b, v)
 	}
 	maps.DeleteFunc(r.at.Tables, func(step string, _ *position.Table) bool { return !slices.Contains(r.Tables(), step) })
@@ -230,9 +236,16 @@ func (r *reader) keepShape(b *binding, v verdict) {
 	if v.suspect != "" {
 		t.IsSuspect = true
 		r.site.Count("suspect_tables", 1)
-		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+"; to read it again, run the "+
-			"command reread, or "+remedy.Say("give the feed the option postgres.AutoReread"),
+		advice := "; to read it again, run the command reread, or " +
+			remedy.Say("give the feed the option postgres.AutoReread") + b.repeatNotice()
+		if r.cannotReread(b.followed) {
+			advice = "; to go on without those rows, " + acceptGapRemedy + ". " + b.recountRemedy()
+		}
+		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+advice,
 			"table", b.table.SQL, "name", b.step)
+	}
+	if v.counting.IsPruned {
+		r.notePruned(t)
 	}
 	t.Shape = v.shape
 	if !b.keepsRows { // it may have been read by ReadTable
@@ -268,7 +281,7 @@ func (r *reader) review(only ...*binding) error {
 	switch {
 	case r.awaited(err) != "":
 		return err
-	case err != nil || slices.ContainsFunc(verdicts, func(v verdict) bool { return v.why != "" }):
+	case err != nil || slices.ContainsFunc(verdicts, verdict.isDue):
 		return errChanged
 	}
 	for i, b := range all {

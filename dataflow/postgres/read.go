@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 )
 
 // A Change is a change of a row, or a row of a snapshot. An update that changes the key is a [Delete] and an [Insert].
@@ -48,7 +49,8 @@ const (
 	Delete   Op = "delete"
 	Truncate Op = "truncate" // all rows are gone; the change has no key
 	// Gap says that changes are lost. It has no key. Each row that exists follows, in a change or in a snapshot unless
-	// the table has [NoSnapshot]. After a restore of the database, the first changes may repeat earlier ones.
+	// the table has [NoSnapshot] or [AcceptGap]. After a restore of the database, the first changes may repeat
+	// earlier ones.
 	Gap Op = "gap"
 
 	// These go only to the step with the rows, and have a mark in place of their commit; see [markOf].
@@ -63,18 +65,18 @@ type TableOption func(*followed)
 // large values. If an update changes a key all the same, and leaves out such a value, the flow stops.
 func FixedKeys() TableOption { return func(t *followed) { t.hasFixedKeys = true } }
 
-// NoSnapshot makes [ReadChanges] begin with the changes after the flow's first start. A table without a key can then be
-// read with the key type struct{}.
+// NoSnapshot makes [ReadChanges] or [ReadEvents] begin with the changes after the flow's first start. A table without a
+// key can then be read, with the key type struct{}.
 func NoSnapshot() TableOption { return func(t *followed) { t.skipsSnapshot = true } }
 
 // Reread reads all rows of the table again, once for each new label, such as "2027-03 with discounts". That is needed
-// after a field was added, or a column has got another type. The flow keeps its state, and changes go on meanwhile.
+// after a column has got another type. The flow keeps its state, and changes go on meanwhile.
 // [ReadTable] then deletes the rows that are gone. Until it has done so, rows may be out of date or go back in time.
 //
 // The flag -reread, the command reread and the option [AutoReread] do the same without a new label.
 func Reread(label string) TableOption { return func(t *followed) { t.label = label } }
 
-// Alias declares a name that [ReadTable] or [ReadChanges] had in an earlier version of the flow; see dataflow.Alias.
+// Alias declares a name that the step of the table had in an earlier version of the flow; see dataflow.Alias.
 func Alias(old string) TableOption { return func(t *followed) { t.aliases = append(t.aliases, old) } }
 
 // ReadTable keeps a table of the database as a table of the flow. V is a struct with a field for each column of
@@ -95,7 +97,7 @@ func tableOf[K comparable, V any](
 	g, name := s.Graph(), t.step
 	byKey := dataflow.KeyBy(s, name+"/key", func(c Change[K, V]) K { return c.Key },
 		dataflow.Parallelism(1), changes.Route(g, markOf))
-	return changes.Table(g, byKey, name, changes.Rules[Change[K, V], V]{
+	rows := changes.Table(g, byKey, name, changes.Rules[Change[K, V], V]{
 		Mark: markOf,
 		Row: func(c *Change[K, V]) (*V, bool) {
 			if c.Op == Delete {
@@ -111,10 +113,21 @@ func tableOf[K comparable, V any](
 			return nil
 		},
 	}, t.aliases...)
+	steps := t.steps()
+	steps[len(steps)-1].Reloads = true
+	return rows
 }
 
 // ReadChanges returns the rows that a table has at first, and then its changes in the order of their commits. The flow
 // stores no rows. K and V are as for [ReadTable].
+//
+// A reread repeats all rows. It is refused if they would reach an aggregate, or a processor or an appending sink that
+// cannot see a [Gap]; see [AllowRepeats]. Changed columns then apply only to later changes. To sum insertions, use
+// [ReadEvents].
+//
+// A processor or sink is taken to see a Gap if its records have an [Op]. Otherwise no filter may come before it, and
+// its records must not be of type V. A sink must also follow no FlatMap, and have a string or bool in its records. Such
+// a processor gets a Gap before each reread.
 //
 // The stream has one task. To keep the changes of a row in order, call KeyBy with dataflow.Parallelism(1).
 func ReadChanges[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Stream[Change[K, V]] {
@@ -136,6 +149,7 @@ func changesOf[K comparable, V any](f *Feed, t *followed, opts []TableOption) da
 //go:noinline
 func (f *Feed) add(t *followed, change reflect.Type, opts []TableOption) int {
 	g := f.events.Graph()
+	t.steps = process.BuilderOf(g).Steps
 	for _, o := range opts {
 		if g.Need(t.step, "option", o) {
 			o(t)

@@ -166,6 +166,12 @@ const maxBatchBytes = 2 * operator.BatchBytes
 // emit passes on a change whose values had some bytes of text, or the error of decoding it.
 func (r *reader) emit(b *binding, change unsafe.Pointer, key [][]byte, size int, err error) {
 	r.bytes += size + int(b.change.Size())
+	if b.counts {
+		r.noteFirst(b.progress, key)
+		if isSilent := b.identify(change, key); isSilent {
+			err = nil
+		}
+	}
 	if err != nil && b.keepsRows && b.progress.From != 0 { // the snapshot has a later row
 		return
 	}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -91,6 +92,7 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 		switch {
 		case isKey && (i < 0 || m.Columns[i].Flags&1 == 0):
 			err = fmt.Errorf("column %s was not in the key", c.SQL)
+		case l.counts: // no snapshot will bring the row again
 		case i < 0 && l.skipsSnapshot:
 			err = fmt.Errorf("it had no column %s", c.SQL)
 		case i < 0,
@@ -126,6 +128,8 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 		switch isMoved := l.keyErr == nil && l.readKeys(c); {
 		case l.keyErr != nil:
 			err = r.lose(l.binding, l.keyErr)
+		case l.isEvents:
+			err = r.applyEvent(l, kind, isFirst, isMoved)
 		case !isFirst && kind == 'U' && !isMoved:
 			err = r.setRow(l, Update)
 		case !isFirst:
@@ -217,6 +221,9 @@ func (r *reader) setRow(l *layout, op Op) error {
 		size += more
 	}
 
+	if l.isEvents && len(head.unchanged) > 0 {
+		r.site.Count("incomplete_events", 1)
+	}
 	if op == Insert && l.keepsRows && len(head.unchanged) > 0 {
 		return r.pass(l.binding, fmt.Errorf("an update has changed a key to (%s), and leaves out the large value of %s",
 			bytes.Join(l.newKey, []byte(", ")), head.unchanged[0]))
@@ -229,6 +236,10 @@ func (r *reader) setRow(l *layout, op Op) error {
 // row if that has it.
 func (l *layout) decodeRow(c *wal.Change, head *changeHead, row unsafe.Pointer) (size int, err error) {
 	for i, at := range l.rowAt {
+		if at < 0 {
+			err = cmp.Or(err, l.decodeMissing(&l.row[i], head, row))
+			continue
+		}
 		v := c.New[at]
 		if v.IsUnchanged && (len(c.Old) == 0 || c.Old[at].Text == nil) {
 			head.unchanged = append(head.unchanged, l.row[i].Name)
@@ -257,6 +268,10 @@ func (l *layout) decodeBefore(c *wal.Change, head *changeHead) (size int, err er
 	}
 	head.before = reflect.New(l.followed.row).UnsafePointer()
 	for i, at := range l.rowAt {
+		if at < 0 {
+			err = cmp.Or(err, l.decodeMissing(&l.row[i], new(changeHead), head.before))
+			continue
+		}
 		size += len(c.Old[at].Text)
 		if err == nil {
 			err = l.row[i].decode(c.Old[at].Text, head.before)

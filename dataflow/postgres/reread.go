@@ -18,7 +18,7 @@ import (
 // restart has a table read from its beginning, once the stream is at from; see package position.
 func (r *reader) restart(f *followed, from position.LSN, why string) {
 	t := r.at.Tables[f.step]
-	if t.IsSuspect {
+	if t.IsSuspect || f.resetsAtGap() && r.lost == nil { // a loss has its own gap
 		r.addGap(f, from)
 	}
 	if !t.IsUntouched() {
@@ -30,16 +30,16 @@ func (r *reader) restart(f *followed, from position.LSN, why string) {
 	r.at.Changed()
 }
 
-// addGap notes that changes of a table before a place are lost. The step with the rows needs no word of it.
+// addGap notes that changes of a table before a place are lost. Only ReadChanges reports that.
 func (r *reader) addGap(f *followed, at position.LSN) {
-	if !f.keepsRows {
+	if !f.keepsRows && !f.isEvents {
 		r.at.Tables[f.step].AddGap(at)
 		r.at.Changed()
 	}
 }
 
 func (r *reader) emitGap(b *binding) error {
-	if t := b.progress; !b.keepsRows {
+	if t := b.progress; !b.keepsRows && !b.isEvents {
 		change := b.newChange()
 		(*changeHead)(change).op = Gap
 		r.emit(b, change, nil, 0, nil)
@@ -56,6 +56,8 @@ func (r *reader) emitGap(b *binding) error {
 func (r *reader) pass(b *binding, why error) error {
 	switch {
 	case b.progress.From != 0:
+	case r.cannotReread(b.followed):
+		return b.uncountable(fmt.Sprintf(", in the transaction at %v: %v", r.stream.commit, why))
 	case r.isAuto:
 		r.restart(b.followed, max(r.stream.commit+1, position.LSN(r.session.identity.XLogPos)), why.Error())
 	default:
@@ -121,6 +123,11 @@ func (s *source) Reread(ctx context.Context, tables []string) (isHere bool, err 
 	}
 	if i := slices.IndexFunc(tables, func(name string) bool { return !slices.Contains(s.Tables(), name) }); i >= 0 {
 		return true, fmt.Errorf("the feed has no table %q; it has %q", tables[i], s.Tables())
+	}
+	for _, t := range s.tables {
+		if slices.Contains(tables, t.step) && t.isCounted() && !t.storesKeys() && !t.skipsSnapshot {
+			return true, t.refuseRepeats()
+		}
 	}
 	select {
 	case err := <-to.add(tables):

@@ -98,8 +98,12 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 		return err
 	}
 
+	var all []*binding
 	if err = v.session.open(s.db); err == nil {
-		_, _, err = v.inspect()
+		all, _, err = v.inspect()
+	}
+	if err == nil {
+		err = v.checkSuccessors(all, t)
 	}
 	if err == nil && v.at.System != "" && v.lost == nil {
 		err = v.tryStream()

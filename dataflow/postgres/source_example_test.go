@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 )
 
@@ -56,5 +57,17 @@ func ExampleAutoReread() {
 		feed := postgres.Follow(g, "shop", p.Postgres, postgres.AutoReread())
 		customers := postgres.ReadTable[int64, Customer](feed, "customers", "customers", postgres.FixedKeys())
 		postgres.WriteTable(customers, "copy", postgres.Target{Database: p.Postgres, Table: "mirror.customers"})
+	})
+}
+
+// The totals keep the events of dropped partitions, and a reread adds only those that they lack.
+func ExampleReadEvents() {
+	type Usage struct{ Customer, Units int64 }
+	dataflow.Define("meter", dataflow.ExactlyOnce, func(g *dataflow.Graph, p ShopParams) {
+		feed := postgres.Follow(g, "shop", p.Postgres)
+		events := postgres.ReadEvents[Usage](feed, "usage", "usage")
+		byCustomer := dataflow.KeyBy(events, "by-customer", func(u Usage) int64 { return u.Customer })
+		totals := dataflow.Fold(byCustomer, "totals", agg.Sum(func(u Usage) int64 { return u.Units }))
+		postgres.WriteTable(totals, "out", postgres.Target{Database: p.Postgres, Table: "totals"})
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/actors/wire/wiretest/fabric"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
@@ -385,7 +386,7 @@ func TestCheckBesideRunningFlow(t *testing.T) {
 		return fmt.Sprint(c.Check(t.Context(), trial))
 	}
 	widen := func(feed *postgres.Feed) {
-		dataflow.Serve(postgres.ReadTable[int, wider](feed, "items", "items"), "out")
+		dataflowtest.Collect(postgres.ReadTable[int, wider](feed, "items", "items").Updates(), "out")
 		dataflow.Serve(postgres.ReadTable[int, feedItem](feed, "later", "later"), "later-out")
 	}
 	asked := map[string]string{"items": "now"}

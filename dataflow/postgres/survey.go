@@ -75,13 +75,16 @@ func (v *survey) accept(err error) error {
 	} else if err != nil || v.lost == nil {
 		return err
 	}
-	isKept := func(f *followed) bool { return !v.mayReread(f) }
+	isKept := func(f *followed) bool { return !v.mayReread(f) && (v.lost.isDoubtful || !v.cannotReread(f)) }
 	if v.isAuto && !v.lost.isDoubtful || !slices.ContainsFunc(v.tables, isKept) {
 		return nil
 	}
 	remedy := "to read all tables again, start with -reread all"
 	if !v.lost.isDoubtful {
 		remedy += autoRemedy()
+	}
+	for _, f := range v.tables {
+		remedy += f.repeatNotice()
 	}
 	return operator.Permanent(fmt.Errorf("%s; %s", v.lost.Error(), remedy))
 }
@@ -90,8 +93,8 @@ func autoRemedy() string { return remedy.Say(", or give the feed the option post
 
 // stale returns the error for a table whose rows may differ from the flow's.
 func (b *binding) stale(why string) error {
-	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, start with -reread %s%s", b.table.SQL, why,
-		b.step, autoRemedy()))
+	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, start with -reread %s%s%s", b.table.SQL, why,
+		b.step, autoRemedy(), b.repeatNotice()))
 }
 
 // wishes returns what the position of a table has after the wishes of this start are fulfilled.
@@ -100,8 +103,8 @@ func (v *survey) wishes(f *followed) (w position.Wishes) {
 		w = t.Wishes
 	}
 	w.Label, w.Asked = f.label, cmp.Or(v.rereads[f.step], w.Asked)
-	if f.keepsRows && v.renewal != nil {
-		w.Renewal = v.renewal(f.step + "/rows")
+	if f.keepsRows {
+		w.Renewal = v.renewalOf(f.step + "/rows")
 	}
 	return w
 }
@@ -124,6 +127,12 @@ func (v *survey) wanted(f *followed) string {
 // mayReread reports whether all rows of a table are to be read anyway.
 func (v *survey) mayReread(f *followed) bool {
 	return v.wanted(f) != "" || v.at.Tables[f.step].IsUntouched()
+}
+
+// cannotReread reports whether a table of the position is counted, and the flow lacks the keys of its rows.
+func (v *survey) cannotReread(f *followed) bool {
+	keys := v.at.Tables[f.step].Counting.Keys
+	return f.isCounted() && (!f.storesKeys() || keys.Epoch == 0 || keys.IsPartial)
 }
 
 func (v *survey) publicationName() string { return cmp.Or(v.publication, v.slot) }
@@ -161,7 +170,15 @@ type verdict struct {
 	why     string         // it must be read from its beginning, or ""
 	hasGap  bool           // changes are lost
 	suspect string         // why its rows may differ although it is not read again, or ""
+
+	// Only counted tables have these.
+	recovery recovery
+	counting position.Counting // the present one
+	change   string            // how its columns have changed, or ""
 }
+
+// isDue reports whether only a new session can act on the verdict.
+func (x verdict) isDue() bool { return x.why != "" || x.change != "" }
 
 const earlierSuspicion = "partitions have come, gone or got new files since it was read"
 
@@ -184,7 +201,11 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 	if t == nil {
 		return x, nil
 	}
-	x.hasGap = t.Resume != 0
+	if b.counts {
+		return v.judgeCounted(b, t, now)
+	}
+	x.why = cmp.Or(x.why, t.Counting.Lost)
+	x.hasGap = t.Resume != 0 || t.Counting.Lost != ""
 
 	may := v.isAuto || v.mayReread(b.followed)
 	switch d := t.Shape.Compare(&x.shape); {
@@ -192,6 +213,8 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 		return x, b.stale(" " + d.Broken)
 	case d.Broken != "":
 		x.why, x.hasGap = "it "+d.Broken, true
+	case d.Stale != "" && b.keepsRows && t.Shape.HasNewFields(&now) && len(b.holders()) == 0:
+		x.why = d.Stale // each row gets an update, which only tables see
 	case d.Stale != "" && !b.skipsSnapshot && !may:
 		return x, b.stale(": " + d.Stale)
 	case d.Stale != "" && !b.skipsSnapshot:

@@ -104,6 +104,10 @@ func (r *reader) truncate(message []byte, isFirst bool) error {
 		if t.SkipsAll(r.stream.xid, r.stream.commit) {
 			continue
 		}
+		if b.isEvents {
+			r.truncateEvents(b, m.Option&pglogrepl.TruncateOptionRestartIdentity != 0)
+			continue
+		}
 		if t.From == 0 { // otherwise it is read and swept later
 			t.Truncate(newRound(b.keepsRows))
 			b.load.endIdle()

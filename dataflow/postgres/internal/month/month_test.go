@@ -106,11 +106,7 @@ func (m *team) addColumn() {
 	m.check()
 
 	m.HasShipping = true
-	if m.IsAuto {
-		m.deploy()
-	} else {
-		m.start(m.insist()...)
-	}
+	m.deploy()
 }
 
 func (m *team) renameColumn() {

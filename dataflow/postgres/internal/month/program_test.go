@@ -102,8 +102,7 @@ func (r release) define(g *dataflow.Graph, p params) {
 			"categories")
 	}
 
-	signups := dataflow.FilterMap(postgres.ReadChanges[int64, signup](feed, "signups", "signups"), "signup",
-		func(c postgres.Change[int64, signup]) (signup, bool) { return c.Row, c.Op != postgres.Gap })
+	signups := postgres.ReadEvents[signup](feed, "signups", "signups")
 	postgres.Write(signups, "signups-out", postgres.Target{Database: p.Postgres, Table: "report.signups"})
 }
 

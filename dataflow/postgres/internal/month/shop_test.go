@@ -68,7 +68,7 @@ func (r release) queries() map[string]string {
 		"net":     net,
 		"regions": fmt.Sprintf(totals, "region", net, "customers", "customer"),
 		"methods": fmt.Sprintf("SELECT %s::text, count(*), sum(%s) FROM payments GROUP BY 1", method, paid),
-		"signups": "TABLE signups", // as a set, because a table that is read again is appended again
+		"signups": "TABLE signups", // as a set, because a return to a savepoint appends rows again
 	}
 	if r.HasProducts {
 		queries["categories"] = fmt.Sprintf(totals, "category", net, "products", "product")

@@ -87,7 +87,7 @@ type Position struct {
 func (p *Position) Changed() {
 	p.encoded, p.Loading, p.Edits = nil, false, p.Edits+1
 	for _, t := range p.Tables {
-		p.Loading = p.Loading || !t.isRead() || t.Round != 0 || len(t.Gaps) > 0
+		p.Loading = p.Loading || !t.isRead() || t.Round != 0 || len(t.Gaps) > 0 || t.Counting.Lost != ""
 	}
 }
 

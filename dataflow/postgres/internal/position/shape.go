@@ -96,25 +96,23 @@ func (s *Shape) Compare(now *Shape) Difference {
 		return Difference{Stale: "the flow has not stored its rows so far"}
 	}
 
-	// ALTER TABLE makes a new TOAST table when it rewrites rows. VACUUM FULL and CLUSTER keep it.
-	isReplaced, isRewritten := false, false
-	for oid, node := range s.Files {
-		if now.Files[oid] != 0 && now.Files[oid] != node {
-			isReplaced, isRewritten = true, isRewritten || s.Toasts[oid] == 0 || s.Toasts[oid] != now.Toasts[oid]
-		}
-	}
+	isReplaced, isRewritten := s.rewrites(now)
 	for i, c := range now.Key {
 		// Reading the table again would add the new keys, and leave the old ones.
 		if how := c.valueChange(s.Key[i], isRewritten); how != "" && s.IsKept && !c.widens(s.Key[i]) {
 			return Difference{Broken: fmt.Sprintf("may have other keys, because column %q %s", c.Name, how)}
 		}
 	}
+	var stale string
 	for _, pair := range [][2][]Column{{s.Key, now.Key}, {s.Columns, now.Columns}} {
 		for i, c := range pair[1] {
 			if how := pair[1][i].succeed(pair[0], now, isRewritten); how != "" {
-				return Difference{Stale: fmt.Sprintf("column %q %s", c.Name, how)}
+				stale = cmp.Or(stale, fmt.Sprintf("column %q %s", c.Name, how))
 			}
 		}
+	}
+	if stale != "" {
+		return Difference{Stale: stale}
 	}
 
 	known := maps.Clone(s.Files)
@@ -130,6 +128,17 @@ func (s *Shape) Compare(now *Shape) Difference {
 			"does not report that a partition was truncated"}
 	}
 	return Difference{}
+}
+
+// rewrites reports whether files of the table have been replaced, and whether their rows may have other values.
+func (s *Shape) rewrites(now *Shape) (isReplaced, isRewritten bool) {
+	// ALTER TABLE makes a new TOAST table when it rewrites rows. VACUUM FULL and CLUSTER keep it.
+	for oid, node := range s.Files {
+		if now.Files[oid] != 0 && now.Files[oid] != node {
+			isReplaced, isRewritten = true, isRewritten || s.Toasts[oid] == 0 || s.Toasts[oid] != now.Toasts[oid]
+		}
+	}
+	return isReplaced, isRewritten
 }
 
 // succeed finds the column among those of an earlier shape, and takes over its past. It says why the rows that the flow

@@ -15,6 +15,8 @@ type Table struct {
 	Wishes          // that have been fulfilled
 	IsSuspect bool  `json:"suspect,omitempty"` // rows may have come or gone without a change
 
+	Counting Counting `json:"counting,omitzero"`
+
 	From    LSN      `json:"from,omitempty"`   // the snapshot begins when the stream is here; 0 from then on
 	Waits   bool     `json:"waits,omitempty"`  // and when the transactions that were open at its start have ended
 	IsAgain bool     `json:"again,omitempty"`  // it is not the first one
@@ -86,7 +88,10 @@ func (t *Table) Truncate(round uint32) {
 
 // begin gives up the snapshot and the round in progress.
 func (t *Table) begin(round uint32) {
-	*t = Table{Shape: t.Shape, Wishes: t.Wishes, Gaps: t.Gaps, Round: round, Former: t.Former + max(t.Rows, 0)}
+	*t = Table{
+		Shape: t.Shape, Wishes: t.Wishes, Counting: t.Counting, Gaps: t.Gaps, Round: round,
+		Former: t.Former + max(t.Rows, 0),
+	}
 }
 
 // AddGap says that changes before a place are lost, which matters if the flow has got anything.
@@ -110,6 +115,7 @@ func (t *Table) advance(to LSN) bool {
 	}
 	if (passesFrom || passesEnd) && t.isRead() {
 		t.IsAgain, t.Order, t.After, t.Unseen, t.Ranges = false, "", nil, nil, nil
+		t.Counting.Keys.IsPartial = false
 	}
 	return passesFrom || passesEnd
 }
