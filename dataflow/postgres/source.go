@@ -105,6 +105,9 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if err == nil {
 		err = v.checkUses(all, t)
 	}
+	if err == nil {
+		err = v.checkSuccessors(all, t)
+	}
 	if err == nil && v.at.System != "" && v.lost == nil {
 		err = v.tryStream()
 	}
