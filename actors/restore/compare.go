@@ -24,6 +24,7 @@ type comparison struct {
 	refusals []Refusal
 	refused  map[content]bool // the contents that the refusals are about
 	declared declarations
+	retyped  map[string]bool  // steps whose stored values have another type, which may lack fields
 	gone     map[string]error // why a source cannot read the rows of a step again
 }
 
@@ -47,7 +48,10 @@ const (
 
 // compare compares a graph with a manifest, which may be nil.
 func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
-	c := &comparison{graph: g, refused: map[content]bool{}, declared: declarations{}, gone: map[string]error{}}
+	c := &comparison{
+		graph: g, refused: map[content]bool{}, declared: declarations{}, retyped: map[string]bool{},
+		gone: map[string]error{},
+	}
 	if m != nil {
 		c.manifest = c.renameSteps(m)
 		c.contents = contentsOf(c.manifest)
@@ -236,6 +240,10 @@ func (c *comparison) compareStep(s *plan.Step) error {
 		return nil
 	}
 
+	c.retyped[s.Name] = slices.ContainsFunc(b.Schemas(), func(now state.Schema) bool {
+		stored, ok := cfg.Restore.Schema(now.State)
+		return ok && stored.Value != now.Value
+	})
 	if err := c.checkPositions(s); err != nil {
 		c.refuse(Refusal{Step: s.Name, Err: err}, content{step: s.Name, kind: positions})
 	}

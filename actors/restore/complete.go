@@ -45,6 +45,7 @@ func beginLoad(r *snapshot.StepRecord, s *plan.Step) {
 func (f *filler) continueLoads(m *snapshot.Manifest) {
 	needsLoad := f.findEmptyTables()
 	isUnmarked := make([]bool, len(m.Steps)) // an earlier release has taken the checkpoint in the middle of a load
+	lacksFields := make([]bool, len(m.Steps))
 	for i := range m.Steps {
 		r, s, before := &m.Steps[i], f.graph.Steps[i], f.manifest.Step(m.Steps[i].Name)
 		r.IsIncomplete = before.IsIncomplete && (s.Source == nil || s.MayBeIncomplete)
@@ -53,13 +54,16 @@ func (f *filler) continueLoads(m *snapshot.Manifest) {
 			isUnmarked[i] = !before.IsIncomplete && isLoading(s, splits)
 			r.IsIncomplete = r.IsIncomplete || isUnmarked[i] || needsLoad[i] || len(splits) == 0
 		}
+		lacksFields[i] = f.mayLackFields(s)
 		for _, in := range s.DependentInputs() {
+			lacksFields[i] = lacksFields[i] || lacksFields[in.From]
 			isUnmarked[i] = isUnmarked[i] || isUnmarked[in.From]
 		}
 		if before.IsHeld && !r.IsFirst {
 			r.Fill, r.IsHeld = before.Fill, true
 		}
-		lacksRows := s.MayBeIncomplete && !s.IsEarly && (isUnmarked[i] || f.courses[i].isEmpty)
+		lacksRows := s.MayBeIncomplete && !s.IsEarly &&
+			(isUnmarked[i] || f.courses[i].isEmpty || lacksFields[i] && f.retyped[s.Name])
 		r.IsPartial = r.IsHeld || s.Served != nil && (before.IsPartial || lacksRows)
 	}
 }
@@ -69,13 +73,17 @@ func (f *filler) findEmptyTables() []bool {
 	found := make([]bool, len(f.courses))
 	for i, s := range slices.Backward(f.graph.Steps) {
 		x := f.courses[i]
-		found[i] = found[i] || (x.isEmpty || x.isLossy) && !s.NeedsRows && !s.Publishes
+		found[i] = found[i] || (x.isEmpty || x.isLossy) && !s.NeedsRows && !s.Publishes || f.mayLackFields(s)
 		for _, in := range s.Inputs {
 			found[in.From] = found[in.From] || found[i]
 		}
 	}
 	return found
 }
+
+// mayLackFields reports whether the stored rows of a source may have zero values in new fields until it has read them
+// again.
+func (f *filler) mayLackFields(s *plan.Step) bool { return s.Reloads && f.retyped[s.Name] }
 
 func isLoading(source *plan.Step, splits []snapshot.SplitOffset) bool {
 	loader, ok := operator.As[operator.Loader](source.Source.Source)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -15,12 +16,18 @@ func (f hostMessages) SendHost(_ string, msg any)                  { f(msg) }
 func (hostMessages) SendTask(*message.Deploy, message.TaskID, any) {}
 func (hostMessages) SendLeader(*message.Deploy, any)               {}
 
+// noHolds is an Observer that ignores holds, and expects nothing else.
+type noHolds struct{ Observer }
+
+func (noHolds) Holding([]stats.Hold) {}
+
 // TestScheduleOfMicroBatches announces the time between the checkpoints of micro-batches to the hosts.
 func TestScheduleOfMicroBatches(t *testing.T) {
 	var got message.Schedule
 	New(Config{
 		Plan:        &plan.Plan{Graph: &plan.Graph{}},
 		Deploy:      message.Deploy{Hosts: []string{"a"}, Assignment: &plan.Assignment{}},
+		Observer:    noHolds{},
 		Checkpoints: CheckpointConfig{Interval: -1},
 		Batches:     &BatchConfig{Interval: time.Second, Every: 3},
 		Messenger:   hostMessages(func(msg any) { got = msg.(message.Schedule) }),
