@@ -10,5 +10,13 @@ var _ operator.Loader = (*source)(nil)
 // TablesAt implements [operator.Loader]. The tables are complete between two transactions, if all have been read.
 func (s *source) TablesAt(offset []byte) operator.TableStatus {
 	at, err := position.DecodeHead(offset) // it fails for a feed that has read nothing
-	return operator.TableStatus{IsLoading: err != nil || at.Loading || at.Open != 0}
+	status := operator.TableStatus{IsLoading: err != nil || at.Loading || at.Open != 0}
+	switch example := s.badRow.Load(); {
+	case at.BadRows == 0:
+	case example == nil: // a reread will find them
+		status.IsLoading = true
+	default:
+		status.BadRows = operator.BadRows{Count: at.BadRows, Example: *example}
+	}
+	return status
 }

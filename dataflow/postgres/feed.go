@@ -39,7 +39,8 @@ func (e Event) String() string {
 // The source creates a publication and a replication slot, which are named after the flow's state. The slot retains WAL
 // while the flow is stopped. Both are dropped when the flow is drained or its state is forgotten.
 //
-// A value that does not fit its field is handled as [dataflow.OnError] says.
+// A value that does not fit its field is handled as [dataflow.OnError] says. Without that option, such a row of
+// [ReadTable] holds results back until it is corrected. It stops the flow if raw updates or lookups depend on it.
 func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOption[Event]) *Feed {
 	s := newSource(db)
 	single := func(r *dataflow.Reading[Event]) error {
@@ -47,7 +48,7 @@ func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOp
 			return errors.New("option ReadParallelism: the changes of a database are one sequence, which one task " +
 				"reads")
 		}
-		r.Step.Parallelism = 1
+		r.Step.Parallelism, s.spec = 1, r.Step.Source
 		return nil
 	}
 	events := dataflow.Read(g, name, s, append(opts[:len(opts):len(opts)], single)...)

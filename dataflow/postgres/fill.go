@@ -105,10 +105,10 @@ func (c *commit) record(ctx context.Context, conn *pgx.Conn, p *commitPart, s le
 
 // sweep deletes the rows whose keys the fill of a sink has not written, and ends the fill, in the open transaction.
 // Deletions that the table refuses go to the sink's policy. It returns the number of rows.
-func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart, slot int) (int64, error) {
+func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart) (int64, error) {
 	s := p.sink
 	defer s.site.Idle("the deletion of other rows from table " + s.encoder.Layout.Table)()
-	plan, err := apply.NewPlan(ctx, x.Conn, s.encoder.Layout, slot)
+	plan, err := apply.NewPlan(ctx, x.Conn, s.encoder.Layout, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -136,7 +136,7 @@ func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart,
 func (c *commit) sweepAll(ctx context.Context, x *apply.Transaction, parts []commitPart) (err error) {
 	for i := len(parts) - 1; i >= 0 && err == nil; i-- { // rows that refer to others go first
 		if p := &parts[i]; p.isUnswept {
-			p.swept, err = c.sweep(ctx, x, p, len(parts)+i)
+			p.swept, err = c.sweep(ctx, x, p)
 		}
 	}
 	return err

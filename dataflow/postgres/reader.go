@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -180,16 +179,16 @@ func (r *reader) emit(b *binding, change unsafe.Pointer, key [][]byte, size int,
 	if err != nil && b.keepsRows && b.progress.From != 0 { // the snapshot has a later row
 		return
 	}
+	head := (*changeHead)(change)
+	if b.progress.Bad.Count > 0 && (err == nil || head.op == Delete) && !r.correct(b, head, key) {
+		return
+	}
 	if err != nil {
-		r.refused = operator.Origin{
-			Place: b.table.SQL, Offset: int64((*changeHead)(change).commit), Raw: bytes.Join(key, []byte(", ")),
-		}
-		err = operator.Errorf("table %s, key (%s): %w", b.table.SQL, operator.Private(r.refused.Raw), err)
-		r.in.Refuse(operator.ConcealInput(err, b.change, nil))
+		r.refuse(b, head.op, key, head.commit, err)
 		return
 	}
 	if b.keepsRows {
-		r.mark(b.progress, (*changeHead)(change))
+		r.mark(b.progress, head)
 	}
 	r.in.Append(Event{b.index, change}, r.Reached())
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
@@ -22,6 +23,7 @@ import (
 // A source has one split, whose ID is the name of its slot. Its offset is a [position.Position].
 type source struct {
 	db              Database
+	spec            *plan.SourceSpec
 	tables          []*followed
 	publication     string // "" for one with the name of the slot, which the source keeps
 	isTimed         bool
@@ -35,6 +37,7 @@ type source struct {
 	site     operator.Site
 	restored operator.Split           // the slot of the checkpoint, which keeps its name when the step or the state gets another
 	requests atomic.Pointer[requests] // of the reader on this host, or nil
+	badRow   atomic.Pointer[error]    // the latest example that a reader has had, or nil
 }
 
 var _ interface {

@@ -208,6 +208,9 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 	x.hasGap = t.Resume != 0 || t.Counting.Lost != ""
 
 	may := v.isAuto || v.mayReread(b.followed)
+	if t.Bad.AreUnknown() {
+		x.why, may = cmp.Or(x.why, "it has had bad rows"), true
+	}
 	switch d := t.Shape.Compare(&x.shape); {
 	case d.Broken != "" && !may:
 		return x, b.stale(" " + d.Broken)

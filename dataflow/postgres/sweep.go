@@ -110,7 +110,7 @@ func (r *reader) truncate(message []byte, isFirst bool) error {
 			t.Truncate(newRound(b.keepsRows))
 			b.load.endIdle()
 			b.load.sweepsAt = 0
-			r.at.Changed()
+			r.noteBadRows()
 		}
 		if !b.keepsRows {
 			change, _ := r.newChange(b, Truncate)

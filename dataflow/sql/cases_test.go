@@ -42,7 +42,7 @@ func TestSinkHasAnotherKey(t *testing.T) {
 	}
 	w.must(w.catchUp(0))
 	w.add("t", "13|a|0")
-	wantError(t, w.wait(), "job.sql:6:15", "several rows for the key (1) of table q")
+	wantError(t, w.end(), "job.sql:6:15", "several rows for the key (1) of table q")
 }
 
 var transfers = flag.Int("transfers", 8000, "the `number` of rows of TestInternalConsistency")
@@ -108,7 +108,7 @@ func TestNarrowColumn(t *testing.T) {
 	w.add("t", "1|a|0|0|99.94")
 	w.expect("q", "99.9")
 	w.add("t", "2|a|0|0|1")
-	wantError(t, w.wait(), "job.sql:6:", "100.94")
+	wantError(t, w.end(), "job.sql:6:", "100.94")
 }
 
 // An error stops the job, and its remedy drops only the row that has it.
@@ -152,7 +152,7 @@ func TestScalarSubqueryWithTwoRows(t *testing.T) {
 	w.add("u", "a|0")
 	w.expect("q", "1")
 	w.add("u", "b|0")
-	wantError(t, w.wait(), "the subquery has 2 rows")
+	wantError(t, w.end(), "the subquery has 2 rows")
 }
 
 func TestDebezium(t *testing.T) {

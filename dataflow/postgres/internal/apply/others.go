@@ -16,6 +16,9 @@ import (
 // portion is the number of keys in a piece of a list, or of the deletions of a sweep.
 const portion = 4096
 
+// sweepSlot keeps the deletions of a sweep apart from the changes of the same transaction.
+const sweepSlot = -1
+
 // StagedKeys returns a query for the keys of the upserts in the stage, in pieces. Each has a number and a bytea.
 func (p *Plan) StagedKeys() string {
 	return fmt.Sprintf("SELECT min(n), convert_to(array_agg(ROW(%s))::text, 'UTF8') FROM %s WHERE NOT deletes "+
@@ -56,7 +59,7 @@ func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*
 	}
 	o := &Others{Plan: *p, conn: conn}
 	o.Plan.coarseKey = coarseKey{} // the keys are the table's own
-	o.Plan.planChanges(0)
+	o.Plan.planChanges(sweepSlot)
 	o.query, o.Plan.isParent = "SELECT true, "+p.stagedKey()+strings.Repeat(", NULL", len(p.columns)-p.keys), false
 	return o, conn.QueryRow(ctx, "SELECT count(*) FROM pg_temp.flyball_others", pgx.QueryExecModeExec).Scan(&o.Count)
 }

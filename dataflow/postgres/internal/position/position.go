@@ -65,6 +65,7 @@ type Head struct {
 	Timeline int32  `json:"timeline"`
 	Time     int64  `json:"time"`              // event time, in nanoseconds; it never falls
 	Loading  bool   `json:"loading,omitempty"` // not all tables show the moment of LSN
+	BadRows  int    `json:"bad,omitempty"`     // of all tables
 }
 
 // A Commit identifies a transaction. If XID is 0, it only says that there was none from At on.
@@ -85,8 +86,9 @@ type Position struct {
 
 // Changed must be called after a change of the tables.
 func (p *Position) Changed() {
-	p.encoded, p.Loading, p.Edits = nil, false, p.Edits+1
+	p.encoded, p.Loading, p.BadRows, p.Edits = nil, false, 0, p.Edits+1
 	for _, t := range p.Tables {
+		p.BadRows += t.Bad.Count
 		p.Loading = p.Loading || !t.isRead() || t.Round != 0 || len(t.Gaps) > 0 || t.Counting.Lost != ""
 	}
 }

@@ -16,6 +16,7 @@ type Table struct {
 	IsSuspect bool  `json:"suspect,omitempty"` // rows may have come or gone without a change
 
 	Counting Counting `json:"counting,omitzero"`
+	Bad      BadRows  `json:"bad,omitzero"`
 
 	From    LSN      `json:"from,omitempty"`   // the snapshot begins when the stream is here; 0 from then on
 	Waits   bool     `json:"waits,omitempty"`  // and when the transactions that were open at its start have ended

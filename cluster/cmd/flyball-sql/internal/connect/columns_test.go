@@ -115,3 +115,23 @@ func TestChangedColumnsAppendNoRowTwice(t *testing.T) {
 	p.must(p.stop())
 	p.refuses(p.start(fmt.Sprintf(script, ", a int")), "log/net", "a second time")
 }
+
+// A row that is dropped for an update leaves the results, as it would at a first start.
+func TestDroppedUpdateDeletesRow(t *testing.T) {
+	t.Parallel()
+	p, db := newPlace(t), pgserver.Database(t)
+	psql := func(s string) string { return pgserver.SQL(t, db, s) }
+	total := func() string { return psql("SELECT total FROM totals") }
+	p.add("url", db)
+	psql(`CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1), (2, 10);
+		CREATE TABLE totals (id int PRIMARY KEY, total numeric)`)
+	p.must(p.start(`CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL)
+			WITH (connector = 'postgres', url = '@$DIR/url', on_error = 'drop');
+		CREATE TABLE totals WITH (connector = 'postgres', url = '@$DIR/url', key = 'id')
+			AS SELECT 1 AS id, sum(a) AS total FROM t`))
+	for _, value := range []string{"10", "NULL", "20"} {
+		psql("UPDATE t SET a = " + value + " WHERE id = 2")
+		p.await(total, psql("SELECT sum(a) FROM t"))
+	}
+	p.must(p.stop())
+}
