@@ -123,7 +123,8 @@ func (j *job) run(flags ...string) {
 
 // start starts the job with several subtasks and frequent checkpoints.
 func (j *job) start(flags ...string) {
-	flags = append(flags, "-parallelism", "3", "-interval", interval.String(), "-stop-timeout", "3m")
+	parallelism := strconv.Itoa(max(2, len(j.addresses)))
+	flags = append(flags, "-parallelism", parallelism, "-interval", interval.String(), "-stop-timeout", "3m")
 	if j.isAlone() {
 		j.run(flags...)
 		return

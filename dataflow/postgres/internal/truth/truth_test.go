@@ -5,6 +5,7 @@ package truth
 import (
 	"flag"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
-var only = flag.String("situation", "", "after the first load, play only the situations whose names contain this")
+var only = flag.String("situation", "", "after the first load, play only the situations that match this expression")
 
 func TestPublishedTablesAreTrue(t *testing.T) {
 	long.Gate(t)
@@ -54,7 +55,11 @@ func playAll(t *testing.T, l language, processes int) {
 	defer s.close()
 	s.observer = observe(t, s.db, s.addresses)
 	defer s.observer.stop()
-	s.observer.repeat(func(i int) { s.observer.write(trade(i)) })
+	s.observer.repeat(func(i int) {
+		began := time.Now()
+		s.observer.write(trade(i))
+		<-time.After(min(4*time.Since(began), time.Second)) // the answers must not take all of a busy machine
+	})
 
 	s.play("first load", s.loadWithKills)
 	for _, situation := range []struct {
@@ -63,14 +68,14 @@ func playAll(t *testing.T, l language, processes int) {
 		cause   func()
 	}{
 		{"reread", true, s.reread},
-		{"lost slot", true, s.loseSlot},
+		{"lost slot", long.All(), s.loseSlot},
 		{"long transaction", l == inGo || long.All(), s.divideTransaction}, // a script cannot shorten the wait of 10 s
 		{"change: new column", true, s.addColumn},
 		{"change: other query", true, s.changeQuery},
 		{"bad row", l == inSQL, s.correctBadRow},
 		{"truncate", long.All(), s.truncate},
 	} {
-		if situation.applies && strings.Contains(situation.name, *only) {
+		if situation.applies && regexp.MustCompile(*only).MatchString(situation.name) {
 			s.play(situation.name, situation.cause)
 		}
 	}
@@ -128,12 +133,20 @@ func (s *story) awaitStall(n int) {
 	})
 }
 
-// interrupt lets the job take a checkpoint at the valve, kills it, and lets it take another one there. The counter
-// of the event must show that the job has got into the situation.
+// interrupt lets the job take a checkpoint at the valve, and with -long also after a kill. The counter of the event
+// must show that the job has got into the situation.
 func (s *story) interrupt(event string) {
 	s.t.Helper()
-	s.awaitStall(0)
 	s.awaitEvent(event)
+	s.awaitStall(0)
+	if long.All() {
+		s.killAtValve()
+	}
+}
+
+// killAtValve kills a stalled job, and waits until it has resumed and taken a checkpoint at the same place.
+func (s *story) killAtValve() {
+	s.t.Helper()
 	stalls := s.valve.stalls()
 	s.kill()
 	s.revive()
@@ -154,13 +167,14 @@ CREATE TRIGGER in_sweep AFTER DELETE ON unpaid FOR EACH ROW WHEN (OLD.id < 0) EX
 CREATE CONSTRAINT TRIGGER in_commit AFTER DELETE ON unpaid INITIALLY DEFERRED
 	FOR EACH ROW WHEN (OLD.id < 0) EXECUTE FUNCTION stall(2)`
 
-// loadWithKills kills the job within the load of each table, and twice within the publication.
+// loadWithKills kills the job within the load, and twice within the publication.
 func (s *story) loadWithKills() {
 	s.valve.stallAt(lastOrder)
 	s.start()
 	s.interrupt("snapshot_rows")
 	s.valve.stallAt(lastPayment)
-	s.interrupt("snapshot_rows")
+	s.awaitStall(0)
+	s.killAtValve()
 	if s.db.Value("SELECT id FROM unpaid WHERE id < 0") == "" {
 		s.t.Error("the stale rows are gone before the load has ended")
 		return
@@ -244,8 +258,8 @@ func (s *story) changeQuery() {
 	s.awaitEvent("rows_sent")
 }
 
-// correctBadRow has a row divide by zero until the job has been killed and stopped. PostgreSQL has no totals for the
-// commits in between, so the observer accepts none.
+// correctBadRow has a row divide by zero until the job has restarted. PostgreSQL has no totals for the commits
+// in between, so the observer accepts none.
 func (s *story) correctBadRow() {
 	awaitFinding := func() {
 		const highestSeverity = 3
@@ -257,17 +271,22 @@ func (s *story) correctBadRow() {
 	s.kill()
 	s.revive()
 	awaitFinding()
-	s.stop()
-	s.start()
-	awaitFinding()
+	if long.All() {
+		s.stop()
+		s.start()
+		awaitFinding()
+	}
 	s.observer.write("UPDATE orders SET quantity = 5 WHERE id = 1")
 }
 
 // truncate empties a table that has more rows than the source deletes between two checkpoints.
 func (s *story) truncate() {
 	const portion = "deleting the rows that are gone"
-	s.observer.write("INSERT INTO payments SELECT generate_series(1000001, 1300000)", "ANALYZE payments")
-	s.catchUp()
+	for i := range 4 {
+		s.observer.write(fmt.Sprintf("INSERT INTO payments SELECT %d + generate_series(1, 75000)", (i+1)*1_000_000),
+			"ANALYZE payments")
+		s.catchUp()
+	}
 	portions := s.logged(portion)
 	s.observer.write("TRUNCATE payments")
 	s.await("a portion of the truncation", func() bool { return s.logged(portion) > portions })
