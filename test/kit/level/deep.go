@@ -25,6 +25,9 @@ var deepTests = map[string]string{
 	"test/system/e2e.TestSpillFailedReads":           "long-system",
 	"test/system/e2e.TestWide":                       "long-system",
 	"test/system/kubernetes.TestReplay":              "kubernetes",
+
+	"dataflow/postgres/internal/truth.TestLargeResultIsOneTransaction":        "long-connectors",
+	"dataflow/postgres/internal/truth.TestPublishedTablesAreTrueOnThreeNodes": "long-connectors",
 }
 
 // requireDeepTests adds a problem for each test that the gate leaves to this level, unless it has passed.

@@ -238,17 +238,12 @@ func (s *story) stopFor(version int) {
 	s.Edition = version
 }
 
-// newColumnFlags has the flags of the first start with a new column.
-//
-// TODO: Remove them when a new column leads to a reread by itself.
-var newColumnFlags = map[language][]string{inGo: {"-reread", "orders"}, inSQL: {"-drop-state"}}
-
 func (s *story) addColumn() {
 	s.observer.write("ALTER TABLE orders ADD is_test bool NOT NULL DEFAULT false",
 		"UPDATE orders SET is_test = true WHERE id % 7 = 0")
 	s.stopFor(withNewColumn)
 	s.valve.stallAt(lastOrder)
-	s.start(newColumnFlags[s.language]...)
+	s.start()
 	s.interrupt("snapshot_rows")
 }
 
