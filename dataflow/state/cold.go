@@ -17,6 +17,7 @@ type cold struct {
 
 	bytes, liveBytes int64 // of the extents, in whole pages, and of their live entries
 	bookkeeping      int   // bytes of memory for the extents
+	fragments        int   // see extent.isFragment
 
 	changed  int // entries that have changed in the current epoch
 	captured int // the same for the epochs since the last completed capture
@@ -55,6 +56,9 @@ func (c *cold) add(x *extent, slots []uint32) {
 	c.bytes += int64(wholePages(x.size()))
 	c.liveBytes += int64(x.liveBytes)
 	c.bookkeeping += x.memory()
+	if x.isFragment() {
+		c.fragments++
+	}
 	c.index.insert(slots, number)
 }
 
@@ -72,6 +76,9 @@ func (t *Table) drop(g *group, e *coldEntry) {
 		c.extents[x.number], c.unused = nil, append(c.unused, x.number)
 		c.bytes -= int64(wholePages(x.size()))
 		c.bookkeeping -= x.memory()
+		if x.isFragment() {
+			c.fragments--
+		}
 		t.free(x)
 	}
 }

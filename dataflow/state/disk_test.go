@@ -325,3 +325,16 @@ func TestLargeBlocks(t *testing.T) {
 	}
 	newStore(t, 1, 4<<20, &d).want(keys-1, size)
 }
+
+// With memory for a few entries in each group, the index must not grow by an extent for each eviction.
+func TestIndexOfWideEntries(t *testing.T) {
+	const entries, size = 20_000, 1024
+	s := newStore(t, 16, 512<<10, nil)
+	s.fill(entries, size)
+	if u := s.Usage()[0]; u.Index > 16*entries {
+		t.Errorf("the index takes %d bytes for each entry, want at most 16", u.Index/entries)
+	}
+	for k := int64(0); k < entries; k += 7 {
+		s.want(k, size)
+	}
+}

@@ -94,6 +94,7 @@ func (t *Table) evict(g *group, n int) {
 	}
 	t.measureGroup(g)
 
+	t.mergeFragments(g)
 	for t.reclaim(g) {
 	}
 }

@@ -17,14 +17,44 @@ func (t *Table) reclaim(g *group) bool {
 		return false
 	}
 	before := c.bytes
-	entries := t.readLive(g, c.emptiest())
+	t.rewrite(g, c.emptiest())
+	return c.bytes < before
+}
+
+// maxFragments is the number of a group's fragments at which they are merged.
+const maxFragments = 8
+
+// isFragment reports whether an extent is small and has at most 64 entries, so that its description takes more memory
+// than their slots.
+func (x *extent) isFragment() bool { return len(x.dead) == 1 && x.size() < extentBytes/4 }
+
+// mergeFragments bounds the fragments of a group. Otherwise their descriptions would take memory from the entries, and
+// evictions would write ever smaller ones.
+func (t *Table) mergeFragments(g *group) {
+	if g.cold == nil || g.cold.fragments < maxFragments || !t.b.mayWrite() {
+		return
+	}
+	fragments := make([]*extent, 0, maxFragments)
+	for _, x := range slices.Backward(g.cold.extents) { // most are recent
+		if x != nil && x.isFragment() {
+			fragments = append(fragments, x)
+		}
+		if len(fragments) == maxFragments {
+			break
+		}
+	}
+	t.rewrite(g, fragments)
+}
+
+// rewrite moves the live entries of some extents into new ones.
+func (t *Table) rewrite(g *group, extents []*extent) {
+	entries := t.readLive(g, extents)
 	t.writeEntries(g, move{
 		count:  len(entries),
 		entry:  func(i int) (*coldEntry, Due) { return &entries[i].coldEntry, entries[i].due },
 		remove: func(i int) { t.drop(g, &entries[i].coldEntry) },
 	})
 	clear(entries)
-	return c.bytes < before
 }
 
 // share returns the part of an extent's space that is live.
