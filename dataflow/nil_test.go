@@ -136,6 +136,7 @@ func laterCalls(g *dataflow.Graph) map[string]call {
 		"dataflow.Refresh": {dataflow.Refresh[string, string], side, sec},
 		"dataflow.Retime":  {dataflow.Retime[string], s, "x", func(string) time.Time { return time.Time{} }, sec},
 		"dataflow.Serve":   {dataflow.Serve[string, int64], rows, "x"},
+		"dataflow.Publish": {dataflow.Publish[string, int64], rows, "x"},
 		"dataflow.Share":   {dataflow.Share[string, int64], rows},
 		"dataflow.Sort":    {dataflow.Sort[string, string], keyed, "x"},
 		"dataflow.Upsert": {dataflow.Upsert[string, string, string], keyed, "x",
