@@ -63,13 +63,17 @@ func trade(i int) string {
 func queries(version int) map[string]string {
 	condition := map[int]string{
 		firstVersion:     "true",
-		withNewColumn:    "NOT is_test",
-		withChangedQuery: "NOT is_test AND shop <> 0",
+		withNewColumn:    "is_real",
+		withChangedQuery: "is_real AND shop <> 0",
 	}[version]
+	cents := "cents"
+	if version == withChangedQuery { // or new rows next to unswept ones would be the earlier answer
+		cents = "2 * cents"
+	}
 	return map[string]string{
-		"unpaid": "SELECT id, cents FROM orders o WHERE " + condition +
+		"unpaid": "SELECT id, " + cents + " AS cents FROM orders o WHERE " + condition +
 			" AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.id = o.id)",
-		"totals": "SELECT shop, count(*) AS n, sum(cents / quantity) AS prices FROM orders WHERE " + condition +
+		"totals": "SELECT shop, count(*) AS n, sum(" + cents + " / quantity) AS prices FROM orders WHERE " + condition +
 			" GROUP BY shop",
 	}
 }
@@ -83,7 +87,7 @@ type params struct {
 func shopScript(p params) string {
 	column := ""
 	if p.Edition >= withNewColumn {
-		column = ", is_test bool"
+		column = ", is_real bool"
 	}
 	q := queries(p.Edition)
 	return fmt.Sprintf(`
@@ -147,10 +151,13 @@ func readSales(feed *postgres.Feed, version int) dataflow.Table[int, sale] {
 	}
 	type order struct {
 		Shop, Cents, Quantity int
-		IsTest                bool
+		IsReal                bool
 	}
 	return dataflow.MapRows(postgres.ReadTable[int, order](feed, "orders", "orders"), "sales",
 		func(_ int, o order) (sale, bool) {
-			return sale{o.Shop, o.Cents, o.Quantity}, !o.IsTest && (version < withChangedQuery || o.Shop != 0)
+			if version == withChangedQuery {
+				return sale{o.Shop, 2 * o.Cents, o.Quantity}, o.IsReal && o.Shop != 0
+			}
+			return sale{o.Shop, o.Cents, o.Quantity}, o.IsReal
 		}, dataflow.Version(version))
 }

@@ -126,10 +126,16 @@ func (s *story) awaitStall(n int) {
 	s.t.Helper()
 	s.await("the source to reach the valve", func() bool { return s.valve.stalls() > n })
 	s.awaitReady() // a node may have just started
-	s.awaitCheckpoint(func() {
+	checkReady := func() {
 		if answers := s.unready(); answers != nil {
 			s.t.Fatalf("/readyz/node fails during a load: %q", answers)
 		}
+	}
+	s.await("a checkpoint of all records before the valve", func() bool {
+		const name = "flyball_task_records_in_total"
+		records := s.metric(name)
+		s.awaitCheckpoint(checkReady)
+		return s.metric(name) == records
 	})
 }
 
@@ -243,9 +249,10 @@ func (s *story) stopFor(version int) {
 // TODO: Remove them when a new column leads to a reread by itself.
 var newColumnFlags = map[language][]string{inGo: {"-reread", "orders"}, inSQL: {"-drop-state"}}
 
+// addColumn adds a column without which no order counts, so a result from rows that lack it is false.
 func (s *story) addColumn() {
-	s.observer.write("ALTER TABLE orders ADD is_test bool NOT NULL DEFAULT false",
-		"UPDATE orders SET is_test = true WHERE id % 7 = 0")
+	s.observer.write("ALTER TABLE orders ADD is_real bool NOT NULL DEFAULT true",
+		"UPDATE orders SET is_real = false WHERE id % 7 = 0")
 	s.stopFor(withNewColumn)
 	s.valve.stallAt(lastOrder)
 	s.start(newColumnFlags[s.language]...)
