@@ -25,7 +25,7 @@ type answer struct {
 	rows rows
 }
 
-// A view follows what readers see of a query: a whole target, or one key of a served table.
+// A view follows the published rows of a query: a whole target, or one key of a served table.
 type view struct {
 	query  string
 	key    string // "" for a target

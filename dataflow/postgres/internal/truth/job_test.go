@@ -95,7 +95,7 @@ func (j *job) command(name string, args ...string) {
 	j.execute(append(line, args...)...).End(j.t)
 }
 
-// definition returns the arguments of run and submit that say what the job computes.
+// definition returns the arguments of run and submit that define the job.
 func (j *job) definition() []string {
 	if j.language == inGo {
 		flags := []string{"-source", j.Source, "-target", j.Target, "-edition", strconv.Itoa(j.Edition)}

@@ -24,7 +24,8 @@ func copyFlow(g *dataflow.Graph, p params) {
 func copyScript(p params) string {
 	return fmt.Sprintf(`
 		CREATE TABLE documents (id int PRIMARY KEY, body text) WITH (connector = 'postgres', url = '%s');
-		CREATE TABLE copies (id int PRIMARY KEY, body text) WITH (connector = 'postgres', url = '%s', others = 'delete');
+		CREATE TABLE copies (id int PRIMARY KEY, body text)
+			WITH (connector = 'postgres', url = '%s', others = 'delete');
 		INSERT INTO copies SELECT id, body FROM documents;`, p.Source, p.Target)
 }
 
@@ -43,42 +44,50 @@ CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON copies FOR EACH ROW EXEC
 // A first result of four times the memory goal reaches its target in one transaction, within the goal.
 func TestLargeResultIsOneTransaction(t *testing.T) {
 	long.Only(t)
-	inBothLanguages(t, func(t *testing.T, l language) {
-		const goal, rowBytes = 160 << 20, 1024
-		db := pgtest.At(t, pgserver.Start(t).URL())
-		db.Exec(copyTables)
-		db.Exec("INSERT INTO documents SELECT i, repeat(md5(i::text), $1) FROM generate_series(1, $2) i",
-			rowBytes/32, 4*goal/rowBytes)
-
-		j := newJob(t, l, 1, params{Source: db.URL, Target: db.URL, Edition: largeCopy})
-		defer j.close()
-		j.run("-memory", fmt.Sprint(goal>>20, "MiB"), "-disk", "16GiB", "-stop-timeout", "3m")
-		j.awaitProgress("the first commit", func() (bool, any) {
-			<-time.After(time.Second) // each check costs a scrape and two connections
-			progress := fmt.Sprintln(j.metric("flyball_task_records_in_total"), j.metric("flyball_state_disk_reads_total"),
-				db.Value("SELECT pg_relation_size('copies')"))
-			return db.Value("TABLE writers") != "", progress
+	for _, rowBytes := range []int{1 << 10, 8 << 10} { // each key costs memory that cannot go to the disk
+		t.Run(fmt.Sprint(rowBytes), func(t *testing.T) {
+			inBothLanguages(t, func(t *testing.T, l language) { copyLargeTable(t, l, rowBytes) })
 		})
+	}
+}
 
-		const differences = `SELECT count(*) FROM documents d FULL JOIN copies c USING (id)
-			WHERE d.body IS DISTINCT FROM c.body`
-		if n := db.Value(differences); n != "0" {
-			t.Errorf("%s rows differ after the first commit", n)
-		}
-		if j.metric("flyball_state_evictions_total") == 0 {
-			t.Error("no state has gone to the disk")
-		}
-		if n := j.metric("flyball_restarts_total"); n > 0 {
-			t.Errorf("the job has restarted %v times", n)
-		}
-		peak := large.Peak(j.processes[0].Pid())
-		t.Logf("%d MiB were resident at most, with a goal of %d MiB", peak>>20, goal>>20)
-		if peak == 0 || peak > goal {
-			t.Error("the process has not kept its memory goal")
-		}
-		j.stop()
-		if n := db.Value("SELECT count(*) FROM writers"); n != "1" {
-			t.Errorf("%s transactions have changed the target, want 1", n)
-		}
+func copyLargeTable(t *testing.T, l language, rowBytes int) {
+	const goal = 160 << 20
+	db := pgtest.At(t, pgserver.Start(t).URL())
+	db.Exec(copyTables)
+	db.Exec("INSERT INTO documents SELECT i, repeat(md5(i::text), $1) FROM generate_series(1, $2) i",
+		rowBytes/32, 4*goal/rowBytes)
+
+	j := newJob(t, l, 1, params{Source: db.URL, Target: db.URL, Edition: largeCopy})
+	defer j.close()
+	j.run("-memory", fmt.Sprint(goal>>20, "MiB"), "-disk", "16GiB", "-stop-timeout", "3m")
+	j.awaitProgress("the first commit", func() (bool, any) {
+		<-time.After(time.Second) // each check costs a scrape and two connections
+		progress := fmt.Sprintln(j.metric("flyball_task_records_in_total"), j.metric("flyball_state_disk_reads_total"),
+			db.Value("SELECT pg_relation_size('copies')"))
+		return db.Value("TABLE writers") != "", progress
 	})
+
+	const differences = `SELECT count(*) FROM documents d FULL JOIN copies c USING (id)
+			WHERE d.body IS DISTINCT FROM c.body`
+	if n := db.Value(differences); n != "0" {
+		t.Errorf("%s rows differ after the first commit", n)
+	}
+	db.Exec("INSERT INTO documents VALUES (0, 'later')")
+	j.await("a later row", func() bool { return db.Value("SELECT body FROM copies WHERE id = 0") != "" })
+	if j.metric("flyball_state_evictions_total") == 0 {
+		t.Error("no state has gone to the disk")
+	}
+	if n := j.metric("flyball_restarts_total"); n > 0 {
+		t.Errorf("the job has restarted %v times", n)
+	}
+	peak := large.Peak(j.processes[0].Pid())
+	t.Logf("%d MiB were resident at most, with a goal of %d MiB", peak>>20, goal>>20)
+	if peak == 0 || peak > goal {
+		t.Error("the process has not kept its memory goal")
+	}
+	j.stop()
+	if n := db.Value("SELECT count(*) FROM writers"); n != "2" {
+		t.Errorf("%s transactions have changed the target, want one for the result and one for the later row", n)
+	}
 }

@@ -41,7 +41,7 @@ type observer struct {
 	tally    tally
 }
 
-// A tally sums up what an observer has seen.
+// A tally sums up an observer's verdicts.
 type tally struct {
 	commits, lookups, unavailable int
 	faults                        map[*view]error // the first of each view
@@ -226,7 +226,7 @@ func (o *observer) judge(v *view, shown rows) {
 	}
 }
 
-// takeTally returns what the observer has seen since the last call.
+// takeTally returns the verdicts since the last call.
 func (o *observer) takeTally() tally {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -81,7 +81,7 @@ func playAll(t *testing.T, l language, processes int) {
 	}
 }
 
-// play causes a situation, waits until the job has recovered from it, and reports what the observer has seen.
+// play causes a situation, waits until the job has recovered from it, and reports the observer's tally.
 func (s *story) play(name string, cause func()) {
 	began := time.Now()
 	defer func() {
@@ -98,7 +98,7 @@ func (s *story) play(name string, cause func()) {
 	s.observer.expect(s.Edition)
 }
 
-// catchUp waits until all targets and served tables have what the source has now.
+// catchUp waits until all targets and served tables have reached the source's latest commit.
 func (s *story) catchUp() {
 	s.t.Helper()
 	now := moment{s.observer.lastCommit(), s.Edition}
@@ -197,7 +197,9 @@ func (s *story) loadWithKills() {
 	s.valve.open()
 	for _, lock := range []int{1, 2} {
 		const waiters = "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objid = $1 AND NOT granted"
-		s.await(fmt.Sprint("the publication to reach lock ", lock), func() bool { return s.db.Value(waiters, lock) != "" })
+		s.await(fmt.Sprint("the publication to reach lock ", lock), func() bool {
+			return s.db.Value(waiters, lock) != ""
+		})
 		s.kill()
 		call("pg_advisory_unlock", lock)
 		s.revive()
@@ -214,7 +216,8 @@ func (s *story) reread() {
 func (s *story) loseSlot() {
 	s.stop()
 	s.await("the slot to be idle", func() bool {
-		return s.db.Value("SELECT 1, pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active") != ""
+		const drop = "SELECT 1, pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active"
+		return s.db.Value(drop) != ""
 	})
 	s.observer.write("UPDATE orders SET cents = cents + 10", "DELETE FROM orders WHERE id % 50 = 7",
 		"DELETE FROM payments WHERE id % 50 IN (7, 8)")
@@ -246,7 +249,7 @@ func (s *story) stopFor(version int) {
 
 // newColumnFlags has the flags of the first start with a new column.
 //
-// TODO: Remove them when a new column leads to a reread by itself.
+// TODO: Remove them when a new column causes a reread automatically.
 var newColumnFlags = map[language][]string{inGo: {"-reread", "orders"}, inSQL: {"-drop-state"}}
 
 // addColumn adds a column without which no order counts, so a result from rows that lack it is false.
