@@ -132,3 +132,13 @@ func ExamplePublish() {
 	// Output:
 	// {"Key":"pen","Kind":"insert","After":120}
 }
+
+// A plain copy may fill while its source loads.
+func ExampleEarlyResults() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		cents := centsOf(g, price{"pen", 120})
+		file.WriteJSON(dataflow.Publish(cents, "out"), "out", "-", dataflow.Fill(), dataflow.EarlyResults())
+	})
+	// Output:
+	// {"Key":"pen","Kind":"insert","After":120}
+}
