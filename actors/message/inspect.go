@@ -105,6 +105,7 @@ type (
 	// Row has an encoded row, as a checkpoint has it.
 	Row struct {
 		IsAnswered bool // false if the task does not have the committed state of the key now
+		IsPartial  bool // that is because the table has no complete rows yet
 		Checkpoint uint64
 		Found      bool
 		Data       []byte

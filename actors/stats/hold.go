@@ -64,5 +64,6 @@ func loadText(v view) (evidence, remedy string) {
 func badRowsText(v view) (evidence, remedy string) {
 	return fmt.Sprintf("It has %s. The tables that depend on it keep their last complete rows. One error is: %s",
 			counted(v.Count, "bad row", "bad rows"), v.Private),
-		"correct or delete the row in its source; the job reads on, and then publishes by itself"
+		"correct or delete the row in its source; in a file or topic, append a record with its key. The job reads " +
+			"on, and then publishes by itself"
 }

@@ -115,6 +115,9 @@ func (x Inspector) findRow(
 	err = x.await(ctx, func() (bool, string) {
 		// An error is that of a host that cannot be reached, so the attempt will end.
 		answer, _ = x.job.Host.FindRow(ctx, q)
+		if answer.IsPartial {
+			return false, "the table is held back by a load or a bad row, which the command why names"
+		}
 		return answer.IsAnswered, ""
 	})
 	return answer, err

@@ -2,6 +2,7 @@ package task
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -22,8 +23,14 @@ func newLoad(t *Task) (l load) {
 	step := t.chain.head().step
 	l.loader, _ = operator.As[operator.Loader](step.Source.Source)
 	l.isUnsure = t.move.joins || t.env.Restored.Record(t.env.Plan.Graph, step.Name).IsIncomplete
-	l.isLoading = l.isUnsure
+	l.isLoading = l.isUnsure && l.loader != nil
 	return l
+}
+
+// bringsNewRows reports whether a split of a table has appeared after the first load, and so counts only once it has
+// caught up. It may replace a file, and then begins with earlier versions of the rows.
+func (s *source) bringsNewRows(split message.Split, m message.Assign) bool {
+	return s.spec.Loads && !m.Loading && len(split.Offset) == 0
 }
 
 // tableStatus returns the status of the tables behind the emitted records. IsLoading is the leader's word.
@@ -33,7 +40,8 @@ func (s *source) tableStatus(isLoading bool) operator.TableStatus {
 	case s.life.hasEnded():
 		return l.final
 	case l.loader == nil:
-		return operator.TableStatus{IsLoading: isLoading}
+		l.isLoading = slices.ContainsFunc(s.splits, func(x *openSplit) bool { return x.isNewRows && x.hasEmitted })
+		return operator.TableStatus{IsLoading: isLoading || l.isLoading}
 	case s.supply.stage == unlisted:
 		return operator.TableStatus{IsLoading: l.isUnsure}
 	}
@@ -61,7 +69,7 @@ func addBadRows(to *operator.BadRows, more operator.BadRows) {
 // watchLoad asks for a checkpoint behind the batch that completes a load, so that results need not wait for the
 // interval.
 func (s *source) watchLoad() {
-	if s.load.loader != nil && s.load.isLoading && !s.tableStatus(false).IsLoading {
+	if s.load.isLoading && !s.tableStatus(false).IsLoading {
 		s.env.SendToLeader(message.Loaded{Captured: s.captured})
 	}
 }

@@ -22,6 +22,7 @@ type openSplit struct {
 	ready      *fetched  // batch to be emitted, or nil
 	wasEmpty   bool      // the latest batch had no records
 	hasEmitted bool      // its offset is from a reader of this task
+	isNewRows  bool      // see [source.bringsNewRows]
 	// continues is 0 unless the emitted records end within a unit; see [operator.Continuer].
 	continues time.Duration
 
@@ -111,7 +112,8 @@ func reopenCost(in operator.Reader) int64 {
 func (s *source) startReader(split *openSplit) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &reader{requests: make(chan *fetched, 1), cancel: cancel, isSampled: len(s.splits) <= MaxReaders}
-	r.isLoading, r.unneeded = s.supply.isLoading || s.supply.isPreloading && s.spec.Preload, make(chan struct{})
+	r.isLoading = s.supply.isLoading || split.isNewRows || s.supply.isPreloading && s.spec.Preload
+	r.unneeded = make(chan struct{})
 	split.reader, split.lastActive = r, s.env.Conditions.Up.Load()
 	r.requests <- &fetched{split: split, reader: r, maxRecords: s.batchSize()}
 	from := split.Split

@@ -55,8 +55,12 @@ func (t *Task) readRow(m ReadRow) error {
 
 	for _, s := range t.chain.stages {
 		server, ok := s.op.(operator.Server)
-		if !ok || s.step.Name != m.Step || s.isUnavailable {
+		if !ok || s.step.Name != m.Step {
 			continue
+		}
+		if s.isUnavailable {
+			row.IsPartial = true
+			return nil
 		}
 		err := s.call(func() (err error) {
 			row.Data, row.Found, err = server.Row(m.Key, m.Hash)

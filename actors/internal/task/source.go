@@ -191,6 +191,7 @@ func (s *source) addSplits(m message.Assign) {
 		}
 		o := &openSplit{
 			Split: split, index: len(s.splits), time: newSplitTime(s.spec.Disorder, split.Watermark),
+			isNewRows: s.bringsNewRows(split, m),
 		}
 		s.splits = append(s.splits, o)
 		s.rank(o)
@@ -364,6 +365,7 @@ func (s *source) emit(split *openSplit) error {
 	s.warnIfAhead(split)
 	s.rank(split)
 	if hasCaughtUp {
+		split.isNewRows = false
 		s.env.SendToLeader(message.CaughtUp{Task: s.taskID, Split: split.ID})
 	}
 	if isLast {

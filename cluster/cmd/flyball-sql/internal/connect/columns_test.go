@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -134,4 +135,28 @@ func TestDroppedUpdateDeletesRow(t *testing.T) {
 		p.await(total, psql("SELECT sum(a) FROM t"))
 	}
 	p.must(p.stop())
+}
+
+// An editor replaces a file, so all versions of its rows come again. None of the earlier ones may be published.
+func TestReplacedFileCountsWhole(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	const versions = 100_000
+	var rows strings.Builder
+	rows.WriteString("id,a\n")
+	for i := range versions {
+		fmt.Fprintf(&rows, "1,%d\n", i-versions)
+	}
+	published := func(value string) func() string {
+		return func() string { return fmt.Sprint(strings.Contains(p.printed(), value)) }
+	}
+	p.add("t.csv", rows.String()+"1,111111\n")
+	p.must(p.start(`CREATE TABLE t (id int PRIMARY KEY, a int) WITH (connector = 'file', path = '$DIR/t.csv', follow);
+		SELECT CASE WHEN a < 0 THEN 'outdated' ELSE a::text END FROM t`))
+	p.await(published("111111"), "true")
+	p.add("edited", rows.String()+"1,222222\n")
+	p.must(os.Rename(filepath.Join(p.dir, "edited"), filepath.Join(p.dir, "t.csv")))
+	p.await(published("222222"), "true")
+	p.must(p.stop())
+	p.equal(published("outdated")(), "false")
 }

@@ -3,7 +3,10 @@
 package connect
 
 import (
+	"errors"
 	"fmt"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
@@ -59,7 +62,15 @@ func TestPostgres(t *testing.T) {
 	await()
 
 	psql(`INSERT INTO sales VALUES (7, 8, NULL)`)
-	p.refuses(p.job.Wait(), "public.sales, key (8.0, 7)", `column "a \"b\", c" has no value`)
+	why := func() string {
+		w := httptest.NewRecorder()
+		p.job.Handler().ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/why", nil))
+		return w.Body.String()
+	}
+	p.await(func() string { return fmt.Sprint(strings.Contains(why(), "1 bad row")) }, "true")
+	p.refuses(errors.New(why()), "public.sales, key (8.0, 7)", `column "a \"b\", c" has no value`)
+	psql(`UPDATE sales SET "a ""b"", c" = 1 WHERE shop = 7`)
+	await()
 }
 
 // TestPostgresCoarseKey changes keys of a source to others that the target takes for the same, and then deletes some.
