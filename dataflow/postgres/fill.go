@@ -56,7 +56,8 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 	}
 	switch isOwn := status.Committed == s.opening.claimed || status.Committed == s.site.Restored; {
 	case s.opening.isDue && isOwn:
-		if s.site.Restored == 0 && p.fill.ID == 0 { // a new flow without a load has no other rows than those of its first commit
+		// A new flow without a load has no other rows than those of its first commit.
+		if s.site.Restored == 0 && p.fill.ID == 0 {
 			turn.Fill.IsLast = true
 		}
 		if err := p.entry.Keys().Delete(ctx, conn); err != nil {
@@ -64,6 +65,8 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 		}
 	case status.Committed > c.checkpoint && c.checkpoint != s.site.Restored: // a later attempt has come that far
 		return false, nil
+	case status.IsFirstSweep(turn):
+		turn.Fill.IsLast = true
 	default:
 		if err := status.Difference(turn); err != nil {
 			return false, err

@@ -62,7 +62,7 @@ func (s Status) Difference(t Turn) error {
 		why = fmt.Sprintf("has the output up to checkpoint %d, and the flow resumes from %d", s.Committed, t.Checkpoint)
 	case s.Committed < t.Previous:
 		return Lacks(t.Target.Name, t.Previous)
-	case s.Committed == 0 && t.Fill.ID == operator.FirstLoad:
+	case s.Committed == 0 && t.Fill.ID == operator.FirstLoad, s.IsFirstSweep(t):
 		return nil
 	case s.Committed == 0 && t.Sweeps:
 		why = "may have rows from before the sink"
@@ -76,6 +76,12 @@ func (s Status) Difference(t Turn) error {
 		return s.Target.Difference(t.Target)
 	}
 	return operator.Differs("table " + t.Target.Name + " " + why)
+}
+
+// IsFirstSweep reports whether a turn is the first checkpoint of a flow without a load, and must still delete the rows
+// of other keys. It has all rows of the table, so it needs no fill, which a flow that has ended could not give.
+func (s Status) IsFirstSweep(t Turn) bool {
+	return s.Committed == 0 && t.Checkpoint == 1 && t.Fill.ID == 0 && t.Sweeps
 }
 
 // Lacks returns the difference of a table whose ledger is behind.

@@ -128,7 +128,8 @@ func (c *column) enumDifference(u dynamic.Use) string {
 		quoted = append(quoted, quote(label))
 	}
 	return c.cause("is an enum, which is ordered by position; write array_position(ARRAY[%s], %s::text), and "+
-		"subscript that array to get a label back", strings.Join(quoted, ", "), c.operand()) + c.orAsText()
+		"subscript that array to get a label back; extend it before the type gets a new label",
+		strings.Join(quoted, ", "), c.operand()) + c.orAsText()
 }
 
 func (c *column) citextDifference(u dynamic.Use) string {

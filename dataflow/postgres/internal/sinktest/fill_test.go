@@ -31,6 +31,7 @@ type team struct {
 	to        postgres.Target // no sink without a table
 	multiple  int64           // also the version
 	isRenamed bool
+	isEarly   bool
 	job       atomic.Pointer[job]
 
 	beforeCommit atomic.Pointer[func()]
@@ -58,6 +59,9 @@ func (m *team) start() *job {
 	to, multiple, name, opts := m.to, m.multiple, "out", []dataflow.Option(nil)
 	if m.isRenamed {
 		name, opts = "renamed", append(opts, dataflow.Alias(name))
+	}
+	if m.isEarly {
+		opts = append(opts, dataflow.EarlyResults())
 	}
 	m.job.Store(start(m.t, m.cfg, func(g *dataflow.Graph) {
 		feed := postgres.Follow(g, "feed", to.Database)
@@ -114,8 +118,26 @@ func (m *team) killBeforeCommit() {
 	j.wait()
 }
 
-// killInFill kills a run when it has committed more rows of a fill that lists its keys.
+// killInHeldFill kills a run when a checkpoint has rows of a fill, of which the target must have none.
+func (m *team) killInHeldFill() {
+	const contents = "SELECT count(*), sum(id) FROM copy"
+	before := m.Value(contents)
+	var commits atomic.Int64
+	m.isSlow.Store(true)
+	j := m.start()
+	j.await("a part of the fill", func() bool { return j.count("rows_sent") > 0 })
+	m.beforeCommit.Store(new(func() { commits.Add(1) }))
+	j.await("a checkpoint with it", func() bool { return commits.Load() > 2 })
+	j.Cancel()
+	m.isSlow.Store(false)
+	j.wait()
+	wantRows(m.t, m.DB, contents, before)
+}
+
+// killInFill kills a run with early results when it has committed more rows of a fill that lists its keys.
 func (m *team) killInFill() {
+	m.isEarly = true
+	defer func() { m.isEarly = false }()
 	const pieces = "SELECT count(*) FROM flyball_spill"
 	before := m.Value(pieces)
 	m.isSlow.Store(true)
@@ -152,6 +174,7 @@ func TestRefills(t *testing.T) {
 	wantRows(t, m.DB, contents, before)
 	m.to.Others = postgres.DeleteOthers
 	m.killBeforeCommit()
+	m.killInHeldFill()
 	m.killInFill()
 	m.killInFill()
 	m.Exec("CREATE TABLE child (id bigint REFERENCES copy); INSERT INTO child VALUES (3)")
@@ -267,7 +290,7 @@ func TestRowsOfEarlierFlow(t *testing.T) {
 	}
 }
 
-// TestSweep deletes other rows at the first start, in several transactions. One fails, and the next run goes on.
+// TestSweep deletes other rows at the first start. The table refuses some, and the next run repeats the commit.
 func TestSweep(t *testing.T) {
 	t.Parallel()
 	type key struct {
