@@ -16,7 +16,7 @@ const (
 	Loading               // they lack rows that will come, so even errors mean nothing yet
 )
 
-// A Publication is what a task knows at a barrier about the results that are held back.
+// A Publication is a task's report, at a barrier, of the results that are held back.
 type Publication struct {
 	Incomplete []string // steps whose output is not complete
 	Partial    []string // servers and sinks that do not have the rows of a complete barrier

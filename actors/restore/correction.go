@@ -37,7 +37,7 @@ func AsStored(g *plan.Graph, m *snapshot.Manifest) *plan.Graph {
 
 // isFormer reports whether a checkpoint has a step as it was before its correction.
 func isFormer(s *plan.Step, m *snapshot.Manifest) bool {
-	return s.Former != nil && s.Former.Version != s.Version && s.Former.Version == m.Step(s.Name).Version
+	return s.Former != nil && s.Former.Version != s.Version && s.Former.Version == m.Step(s.Name).StepVersion()
 }
 
 // lacking returns the corrections that a checkpoint lacks.

@@ -328,7 +328,7 @@ func (f *filler) changeOf(s *plan.Step, x course) string {
 }
 
 func (f *filler) newVersion(s *plan.Step) string {
-	if before := f.manifest.Step(s.Name).Version; before != s.Version {
+	if before := f.manifest.Step(s.Name).StepVersion(); before != s.Version {
 		if s.VersionOf != "" {
 			return fmt.Sprintf("its %s has changed", s.VersionOf)
 		}

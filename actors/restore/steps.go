@@ -55,6 +55,9 @@ func NextSteps(g *plan.Graph, before []snapshot.StepRecord, o Outcome) []snapsho
 			r.Fill = 0
 		}
 		r.IsIncomplete, r.IsPartial = slices.Contains(o.Incomplete, r.Name), slices.Contains(o.Partial, r.Name)
+		if holds := r.IsIncomplete && g.Step(r.Name).Publishes; holds != r.IsInverted {
+			r.Version, r.IsInverted = ^r.Version, holds
+		}
 		isEmitted := r.Fill != 0 && (o.EndsFill || r.IsHeld)
 		r.IsHeld = isEmitted && r.IsPartial && g.Step(r.Name).Sink != nil
 		r.IsFirst, r.IsLast, r.Passes = false, isEmitted && !r.IsHeld, r.Passes && !o.EndsFill

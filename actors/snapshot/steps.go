@@ -28,6 +28,17 @@ type StepRecord struct {
 	IsIncomplete bool
 	// IsPartial says that the rows of a server or sink are not those of any complete barrier.
 	IsPartial bool
+	// IsInverted says that Version has the complement of the step's version, because the step holds results back.
+	// Releases that would never publish those take it for changed, and so fill it anew or refuse the checkpoint.
+	IsInverted bool
+}
+
+// StepVersion returns the version of the step.
+func (r StepRecord) StepVersion() int {
+	if r.IsInverted {
+		return ^r.Version
+	}
+	return r.Version
 }
 
 // A StepInput is an output port of a step.
@@ -38,8 +49,8 @@ type StepInput struct {
 
 // Equal reports whether two stored records are the same.
 func (r StepRecord) Equal(o StepRecord) bool {
-	return r.Name == o.Name && r.Version == o.Version && r.IsDerived == o.IsDerived && r.Renewal == o.Renewal &&
-		r.IsTable == o.IsTable && r.Fill == o.Fill && r.IsLast == o.IsLast && slices.Equal(r.Inputs, o.Inputs) &&
+	return r.Name == o.Name && r.StepVersion() == o.StepVersion() && r.IsDerived == o.IsDerived &&
+		r.Renewal == o.Renewal && r.IsTable == o.IsTable && r.Fill == o.Fill && r.IsLast == o.IsLast && slices.Equal(r.Inputs, o.Inputs) &&
 		slices.Equal(r.Unsent, o.Unsent) && r.IsHeld == o.IsHeld && r.IsIncomplete == o.IsIncomplete &&
 		r.IsPartial == o.IsPartial
 }

@@ -33,7 +33,7 @@ func (l *Leader) startPublication() {
 	l.setPublication(steps, nil)
 }
 
-// completenessOf returns what the Leader knows of the source that a task reads.
+// completenessOf returns the completeness of the files or topic that a task reads.
 func (s *Splits) completenessOf(task message.TaskID) message.Completeness {
 	if src, _ := s.reader(task); src != nil && src.isLoading {
 		return message.Loading
@@ -63,7 +63,7 @@ func (l *Leader) handleLoadEnded(m message.Loaded) {
 
 func mayHoldResults(s *plan.Step) bool { return s.Publishes && s.MayBeIncomplete && !s.IsEarly }
 
-// addPublication adds what a task has found at the barrier.
+// addPublication adds a task's report of the barrier.
 func (c *checkpoint) addPublication(p message.Publication) {
 	c.outcome.Incomplete = append(c.outcome.Incomplete, p.Incomplete...)
 	c.outcome.Partial = append(c.outcome.Partial, p.Partial...)

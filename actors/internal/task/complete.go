@@ -11,7 +11,7 @@ import (
 //
 // A barrier, and the end of the input, carry the [message.Completeness] of the records before them. Sources set it
 // (load.go), a fill and bad rows lower it, and each step passes on the worst of its inputs. All steps save their state
-// at any barrier. But a step that publishes is told only of the complete ones, so it goes on collecting its changes.
+// at any barrier. But a step that publishes sees only the complete ones, so it goes on collecting its changes.
 //
 // Invariant: all subtasks of a publishing step decide alike at a barrier. Otherwise a sink would commit the new rows of
 // some keys with the old rows of others. The step is in a keyed vertex, so each subtask gets the barrier of each task

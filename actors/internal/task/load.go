@@ -8,7 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// load is what a source knows of the completeness of its tables. An [operator.Loader] tells that from its offsets. For
+// load tracks the completeness of a source's tables. An [operator.Loader] tells that from its offsets. For
 // files and topics the leader knows, because it sees all splits catch up.
 type load struct {
 	loader operator.Loader // nil for other sources

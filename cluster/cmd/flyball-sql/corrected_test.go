@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -28,8 +29,13 @@ func TestCorrectedOrder(t *testing.T) {
 	for _, flags := range []string{"-parallelism 1", "-parallelism 2 -drop-state"} {
 		address := port.Reserve(t)
 		p := u.start("run job.sql -state state -stop-timeout 3m -http " + address + " " + flags)
-		p.awaitPage(address + "/tables/rebuilt_best/0")
-		u.run(0, "savepoint -http "+address)
+		p.await(func() string { // the job takes none before its start, nor as it restarts after the backfill
+			if out, err := u.shell(program + " savepoint -http " + address).CombinedOutput(); err != nil {
+				return fmt.Sprintln(err, string(out))
+			}
+			return ""
+		})
+		p.awaitPage(address + "/readyz") // the backfill has ended
 		p.stop()
 		compareLines(t, "warned", found(`goes on as before.*? step=(\w+)`, p.said()), found(`(former_\w+)`, script))
 		compareLines(t, "steps", u.keptSteps(), read(t, strings.TrimSuffix(uncorrected, ".zip")+".steps"))
