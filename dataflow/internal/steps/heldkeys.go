@@ -85,11 +85,11 @@ func (k *heldKeys) keepList() bool {
 	return !k.isGivenUp
 }
 
-// fetch fetches the rows of some keys, from i on, if rows are on the disk.
+// fetch fetches the rows of some keys, from i on, if rows are on the disk or too many for the CPU's caches.
 //
 //go:noinline
 func (k *heldKeys) fetch(i int) {
-	if k.rows.HasEvicted() {
+	if k.rows.HasEvicted() || len(k.Hashes) > minGivenUp {
 		k.rows.Fetch(k.Hashes[i:min(i+state.LocateSize, len(k.Hashes))])
 	}
 }
