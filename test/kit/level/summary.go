@@ -104,7 +104,7 @@ func (r *result) addProven(to map[string]bool) {
 
 var (
 	codeSpan  = regexp.MustCompile("`[^`]+`")
-	testName  = regexp.MustCompile(`[\w/]+\.(Test|Fuzz)[A-Z_]\w*`)
+	testName  = regexp.MustCompile(`[\w/-]+\.(Test|Fuzz)[A-Z_]\w*`)
 	directory = regexp.MustCompile("`([a-z0-9/-]+)`")
 )
 
