@@ -96,7 +96,7 @@ type StepHandover struct {
 	Watermarks []int64        // of each key group, in nanoseconds since the Unix epoch
 	Alarm      int64          // the time of the step's next alarm, in the same unit
 	State      *state.Encoded // the changes since the checkpoint that the host has loaded; nil if the step has no state
-	IsPartial  bool           // the rows of a server or sink are not those of a complete barrier
+	IsPartial  bool           // a server or sink has an incomplete table
 	// Detached has the whole state in place of State, if both tasks are on one host.
 	Detached *state.Detached `flyball:"-"`
 }

@@ -38,7 +38,7 @@ func inputsOf(g *plan.Graph, s *plan.Step) (all []snapshot.StepInput) {
 // they make no other table.
 func isAuxiliary(s *plan.Step) bool { return s.Kind == "key by" || s.Kind == plan.HoldKind }
 
-// An Outcome is what the tasks have reported of fills and loads at a checkpoint.
+// An Outcome sums up the tasks' reports of fills and loads at a checkpoint.
 type Outcome struct {
 	Unsent              map[string][]int // the key groups that are left of a fill, by step
 	EndsFill            bool             // its barriers have followed all rows of the attempt's fill

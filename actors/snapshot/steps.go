@@ -26,10 +26,10 @@ type StepRecord struct {
 	IsHeld bool
 	// IsIncomplete says that the barrier of the checkpoint was not complete behind the step.
 	IsIncomplete bool
-	// IsPartial says that the rows of a server or sink are not those of any complete barrier.
+	// IsPartial says that a server or sink has an incomplete table.
 	IsPartial bool
 	// IsInverted says that Version has the complement of the step's version, because the step holds results back.
-	// Releases that would never publish those take it for changed, and so fill it anew or refuse the checkpoint.
+	// Older releases would lose these results. They see a changed step instead, and refill it or refuse to start.
 	IsInverted bool
 }
 

@@ -25,7 +25,7 @@ import (
 type stageCompleteness struct {
 	completeness message.Completeness // of the output, at the latest barrier
 	hasHeld      bool                 // the step may hold the changes of several checkpoints
-	// isPartial says that the rows of a server or sink are not those of a complete barrier.
+	// isPartial says that a server or sink has an incomplete table.
 	isPartial bool
 	published int64 // records that it had received at the latest such barrier
 }

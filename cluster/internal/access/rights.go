@@ -10,7 +10,7 @@ import (
 // A Right allows some requests.
 type Right int
 
-// The rights. Who has Records or Operate also has Inspect, and who has Inspect also has View and Read.
+// The rights. Records and Operate each imply Inspect, which implies View and Read.
 const (
 	Probe   Right = iota // ask whether the server is alive and ready; everyone has it
 	View                 // see figures, history and metrics
