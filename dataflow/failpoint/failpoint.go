@@ -7,6 +7,8 @@
 //
 // [Point.Hit] marks a rare branch. [Point.At] marks a step at which a fault can strike. Without a handler either costs
 // two atomic operations at most, so points stay out of code that runs for each record.
+//
+// A [Threshold] names a size or age that a simulator can lower.
 package failpoint
 
 import (

@@ -56,21 +56,22 @@ type Config struct {
 
 // A Backend has the tables of one subtask of one step. Only the subtask's task uses it.
 type Backend struct {
-	cfg         Config
-	tables      []*Table
-	scratch     []*Table          // see OpenScratch
-	groups      map[string]string // TableSpec.Group by the name of the table
-	epoch       uint32            // current epoch, which began with the last capture; see meta
-	captures    uint32            // number of captures that have begun
-	sink        Sink              // nil if no capture is in progress
-	err         error             // first error of encoding an entry; Encode returns it
-	copies      stopwatch         // counts and times entries that were encoded because they were about to change
-	sliced      int64             // entries encoded by Encode
-	isWalking   bool              // Encode is at work, and not copy-on-write
-	hasPointers bool              // result of Keeps
-	storers     []func()          // see BeforeCapture
-	derivations []Derivation
-	spill       spill
+	cfg          Config
+	tables       []*Table
+	scratch      []*Table          // see OpenScratch
+	groups       map[string]string // TableSpec.Group by the name of the table
+	epoch        uint32            // current epoch, which began with the last capture; see meta
+	captures     uint32            // number of captures that have begun
+	copiedBefore int64             // entries that were copied on write before the latest capture
+	sink         Sink              // nil if no capture is in progress
+	err          error             // first error of encoding an entry; Encode returns it
+	copies       stopwatch         // counts and times entries that were encoded because they were about to change
+	sliced       int64             // entries encoded by Encode
+	isWalking    bool              // Encode is at work, and not copy-on-write
+	hasPointers  bool              // result of Keeps
+	storers      []func()          // see BeforeCapture
+	derivations  []Derivation
+	spill        spill
 	openBlocks
 }
 

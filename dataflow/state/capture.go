@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -129,6 +130,8 @@ func (o *openBlocks) growOpenBlock(b openBlock, more int) {
 	}
 }
 
+var copyOnWritePoint = failpoint.New("state.copy-on-write") // counts captures, not entries
+
 var errBusy = errors.New("capture state: the last capture has not ended")
 
 // BeforeCapture makes each capture begin with a call of store. A step can then keep short-lived entries outside its
@@ -146,7 +149,10 @@ func (b *Backend) Capture(sink Sink, full bool) (err error) {
 	for _, store := range b.storers {
 		store()
 	}
-	b.sink, b.openBlocks = sink, openBlocks{}
+	if int(b.epoch) >= lastEpoch.Get() {
+		b.renumber()
+	}
+	b.sink, b.openBlocks, b.copiedBefore = sink, openBlocks{}, b.copies.count
 	b.limiter, _ = sink.(Limiter)
 	b.captures++
 	for _, t := range b.tables {
@@ -191,6 +197,9 @@ func (b *Backend) endCapture(end func(*Table)) {
 			t.checkAll()
 		}
 		end(t)
+	}
+	if b.copies.count > b.copiedBefore {
+		copyOnWritePoint.Hit()
 	}
 	b.sink, b.openBlocks = nil, openBlocks{}
 }

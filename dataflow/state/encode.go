@@ -1,6 +1,9 @@
 package state
 
-import "github.com/flyball-stream/flyball/dataflow/codec"
+import (
+	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+)
 
 // A block has a version byte and then entries. Each entry is a kind byte followed by the key and, for a put, the value,
 // in the encodings of their codecs. Each release reads the versions of all earlier releases; see Table.load.
@@ -8,6 +11,15 @@ const (
 	blockVersion = 1
 	kindPut      = 'P'
 	kindDelete   = 'D'
+)
+
+var (
+	blockBytes = failpoint.NewThreshold("state.block-bytes", BlockBytes)
+	// maxDeletions is by how many a group's deletions may outnumber its entries before a base replaces its runs.
+	maxDeletions = failpoint.NewThreshold("state.max-deletions", 1024)
+
+	newBasePoint = failpoint.New("state.new-base")
+	mergePoint   = failpoint.New("state.merge-runs")
 )
 
 // capture freezes every group. It sets the list of changed positions aside for the walk of the capture, and looks at no
@@ -23,7 +35,7 @@ func (t *Table) capture(full bool) {
 		// If most entries have changed, a walk through all is faster, because it goes in the order of memory.
 		isDelta := g.plan.since == g.plan.upto-1 && g.plan.replaces == 0
 		g.walksChanged = isDelta && len(g.captured) <= g.len()/2
-		g.blockBytes = BlockBytes
+		g.blockBytes = blockBytes.Get()
 		if t.encodedBytes(g) > 16*LargeBlockBytes {
 			g.blockBytes = LargeBlockBytes
 		}
@@ -41,11 +53,11 @@ func (t *Table) planOf(index int, seq uint32, full bool) plan {
 	if g.leaves && !full && len(g.runs) > 0 {
 		return plan{since: g.deltaSince(t.b.epoch), upto: t.b.epoch}
 	}
-	p := choosePlan(g.runs, t.b.epoch, (uint32(index)+seq)%fanIn == 0, t.encodedBytes(g))
+	p := choosePlan(g.runs, t.b.epoch, (uint32(index)+seq)%uint32(fanIn.Get()) == 0, t.encodedBytes(g))
 	p.since = min(p.since, g.deltaSince(t.b.epoch))
 	// Only a base lets the group forget its deletions, and shows that it has become empty.
 	deletions := g.deleted.len() + g.deleted.onDisk
-	if full || deletions > g.count()+1024 || deletions > 0 && g.count() == 0 && g.young == 0 {
+	if full || deletions > g.count()+maxDeletions.Get() || deletions > 0 && g.count() == 0 && g.young == 0 {
 		p.since, p.replaces, p.tier = 0, All, 0
 	}
 	return p
@@ -334,6 +346,11 @@ func (t *Table) warm(g *group, i, end int, changedOnly bool) {
 func (t *Table) complete() {
 	for _, g := range t.owned {
 		if g.run.bytes > 0 {
+			if g.plan.replaces > 0 {
+				mergePoint.Hit()
+			} else if g.plan.replaces == All && len(g.runs) > 1 {
+				newBasePoint.Hit()
+			}
 			g.runs = g.plan.next(g.runs, g.run)
 			g.attached = false
 		}

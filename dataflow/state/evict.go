@@ -69,7 +69,7 @@ func (t *Table) victims(g *group, n int) []victim {
 		}
 		slices.SortFunc(all, func(a, b victim) int { return a.due.compare(b.due) })
 	}
-	if cap(all) <= keptItems {
+	if cap(all) <= keptItems.Get() {
 		t.b.spill.victims = all
 	}
 	return all

@@ -90,7 +90,7 @@ func (t *Table) passOn(g *group, data []byte) (n int, err error) {
 	each := float64(g.entrySize+10) + outside.mean(0) // with its rank and its part of the index
 	g.cold.entryMemory.add(len(entries), int(each*float64(len(entries))))
 	clear(entries)
-	if cap(entries) <= keptItems {
+	if cap(entries) <= keptItems.Get() {
 		t.b.spill.kept = entries
 	}
 	t.reclaim(g)

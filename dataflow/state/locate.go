@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
 
@@ -23,7 +24,7 @@ func (t *Table) Fetch(hashes []uint64) {
 	if t.hasEvicted {
 		t.fetchCold(hashes)
 	}
-	if t.live < fewEntries {
+	if t.live < fewEntries.Get() {
 		return
 	}
 	var unseen [LocateSize]uint64
@@ -73,7 +74,7 @@ func (r *recentHashes) add(hashes []uint64, buf *[LocateSize]uint64) []uint64 {
 const fetchedPointers = 2
 
 // fewEntries is the number of entries below which a table stays in the CPU's caches.
-const fewEntries = 1024
+var fewEntries = failpoint.NewThreshold("state.few-entries", 1024)
 
 // guess sets the positions that the keys with some hashes most likely have; see index.guess.
 func (t *Table) guess(hashes []uint64, at *[LocateSize]int) {

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/invariants"
 )
@@ -63,9 +64,10 @@ const (
 	// maxLogBytes limits the memory of a log, and so the time that a move of key groups waits for it. With a disk, a log
 	// takes at most 1/logShare of the backend's limit.
 	maxLogBytes, logShare = 16 << 20, 16
-	// maxLogSpan limits the difference between the numbers in a log.
-	maxLogSpan = 1 << 20
 )
+
+// maxLogSpan limits the difference between the numbers in a log.
+var maxLogSpan = failpoint.NewThreshold("state.log-span", 1<<20)
 
 // OpenLog gives the table a log. It must be called at most once.
 func (t *Table) OpenLog() *Log {
@@ -171,7 +173,7 @@ func (l *Log) find(number uint64) unsafe.Pointer {
 
 // addPlace returns the memory for a new entry.
 func (l *Log) addPlace(number uint64) unsafe.Pointer {
-	for len(l.chunks) > 0 && number-l.first >= maxLogSpan {
+	for len(l.chunks) > 0 && number-l.first >= uint64(maxLogSpan.Get()) {
 		l.ageChunk()
 	}
 	if len(l.chunks) == 0 {

@@ -297,6 +297,7 @@ func TestLogAgainstModel(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(max(seeds(12), 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			drawThresholds(t, seed)
 			x := &logTrial{
 				t: t, r: rand.New(rand.NewPCG(seed, 11)), putOnly: seed%2 == 0, want: map[heldKey]heldValue{}, seen: seen,
 				disk: &shelf{}, limit: []int64{0, 1, 0, 0, 192 << 10, 192 << 10}[seed%6],

@@ -152,13 +152,8 @@ func (t *Table) attach(g *group, isLoaded bool) {
 	if invariants.Enabled && g.isOwned.Get() {
 		t.failf("key group %d is attached to two subtasks", g.number)
 	}
-	t.freeDeletions(g, math.MaxUint32)
-	g.forgetCaptures()
-	if !isLoaded {
-		g.forgetEpochs()
-	}
+	t.forgetPast(g, isLoaded)
 	if g.cold != nil {
-		g.cold.forgetEpochs()
 		t.hasEvicted = true
 	}
 	if t.spills && len(g.ranks) != g.len() {
@@ -168,11 +163,23 @@ func (t *Table) attach(g *group, isLoaded bool) {
 	t.live += g.count()
 }
 
+// forgetPast makes a group independent of all epochs and captures so far. IsLoaded is as for attach.
+func (t *Table) forgetPast(g *group, isLoaded bool) {
+	t.freeDeletions(g, math.MaxUint32)
+	g.forgetCaptures()
+	if !isLoaded {
+		g.forgetEpochs()
+	}
+	if g.cold != nil {
+		g.cold.forgetEpochs()
+	}
+}
+
 // forgetCaptures resets everything in a group that belongs to the captures of its last backend.
 func (g *group) forgetCaptures() {
 	*g = group{
 		index: g.index, rows: g.rows, arena: g.arena, number: g.number, live: g.live, attached: true,
-		cold: g.cold, clock: g.clock, outside: g.outside,
+		cold: g.cold, clock: g.clock, outside: g.outside, young: g.young, isOwned: g.isOwned,
 	}
 }
 

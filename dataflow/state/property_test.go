@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 )
 
 // durable is a checkpoint store in miniature: the runs of every group, as completed captures have left them.
@@ -465,6 +466,7 @@ func runTrials[V any](t *testing.T, seeds, steps int, v mutable[V], spills bool)
 	isRare := func(k string) bool { return stats[k] < 5 }
 	// The order of maps changes the course of a seed, so a few seeds may not be enough for each kind.
 	for ; seed < uint64(seeds) || seed < 5*uint64(seeds) && slices.ContainsFunc(kinds, isRare); seed++ {
+		restore := drawThresholds(t, seed)
 		x := newTrial(t, seed, v, spills)
 		for range steps {
 			x.step()
@@ -472,6 +474,7 @@ func runTrials[V any](t *testing.T, seeds, steps int, v mutable[V], spills bool)
 		x.check(x.table, x.want)
 		x.restore()
 		x.b.Release()
+		restore()
 		if spills && len(x.disk.extents) > 0 {
 			t.Fatalf("%d extents are left", len(x.disk.extents))
 		}
@@ -493,4 +496,14 @@ func TestTableAgainstModel(t *testing.T) {
 	t.Run("shared", func(t *testing.T) { runTrials(t, seeds(15), 700, sharedValues(), false) })
 	t.Run("plain on disk", func(t *testing.T) { runTrials(t, seeds(20), 700, plainValues(), true) })
 	t.Run("shared on disk", func(t *testing.T) { runTrials(t, seeds(15), 500, sharedValues(), true) })
+}
+
+// drawThresholds sets the thresholds of a seed, until restore is called or the test ends.
+func drawThresholds(t *testing.T, seed uint64) (restore func()) {
+	restore, err := threshold.Set(threshold.Draw(rand.New(rand.NewPCG(seed, 0))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(restore)
+	return restore
 }

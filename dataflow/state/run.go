@@ -1,5 +1,9 @@
 package state
 
+import (
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+)
+
 // A run describes the entries that one checkpoint has written for a group: all that changed after epoch since and
 // before the capture. The first run of a group is its base, which has all entries. A restore reads the runs in order.
 type run struct {
@@ -19,26 +23,32 @@ type plan struct {
 }
 
 const (
-	// fanIn runs of one tier are merged into one run of the next tier, as in a tiered log-structured merge tree, if
-	// they are small or if half of their entries are out of date. So a restore reads few small runs, and at most
-	// about twice the size of the state. Merging other runs would gain nothing.
-	fanIn = 8
 	// smallRun is the size, in bytes, below which the overhead of a run delays a restore more than its entries do.
 	smallRun = BlockBytes / 4
 	// restoredTier is the tier of runs that an earlier process has written. Their epochs are unknown, so only a base
 	// can replace them.
 	restoredTier = -1
-	// maxRuns limits the number of runs. If a group has more than this, plus one for each BlockBytes that it has
-	// stored, a base replaces them.
-	maxRuns = 4 * fanIn
-	// minBase is the least size, in bytes, that a group counts as. So a small group does not get a new base because of
-	// a few outdated bytes.
-	minBase = 16 << 10
+	// maxTiers limits the number of runs. If a group has more than maxTiers times fanIn, plus one for each BlockBytes
+	// that it has stored, a base replaces them.
+	maxTiers = 4
 )
+
+// fanIn runs of one tier are merged into one run of the next tier, as in a tiered log-structured merge tree, if
+// they are small or if half of their entries are out of date. So a restore reads few small runs, and at most
+// about twice the size of the state. Merging other runs would gain nothing.
+var fanIn = failpoint.NewThreshold("state.fan-in", 8)
+
+// minBase is the least size, in bytes, that a group counts as. So a small group does not get a new base because of
+// a few outdated bytes.
+var minBase = failpoint.NewThreshold("state.min-base", 16<<10)
+
+// listedRunBytes is about what a run adds to each manifest.
+var listedRunBytes = failpoint.NewThreshold("state.listed-run-bytes", 64)
 
 // choosePlan decides which entries a capture writes for a group:
 //
-//   - all of them, as a new base, if more than half of the stored bytes are out of date;
+//   - all of them, as a new base, if more than half of the stored bytes are out of date, or if the group is small
+//     and manifests have spent more bytes on listing its runs than a base takes;
 //   - the changes since the last capture, merged with the latest runs, if fanIn runs of a tier are worth merging;
 //   - otherwise only the changes since the last capture.
 //
@@ -58,9 +68,11 @@ func choosePlan(runs []run, epoch uint32, isTurn bool, live int) plan {
 	for _, r := range runs {
 		stored += r.bytes
 	}
-	live = max(live, runs[0].bytes, minBase)
-	heavy := stored > 2*live || len(runs) > maxRuns+stored/BlockBytes
-	if heavy && (isTurn || stored > 3*live) {
+	live = max(live, runs[0].bytes)
+	isDearToList := live < minBase.Get() && listingCost(runs, epoch) > int64(live)
+	live = max(live, minBase.Get())
+	heavy := stored > 2*live || len(runs) > maxTiers*fanIn.Get()+stored/BlockBytes
+	if isDearToList || heavy && (isTurn || stored > 3*live) {
 		p.since, p.replaces = 0, All
 		return p
 	}
@@ -70,13 +82,22 @@ func choosePlan(runs []run, epoch uint32, isTurn bool, live int) plan {
 	// needed.
 	for {
 		same := worthMerging(runs[:len(runs)-p.replaces], p.tier)
-		if same < fanIn-1 || (!isTurn && same < 2*fanIn) {
+		if same < fanIn.Get()-1 || (!isTurn && same < 2*fanIn.Get()) {
 			return p
 		}
 		p.replaces += same
 		p.since = runs[len(runs)-p.replaces].since
 		p.tier++
 	}
+}
+
+// listingCost estimates the bytes that the manifests up to an epoch have spent on the runs after the base. Writing a
+// base once these exceed its size is the ski rental rule: it costs at most twice as much as the best choice.
+func listingCost(runs []run, epoch uint32) (bytes int64) {
+	for _, r := range runs[1:] {
+		bytes += int64(epoch-r.since) * int64(listedRunBytes.Get())
+	}
+	return bytes
 }
 
 // worthMerging returns how many of the latest runs, all of the given tier, are worth merging. It is the largest number

@@ -170,8 +170,28 @@ func TestSmallRunsAreMerged(t *testing.T) {
 		t.Errorf("each entry was written %.2f times, want 4 at most", times)
 	}
 	for _, g := range b.tables[0].groups {
-		if len(g.runs) > maxRuns {
+		if maxRuns := maxTiers * fanIn.Get(); len(g.runs) > maxRuns {
 			t.Errorf("group %d has %d runs, want %d at most", g.number, len(g.runs), maxRuns)
+		}
+	}
+}
+
+// TestSmallGroupsHaveFewRuns changes a few entries in groups of about a kilobyte. Each manifest lists all runs, so
+// the list must not become longer than the state.
+func TestSmallGroupsHaveFewRuns(t *testing.T) {
+	const keys = 40 * roundGroups
+	for _, n := range []int{20, 50, 300} {
+		b, _ := rounds(t, n, strings.Repeat("x", 20), func(round uint64, put func(uint64)) {
+			for i := range uint64(keys) {
+				if round == 0 || i%20 == round%20 {
+					put(i)
+				}
+			}
+		})
+		for _, g := range b.tables[0].groups {
+			if len(g.runs) > 7 {
+				t.Errorf("after %d captures, group %d has %d runs, want 7 at most", n, g.number, len(g.runs))
+			}
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (q *timeQueue[E]) feedNear() {
 // compact drops the items that have left.
 func (l *lane[E]) compact() {
 	rest := l.items[l.first:]
-	if len(rest) < cap(l.items)/4 && cap(l.items) > keptItems {
+	if len(rest) < cap(l.items)/4 && cap(l.items) > keptItems.Get() {
 		l.items = append([]Timed[E](nil), rest...)
 	} else {
 		n := copy(l.items, rest)

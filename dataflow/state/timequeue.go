@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/heap"
 )
 
@@ -149,14 +150,14 @@ func (q *timeQueue[E]) pop() Timed[E] {
 	}
 	q.count--
 	q.feedNear()
-	if len(q.near) < cap(q.near)/4 && cap(q.near) > keptItems {
+	if len(q.near) < cap(q.near)/4 && cap(q.near) > keptItems.Get() {
 		q.near = slices.Clone(q.near)
 	}
 	return first
 }
 
 // keptItems is the capacity up to which a slice of items keeps its memory when it empties.
-const keptItems = 4096
+var keptItems = failpoint.NewThreshold("state.kept-items", 4096)
 
 // take removes and returns the first bucket if it begins at the time now or earlier, and otherwise some due items of
 // near. The caller passes the result to reuse.
@@ -184,7 +185,7 @@ func (q *timeQueue[E]) openBucket() []Timed[E] {
 
 // reuse takes the memory of items that are no longer needed.
 func (q *timeQueue[E]) reuse(items []Timed[E]) {
-	if cap(items) > cap(q.spare) && cap(items) <= max(q.count, keptItems) {
+	if cap(items) > cap(q.spare) && cap(items) <= max(q.count, keptItems.Get()) {
 		clear(items)
 		q.spare = items[:0]
 	}
