@@ -6,15 +6,15 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// manifestKeepers is the number of hosts besides the leader's that get each manifest whole. They are the first
-	// ones, from which a cluster takes the next leader.
-	manifestKeepers = 2
-	// defaultExcerptBytes is the size of a manifest from which the other hosts get excerpts.
-	defaultExcerptBytes = 16 << 10
-)
+// manifestKeepers is the number of hosts besides the leader's that get each manifest whole. They are the first
+// ones, from which a cluster takes the next leader.
+const manifestKeepers = 2
+
+// defaultExcerptBytes is the size of a manifest from which the other hosts get excerpts.
+var defaultExcerptBytes = failpoint.NewThreshold("actors.excerpt-bytes", 16<<10)
 
 // saveOnOthers saves the manifest of a new checkpoint, or excerpts of it, on all hosts but this one.
 //
@@ -23,7 +23,7 @@ func (c *checkpoints) saveOnOthers(m *snapshot.Manifest) error {
 	others := c.otherHosts()
 	var excerpts map[string]*snapshot.Manifest
 	if len(others) > manifestKeepers && m.Kind == snapshot.Checkpoint &&
-		m.ListedBytes() >= cmp.Or(c.job.cfg.ExcerptBytes, defaultExcerptBytes) {
+		m.ListedBytes() >= cmp.Or(c.job.cfg.ExcerptBytes, defaultExcerptBytes.Get()) {
 		excerpts = m.Excerpts(c.ownStores, append([]string{c.order.Leader}, others[:manifestKeepers]...))
 	}
 	c.keepers.Store(&keepers{m.ID, slices.DeleteFunc(c.otherHosts(), func(h string) bool { return excerpts[h] != nil })})

@@ -10,14 +10,16 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// manyVolumes is the number of volumes above which Collect merges small ones.
-	manyVolumes = 24
-	// maxLivePercent limits the live part of a volume that Collect empties: moving more would cost more than it frees.
-	maxLivePercent = 75
-)
+// maxLivePercent limits the live part of a volume that Collect empties: moving more would cost more than it frees.
+const maxLivePercent = 75
+
+// manyVolumes is the number of volumes above which Collect merges small ones.
+var manyVolumes = failpoint.NewThreshold("snapshot.many-volumes", 24)
+
+var compactPoint = failpoint.New("snapshot.compact")
 
 // Collect removes the checkpoints beyond [Config.Retain] and frees space. It removes volumes without live segments
 // and, while more than half of the space is dead, moves the live segments out of the volumes that have the fewest.
@@ -54,6 +56,7 @@ func (s *Store) collect(ctx context.Context, drop func(Info) bool) (err error) {
 	keys := s.segmentsIn(chosen)
 	for _, v := range chosen {
 		if err == nil {
+			compactPoint.Hit()
 			err = s.moveSegments(ctx, v, keys[v])
 		}
 		if err == nil {
@@ -162,7 +165,7 @@ func (s *Store) volumesToEmpty() (chosen []*trackedVolume) {
 	})
 	for _, v := range byLivePart {
 		mostlyDead := used > 2*(live+newSize) && v.live*100 < sizes[v]*maxLivePercent
-		small := len(sizes) > manyVolumes && v.live < newSize/4 && v.segments < newRecords/4
+		small := len(sizes) > manyVolumes.Get() && v.live < newSize/4 && v.segments < newRecords/4
 		if mostlyDead || small {
 			chosen = append(chosen, v)
 			used += v.live - sizes[v]

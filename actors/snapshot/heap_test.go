@@ -55,7 +55,7 @@ func TestManySegments(t *testing.T) {
 
 	// The volumes are full although they have few bytes. Moving their segments would make as many new ones.
 	volumes := store.inactiveVolumes()
-	if len(volumes) <= manyVolumes {
+	if len(volumes) <= manyVolumes.Get() {
 		t.Fatalf("only %d volumes", len(volumes))
 	}
 	if err := store.Collect(t.Context()); err != nil {

@@ -37,6 +37,7 @@ type trackedVolume struct {
 
 	created time.Time // zero if another process has written it
 	isSmall bool      // it has a smallMemtable
+	batches int       // written by this process; guarded by Store.mu
 }
 
 // count adds a segment to the needed ones of the volume if n is 1, and removes it if n is -1.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // ErrFormat reports a record in a format that this release cannot read.
@@ -40,7 +41,7 @@ func appendValue[T any](b []byte, v *T) ([]byte, error) {
 
 // bulkyTokens is the size of tokens from which the file of a manifest is not compressed. They are then the records of
 // an outbox, which cost more CPU time to compress than to write.
-const bulkyTokens = 1 << 20
+var bulkyTokens = failpoint.NewThreshold("snapshot.bulky-tokens", 1<<20)
 
 // encodeFile returns the record of a manifest for a disk.
 func (m *Manifest) encodeFile() ([]byte, error) {
@@ -48,7 +49,7 @@ func (m *Manifest) encodeFile() ([]byte, error) {
 	for _, c := range m.commits() {
 		tokens += len(c.Token)
 	}
-	if tokens < bulkyTokens {
+	if tokens < bulkyTokens.Get() {
 		return m.MarshalBinary()
 	}
 

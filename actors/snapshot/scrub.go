@@ -4,7 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
+
+// scrubPeriod is the pause between two scrubs of a store.
+var scrubPeriod = failpoint.NewThreshold("snapshot.scrub-period", time.Hour)
 
 // Scrub reads this store's part of some checkpoints, and returns the first [Damage]. It reads a segment that they share
 // once, and skips checkpoints that the store does not have or retires meanwhile.

@@ -48,10 +48,10 @@ func schemaOf[T any](t *testing.T) string {
 
 func TestBulkyTokens(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{bulkyTokens - 1, bulkyTokens, 3 * bulkyTokens} {
+	for _, size := range []int{bulkyTokens.Get() - 1, bulkyTokens.Get(), 3 * bulkyTokens.Get()} {
 		token := bytes.Repeat([]byte{'x'}, size)
 		b, err := (&Manifest{Tasks: []TaskSnapshot{{Commits: []PendingCommit{{Token: token}}}}}).encodeFile()
-		if err != nil || (len(b) > size) != (size >= bulkyTokens) {
+		if err != nil || (len(b) > size) != (size >= bulkyTokens.Get()) {
 			t.Fatalf("a token of %d bytes gives a file of %d: %v", size, len(b), err)
 		}
 		var got Manifest

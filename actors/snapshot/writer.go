@@ -3,9 +3,11 @@ package snapshot
 import (
 	"fmt"
 	"hash/crc32"
+	"math"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 const (
@@ -25,6 +27,9 @@ const (
 	smallBatch    = batchRecords / 4
 	slowFill      = 10 * time.Minute
 )
+
+// volumeBatches limits the batches of a volume. Outside simulations its size is the limit.
+var volumeBatches = failpoint.NewThreshold("snapshot.volume-batches", math.MaxInt)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -195,11 +200,12 @@ func (s *Store) appendRecords(recs []volume.Record) (v *trackedVolume, position 
 		return nil, 0, ErrClosed
 	}
 	v = s.index.active
-	if v == nil || !v.Fits(recs) || v.isSmall && len(recs) > smallBatch {
+	if v == nil || !v.Fits(recs) || v.isSmall && len(recs) > smallBatch || v.batches >= volumeBatches.Get() {
 		if v, err = s.rotate(recs); err != nil {
 			return nil, 0, fmt.Errorf("write to state directory %s: %w", s.cfg.Dir, err)
 		}
 	}
+	v.batches++
 	position, err = v.Write(recs)
 	return v, position, err
 }

@@ -4,17 +4,19 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 const (
 	// maxBacklog is the size of a backlog at which no new parts are sent. It is several times what the kernel holds,
 	// so it does not limit the speed.
 	maxBacklog = 4 << 20
-	// ackBytes is the size of the parts after which a receiver acknowledges them. It also does so with each ping.
-	ackBytes = 256 << 10
 	// partOverhead is added to the length of a part for its size, so that small parts count, too.
 	partOverhead = 128
 )
+
+// ackBytes is the size of the parts after which a receiver acknowledges them. It also does so with each ping.
+var ackBytes = failpoint.NewThreshold("link.ack-bytes", 256<<10)
 
 // A backlog has the parts that a lane has sent and the peer has not acknowledged, in order. It owns their bodies.
 type backlog struct {

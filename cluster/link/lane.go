@@ -114,14 +114,14 @@ func (l *lane) readItems(c *conn, deliver func(item)) error {
 			continue
 		}
 
-		unacked += partOverhead + min(len(i.frame.Body), maxPart)
+		unacked += partOverhead + min(len(i.frame.Body), partBytes.Get())
 		if last {
 			l.delivering.Store(true)
 			deliver(i)
 			l.delivering.Store(false)
 		}
 		l.received.Add(1)
-		if unacked >= ackBytes && l.resumable {
+		if unacked >= ackBytes.Get() && l.resumable {
 			unacked = 0
 			l.update(func() { l.signals.ack = true })
 		}

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // kind is the kind of an item. Its values are sent.
@@ -44,6 +45,11 @@ const (
 	maxPart  = 128 << 10
 )
 
+// partBytes is the size of the parts that this side sends. It is at most maxPart.
+var partBytes = failpoint.NewThreshold("link.part-bytes", maxPart)
+
+var severalPartsPoint = failpoint.New("link.several-parts")
+
 // ErrPart reports that a peer has sent bytes that violate the protocol.
 var ErrPart = errors.New("invalid data")
 
@@ -63,10 +69,10 @@ type part struct {
 }
 
 // isLast reports whether the item ends with this part.
-func (p *part) isLast() bool { return len(p.item.frame.Body)-p.item.sent <= maxPart }
+func (p *part) isLast() bool { return len(p.item.frame.Body)-p.item.sent <= partBytes.Get() }
 
 // length returns the number of bytes of the body in this part.
-func (p *part) length() int { return min(len(p.item.frame.Body)-p.item.sent, maxPart) }
+func (p *part) length() int { return min(len(p.item.frame.Body)-p.item.sent, partBytes.Get()) }
 
 // add appends the next part of an item, and reports whether it is the last.
 func (p *packet) add(stream uint32, i *item) (last bool) {
@@ -82,7 +88,7 @@ func (p *packet) addSignal(k kind, n uint64) {
 // encode is add for a part that need not be remembered.
 func (p *packet) encode(stream uint32, i *item) (last bool) {
 	rest, from := i.frame.Body[i.sent:], len(p.heads)
-	body := rest[:min(len(rest), maxPart)]
+	body := rest[:min(len(rest), partBytes.Get())]
 	last = len(body) == len(rest)
 
 	p.heads = append(p.heads, byte(i.kind), 0, 0, 0)
@@ -143,6 +149,7 @@ func (a assembly) next(r *bufio.Reader) (i item, last bool, err error) {
 	}
 
 	if partial == nil {
+		severalPartsPoint.Hit()
 		partial = &item{kind: i.kind, frame: i.frame}
 		a[stream] = partial
 	}

@@ -101,7 +101,7 @@ func (s *stream) fill(p *packet) {
 	s.deficit += quantum
 	for s.sent < len(s.items) {
 		i := &s.items[s.sent]
-		size := partHead + wire.HeadBytes + min(len(i.frame.Body)-i.sent, maxPart)
+		size := partHead + wire.HeadBytes + min(len(i.frame.Body)-i.sent, partBytes.Get())
 		if size > s.deficit {
 			return
 		}

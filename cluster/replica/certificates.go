@@ -32,9 +32,10 @@ const (
 	certificatesName = "CERTIFICATES"
 	stateName        = "state" // the state directory, next to it
 
-	// maxCertificates is the length in bytes from which on the file is replaced.
-	maxCertificates = 1 << 20
 )
+
+// maxCertificates is the length in bytes from which on the file is replaced.
+var maxCertificates = failpoint.NewThreshold[int64]("replica.certificate-bytes", 1<<20)
 
 // Rare branches of repair.
 var (

@@ -68,7 +68,7 @@ func NewReceiver(dir string, l net.Listener, log *slog.Logger) (*Receiver, error
 		return nil, fmt.Errorf("keep replicas: %w", err)
 	}
 	r := &Receiver{
-		dir: dir, listener: l, log: log, scrubPeriod: scrubPeriod, scrubbing: make(chan struct{}, 1),
+		dir: dir, listener: l, log: log, scrubPeriod: scrubPeriod.Get(), scrubbing: make(chan struct{}, 1),
 		locks: map[string]*replicaLock{}, forgotten: map[string]uint64{}, logged: ErrorFilter{},
 	}
 	r.ctx, r.end = context.WithCancel(context.Background())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // Disks can change bytes without an error. The receiver reads its replicas once an hour, one after the other, and
@@ -26,7 +27,7 @@ const (
 	scrubRate  = 4 << 20   // bytes per second
 )
 
-var scrubPeriod = time.Hour // shorter in tests
+var scrubPeriod = failpoint.NewThreshold("replica.scrub-period", time.Hour)
 
 // scrub verifies a replica once in each period. It returns an error if the replica is damaged, and nil when ctx ends.
 func (r *Receiver) scrub(ctx context.Context, dir string) error {

@@ -39,6 +39,9 @@ type Config struct {
 // frames are the buffers of senders. A sender has one only while it sends, because most belong to idle jobs.
 var frames = sync.Pool{New: func() any { return new([headerBytes + maxBlock]byte) }}
 
+// blockBytes is the size of the frames in which a body is sent. It is at most maxBlock.
+var blockBytes = failpoint.NewThreshold[int64]("replica.block-bytes", maxBlock)
+
 // smallBlock is the number of bytes up to which a frame is not worth one of them.
 const smallBlock = 32 << 10
 
@@ -322,8 +325,8 @@ func (s *Sender) replaceFile(c volume.Change) error {
 // sendBody sends the body of a change in frames of up to maxBlock bytes. An empty body takes one frame, which creates
 // the file.
 func (s *Sender) sendBody(name string, c volume.Change) error {
-	for at := int64(0); at == 0 || at < c.Length; at += maxBlock {
-		n := min(maxBlock, c.Length-at)
+	for at := int64(0); at == 0 || at < c.Length; at += blockBytes.Get() {
+		n := min(blockBytes.Get(), c.Length-at)
 		if _, err := io.ReadFull(io.NewSectionReader(c.Body, at, n), s.buf[headerBytes:headerBytes+n]); err != nil {
 			return err
 		}

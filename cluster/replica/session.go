@@ -15,10 +15,11 @@ import (
 	"sync"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // maxUnsynced is how many bytes may wait to be durable.
-const maxUnsynced = 32 << 20
+var maxUnsynced = failpoint.NewThreshold[int64]("replica.unsynced-bytes", 32<<20)
 
 // buffers are used to copy bytes from connections to files. They are pooled because most sessions belong to idle
 // jobs.
@@ -136,7 +137,7 @@ func (s *session) apply(h header) error {
 	if err := s.sync(); err != nil {
 		return err
 	}
-	if s.certificateBytes > maxCertificates {
+	if s.certificateBytes > maxCertificates.Get() {
 		if err := s.replaceCertificates(readCertificates(s.dir)); err != nil {
 			return err
 		}
@@ -205,7 +206,7 @@ func (s *session) write(h header) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", h.path, err)
 	}
-	if s.unsynced >= maxUnsynced { // keeps the next sync that the sender asks for short
+	if s.unsynced >= maxUnsynced.Get() { // keeps the next sync that the sender asks for short
 		return s.sync()
 	}
 	return nil

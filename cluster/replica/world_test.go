@@ -20,7 +20,7 @@ const (
 	testJob  = "my job/1"
 )
 
-func init() { scrubPeriod = time.Millisecond } // scrubs run during all tests and must not find damage
+func init() { scrubPeriod.Set(time.Millisecond) } // scrubs run during all tests and must not find damage
 
 func testLog(t testing.TB) *slog.Logger { return slog.New(slog.NewTextHandler(t.Output(), nil)) }
 

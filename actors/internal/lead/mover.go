@@ -6,6 +6,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -43,10 +44,10 @@ const (
 )
 
 // The state that one task gets at a barrier is limited, because the task processes no records until it has all of it.
-const (
-	maxMovedEntries = 32_768
-	maxMovedBytes   = 8 << 20
-)
+const maxMovedBytes = 8 << 20
+
+// maxMovedEntries is the same limit in entries.
+var maxMovedEntries = failpoint.NewThreshold("lead.moved-entries", 32_768)
 
 func newMover(p *plan.Plan, a *plan.Assignment) *mover {
 	return &mover{plan: p, current: a, derives: map[string]bool{}}
@@ -57,7 +58,7 @@ func (m *mover) isDone() bool { return m.current.IsSame(m.target) && !m.loader.h
 
 // route chooses the next step towards the target. Runs has the state in the latest checkpoint.
 func (m *mover) route(runs snapshot.Runs, checkpoint uint64) route {
-	return route{m.current, m.current.Step(m.plan, m.target, maxMovedEntries, m.weigh(runs, checkpoint)), m.target}
+	return route{m.current, m.current.Step(m.plan, m.target, maxMovedEntries.Get(), m.weigh(runs, checkpoint)), m.target}
 }
 
 // start starts the step to an assignment.
@@ -90,7 +91,7 @@ func (m *mover) weigh(runs snapshot.Runs, checkpoint uint64) func(vertex, group 
 	}
 	return func(vertex, group int) int {
 		k := vertexGroup{vertex, group}
-		return max(entries[k], int(float64(bytes[k])*maxMovedEntries/maxMovedBytes))
+		return max(entries[k], int(float64(bytes[k])*float64(maxMovedEntries.Get())/maxMovedBytes))
 	}
 }
 
@@ -225,9 +226,9 @@ type stateLoad struct {
 // A load is long if it has more than a few times the state that one task may get at a barrier. After some long loads,
 // the state changes too fast for a short one, and checkpoints wait for the next load whatever its size.
 const (
-	maxShortEntries = 4 * maxMovedEntries
-	maxShortBytes   = 2 * maxMovedBytes
-	maxLongLoads    = 3
+	shortLoadSteps = 4
+	maxShortBytes  = 2 * maxMovedBytes
+	maxLongLoads   = 3
 )
 
 // recordMemory records the size of the state, given the parts of a durable checkpoint.
@@ -362,7 +363,7 @@ func isLong(steps []message.StepLoad) bool {
 			entries[x.Host] += int(ref.Entries)
 			bytes[x.Host] += int(ref.Bytes)
 		}
-		if entries[x.Host] > maxShortEntries || bytes[x.Host] > maxShortBytes {
+		if entries[x.Host] > shortLoadSteps*maxMovedEntries.Get() || bytes[x.Host] > maxShortBytes {
 			return true
 		}
 	}

@@ -45,7 +45,7 @@ func TestLoader(t *testing.T) {
 	p, current, target := twoHosts(t)
 	s := &stored{runs: snapshot.Runs{}, states: map[string][]string{"count": {"n"}}}
 	l := loader{memory: map[int]int64{1: 1000}}
-	const many = maxShortEntries
+	many := uint32(shortLoadSteps * maxMovedEntries.Get())
 	var next *plan.Assignment // nil if one step reaches the target
 	halfway := current.Clone()
 	halfway.Vertices[1].Owners[0] = 1

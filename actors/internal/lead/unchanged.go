@@ -21,7 +21,7 @@ import (
 // one before is committed, and can take its place if that is damaged.
 
 // maxSkipTime is the time after which an unchanged checkpoint is saved. That tries the disks and audits the bucket.
-const maxSkipTime = time.Hour
+var maxSkipTime = failpoint.NewThreshold("lead.max-skip-time", time.Hour)
 
 var skipPoint = failpoint.New("lead.skip")
 
@@ -64,7 +64,7 @@ func (l *Leader) saveOrSkip() {
 		p.outline = outlineOf(p.manifest, l.isProgress(p))
 		p.isChanged = p.isChanged || !l.isRoutine(p) || !reflect.DeepEqual(p.outline, b.outline)
 	}
-	if l.cfg.Verify == nil || p.isChanged || !b.isSettled || p.started.Sub(b.At) >= maxSkipTime {
+	if l.cfg.Verify == nil || p.isChanged || !b.isSettled || p.started.Sub(b.At) >= maxSkipTime.Get() {
 		l.startSaving()
 		return
 	}

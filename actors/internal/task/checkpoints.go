@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
@@ -18,7 +19,7 @@ import (
 )
 
 // encodeSlice is the number of entries that a task encodes at a time. It takes some tens of microseconds.
-const encodeSlice = 512
+var encodeSlice = failpoint.NewThreshold("task.encode-slice", 512)
 
 // checkpoints make the task's part of each checkpoint. At the barrier, the task captures the state of all
 // steps. It encodes the captured state in slices between the following records. A persister stores the

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
 )
@@ -17,6 +18,9 @@ const (
 	// hurriedShare is the share while a stop or a drain waits. The rest lets the barriers of other tasks pass.
 	hurriedShare = 0.95
 )
+
+// encodePoint precedes each slice, so that a simulator can give it a duration.
+var encodePoint = failpoint.New("task.encode")
 
 // setPace sets the pace of the policy, unless the job is in a hurry.
 func (c *checkpoints) setPace(p governor.Pace) {
@@ -133,7 +137,10 @@ func (c *checkpoints) encode() error {
 		if s.state == nil || p.isStateless {
 			continue
 		}
-		done, err := s.state.Encode(encodeSlice)
+		if err := encodePoint.At(t.env.Host); err != nil {
+			return err
+		}
+		done, err := s.state.Encode(encodeSlice.Get())
 		if err != nil {
 			return message.AtStep(err, s.step.Name, message.State)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -20,6 +21,9 @@ type fill struct {
 	isOver      bool // the leader knows that no group is left, or the final barrier has passed
 	isEnding    bool // the latest barrier follows all rows
 }
+
+// fillPoint precedes each key group, so that a simulator can give it a duration.
+var fillPoint = failpoint.New("task.fill")
 
 // emitRows is a message of a task to itself.
 type emitRows struct{}
@@ -110,6 +114,9 @@ func (t *Task) emitGroup() error {
 	t.fill.isScheduled = false
 	if t.fill.isOver || !t.mayEmitRows() {
 		return nil
+	}
+	if err := fillPoint.At(t.env.Host); err != nil {
+		return err
 	}
 	s := t.nextEmitter()
 	group := s.fill.unsent[0]

@@ -8,14 +8,14 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// windowBytes is the part of a pack that is in memory during its upload, unless one segment is larger.
-	windowBytes = 1 << 20
-	// segmentReaders is the number of segments that are read at the same time, which hides the latency of other hosts.
-	segmentReaders = 8
-)
+// segmentReaders is the number of segments that are read at the same time, which hides the latency of other hosts.
+const segmentReaders = 8
+
+// windowBytes is the part of a pack that is in memory during its upload, unless one segment is larger.
+var windowBytes = failpoint.NewThreshold[int64]("remote.window-bytes", 1<<20)
 
 // A body is a pack that is read from the state directories as the store asks for it. Any goroutine may read it.
 type body struct {
@@ -59,7 +59,7 @@ func (b *body) ReadAt(p []byte, offset int64) (n int, err error) {
 func (b *body) load(offset int64) error {
 	first, _ := slices.BinarySearch(b.offsets, offset+1)
 	first--
-	refs, size := cut(b.refs[first:], windowBytes)
+	refs, size := cut(b.refs[first:], windowBytes.Get())
 	b.start, b.window = b.offsets[first], slices.Grow(b.window[:0], int(size))
 
 	var readers sync.WaitGroup

@@ -9,16 +9,17 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// spreadBytes is the size from which an upload or a download is worth requests of each host.
-	spreadBytes = 1 << 20
-	// connections is the most requests for segments that one host has under way.
-	connections = 4
-	// standInTime is how long the writer does the work of a host that has failed at it.
-	standInTime = time.Minute
-)
+// connections is the most requests for segments that one host has under way.
+const connections = 4
+
+// standInTime is how long the writer does the work of a host that has failed at it.
+var standInTime = failpoint.NewThreshold("remote.stand-in-time", time.Minute)
+
+// spreadBytes is the size from which an upload or a download is worth requests of each host.
+var spreadBytes = failpoint.NewThreshold[int64]("remote.spread-bytes", 1<<20)
 
 // Hosts connects a [Writer] with the couriers of its job. With the zero value the writer does all work itself.
 type Hosts struct {
@@ -80,14 +81,14 @@ func (c *crew) carry(
 func (c *crew) hasFailed(host string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return time.Since(c.failed[host]) < standInTime
+	return time.Since(c.failed[host]) < standInTime.Get()
 }
 
 // noteFailure reports whether the failure of a host is new.
 func (c *crew) noteFailure(host string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isNew := time.Since(c.failed[host]) >= standInTime
+	isNew := time.Since(c.failed[host]) >= standInTime.Get()
 	c.failed[host] = time.Now()
 	return isNew
 }

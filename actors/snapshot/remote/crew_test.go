@@ -69,7 +69,7 @@ func (x *team) ask(ctx context.Context, host string, request any) (any, error) {
 }
 
 func segmentOf(checkpoint uint64, group int) []byte {
-	return random(rand.New(rand.NewPCG(checkpoint, uint64(group))), spreadBytes/2)
+	return random(rand.New(rand.NewPCG(checkpoint, uint64(group))), int(spreadBytes.Get()/2))
 }
 
 // write stores a new segment on each host.
@@ -163,7 +163,7 @@ func TestHostWithoutBucket(t *testing.T) {
 				second := newTeam(t, store, reach(store)).resume(2)
 
 				second.couriers["c"].Blobs, second.isAlone = store, true
-				<-time.After(standInTime)
+				<-time.After(standInTime.Get())
 				check(t, second.checkpoint(3))
 				for _, x := range []*team{first, second} {
 					log, failed := x.log.String(), x.bucket.Status().Failed
@@ -215,7 +215,7 @@ func TestDeposedHost(t *testing.T) {
 			}
 		}
 
-		<-time.After(auditPeriod)
+		<-time.After(auditPeriod.Get())
 		check(t, next.checkpoint(4))
 		if names, _ := packsIn(store); len(names) != len(hostNames) {
 			t.Errorf("got the packs %q, want one of each host", names)

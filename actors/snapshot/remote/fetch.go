@@ -58,7 +58,7 @@ func (f *fetcher) fetch(ctx context.Context, r *record) error {
 		return err
 	}
 	hosts := slices.Repeat([]string{f.crew.Self}, len(r.Places))
-	if len(f.crew.Others) > 0 && r.Manifest.RestoredBytes() >= spreadBytes {
+	if len(f.crew.Others) > 0 && int64(r.Manifest.RestoredBytes()) >= spreadBytes.Get() {
 		hosts = f.crew.Place(r.Manifest)
 	}
 

@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// packBytes limits a pack, unless it has only one segment.
-	packBytes = 64 << 20
-	// Each pack costs a resuming flow a request, so more than manyPacks with less than smallPack live bytes are joined.
-	// They are counted for each state directory, because each host writes separate packs.
-	smallPack, manyPacks = 1 << 20, 32
-)
+// Each pack costs a resuming flow a request, so more than manyPacks with less than smallPack live bytes are joined.
+// They are counted for each state directory, because each host writes separate packs.
+const smallPack, manyPacks = 1 << 20, 32
+
+// packBytes limits a pack, unless it has only one segment.
+var packBytes = failpoint.NewThreshold[int64]("remote.pack-bytes", 64<<20)
 
 // A segmentID identifies a segment whatever the name of its step is.
 type segmentID struct {

@@ -10,14 +10,14 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-const (
-	// rangeBytes limits the segments of one request, unless it has only one. They are in memory together.
-	rangeBytes = 8 << 20
-	// gapBytes is the most that a request reads between two segments that it needs.
-	gapBytes = 256 << 10
-)
+// rangeBytes limits the segments of one request, unless it has only one. They are in memory together.
+var rangeBytes = failpoint.NewThreshold[int64]("remote.range-bytes", 8<<20)
+
+// gapBytes is the most that a request reads between two segments that it needs.
+var gapBytes = failpoint.NewThreshold[int64]("remote.gap-bytes", 256<<10)
 
 // A part is a segment to download.
 type part struct {
@@ -41,7 +41,7 @@ func rangesOf(packs []pack, parts []part) (all []message.GetRange) {
 	var end, size int64 // of the last range
 	for i, p := range parts {
 		at, n := int64(p.Offset), int64(p.ref.Bytes)
-		if i == 0 || p.Pack != parts[i-1].Pack || at < end || at > end+gapBytes || size+n > rangeBytes {
+		if i == 0 || p.Pack != parts[i-1].Pack || at < end || at > end+gapBytes.Get() || size+n > rangeBytes.Get() {
 			all, size = append(all, message.GetRange{Pack: packs[p.Pack].Name}), 0
 		}
 		last := &all[len(all)-1]
@@ -61,7 +61,7 @@ func (b *Bucket) readRange(ctx context.Context, r message.GetRange) (segments []
 	}
 	err = b.get(ctx, r.Pack, span, func(body io.Reader) error {
 		at, n := span()
-		in := bufio.NewReaderSize(body, int(min(n, gapBytes)))
+		in := bufio.NewReaderSize(body, int(min(n, gapBytes.Get())))
 		for i := len(segments); i <= last; i++ {
 			data := make([]byte, r.Refs[i].Bytes)
 			_, err := in.Discard(int(r.Offsets[i] - at))

@@ -28,7 +28,7 @@ func (w *Writer) putSegments(ctx context.Context, m *snapshot.Manifest) error {
 func (w *Writer) divide(
 	ctx context.Context, m *snapshot.Manifest, refs []*snapshot.Ref,
 ) (shares map[string][]*snapshot.Ref, err error) {
-	if w.crew.Holder == nil || sizeOf(refs) < spreadBytes {
+	if w.crew.Holder == nil || sizeOf(refs) < spreadBytes.Get() {
 		return map[string][]*snapshot.Ref{w.crew.Self: refs}, nil
 	}
 	shares = map[string][]*snapshot.Ref{}
@@ -53,7 +53,7 @@ func (w *Writer) putShares(ctx context.Context, m *snapshot.Manifest, shares map
 	work := map[string][]upload{}
 	for host, left := range shares {
 		for len(left) > 0 {
-			refs, size := cut(left, packBytes)
+			refs, size := cut(left, packBytes.Get())
 			p := &pack{stamp{w.owner.generation, ulid.Make().String()}.in(packsDir), size}
 			w.known[p.Name] = true // a request that fails may have written it
 			work[host], left = append(work[host], upload{p, refs}), left[len(refs):]

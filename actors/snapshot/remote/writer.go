@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // auditPeriod is the time after which a writer looks whether its packs still exist. A lifecycle rule deletes the oldest
 // objects first, and those may hold state that has not changed since.
-const auditPeriod = time.Hour
+var auditPeriod = failpoint.NewThreshold("remote.audit-period", time.Hour)
 
 // A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Collect.
 type Writer struct {
@@ -81,7 +82,7 @@ func (w *Writer) Prepare(ctx context.Context, m *snapshot.Manifest) error {
 // Audit forgets the packs that are gone or archived, and the records that need them. It learns of packs that
 // have arrived after their upload was given up. It asks the bucket once an hour.
 func (w *Writer) Audit(ctx context.Context) error {
-	if time.Since(w.listed) < auditPeriod {
+	if time.Since(w.listed) < auditPeriod.Get() {
 		return nil
 	}
 	if err := w.checkOwner(ctx); err != nil { // that object is older than the head

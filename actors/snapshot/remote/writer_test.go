@@ -157,7 +157,7 @@ func TestExpiredPack(t *testing.T) {
 		m := s.checkpoint(map[int][]byte{1: []byte("b")})
 		store.Set(names[0], nil)
 
-		<-time.After(auditPeriod)
+		<-time.After(auditPeriod.Get())
 		check(t, s.writer.Audit(t.Context()))
 		if s.writer.Covers(m) {
 			t.Error("an idle flow would write nothing")
@@ -196,7 +196,7 @@ func TestDownloadGoesOn(t *testing.T) {
 		for group := range 20 {
 			changes[group] = random(r, 1+r.IntN(400<<10))
 		}
-		changes[7] = random(r, windowBytes+1)
+		changes[7] = random(r, int(windowBytes.Get())+1)
 		s := newSite(t, store)
 		s.checkpoint(changes)
 		s.checkpoint(map[int][]byte{0: {1}, 9: {2}})

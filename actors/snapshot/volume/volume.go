@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 const (
@@ -21,13 +23,15 @@ const (
 	discardSize = 1 << 20   // bytes
 
 	mappedBytes = 512 << 10 // reads from an unsealed volume may keep this many bytes mapped
-	spillBytes  = 32 << 20  // written bytes are synced when there are this many, without waiting for Sync
 
 	entryOverhead = 64                 // upper limit of an entry's bytes in a log besides key and value
 	nodeOverhead  = 256                // upper limit of an entry's bytes in the memtable besides key and inline value
 	tableOverhead = 24                 // usual bytes of an entry in the table besides key and value
 	txnOverhead   = entryOverhead + 20 // the end of a transaction and the header of a log
 )
+
+// spillBytes is how many written bytes are synced without waiting for Sync.
+var spillBytes = failpoint.NewThreshold[int64]("volume.unsynced-bytes", 32<<20)
 
 // MaxKey is the longest allowed key of a record, in bytes.
 const MaxKey = 64
@@ -156,7 +160,7 @@ func (v *Volume) Write(recs []Record) (position int64, err error) {
 	v.count += len(recs)
 	v.used += values
 	v.memtableUsed += memtable
-	if v.used-v.synced >= spillBytes {
+	if v.used-v.synced >= spillBytes.Get() {
 		err = v.sync()
 	}
 	return v.used, err

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // Servers wait for a silent leader for Timeouts.Election, because a busy machine may be silent for a while.
@@ -23,6 +24,12 @@ func (c *Control) fastSilence() time.Duration { return c.Timeouts.Election / 4 }
 // fastTime returns how long such evidence counts.
 func (c *Control) fastTime() time.Duration { return 3 * c.Timeouts.Election }
 
+// Raft looks in each snapshotPeriod whether the log has grown by snapshotEntries, and then takes a snapshot.
+var (
+	snapshotEntries = failpoint.NewThreshold("control.snapshot-entries", 1024)
+	snapshotPeriod  = failpoint.NewThreshold("control.snapshot-period", 2*time.Minute)
+)
+
 // raftConfig returns the settings of raft. The cluster may have no leader when a node starts, so the node begins with
 // short timeouts.
 func (c *Control) raftConfig(log hclog.Logger) *raft.Config {
@@ -32,7 +39,8 @@ func (c *Control) raftConfig(log hclog.Logger) *raft.Config {
 	// Others hear of a commit after this time at the latest. An idle cluster pays for a shorter one.
 	s.CommitTimeout = 50 * time.Millisecond
 	s.ShutdownOnRemove = false // the node may come back
-	s.TrailingLogs, s.SnapshotThreshold = 1024, 1024
+	s.SnapshotThreshold, s.SnapshotInterval = uint64(snapshotEntries.Get()), snapshotPeriod.Get()
+	s.TrailingLogs = s.SnapshotThreshold
 	s.NotifyCh = c.leads
 	s.Logger = log
 	return s

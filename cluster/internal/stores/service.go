@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	storesv1 "github.com/flyball-stream/flyball/proto/stores/v1"
 	"github.com/flyball-stream/flyball/proto/stores/v1/storesv1connect"
@@ -19,13 +20,13 @@ import (
 const root = "/state"
 
 // minCompressed is the size from which an answer is compressed, in bytes.
-const minCompressed = 64 << 10
+var minCompressed = failpoint.NewThreshold("stores.min-compressed", 64<<10)
 
 // Handler returns the handler for the requests of other managers. It checks no credentials, so clients must not reach
 // it.
 func (m *Manager) Handler() http.Handler {
 	mux := http.NewServeMux()
-	path, h := storesv1connect.NewStoreServiceHandler(service{m}, connect.WithCompressMinBytes(minCompressed))
+	path, h := storesv1connect.NewStoreServiceHandler(service{m}, connect.WithCompressMinBytes(minCompressed.Get()))
 	mux.Handle(root+path, http.StripPrefix(root, h))
 	path, h = storesv1connect.NewSegmentServiceHandler(service{m})
 	mux.Handle(root+path, http.StripPrefix(root, h))

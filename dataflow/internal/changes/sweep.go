@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -73,7 +74,7 @@ func (r *rows) see(key unsafe.Pointer, hash uint64, m Mark) {
 
 // goneKeys limits the keys that a sweep holds. It cannot emit while it walks through the state, because the task uses
 // the state while it waits for credit.
-const goneKeys = 1 << 15
+var goneKeys = failpoint.NewThreshold("changes.gone-keys", 1<<15)
 
 // sweep deletes the rows of a key group that a round has not seen.
 func (r *rows) sweep(m Mark, at operator.Timestamp, out operator.Outbox) error {
@@ -83,13 +84,13 @@ func (r *rows) sweep(m Mark, at operator.Timestamp, out operator.Outbox) error {
 	}
 	group, key := []int{m.Group}, r.in.Key
 	var gone raw.Slice
-	for isFirst := true; isFirst || gone.Len == goneKeys; isFirst = false {
+	for isFirst := true; isFirst || gone.Len == goneKeys.Get(); isFirst = false {
 		key.Truncate(&gone, 0)
 		r.stored.RangeGroups(group, func(k, _ unsafe.Pointer) bool {
 			if round := (*uint32)(r.marks.Get(k, hasher.Hash(k))); round == nil || *round != m.Round {
 				key.Append(&gone, k)
 			}
-			return gone.Len < goneKeys
+			return gone.Len < goneKeys.Get()
 		})
 		for i := range gone.Len {
 			if err := r.remove(key.At(gone, i), hasher.Hash(key.At(gone, i)), at, out); err != nil {

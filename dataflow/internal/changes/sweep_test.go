@@ -18,7 +18,8 @@ type change struct {
 // A round is given up, and the next one sweeps more rows of a group than it holds at a time. The last sweep shows that
 // no mark is left.
 func TestSweeps(t *testing.T) {
-	const groups, keys = 2, 3 * goneKeys
+	const groups = 2
+	keys := 3 * goneKeys.Get()
 	var all []change
 	want, r := map[int]int{}, rand.New(rand.NewPCG(1, 2))
 	for key := range keys {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -74,11 +75,11 @@ func (o *rankOperator) Open(rt *operator.Runtime) error {
 }
 
 // cachedRows is the number of rows whose entries stay in the CPU's caches anyway.
-const cachedRows = 4096
+var cachedRows = failpoint.NewThreshold("process.cached-rows", 4096)
 
 // Process implements [operator.Operator].
 func (o *rankOperator) Process(port int, b operator.Batch, out operator.Outbox) error {
-	if o.rows.table.Len() > cachedRows {
+	if o.rows.table.Len() > cachedRows.Get() {
 		in := o.inputs[port].Keyed(b)
 		for i := 0; i < len(in.Hashes); i += state.LocateSize {
 			o.fetch(in, i, min(state.LocateSize, len(in.Hashes)-i))

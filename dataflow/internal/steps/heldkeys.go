@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/internal/keylist"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -30,7 +31,7 @@ type heldKeys struct {
 }
 
 // minGivenUp is the number of keys up to which the list is always kept.
-const minGivenUp = 1 << 14
+var minGivenUp = failpoint.NewThreshold("steps.min-given-up", 1<<14)
 
 // newHeldKeys returns the keys of the rows, which follow the key groups of a backend.
 // The keys of groups that come go behind the others.
@@ -78,7 +79,7 @@ func (k *heldKeys) add(key unsafe.Pointer, hash uint64) uint64 {
 
 // keepList gives the list up if it takes too much memory, and reports whether it is still kept.
 func (k *heldKeys) keepList() bool {
-	if k.mayGiveUp && len(k.Hashes) >= minGivenUp && k.backend.IsCrowdedBy(k.store.Memory()) {
+	if k.mayGiveUp && len(k.Hashes) >= minGivenUp.Get() && k.backend.IsCrowdedBy(k.store.Memory()) {
 		k.store.Free(&k.List)
 		k.isGivenUp = true
 	}
@@ -89,7 +90,7 @@ func (k *heldKeys) keepList() bool {
 //
 //go:noinline
 func (k *heldKeys) fetch(i int) {
-	if k.rows.HasEvicted() || len(k.Hashes) > minGivenUp {
+	if k.rows.HasEvicted() || len(k.Hashes) > minGivenUp.Get() {
 		k.rows.Fetch(k.Hashes[i:min(i+state.LocateSize, len(k.Hashes))])
 	}
 }
@@ -113,7 +114,7 @@ func (k *heldKeys) drain(release func() error) error {
 		}
 		k.store.Clear(&k.List)
 	}
-	if k.mayGiveUp && cap(k.Hashes) > minGivenUp { // as after a load
+	if k.mayGiveUp && cap(k.Hashes) > minGivenUp.Get() { // as after a load
 		k.store.Free(&k.List)
 	}
 	k.isGivenUp, k.earliest = false, operator.MaxTimestamp
