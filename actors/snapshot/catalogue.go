@@ -81,9 +81,15 @@ func (s *Store) saveCatalogue(next catalogue, m *Manifest) error {
 }
 
 // checkDir returns an error if the state directory is no longer the one that was opened. Files that are open can
-// still be written after their directory was removed, so no other call would fail before the store is closed.
+// still be written after their directory was removed, so no other call would fail before the store is closed. The
+// caller holds mu.
 func (s *Store) checkDir() error {
 	found, err := os.Stat(filepath.Join(s.cfg.Dir, identityName))
+	if errors.Is(err, fs.ErrNotExist) && !s.closed { // it is the oldest file, which a cleaner takes first
+		if dir, why := os.Stat(s.cfg.Dir); why == nil && os.SameFile(s.dirFile, dir) {
+			return s.mendIdentity(err)
+		}
+	}
 	if err == nil && !os.SameFile(s.identityFile, found) {
 		err = errors.New("another directory has taken its place")
 	}
@@ -183,3 +189,8 @@ func (s *Store) SkipNumbers(g Generation, after uint64) error {
 
 // List returns the retained checkpoints, oldest first.
 func (s *Store) List() []Info { return slices.Clone(s.catalogue().entries) }
+
+func (s *Store) isRetained(id uint64) bool {
+	c := s.catalogue()
+	return c.find(id) >= 0
+}

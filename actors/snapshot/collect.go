@@ -198,31 +198,42 @@ func (s *Store) segmentsIn(volumes []*trackedVolume) map[*trackedVolume][]segmen
 func (s *Store) moveSegments(ctx context.Context, from *trackedVolume, keys []segmentKey) error {
 	slices.SortFunc(keys, func(a, b segmentKey) int { return bytes.Compare(a[:], b[:]) })
 
-	w := Writer{store: s, positions: map[*trackedVolume]int64{}, moved: map[segmentKey]*trackedVolume{}}
+	w := s.newMover()
 	for _, k := range keys {
 		value, _, err := s.readSegment(k, nil)
 		if err == nil {
 			err = w.add(k, value)
-		} else if !volume.FailedIO(err) {
+		} else if !volume.FailedIO(err) || from.hasBadSector(err) {
 			continue // the segment is damaged, or no longer needed
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return fmt.Errorf("move live segments out of %s: %w", from.dir, err)
 		}
 	}
+	return w.finishMove()
+}
+
+// newMover returns a writer of further copies of segments.
+func (s *Store) newMover() *Writer {
+	return &Writer{store: s, positions: map[*trackedVolume]int64{}, moved: map[segmentKey]*trackedVolume{}}
+}
+
+// finishMove makes the new copies durable, and lets the old ones go.
+func (w *Writer) finishMove() error {
 	if err := w.sync(); err != nil {
 		return err
 	}
-
-	// The new copies are durable, so the old ones may go.
-	s.index.Lock()
-	defer s.index.Unlock()
-	for k, to := range w.moved {
-		if g := s.index.segments[k]; g != nil {
-			g.volume.count(k, -1)
-			to.count(k, 1)
-			g.volume = to
+	for v := range w.positions {
+		if err := v.Damage(); err != nil {
+			return err
 		}
+	}
+
+	x := &w.store.index
+	x.Lock()
+	defer x.Unlock()
+	for k, to := range w.moved {
+		x.move(k, to)
 	}
 	return nil
 }

@@ -40,8 +40,8 @@ func ReadManifests(dir string) (owner Identity, all []*Manifest, err error) {
 	return owner, all, nil
 }
 
-// ReplicateDir sends all files of a closed state directory to a replica, and returns when they are durable there. For
-// an open directory, use [Store.AddReplica].
+// ReplicateDir sends all files of a closed state directory to a replica, and returns when they are durable there. The
+// caller has verified it with [ScrubDir]. For an open directory, use [Store.AddReplica].
 func ReplicateDir(dir string, to Replica) (err error) {
 	defer wrap(&err, "copy state directory %s", dir)
 	d := volume.Disk{Replicas: &volume.Replicas{Root: dir}}

@@ -30,6 +30,8 @@
 //   - Read returns the bytes that were put, or an error.
 //   - If files are damaged, Latest reports the [Damage] and returns the newest checkpoint that is whole. It never takes
 //     a damaged directory for a fresh one.
+//   - No checkpoint is published on top of known damage, and no damage replaces good bytes in a replica.
+//     [Store.Maintain] looks for damage and repairs it; see repair.go.
 //   - If a call to the system fails, for example because the disk is full, only the current operation fails. Earlier
 //     checkpoints stay, and the store can be used as soon as the cause is gone. Such an error never counts as Damage.
 //

@@ -71,10 +71,15 @@ func (m *Manifest) ByStore() map[string]*Manifest {
 	}
 	all := map[string]*Manifest{}
 	for store, segments := range refs {
-		task := TaskSnapshot{States: []StateSnapshot{{Segments: segments}}}
-		all[store] = &Manifest{Info: m.Info, Flow: m.Flow, Tasks: []TaskSnapshot{task}}
+		all[store] = m.withOnly(segments)
 	}
 	return all
+}
+
+// withOnly returns a manifest of the same checkpoint that has nothing but some segments.
+func (m *Manifest) withOnly(segments []Ref) *Manifest {
+	task := TaskSnapshot{States: []StateSnapshot{{Segments: segments}}}
+	return &Manifest{Info: m.Info, Flow: m.Flow, Tasks: []TaskSnapshot{task}}
 }
 
 // Excerpts returns the excerpts of a manifest, by host. Each has the segments in the host's store, and the splits that

@@ -125,12 +125,26 @@ func (s *Store) Adopt(id string) (err error) {
 	if len(s.List()) > 0 {
 		return errors.New("it has checkpoints")
 	}
-	path, next := filepath.Join(s.cfg.Dir, identityName), Identity{s.id.Flow, id}
-	err = errors.Join(writeRecord(s.cfg.disk, path, &next), s.cfg.disk.SyncDir(s.cfg.Dir))
-	if err != nil {
+	next := Identity{s.id.Flow, id}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.writeIdentity(next); err != nil {
 		return err
 	}
 	s.id = next
-	s.identityFile, err = os.Stat(path)
-	return err
+	return nil
+}
+
+// writeIdentity replaces the file with the identity. The caller holds mu.
+func (s *Store) writeIdentity(id Identity) error {
+	path := filepath.Join(s.cfg.Dir, identityName)
+	if err := writeRecord(s.cfg.disk, path, &id); err != nil {
+		return err
+	}
+	written, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	s.identityFile = written
+	return s.cfg.disk.SyncDir(s.cfg.Dir)
 }

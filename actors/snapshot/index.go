@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
@@ -38,6 +39,8 @@ type trackedVolume struct {
 	created time.Time // zero if another process has written it
 	isSmall bool      // it has a smallMemtable
 	batches int       // written by this process; guarded by Store.mu
+
+	isEvacuated atomic.Bool // it is quarantined, and has only damaged segments left
 }
 
 // count adds a segment to the needed ones of the volume if n is 1, and removes it if n is -1.
@@ -71,6 +74,7 @@ type index struct {
 	closedUpTo uint64 // checkpoints up to this number are published or abandoned
 
 	damaged         map[uint64]error // retained checkpoints that are not whole, by number
+	health          *Health          // the cached result of Store.Health, or nil
 	catalogueDamage []Damage         // may have cost checkpoints newer than the retained ones
 	isGuessed       bool             // the catalogue's generation is one of a manifest plus numberGap
 }
@@ -83,8 +87,18 @@ func (x *index) add(k segmentKey, v *trackedVolume) *segment {
 	return g
 }
 
+// move records that another volume has an intact copy of a segment, unless the segment is no longer needed.
+func (x *index) move(k segmentKey, to *trackedVolume) {
+	if g := x.segments[k]; g != nil {
+		g.volume.count(k, -1)
+		to.count(k, 1)
+		g.volume, g.damaged, x.health = to, false, nil
+	}
+}
+
 // recount forgets the segments that no retained or unfinished checkpoint needs, and sums up the live bytes of volumes.
 func (x *index) recount() {
+	x.health = nil
 	for _, checkpoints := range []map[uint64][]*segment{x.retained, x.inProgress} {
 		for _, segments := range checkpoints {
 			for _, g := range segments {

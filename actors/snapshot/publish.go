@@ -8,12 +8,15 @@ import (
 )
 
 // Publish makes a checkpoint exist, durably and in one step. All its segments must have been flushed, but Publish
-// checks only segments of this store. It fails if one of them is missing, if a newer checkpoint has been published,
-// or with [ErrFenced]. The store keeps no reference to m.
+// checks only segments of this store. It fails if a newer checkpoint has been published, with [ErrDamagedSegment], or
+// with [ErrFenced]. The store keeps no reference to m.
 func (s *Store) Publish(m *Manifest) (err error) {
 	defer wrap(&err, "publish checkpoint %d", m.ID)
 	if !m.isOf(s.cfg.Flow) {
 		return fmt.Errorf("it is of flow %q and the directory is of %q", m.Flow, s.cfg.Flow)
+	}
+	if err := s.CheckFiles(); err != nil {
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,7 +33,7 @@ func (s *Store) Publish(m *Manifest) (err error) {
 		return fmt.Errorf("checkpoint %d is already complete or aborted", closedUpTo)
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", ErrDamagedSegment, err)
 	}
 
 	stored := *m
@@ -52,6 +55,9 @@ func (s *Store) Publish(m *Manifest) (err error) {
 // store has not heard of. If segments of this store are missing, the checkpoint counts as damaged here.
 func (s *Store) Replace(g Generation, m *Manifest) (err error) {
 	defer wrap(&err, "replace the manifest of checkpoint %d", m.ID)
+	if err := s.CheckFiles(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.checkOwner(g); err != nil {
@@ -65,7 +71,7 @@ func (s *Store) MakeSavepoint(id uint64, label string) (err error) {
 	defer wrap(&err, "keep checkpoint %d", id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c := s.catalogue(); c.find(id) < 0 {
+	if !s.isRetained(id) {
 		return ErrNotFound
 	}
 
@@ -109,6 +115,7 @@ func (s *Store) saveManifest(m *Manifest) error {
 	delete(x.damaged, m.ID)
 	if damage != nil {
 		x.damaged[m.ID] = damage
+		s.repairs.request()
 	}
 	return nil
 }

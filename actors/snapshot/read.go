@@ -1,11 +1,13 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"slices"
+	"syscall"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
@@ -53,12 +55,12 @@ func (s *Store) Load(id uint64) (*Manifest, error) { return s.refuseExcerpt(s.Lo
 // LoadOwn is Load for a caller that needs only this store's part of a checkpoint. It may return an excerpt.
 func (s *Store) LoadOwn(id uint64) (m *Manifest, err error) {
 	defer wrap(&err, "load checkpoint %d", id)
-	if c := s.catalogue(); c.find(id) < 0 {
+	if !s.isRetained(id) {
 		return nil, ErrNotFound
 	}
 	m, err = s.loadWhole(id)
 	// If the checkpoint was retired meanwhile, its segments are gone and loadWhole has reported damage.
-	if c := s.catalogue(); c.find(id) < 0 {
+	if !s.isRetained(id) {
 		return nil, ErrNotFound
 	}
 	return m, err
@@ -133,7 +135,7 @@ func (s *Store) findSegments(m *Manifest) (found []*segment, err error) {
 			}
 			err = s.segmentDamage(m.ID, *r, s.cfg.Dir, errors.Join(errs...))
 		case g != nil && g.damaged && err == nil:
-			err = s.segmentDamage(m.ID, *r, g.volume.dir, volume.ErrChecksum)
+			err = s.segmentDamage(m.ID, *r, g.volume.dir, cmp.Or(g.volume.Damage(), volume.ErrChecksum))
 		}
 		if g != nil {
 			found = append(found, g)
@@ -162,14 +164,18 @@ func (s *Store) loadManifest(id uint64) (*Manifest, error) {
 }
 
 // Read appends a segment of this store to buf and returns the extended buffer. It returns the bytes that were written
-// or an error that names checkpoint, step, state and key group. If the bytes have changed, the store remembers the
-// segment as damaged. If the system failed to read them, the next call may succeed.
+// or an error that names checkpoint, step, state and key group. If the bytes have changed, the store gets them from
+// a replica, or else remembers the segment as damaged. If the system failed to read them, the next call may succeed.
 func (s *Store) Read(r Ref, buf []byte) ([]byte, error) {
 	if r.Store != s.ID() {
 		return buf, fmt.Errorf("read segment: it is in the state directory with the id %s, and this is %s",
 			r.Store, s.ID())
 	}
 	out, dir, err := s.readSegment(r.key(), buf)
+	if err != nil && !volume.FailedIO(err) && s.repairs.source.Load() != nil {
+		s.AwaitRepair()
+		out, dir, err = s.readSegment(r.key(), buf)
+	}
 	if err == nil && crc32.Checksum(out[len(buf):], castagnoli) != r.CRC {
 		err = volume.ErrChecksum
 	}
@@ -183,6 +189,7 @@ func (s *Store) Read(r Ref, buf []byte) ([]byte, error) {
 func (s *Store) readSegment(k segmentKey, buf []byte) (out []byte, dir string, err error) {
 	// Collect may move the segment and close its volume between the look-up and the read. Then the index has the new
 	// volume. Eight moves in a row do not happen.
+	var v *trackedVolume
 	for range 8 {
 		s.index.Lock()
 		g := s.index.segments[k]
@@ -190,7 +197,7 @@ func (s *Store) readSegment(k segmentKey, buf []byte) (out []byte, dir string, e
 			s.index.Unlock()
 			return buf, s.cfg.Dir, errors.New("the segment is missing")
 		}
-		v := g.volume
+		v = g.volume
 		s.index.Unlock()
 
 		out, err = v.Get(k[:], buf)
@@ -203,19 +210,34 @@ func (s *Store) readSegment(k segmentKey, buf []byte) (out []byte, dir string, e
 		err = volume.ErrChecksum
 	}
 
-	if err != nil && !volume.FailedIO(err) && !errors.Is(err, fs.ErrClosed) {
-		s.index.Lock()
-		defer s.index.Unlock()
-		if g := s.index.segments[k]; g != nil {
-			g.damaged = true
-		}
+	if err != nil && !volume.FailedIO(err) && !errors.Is(err, fs.ErrClosed) || v.hasBadSector(err) {
+		s.markDamaged(k, v, err)
 	}
 	return out, dir, err
 }
 
+// hasBadSector reports whether the failed read of a segment confirms the I/O error for which its volume is quarantined.
+// A single such error may pass.
+func (v *trackedVolume) hasBadSector(err error) bool {
+	return errors.Is(err, syscall.EIO) && errors.Is(v.Damage(), syscall.EIO)
+}
+
+// markDamaged notes that a segment cannot be read from a volume.
+func (s *Store) markDamaged(k segmentKey, v *trackedVolume, cause error) {
+	x := &s.index
+	x.Lock()
+	g := x.segments[k]
+	if g != nil && g.volume == v && !g.damaged {
+		g.damaged, x.health = true, nil
+		v.Quarantine(cause)
+		s.repairs.request()
+	}
+	x.Unlock()
+}
+
 // Verify reads all segments of a checkpoint that are in this store and returns the damage.
 func (s *Store) Verify(id uint64) (damage []Damage) {
-	if c := s.catalogue(); c.find(id) < 0 {
+	if !s.isRetained(id) {
 		return []Damage{{Checkpoint: id, Path: s.cfg.Dir, Err: ErrNotFound}}
 	}
 	m, err := s.loadManifest(id)

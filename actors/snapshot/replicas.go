@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"cmp"
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +21,9 @@ type Replica = volume.Replica
 // replica, too. These calls fail if the replica fails, until it is removed. If AddReplica returns an error, the store
 // does not use the replica.
 //
+// All bytes are verified on their way. AddReplica returns a [Damage] while the latest checkpoint is damaged, or damage
+// awaits [Store.Repair].
+//
 // Another call with the same replica compares the copy with the directory and repairs it.
 func (s *Store) AddReplica(r Replica) (err error) {
 	defer wrap(&err, "copy state directory %s", s.cfg.Dir)
@@ -26,13 +31,14 @@ func (s *Store) AddReplica(r Replica) (err error) {
 	defer func() {
 		if err != nil {
 			s.replicas.Remove(r)
+			err = cmp.Or(s.checkRepaired(), err)
 		}
 	}()
 
 	if err := s.copyTo(r); err != nil {
 		return err
 	}
-	if err := r.Sync(); err != nil {
+	if err := cmp.Or(r.Sync(), s.checkRepaired()); err != nil {
 		return err
 	}
 
@@ -40,6 +46,14 @@ func (s *Store) AddReplica(r Replica) (err error) {
 	// for them. It is short, because the first one has waited for the bulk of the data.
 	s.replicas.Require(r)
 	return r.Sync()
+}
+
+// checkRepaired returns a [Damage] if a new replica would lack something that the store may yet get back.
+func (s *Store) checkRepaired() error {
+	if !s.repairs.isDue() && s.Health().Latest == 0 && len(s.unevacuated()) == 0 {
+		return nil
+	}
+	return Damage{Path: s.cfg.Dir, Err: errors.New("it is damaged, and not repaired yet")}
 }
 
 // RemoveReplica stops sending changes to a replica. It returns when no call waits for the replica, which the caller may
@@ -59,35 +73,46 @@ func (s *Store) copyTo(r Replica) error {
 	defer s.collecting.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
-		return ErrClosed
-	}
 	s.sealing.Wait()
-
+	if err := s.mendRecords(); err != nil {
+		return err
+	}
+	if err := cmp.Or(s.verifyManifests(), s.checkRepaired()); err != nil {
+		return err
+	}
 	s.replicas.Add(r)
+
 	names, err := s.cfg.disk.List(s.cfg.Dir)
 	if err != nil {
 		return err
 	}
-	s.index.Lock()
-	volumes := slices.Clone(s.index.volumes)
-	s.index.Unlock()
-	for _, v := range volumes {
-		if err := v.CopyTo(r); err != nil {
+	for _, v := range s.volumes() {
+		if v.isEvacuated.Load() {
+			continue
+		}
+		if err := v.CopyTo(r, s.liveIn(v)); err != nil {
 			return err
 		}
 	}
 
-	for _, prefix := range []string{manifestPrefix, catalogueName, identityName} {
-		for _, name := range names {
-			if !strings.HasPrefix(name, prefix) {
-				continue
-			}
-			if err := s.cfg.disk.CopyTo(r, filepath.Join(s.cfg.Dir, name)); err != nil {
-				return err
-			}
+	lost := s.Health().All
+	for _, e := range s.List() {
+		err := s.cfg.disk.CopyRecordTo(r, s.manifestPath(e.ID))
+		if err != nil && (!volume.IsDamage(err) || !slices.Contains(lost, e.ID)) {
+			return err
 		}
 	}
-	r.Apply(volume.Change{Op: volume.Retain, Path: strings.Join(names, "\n")})
+	for _, name := range []string{catalogueName, identityName} {
+		if name == catalogueName && s.Generation() == 0 {
+			continue // there is none yet
+		}
+		if err := s.cfg.disk.CopyRecordTo(r, filepath.Join(s.cfg.Dir, name)); err != nil {
+			return err
+		}
+	}
+
+	if len(lost) == 0 { // otherwise the replica may have files that are missing here
+		r.Apply(volume.Change{Op: volume.Retain, Path: strings.Join(names, "\n")})
+	}
 	return nil
 }

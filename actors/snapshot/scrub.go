@@ -1,67 +1,188 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-// scrubPeriod is the pause between two scrubs of a store.
-var scrubPeriod = failpoint.NewThreshold("snapshot.scrub-period", time.Hour)
+// ScrubPeriod is the pause between two scrubs of a state directory.
+var ScrubPeriod = failpoint.NewThreshold("snapshot.scrub-period", time.Hour)
 
-// Scrub reads this store's part of some checkpoints, and returns the first [Damage]. It reads a segment that they share
-// once, and skips checkpoints that the store does not have or retires meanwhile.
-func (s *Store) Scrub(ctx context.Context, ids ...uint64) error {
-	done := map[segmentKey]bool{}
-	for _, id := range ids {
-		err := s.scrub(ctx, id, done)
-		if c := s.catalogue(); err != nil && c.find(id) >= 0 {
-			return err
-		}
+var scrubPoint = failpoint.New("snapshot.scrub")
+
+// A Rate limits the reads of a scrub, in bytes per second.
+type Rate int64
+
+// The rates of scrubs.
+const (
+	FullSpeed  Rate = 0       // somebody waits for the result
+	Background Rate = 4 << 20 // leaves the disk to others
+)
+
+// Pause waits as long as some bytes take at the rate. It returns an error if ctx has ended.
+func (r Rate) Pause(ctx context.Context, bytes int64) error {
+	if r != FullSpeed {
+		env.Wait(ctx, time.Duration(float64(bytes)/float64(r)*float64(time.Second)))
 	}
 	return ctx.Err()
 }
 
-func (s *Store) scrub(ctx context.Context, id uint64, done map[segmentKey]bool) error {
-	m, err := s.LoadOwn(id)
-	if err != nil {
+// Scrub verifies everything in the directory that the retained checkpoints need, the oldest volume first. It notes the
+// damage for [Store.Repair], and returns only other errors. The store can be used as usual meanwhile.
+func (s *Store) Scrub(ctx context.Context, rate Rate) (err error) {
+	defer wrap(&err, "verify state directory %s", s.origin)
+	s.mu.Lock()
+	err = s.mendRecords()
+	s.mu.Unlock()
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
-	var buf []byte
-	for r := range m.Refs(s.ID()) {
-		if ctx.Err() != nil {
-			break
-		}
-		if done[r.key()] {
+
+	err = s.verifyManifests()
+	pause := func(bytes int) error { return rate.Pause(ctx, int64(bytes)) }
+	for _, v := range s.volumes() {
+		if v.Damage() != nil || ctx.Err() != nil {
 			continue
 		}
-		if buf, err = s.Read(*r, buf[:0]); err != nil {
+		if why := v.Scrub(s.liveIn(v), pause); v.Damage() == nil {
+			err = errors.Join(err, why)
+		}
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+// scrubPeriodically scrubs the store until ctx ends. Cold state is written once and read only by a restore, when the
+// copy in memory is gone.
+func (s *Store) scrubPeriodically(ctx context.Context) {
+	for env.Wait(ctx, ScrubPeriod.Get()); ctx.Err() == nil; env.Wait(ctx, ScrubPeriod.Get()) {
+		scrubPoint.Hit()
+		if err := s.Scrub(ctx, Background); err != nil && ctx.Err() == nil {
+			s.cfg.Logger.Warn("could not look for damage in the stored state", "err", err)
+		}
+	}
+}
+
+// liveIn returns the filter for the segments that the store reads from a volume.
+func (s *Store) liveIn(v *trackedVolume) volume.Filter {
+	return func(key []byte) bool {
+		s.index.Lock()
+		defer s.index.Unlock()
+		g := s.index.segments[segmentKey(key)]
+		return g != nil && g.volume == v
+	}
+}
+
+// mendRecords writes the identity and the catalogue again if they are damaged. The caller holds mu.
+func (s *Store) mendRecords() error {
+	if s.closed {
+		return ErrClosed
+	}
+	if err := s.checkDir(); err != nil {
+		return err
+	}
+	err := s.cfg.disk.VerifyRecord(filepath.Join(s.cfg.Dir, identityName))
+	if volume.IsDamage(err) {
+		err = s.mendIdentity(err)
+	}
+
+	// Begin saves the first catalogue, and one that was made from the manifests.
+	c := s.catalogue()
+	if err != nil || c.generation == 0 || s.index.isGuessed {
+		return err
+	}
+	path := filepath.Join(s.cfg.Dir, catalogueName)
+	if err = s.cfg.disk.VerifyRecord(path); volume.IsDamage(err) {
+		s.logDamage(path, err)
+		err = s.saveCatalogue(c, nil)
+	}
+	return err
+}
+
+// mendIdentity writes the identity again. The caller holds mu.
+func (s *Store) mendIdentity(cause error) error {
+	s.logDamage(filepath.Join(s.cfg.Dir, identityName), cause)
+	return s.writeIdentity(s.id)
+}
+
+// verifyManifests notes the retained checkpoints whose manifests are damaged.
+func (s *Store) verifyManifests() error {
+	for _, e := range s.List() {
+		path := s.manifestPath(e.ID)
+		err := s.cfg.disk.VerifyRecord(path)
+		if err == nil {
+			continue
+		}
+		if !volume.IsDamage(err) {
 			return err
 		}
-		done[r.key()] = true
+
+		x := &s.index
+		x.Lock()
+		isNew := x.catalogue.find(e.ID) >= 0 && x.damaged[e.ID] == nil
+		if isNew {
+			x.damaged[e.ID] = Damage{Checkpoint: e.ID, Path: s.originalPath(path), Err: fmt.Errorf("read manifest: %w", err)}
+			x.health = nil
+		}
+		x.Unlock()
+		if isNew {
+			s.reportDamage(path, err)
+		}
 	}
 	return nil
 }
 
-// ScrubDir is [Store.Scrub] for the savepoints and one more checkpoint of a closed state directory, which it does not
-// change.
-func ScrubDir(ctx context.Context, dir string, checkpoint uint64, log *slog.Logger) error {
+// ScrubDir verifies a closed state directory, which it does not change, and returns the first [Damage]. It ignores the
+// checkpoints in lost.
+func ScrubDir(ctx context.Context, dir string, lost []uint64, rate Rate) (err error) {
 	owner, err := Owner(dir)
+	if volume.IsDamage(err) {
+		return Damage{Path: dir, Err: err}
+	}
 	if err != nil {
 		return err
 	}
-	s, err := View(Config{Dir: dir, Flow: owner.Flow, Logger: log})
+	s, err := View(Config{Dir: dir, Flow: owner.Flow, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
-	ids := []uint64{checkpoint}
-	for _, c := range s.List() {
-		if c.Kind == Savepoint {
-			ids = append(ids, c.ID)
+	defer func() { err = errors.Join(err, s.Close()) }()
+
+	if err := s.retire(func(e Info) bool { return slices.Contains(lost, e.ID) }); err != nil {
+		return err
+	}
+	if err := s.Scrub(ctx, rate); err != nil {
+		return err
+	}
+	return s.firstDamage()
+}
+
+// firstDamage returns some damage that the store knows, or nil.
+func (s *Store) firstDamage() error {
+	x := &s.index
+	x.Lock()
+	defer x.Unlock()
+	if len(x.catalogueDamage) > 0 {
+		return x.catalogueDamage[0]
+	}
+	for _, e := range slices.Backward(x.catalogue.entries) {
+		if err := x.damaged[e.ID]; err != nil {
+			return err
 		}
 	}
-	return errors.Join(s.Scrub(ctx, ids...), s.Close())
+	for _, v := range x.volumes {
+		if err := v.Damage(); err != nil {
+			return Damage{Path: s.originalPath(v.dir), Err: err}
+		}
+	}
+	return nil
 }

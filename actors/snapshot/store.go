@@ -75,10 +75,12 @@ type Store struct {
 	lock         *flock.Flock
 	id           Identity
 	identityFile fs.FileInfo // tells whether the directory was replaced
+	dirFile      fs.FileInfo // the same, if the identity is gone
 	origin       string      // directory that a view shows; otherwise cfg.Dir
 	sequence     atomic.Uint64
 	sealing      sync.WaitGroup // the previous active volume is being sealed
 	replicas     volume.Replicas
+	repairs      repairs
 
 	collecting slowMutex // held while space is freed
 
@@ -127,7 +129,8 @@ func open(cfg Config, origin string) (*Store, error) {
 
 	s := &Store{cfg: cfg, lock: lock, origin: origin, collecting: newSlowMutex(), mu: newSlowMutex()}
 	s.replicas.Root = cfg.Dir
-	s.cfg.disk.Replicas = &s.replicas
+	s.repairs.wake, s.repairs.running = make(chan struct{}, 1), newSlowMutex()
+	s.cfg.disk.Replicas, s.cfg.disk.Damaged = &s.replicas, s.reportDamage
 
 	if err := s.scan(); err != nil {
 		return nil, errors.Join(err, s.closeVolumes(), lock.Unlock())
@@ -142,6 +145,7 @@ func (s *Store) ID() string { return s.id.ID }
 // and leaves the volume as a crash would: everything durable is still there.
 func (s *Store) Close() (err error) {
 	defer wrap(&err, "close state directory %s", s.cfg.Dir)
+	err = s.sealActive()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -150,11 +154,36 @@ func (s *Store) Close() (err error) {
 
 	s.closed = true
 	s.sealing.Wait()
-	err = errors.Join(s.closeVolumes(), s.lock.Unlock())
+	err = errors.Join(err, s.closeVolumes(), s.lock.Unlock())
 	if s.origin != s.cfg.Dir {
 		err = errors.Join(err, os.RemoveAll(s.cfg.Dir))
 	}
 	return err
+}
+
+// sealActive seals the active volume. If a volume of this process turns out to be damaged, it rescues the segments that
+// Badger still has in memory.
+func (s *Store) sealActive() (err error) {
+	s.mu.Lock()
+	s.sealing.Wait()
+	if v := s.index.active; v != nil && !s.closed {
+		if err = v.Suspend(); v.Damage() != nil {
+			err = nil
+		}
+	}
+	s.mu.Unlock()
+
+	if slices.ContainsFunc(s.unevacuated(), func(v *trackedVolume) bool { return !v.created.IsZero() }) {
+		err = errors.Join(err, s.evacuate())
+	}
+	return err
+}
+
+// volumes returns all volumes that can be read, oldest first.
+func (s *Store) volumes() []*trackedVolume {
+	s.index.Lock()
+	defer s.index.Unlock()
+	return slices.Clone(s.index.volumes)
 }
 
 func (s *Store) closeVolumes() (err error) {
@@ -176,6 +205,9 @@ func (s *Store) scan() error {
 		return err
 	}
 	if s.identityFile, err = os.Stat(filepath.Join(s.cfg.Dir, identityName)); err != nil {
+		return err
+	}
+	if s.dirFile, err = os.Stat(s.cfg.Dir); err != nil {
 		return err
 	}
 	if err := volume.CheckBadger(s.cfg.Dir, s.cfg.Logger); err != nil {
@@ -238,9 +270,15 @@ func (s *Store) addVolume(dir string) error {
 	v := &trackedVolume{Volume: opened, dir: dir}
 	x.volumes = append(x.volumes, v)
 	for _, k := range keys {
-		// A segment is in two volumes if the process ended while Collect was moving it. The older one is whole.
 		if x.segments[k] == nil {
 			x.add(k, v)
+			continue
+		}
+		// The segment has been moved. A crash may have torn the new copy, and damage may have been the reason for it.
+		if _, err := v.Get(k[:], nil); err == nil {
+			x.move(k, v)
+		} else if volume.FailedIO(err) {
+			return err
 		}
 	}
 	return nil
@@ -269,6 +307,10 @@ func (s *Store) openVolume(dir string) (v *volume.Volume, keys []segmentKey, err
 	return v, keys, nil
 }
 
+// volumeGap is how many numbers of volumes a damaged store skips. A new volume must not get the name of a missing one,
+// which it would replace in the replicas.
+const volumeGap = 1 << 16
+
 // indexCheckpoints finds the segments of the retained checkpoints and forgets all others. It returns an error only if
 // the system failed to read a manifest. Damaged checkpoints are noted in the index.
 func (s *Store) indexCheckpoints() error {
@@ -288,6 +330,10 @@ func (s *Store) indexCheckpoints() error {
 		}
 	}
 	x.recount()
+	if len(x.damaged) > 0 {
+		s.lastVolume += volumeGap
+		s.repairs.request()
+	}
 	return nil
 }
 

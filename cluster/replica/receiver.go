@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -47,7 +48,7 @@ type Receiver struct {
 
 	mu        sync.Mutex              // also held while lock waits for the end of a session
 	locks     map[string]*replicaLock // by directory of the replica
-	forgotten map[string]uint64       // by job: the latest epoch whose senders are refused
+	forgotten map[string]tombstone    // by job
 
 	senders atomic.Int64 // that are connected
 
@@ -55,10 +56,27 @@ type Receiver struct {
 	logged ErrorFilter
 }
 
+// A tombstone refuses the senders of a forgotten job up to an epoch, until all nodes have had time to hear of that.
+type tombstone struct {
+	epoch   uint64
+	expires time.Time
+}
+
+const tombstoneTime = 10 * time.Minute
+
 // A replicaLock is held while a replica is used, by a sender's session or by another caller.
 type replicaLock struct {
 	sync.Mutex
 	conn net.Conn // connection of the sender that holds the lock or waits for it; guarded by Receiver.mu
+}
+
+// isHeld reports whether the replica is in use. The caller holds Receiver.mu, so nobody waits for the lock.
+func (l *replicaLock) isHeld() bool {
+	if !l.TryLock() {
+		return true
+	}
+	l.Unlock()
+	return false
 }
 
 // NewReceiver stores replicas in dir, which it creates if it does not exist. It accepts senders from the listener,
@@ -69,7 +87,7 @@ func NewReceiver(dir string, l net.Listener, log *slog.Logger) (*Receiver, error
 	}
 	r := &Receiver{
 		dir: dir, listener: l, log: log, scrubPeriod: scrubPeriod.Get(), scrubbing: make(chan struct{}, 1),
-		locks: map[string]*replicaLock{}, forgotten: map[string]uint64{}, logged: ErrorFilter{},
+		locks: map[string]*replicaLock{}, forgotten: map[string]tombstone{}, logged: ErrorFilter{},
 	}
 	r.ctx, r.end = context.WithCancel(context.Background())
 	if l != nil {
@@ -253,13 +271,14 @@ func (r *Receiver) lock(job, store string, conn net.Conn, update func(fence) (fe
 		return "", nil, err
 	}
 	updated, err := update(current)
-	if err == nil && conn != nil && updated.epoch <= r.forgotten[job] {
+	if err == nil && conn != nil && updated.epoch <= r.forgotten[job].epoch {
 		err = fmt.Errorf("%w: the job was forgotten", ErrEpoch)
 	}
 	if err != nil {
 		return "", nil, err
 	}
 
+	maps.DeleteFunc(r.locks, func(_ string, l *replicaLock) bool { return !l.isHeld() })
 	lock = r.locks[dir]
 	if lock == nil {
 		lock = &replicaLock{}
@@ -305,14 +324,7 @@ func (r *Receiver) IsInUse(job, store string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	lock := r.locks[dir]
-	if lock == nil {
-		return false
-	}
-	if !lock.TryLock() {
-		return true
-	}
-	lock.Unlock()
-	return false
+	return lock != nil && lock.isHeld()
 }
 
 // Jobs returns the jobs that have replicas here.
@@ -414,11 +426,13 @@ func (r *Receiver) Remove(job, store string) error {
 	})
 }
 
-// Forget deletes all replicas of a job. From then on it refuses senders of epochs up to the given one, because some
+// Forget deletes all replicas of a job. For a while it refuses senders of epochs up to the given one, because some
 // nodes may not know yet that the job is gone.
 func (r *Receiver) Forget(job string, epoch uint64) (err error) {
 	r.mu.Lock()
-	r.forgotten[job] = max(r.forgotten[job], epoch)
+	now := time.Now()
+	maps.DeleteFunc(r.forgotten, func(_ string, t tombstone) bool { return now.After(t.expires) })
+	r.forgotten[job] = tombstone{max(r.forgotten[job].epoch, epoch), now.Add(tombstoneTime)}
 	r.mu.Unlock()
 	for _, c := range r.Replicas(job) {
 		err = errors.Join(err, r.Remove(job, c.Store))

@@ -159,7 +159,7 @@ func (v *Volume) closeBadger(db io.Closer) bool {
 				closeTimeout)
 		}
 	}
-	if err != nil {
+	if err != nil && v.Damage() == nil {
 		v.log.Warn("badger does not close a volume, which is intact", "dir", v.dir, "err", err)
 	}
 	return err == nil

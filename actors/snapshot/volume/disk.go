@@ -25,6 +25,8 @@ type Disk struct {
 	Fault func(call, path string) error
 	// Failed is called with the error of each call that has failed, if it is not nil. Any goroutine may call it.
 	Failed func(error)
+	// Damaged is called when a volume is quarantined, if it is not nil. It must not call the volume.
+	Damaged func(dir string, cause error)
 	// Replicas is the set of replicas that receive all changes; nil if there are none.
 	Replicas *Replicas
 }
@@ -109,19 +111,20 @@ func (d Disk) RemoveAll(path string) error {
 	if err := d.try("remove", path, func() error { return os.RemoveAll(path) }); err != nil {
 		return err
 	}
-	return d.send(path, Change{Op: Remove})
+	return d.sendRemoval(path)
 }
 
 // RemoveTree removes a directory. A crash leaves the directory either complete or under a name with [GoneSuffix].
 func (d Disk) RemoveTree(dir string) error {
 	gone := dir + GoneSuffix
-	if err := d.try("rename", dir, func() error { return os.Rename(dir, gone) }); err != nil {
+	err := d.try("rename", dir, func() error { return os.Rename(dir, gone) })
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	if err := d.SyncDir(filepath.Dir(dir)); err != nil {
 		return err
 	}
-	return errors.Join(d.send(dir, Change{Op: Remove}), d.RemoveAll(gone))
+	return errors.Join(d.sendRemoval(dir), d.RemoveAll(gone))
 }
 
 func (d Disk) truncate(path string, n int64) error {
@@ -191,7 +194,10 @@ func (d Disk) WriteFile(path string, data []byte) (err error) {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(part))
 	}
-	return d.send(path, Change{Op: Replace, Length: int64(len(data))})
+	for _, r := range d.Replicas.list() {
+		err = errors.Join(err, d.sendFile(r, path, data, false))
+	}
+	return err
 }
 
 // SyncDir makes the names in a directory durable.

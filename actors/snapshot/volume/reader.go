@@ -24,11 +24,11 @@ type reader struct {
 }
 
 func (d Disk) openReader(dir string) (*reader, error) {
-	b, err := d.readTable(dir)
+	files, err := d.readSealed(dir)
 	if err != nil {
 		return nil, err
 	}
-	return d.newReader(dir, b)
+	return d.newReader(dir, files[0])
 }
 
 // newReader returns a reader of the value log in dir with the table b, whose bytes the caller has verified.

@@ -3,14 +3,13 @@ package volume
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // A Replica keeps a copy of a directory elsewhere. It receives changes in the order in which they became durable here.
@@ -49,22 +48,10 @@ type Change struct {
 }
 
 // Body has the new bytes of a change. They can be read until Close, even if the file was changed or removed meanwhile.
+// Each read must begin at 0 or where the one before has ended. It fails if the bytes are damaged.
 type Body interface {
 	io.ReaderAt
 	io.Closer
-}
-
-// fileBody is a Body that reads a part of a file.
-type fileBody struct {
-	*io.SectionReader
-	file *os.File
-}
-
-// Close closes the file, after removing the bytes that were read for the replica from the page cache.
-func (b fileBody) Close() error {
-	_, from, n := b.Outer()
-	dropCached(b.file.Name(), from+n)
-	return b.file.Close()
 }
 
 // memoryBody is a Body in memory.
@@ -153,40 +140,63 @@ func (s *Replicas) startSyncs() (results []chan error) {
 	return results
 }
 
-// send sends a change of the file at path to all replicas.
-func (d Disk) send(path string, c Change) (err error) {
+// sendRemoval tells all replicas to remove the file or directory at path.
+func (d Disk) sendRemoval(path string) (err error) {
 	for _, r := range d.Replicas.list() {
-		err = errors.Join(err, d.sendTo(r, path, c))
+		err = errors.Join(err, d.sendTo(r, path, Change{Op: Remove}))
 	}
 	return err
 }
 
-// sendTo sends a change of the file at path to one replica. If the change has no body, the new bytes are read from the
-// file, which must have them already. After an error the replica has not received the change.
+// sendTo sends a change of the file at path to one replica. After an error the replica has not received the change.
 func (d Disk) sendTo(r Replica, path string, c Change) error {
 	name, err := filepath.Rel(d.Replicas.Root, path)
 	if err != nil {
 		return err
 	}
 	c.Path = filepath.ToSlash(name)
-	if c.Op != Remove && c.Body == nil {
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		c.Body = fileBody{io.NewSectionReader(f, c.Offset, c.Length), f}
-	}
 	r.Apply(c)
 	return nil
 }
 
-// CopyTo sends a whole file to a replica, which may have it already.
+// sendBody sends a part of a file, which replaces the file if it is its beginning.
+func (d Disk) sendBody(r Replica, b *fileBody, isKnown bool) error {
+	c := Change{Op: Append, Known: isKnown, Offset: b.offset, Length: b.length, Body: b}
+	if b.offset == 0 {
+		c.Op = Replace
+	}
+	return d.sendTo(r, b.file.Name(), c)
+}
+
+// sendFile sends a file that should contain data. The replica reads the file, so that a long queue takes no memory.
+func (d Disk) sendFile(r Replica, path string, data []byte, isKnown bool) error {
+	b, err := openBody(path, 0, 0, spansOf(data))
+	if err != nil {
+		return err
+	}
+	return d.sendBody(r, b, isKnown)
+}
+
+// CopyRecordTo verifies a file as [Disk.VerifyRecord] does, and sends it to a replica, which may have it already.
+func (d Disk) CopyRecordTo(r Replica, path string) error {
+	data, err := d.readRecord(path)
+	if err != nil {
+		return err
+	}
+	return d.sendFile(r, path, data, true)
+}
+
+// CopyTo sends a file that the caller has verified to a replica, which may have it already.
 func (d Disk) CopyTo(r Replica, path string) error {
 	fi, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
-	return d.sendTo(r, path, Change{Op: Replace, Known: true, Length: fi.Size()})
+	b, err := openBody(path, 0, fi.Size(), nil)
+	if err != nil {
+		return err
+	}
+	return d.sendBody(r, b, true)
 }
 
 // logEnds are the ends of the two logs of a volume, as offsets from their beginning; see parseLog.
@@ -205,50 +215,90 @@ func (v *Volume) sendLogs() error {
 		return nil
 	}
 
-	b, err := v.disk.readFirst(v.workPath(keyLogName), v.keyLogLimit())
+	maps.DeleteFunc(v.sent, func(r Replica, _ logEnds) bool { return !slices.Contains(replicas, r) })
+
+	log, err := v.readOwnLog()
+	for _, r := range replicas {
+		if err == nil {
+			err = v.sendLogsTo(r, log)
+		}
+	}
+	return v.observe(err)
+}
+
+func (v *Volume) sendLogsTo(r Replica, log ownLog) error {
+	had, op := v.sent[r], Append
+	if had == (logEnds{}) { // the replica has nothing of this volume, or an outdated copy
+		op = Replace
+	}
+	if log.keys < had.keys {
+		return fmt.Errorf("%s has lost its end: %w", v.workPath(keyLogName), ErrChecksum)
+	}
+
+	values, err := v.openBody(valueLog, had.values, log.values-had.values, log.spans(had.values, nil))
+	if err == nil {
+		err = v.disk.sendBody(r, values, false)
+	}
 	if err != nil {
 		return err
 	}
-	_, keysEnd, valuesEnd := parseLog(b)
-	for _, r := range replicas {
-		had, op := v.sent[r], Append
-		if had == (logEnds{}) { // the replica has nothing of this volume, or an outdated copy
-			op = Replace
-		}
-		err := v.disk.sendTo(r, filepath.Join(v.dir, valueLog),
-			Change{Op: op, Offset: had.values, Length: valuesEnd - had.values})
-		if err != nil {
-			return err
-		}
 
-		// The replica may read this body late, and Badger empties the log of keys when it is closed.
-		body := memoryBody{bytes.NewReader(bytes.Clone(b[had.keys:keysEnd]))}
-		err = v.disk.sendTo(r, v.workPath(keyLogName),
-			Change{Op: op, Offset: had.keys, Length: keysEnd - had.keys, Body: body})
-		if err != nil {
-			return err
-		}
-		v.sent[r] = logEnds{valuesEnd, keysEnd}
-	}
-	return nil
+	// The replica may read this body late, and Badger empties the log of keys when it is closed.
+	keys := memoryBody{bytes.NewReader(bytes.Clone(log.data[had.keys:log.keys]))}
+	v.sent[r] = log.logEnds
+	return v.disk.sendTo(r, v.workPath(keyLogName), Change{Op: op, Offset: had.keys, Length: keys.Size(), Body: keys})
 }
 
-// CopyTo sends the whole volume to a replica that has just been added.
-func (v *Volume) CopyTo(r Replica) (err error) {
+// CopyTo sends the whole volume to a replica that has just been added. If the volume is damaged, either CopyTo or the
+// replica fails, and the replica keeps the files that it has.
+func (v *Volume) CopyTo(r Replica, isLive Filter) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.sealed {
-		delete(v.sent, r) // so that sync sends the logs from the beginning
-		if v.sync() != nil {
-			// This sync or an earlier operation has failed, so the volume takes no more records. The replica gets the
-			// logs as they are.
-			return v.sendLogs()
-		}
-		return nil
+	if err := v.Damage(); err != nil {
+		return err
+	}
+	if v.sealed {
+		return v.observe(v.copySealedTo(r, isLive))
 	}
 
-	for _, name := range []string{valueLog, tableName, badger.ManifestFilename, sealName} {
-		err = errors.Join(err, v.disk.CopyTo(r, filepath.Join(v.dir, name)))
+	// An outdated replica may have an earlier volume of the same name, whose seal would hide these logs.
+	if err := v.disk.sendTo(r, filepath.Join(v.dir, sealName), Change{Op: Remove}); err != nil {
+		return err
 	}
-	return errors.Join(err, v.disk.sendTo(r, v.workPath(""), Change{Op: Remove}))
+	delete(v.sent, r) // so that sync sends the logs from the beginning
+	if v.sync() != nil {
+		// This sync or an earlier operation has failed, so the volume takes no more records. The replica gets the logs
+		// as they are.
+		return v.sendLogs()
+	}
+	return v.Damage()
+}
+
+func (v *Volume) copySealedTo(r Replica, isLive Filter) error {
+	files, err := v.disk.readSealed(v.dir)
+	if err != nil {
+		return err
+	}
+	spans, err := v.spansOfTable(files[0], isLive)
+	if err != nil {
+		return err
+	}
+	v.checkFiles()
+	if err := v.Damage(); err != nil {
+		return err
+	}
+
+	values, err := v.openBody(valueLog, 0, v.valueBytes, spans)
+	if err == nil {
+		err = v.disk.sendBody(r, values, true)
+	}
+	for i, name := range sealedFiles {
+		if err == nil {
+			err = v.disk.sendFile(r, filepath.Join(v.dir, name), files[i], true)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return v.disk.sendTo(r, v.workPath(""), Change{Op: Remove})
 }

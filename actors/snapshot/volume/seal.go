@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -52,7 +53,11 @@ func Open(d Disk, dir string, log *slog.Logger) (*Volume, error) {
 	if err := d.removeWorkFiles(dir); err != nil {
 		return nil, err
 	}
-	return &Volume{disk: d, dir: dir, log: log, sealed: true}, nil
+	values, err := os.Stat(filepath.Join(dir, valueLog))
+	if err != nil {
+		return nil, err
+	}
+	return &Volume{disk: d, dir: dir, log: log, sealed: true, valueBytes: values.Size()}, nil
 }
 
 // sealAfterCrash seals a volume from its logs and frees the unused space of the value log.
@@ -91,23 +96,19 @@ func sealText(table, manifest []byte) []byte {
 		len(manifest), crc32.Checksum(manifest, castagnoli))
 }
 
-// readTable returns the table of a sealed volume after comparing it with the seal.
-func (d Disk) readTable(dir string) (table []byte, err error) {
-	if table, err = d.ReadFile(filepath.Join(dir, tableName)); err != nil {
-		return nil, err
+// readSealed returns the contents of the sealedFiles of a volume, after comparing them with its seal.
+func (d Disk) readSealed(dir string) (files [][]byte, err error) {
+	for _, name := range sealedFiles {
+		b, err := d.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, b)
 	}
-	manifest, err := d.ReadFile(filepath.Join(dir, badger.ManifestFilename))
-	if err != nil {
-		return nil, err
-	}
-	seal, err := d.ReadFile(filepath.Join(dir, sealName))
-	if err != nil {
-		return nil, err
-	}
-	if !bytes.Equal(sealText(table, manifest), seal) {
+	if !bytes.Equal(sealText(files[0], files[1]), files[2]) {
 		return nil, fmt.Errorf("a file has changed since the volume was sealed: %w", ErrChecksum)
 	}
-	return table, nil
+	return files, nil
 }
 
 // buildTable returns a Badger table with the given records.
@@ -149,4 +150,18 @@ func CutChecksum(b []byte) ([]byte, error) {
 		return nil, ErrChecksum
 	}
 	return text, nil
+}
+
+// VerifyRecord returns an error unless a file ends with its checksum; see [AppendChecksum].
+func (d Disk) VerifyRecord(path string) error {
+	_, err := d.readRecord(path)
+	return err
+}
+
+func (d Disk) readRecord(path string) ([]byte, error) {
+	b, err := d.ReadFile(path)
+	if err == nil {
+		_, err = CutChecksum(b)
+	}
+	return b, err
 }

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
@@ -42,8 +44,9 @@ type Volume struct {
 	disk     Disk
 	dir      string
 	log      *slog.Logger
-	capacity int64 // of the value log, in bytes
-	memtable int64 // size of the memtable, in bytes
+	capacity int64                 // of the value log, in bytes
+	memtable int64                 // size of the memtable, in bytes
+	damage   atomic.Pointer[error] // see Quarantine
 
 	mu     sync.RWMutex // held for reading while records are read; guards the fields below
 	writer *writer      // nil once the volume is sealed
@@ -57,6 +60,7 @@ type Volume struct {
 	memtableUsed int64               // bytes of the memtable, at most
 	synced       int64               // value of used at the last sync
 	sealedBytes  int64               // result of Size for the sealed volume; 0 if it is not known yet
+	valueBytes   int64               // length of the value log once the volume is sealed
 	sent         map[Replica]logEnds // up to where each replica has received the logs
 }
 
@@ -140,7 +144,8 @@ func (v *Volume) Fits(recs []Record) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	values, memtable := SpaceFor(recs)
-	return !v.sealed && v.failed == nil && v.used+values <= v.capacity && v.memtableUsed+memtable <= v.memtable*3/4
+	return !v.sealed && v.failed == nil && v.Damage() == nil &&
+		v.used+values <= v.capacity && v.memtableUsed+memtable <= v.memtable*3/4
 }
 
 // Write writes records in one transaction. They must fit; see [Volume.Fits]. They are durable after [Volume.Sync] with
@@ -182,14 +187,14 @@ func (v *Volume) Sync(position int64) error {
 // After a failed sync the volume takes no more records. The kernel may have dropped the pages that it could not
 // write, so a later sync could succeed without them.
 func (v *Volume) sync() error {
-	if v.failed != nil || v.sealed {
+	if v.failed != nil || v.sealed || v.Damage() != nil {
 		return v.failed
 	}
 	err := v.disk.callBadger("badger sync", v.dir, v.writer.sync)
 	if err == nil {
 		err = v.sendLogs()
 	}
-	if err != nil {
+	if v.observe(err) != nil && v.Damage() == nil {
 		v.failed = fmt.Errorf("sync %s: %w", v.dir, err)
 		return v.failed
 	}
@@ -289,19 +294,17 @@ func (v *Volume) seal() error {
 	if err := v.sync(); err != nil {
 		return err
 	}
-	entries, _, err := v.disk.readKeyLog(v.dir, v.keyLogLimit())
-	if err != nil {
+	v.checkFiles()
+	log, err := v.readOwnLog()
+	if err = cmp.Or(v.observe(err), v.Damage()); err != nil {
 		return err
 	}
-	if len(entries) != v.count {
-		return fmt.Errorf("%s: it holds %d records of %d", v.workPath(keyLogName), len(entries), v.count)
-	}
-	if err := v.disk.writeSeal(v.dir, entries); err != nil {
+	if err := v.disk.writeSeal(v.dir, log.records); err != nil {
 		return err
 	}
 
 	db := v.writer.db
-	v.writer, v.sealed = nil, true
+	v.writer, v.sealed, v.valueBytes = nil, true, log.values
 	if v.closeBadger(db) {
 		if err := v.disk.removeWorkFiles(v.dir); err != nil {
 			v.log.Warn("remove what a sealed volume does not need", "dir", v.dir, "err", err)
@@ -312,9 +315,10 @@ func (v *Volume) seal() error {
 
 // Remove deletes a volume that has no more readers.
 func (v *Volume) Remove() error {
-	if err := v.Close(); err != nil {
+	if err := v.Close(); err != nil && v.Damage() == nil {
 		v.log.Warn("close volume before its removal", "dir", v.dir, "err", err)
 	}
+	v.Abandon()
 	return v.disk.RemoveTree(v.dir)
 }
 
