@@ -187,7 +187,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end, Stopping: a.checkpoints.uploads.Stop,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
-		Ran: cfg.Events.CheckpointRun,
+		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub,
 	}
 	switch {
 	case cfg.Adaptive:
@@ -245,6 +245,9 @@ func (a *attempt) awaitFinalCheckpoint() lead.Outcome {
 	}
 	select {
 	case o := <-a.outcome:
+		if o.Err == nil {
+			o.Err = a.checkpoints.checkFinal()
+		}
 		return o
 	case <-timeout.Done():
 		return lead.Outcome{Err: a.job.unfinishedError(), Kind: message.State, Retriable: true}

@@ -248,7 +248,8 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 	for i := range s.Waits {
 		s.Waits[i].Lasted = max(0, now.Sub(s.Waits[i].Since))
 	}
-	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, s.BadRows(), j.scattered, s.Checkpoints.Overdue())
+	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, s.BadRows(), j.scattered, s.Checkpoints.Overdue(),
+		describeDamage(j.reports))
 	j.past.Observe(now, &s)
 	return s
 }

@@ -38,6 +38,7 @@ func IsOutdated(ctx context.Context, m *snapshot.Manifest, cfg Config) (bool, er
 func findCheckpoint(
 	store *snapshot.Store, number uint64, elsewhere func(*snapshot.Manifest) error,
 ) (*snapshot.Manifest, []snapshot.Damage, error) {
+	store.AwaitRepair()
 	if number != 0 {
 		m, err := store.Load(number)
 		if err == nil && elsewhere != nil {

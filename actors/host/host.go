@@ -118,6 +118,7 @@ func New(g *plan.Graph, cfg Config) (*Host, error) {
 	h.onTaskPanic = stopAndCall(h.taskPanicked)
 	h.onLeaderPanic = stopAndCall(func(reason any) { h.LeaderPanicked(reason) })
 	h.system = h.newActorSystem()
+	h.startMaintenance()
 	h.Exchange.addHost(h)
 	return h, nil
 }
@@ -218,6 +219,7 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 	case message.LoadState:
 		return message.Done{}, h.loadState(ctx, m)
 	case message.PrepareAssignment:
+		h.reportMissingFiles()
 		return message.Done{}, h.prepareAssignment(m)
 	case message.EndTasks:
 		return message.Done{}, h.endTasks(m)
@@ -242,8 +244,9 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 		if m.Replace != 0 {
 			return message.Done{}, h.Store.Replace(m.Replace, m.Manifest)
 		}
-		h.CountHeap(m.Manifest)
-		return message.Done{}, h.Store.Publish(m.Manifest)
+		return h.publish(m.Manifest)
+	case message.Scrub:
+		return h.scrub(ctx, m), nil
 	case message.Probe:
 		return message.Done{}, h.Store.Probe(m.Generation, m.Checkpoint)
 	case message.Retain:

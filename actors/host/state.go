@@ -21,6 +21,7 @@ func (h *Host) checkState(m message.CheckState) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.AwaitRepair()
 	damage, err := s.Check(m.Manifest)
 	return answer, errors.Join(operator.Permanent(damage), err)
 }

@@ -16,7 +16,7 @@ func (d *deployment) report() message.Report {
 	r := message.Report{
 		Attempt: d.order().Attempt, Interval: time.Duration(d.env.Conditions.Interval.Load()),
 		Host:        max(0, slices.Index(d.order().Hosts, d.host.Name)),
-		RestoreTime: time.Duration(d.env.Conditions.RestoreTime.Load()),
+		RestoreTime: time.Duration(d.env.Conditions.RestoreTime.Load()), Damage: d.host.damage(),
 	}
 	d.connectors.Report(&r)
 	if s := d.env.Spill; s != nil {

@@ -107,6 +107,8 @@ func KindOf(err error, otherwise Kind) Kind {
 		return Lost
 	case operator.IsUnavailable(err):
 		return Unavailable
+	case errors.As(err, new(snapshot.Damage)):
+		return State
 	}
 	return otherwise
 }

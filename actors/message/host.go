@@ -56,6 +56,7 @@ type (
 		Process       stats.Process
 		Spill         stats.Spill
 		Rooms         []stats.Room
+		Damage        Damaged
 	}
 )
 

@@ -86,7 +86,7 @@ var formats = sync.OnceValues(func() (map[string]format, error) {
 		add[Release](all), add[AskWatermark](all), add[Follow](all), add[WatermarkReached](all),
 		add[SplitsRequested](all), add[EventTimeReached](all), add[Ended](all), add[Failed](all), add[Acked](all),
 		add[Declined](all), add[CaughtUp](all), add[RowsSent](all), add[Vote](all), add[Loaded](all),
-		add[Publishing](all),
+		add[Publishing](all), add[Scrub](all), add[Damaged](all),
 		add[Committed](all), add[Filled](all), add[Urged](all), add[BatchRead](all), add[BatchPassed](all),
 		add[Schedule](all), add[StateOverLimit](all), add[SplitsFound](all), add[SplitsGone](all), add[Report](all),
 		add[Deploy](all), add[Deployed](all), add[Start](all), add[Halt](all), add[CheckState](all),

@@ -1,9 +1,11 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -108,6 +110,9 @@ func (r *Restored) Read(ref snapshot.Ref, buf []byte) ([]byte, error) {
 		return r.Store.Read(ref, buf)
 	}
 	b, err := r.Elsewhere(ref)
+	if err != nil && !errors.Is(err, message.ErrAbsent) { // the type of the error has not crossed the network
+		err = snapshot.Damage{Path: "state directory " + ref.Store, Err: err}
+	}
 	return append(buf, b...), err
 }
 

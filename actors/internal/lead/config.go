@@ -43,6 +43,8 @@ type Config struct {
 	// Verify reports whether the latest durable checkpoint can stand for one in which the tasks have changed nothing. It
 	// may wait for other hosts, and does not overlap a save. If it is nil, all checkpoints are saved.
 	Verify func(latest uint64) bool
+	// Scrub verifies the stores of all hosts before the final checkpoint of a stop. It may be nil.
+	Scrub func() []message.Damaged
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.
 	AskHosts func(ctx context.Context, request any) error
 	Observer Observer

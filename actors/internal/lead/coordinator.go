@@ -37,13 +37,14 @@ type coordinator struct {
 	uncommitted    map[message.TaskID]bool // tasks that have output to commit for the latest checkpoint
 	failures       int                     // in a row
 
-	isHeld     bool        // only switchAssignment starts a checkpoint
-	isDeferred bool        // no periodic checkpoint starts
-	holdsFrom  uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
-	isSwitch   bool        // the latest checkpoint puts another assignment in force
-	requested  bool        // a micro-batch or a full sink needs a checkpoint
-	isUrged    bool        // the senders of a source wait for one
-	savepoints []Savepoint // that are requested and have not started, in order
+	isHeld      bool        // only switchAssignment starts a checkpoint
+	isScrubbing bool        // the final checkpoint waits
+	isDeferred  bool        // no periodic checkpoint starts
+	holdsFrom   uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
+	isSwitch    bool        // the latest checkpoint puts another assignment in force
+	requested   bool        // a micro-batch or a full sink needs a checkpoint
+	isUrged     bool        // the senders of a source wait for one
+	savepoints  []Savepoint // that are requested and have not started, in order
 }
 
 // life says which checkpoints an attempt still takes. It only advances.
@@ -231,7 +232,7 @@ func (c *coordinator) handlePublishing() { c.advanced = c.now }
 
 // start starts a checkpoint if one is due and none is under way.
 func (c *coordinator) start() []command {
-	if c.stage != idle || c.isHeld || c.now.IsZero() || c.life == draining || c.life == finished {
+	if c.stage != idle || c.isHeld || c.isScrubbing || c.now.IsZero() || c.life == draining || c.life == finished {
 		return nil
 	}
 
@@ -297,6 +298,14 @@ func (c *coordinator) handleSaved(checkpoint uint64, err error) []command {
 	c.stage, c.failures = committing, 0
 	cmds := []command{commit{c.id}}
 	return append(cmds, c.complete()...)
+}
+
+// retry says that the checkpoint under way cannot be saved, for a reason that the next one avoids. That one starts at
+// once, and the failure does not count.
+func (c *coordinator) retry(err error) []command {
+	c.failures--
+	c.isUrged = true
+	return c.abort(err)
 }
 
 // handleSkipped says that the checkpoint that was to be saved need not be.

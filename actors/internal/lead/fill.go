@@ -22,7 +22,7 @@ func (l *Leader) handleRowsSent(m message.RowsSent) {
 	if len(l.filling.sent) == len(l.tasks) {
 		l.filling.isDone = true
 		l.cfg.Stopping()
-		l.carryOut(l.coordinator.stop())
+		l.stop()
 	}
 }
 

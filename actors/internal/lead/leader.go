@@ -43,6 +43,7 @@ type Leader struct {
 	schedule      message.Schedule // the latest that the hosts have received
 	knobs         message.Knobs    // of the latest [Tune]
 
+	mustRewrite bool // see damage.go
 	baseline    baseline
 	groups      groupCommits
 	filling     filling
@@ -77,6 +78,7 @@ type checkpoint struct {
 	disk       stats.PartTime     // the longest wait
 	reply      chan<- Saved       // for a savepoint, until it is answered
 
+	isFull      bool   // it contains all state
 	isPreloaded bool   // its barriers follow all that the preloaded sources had at first
 	isConfirmed bool   // see [message.Barrier]
 	isAwaited   bool   // see [message.Acked]
@@ -204,6 +206,10 @@ func (l *Leader) Receive(msg any) {
 		l.handleSaved(m)
 	case verified:
 		l.handleVerified(m)
+	case message.Damaged:
+		l.handleDamaged(m)
+	case scrubbed:
+		l.handleScrubbed(m)
 	case message.Committed:
 		l.handleCommitted(m)
 	case groupCommitted:
@@ -262,6 +268,7 @@ func (l *Leader) handleReport(r message.Report) {
 		return
 	}
 	l.reports[r.Host] = r
+	l.handleDamaged(r.Damage)
 	if order.Hosts[r.Host] != order.Leader { // the job reads its own host's report when it needs one
 		l.cfg.Reported(r)
 	}
@@ -416,6 +423,8 @@ func (l *Leader) injectBarriers(c inject) {
 	case c.Savepoint != nil:
 		l.pending.reply = c.Savepoint.Reply
 		extent = message.All
+	case l.mustRewrite && (!c.Final || len(l.active) > 0):
+		extent = message.All
 	case l.cfg.CaptureAll && l.durable == 0: // the first of the attempt, so no key group has moved
 		extent = message.Fetched
 	case l.cfg.CaptureAll:
@@ -423,6 +432,7 @@ func (l *Leader) injectBarriers(c inject) {
 	case c.Final && len(l.active) == 0:
 		extent = message.Nothing
 	}
+	l.pending.isFull = extent == message.All
 
 	l.sendSchedule()                          // first, so that sources stop emitting until the barrier arrives
 	l.cfg.Observer.Committed(l.slowestCommit) // the checkpoint before is committed, or this one could not start
@@ -532,9 +542,13 @@ func (l *Leader) save(m *snapshot.Manifest, isAwaited bool) {
 
 // handleSaved lets the sinks commit a durable checkpoint, and notifies the sources of it.
 func (l *Leader) handleSaved(m saved) {
+	if l.retryDamaged(m.err) {
+		return
+	}
 	if m.err == nil {
 		p, c := l.pending, m.checkpoint
 		l.durable, l.runs, l.cfg.CaptureAll = c.ID, p.runs, false
+		l.mustRewrite = l.mustRewrite && !p.isFull
 		l.mover.loader.recordMemory(p.parts)
 		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
 		c.Duration, c.IsProgress = c.At.Sub(p.started), l.isProgress(p)
@@ -612,10 +626,10 @@ func (l *Leader) handleEnding(msg any) {
 		}
 	case message.StateOverLimit:
 		l.outgrown = &m
-		l.carryOut(l.coordinator.stop())
+		l.stop()
 	case Stop:
 		if !l.drainsLater { // a drain is final
-			l.carryOut(l.coordinator.stop())
+			l.stop()
 		}
 	case Drain:
 		if l.mover.stage >= preparing { // the sources give splits back, and cannot end before they have others

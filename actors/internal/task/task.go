@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/meter"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -389,7 +390,9 @@ func (t *Task) fail(err error) {
 	}
 	e.Err = t.env.Plan.Graph.Step(e.Step).Conceal(e.Err)
 	e.Flow, e.Subtask, e.Attempt = t.env.Flow, t.subtask, t.env.Attempt
-	// Another attempt has another spill file, so a failed read does not show that the state cannot be opened.
+	// Another attempt has another spill file, and avoids known damage. So a failed read does not show that the state
+	// cannot be opened.
+	isRead = isRead || errors.As(err, new(snapshot.Damage))
 	t.env.SendToLeader(message.Failed{Err: e, Opening: !t.isOpen && t.assignment.Version == 1 && !isRead})
 }
 
