@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -11,9 +12,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-// A job reads a replica only if the owner of that state does not take part. So a node whose part of the latest
-// checkpoint is damaged refuses the job, before its sender can pass the damage on. It agrees again once the others have
-// completed a checkpoint without it.
+// A node whose part of the latest checkpoint is damaged repairs it from a replica before it takes part in an epoch. If
+// that fails or takes too long, it refuses the job, which then reads the replica in its place. It agrees again once the
+// others have completed a checkpoint without it.
 
 var damagedStatePoint = failpoint.New("node.state-damaged")
 
@@ -56,6 +57,21 @@ func (j *job) checkDamage(s *snapshot.Store, cfg actors.Config) error {
 		return nil
 	}
 	damagedStatePoint.Hit()
+	if repairStore(j.node, cfg.Epoch.Job, s) == nil && !s.Health().IsDamaged(latest) {
+		j.damage.Store(nil)
+		return nil
+	}
 	return fmt.Errorf("the state on node %s is damaged: %w; check its disk. If the job does not go on with the "+
 		"replicas, move %s away", j.node.Link.Name, d.Damage, cfg.Dir)
+}
+
+// repairStore scrubs and repairs a job's state directory, in less time than its leader waits for the node.
+func repairStore(n *Node, job string, s *snapshot.Store) error {
+	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Patience/2)
+	defer cancel()
+	s.SetSource(ctx, n.stores.Source(job, s.ID()))
+	if err := s.Scrub(ctx, snapshot.FullSpeed); err != nil {
+		return err
+	}
+	return s.Repair(ctx)
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -77,7 +76,7 @@ func (tc *testCluster) runPadded() {
 }
 
 // TestDamagedState damages the state of a job's leader or of another node while all nodes are off. The job must go on
-// from the replicas, and take the node back.
+// with the bytes of the replicas.
 func TestDamagedState(t *testing.T) {
 	for name, position := range map[string]int{"leader": 0, "member": 1} {
 		for how := range damages {
@@ -106,8 +105,8 @@ func testDamagedState(t *testing.T, position int, how string) {
 
 	tc.damage(how, victim+"/jobs/x/state-*")
 	start()
-	tc.await("a node names the damage", func() (bool, any) {
-		return strings.Contains(tc.logOf("a")+tc.logOf("b")+tc.logOf("c"), victim+" is damaged"), nil
+	tc.await("the damage is repaired", func() (bool, any) {
+		return strings.Contains(tc.logOf("a")+tc.logOf("b")+tc.logOf("c"), "repaired a checkpoint from a replica"), nil
 	})
 	tc.awaitOutput("x")
 	tc.awaitNodes("a", "a", "b", "c")
@@ -139,10 +138,7 @@ func TestDamagedIdleState(t *testing.T) {
 				tc.start("b", withCopies(1))
 				tc.runPadded()
 				tc.finish("a", "x")
-				tc.awaitLog("b", "its replicas take its place", 1)
-				if aside, _ := filepath.Glob(filepath.Join(tc.dir, "b/jobs/x/damaged-*")); len(aside) != 1 {
-					t.Errorf("got the damaged directories %q, want one", aside)
-				}
+				tc.awaitLog("b", "repaired a checkpoint from a replica", 1)
 			})
 		})
 	}
@@ -162,7 +158,7 @@ func TestDamagedLastCopy(t *testing.T) {
 	})
 }
 
-// TestDamagedIdleReplica damages one of two replicas whose owner is gone, and follows the remedy.
+// TestDamagedIdleReplica damages one of two replicas whose owner is gone. The other one repairs it.
 func TestDamagedIdleReplica(t *testing.T) {
 	long.Gate(t)
 	simulateOnly(t, func(t *testing.T) {
@@ -175,18 +171,22 @@ func TestDamagedIdleReplica(t *testing.T) {
 		tc.damage("changed", "a/copies/*/*/state")
 		tc.start("b", withCopies(2))
 
-		var dir string
-		tc.await("node a names the replica", func() (found bool, _ any) {
-			text := fmt.Sprint(tc.nodes["a"].Ready())
-			_, dir, _ = strings.Cut(text, "stop node a, delete ")
-			dir, _, found = strings.Cut(dir, ", and start it again")
-			return found, text
-		})
-		tc.stop("a")
-		if err := os.RemoveAll(dir); err != nil {
-			t.Fatal(err)
-		}
-		tc.start("a", withCopies(2))
+		tc.awaitLog("a", "repaired a checkpoint from a replica", 1)
+		tc.runPadded()
+		tc.finish("a", "x")
+	})
+}
+
+// TestSubmitRepairs damages the state of a stopped job on all nodes, unnoticed. Each restore must get the bytes from a
+// replica.
+func TestSubmitRepairs(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, func(t *testing.T) {
+		tc := startClusterWith(t, withCopies(1), "a", "b", "c")
+		tc.runPadded()
+		tc.mustEnd("a", "x", stop)
+		tc.awaitReady()
+		tc.damage("changed", "*/jobs/x/state-*")
 		tc.runPadded()
 		tc.finish("a", "x")
 	})

@@ -4,113 +4,175 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
-	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
-// A sender makes a replica equal to its directory, so it would replace good bytes by damaged ones. It therefore first
-// reads the state from which the job would resume, and sends nothing if that is damaged.
+// An open store verifies and repairs itself. This file does the same for the closed directories of idle jobs.
 //
-// A running job then meets the damage in its restore, and goes on without the node. Nothing reads the state of an idle
-// job, so its owner moves the directory aside. That is a lost disk to the others, and one of them sends its replica.
+// A sender makes a replica equal to its directory, so it would replace good bytes by damaged ones. It therefore first
+// verifies the directory, and sends nothing if that is damaged. The next comparison repairs it from the other copies.
+// Once in each scrub period every directory is sent again, which verifies both ends and mends the replica.
+
+var scrubIdlePoint = failpoint.New("stores.scrub-idle")
 
 func isDamage(err error) bool {
 	_, ok := errors.AsType[snapshot.Damage](err)
 	return ok && !volume.FailedIO(err)
 }
 
-func errUnsent(cause error) error {
-	return fmt.Errorf("this node cannot read its own copy, and leaves the replica as it is: %w", cause)
-}
-
-// addToOpen returns [sentState.addReplica] for a store that an epoch has just opened. The check ends with the first
-// checkpoint of the epoch, because its tasks have then read the state.
-func (m *Manager) addToOpen(store *snapshot.Store, job string) func(context.Context, snapshot.Replica) error {
-	latest := func() uint64 { return control.LatestCheckpoint(m.job(job)).GetId() }
-	restored := latest()
-	return func(ctx context.Context, r snapshot.Replica) error {
-		if latest() == restored {
-			if err := store.Scrub(ctx, restored); err != nil {
-				return errUnsent(err)
-			}
+// verifyIdle returns an error if a directory of an idle job must not be sent.
+func (m *Manager) verifyIdle(ctx context.Context, s *sentState, rate snapshot.Rate) error {
+	if s.damage.Load() == nil {
+		switch err := snapshot.ScrubDir(ctx, s.dir, s.lost, rate); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, new(snapshot.Damage)):
+			s.damage.Store(&err)
+			m.hasLostDir.Store(true) // without its catalogue, for example, another node must take over
+			m.requestComparison()
+		case err != nil: // without a temporary directory, for example, the state still needs its replicas
+			m.config.Log.Warn("state is sent without a check for damage", "job", s.name, "err", err)
 		}
-		return store.AddReplica(r)
 	}
-}
-
-// addToIdle returns [sentState.addReplica] for a directory of an idle job.
-func (m *Manager) addToIdle(s *sentState, latest uint64) func(context.Context, snapshot.Replica) error {
-	return func(ctx context.Context, r snapshot.Replica) error {
-		if s.damage.Load() == nil {
-			switch err := snapshot.ScrubDir(ctx, s.dir, latest, m.config.Log); {
-			case ctx.Err() != nil:
-				return ctx.Err()
-			case isDamage(err):
-				s.damage.Store(&err)
-				m.requestComparison()
-			case err != nil: // without a temporary directory, for example, the state still needs its replicas
-				m.config.Log.Warn("state is sent without a check for damage", "job", s.name, "err", err)
-			}
-		}
-		if damage := s.damage.Load(); damage != nil && !s.isLastCopy.Load() {
-			return errUnsent(*damage)
-		}
-		return snapshot.ReplicateDir(s.dir, r)
+	if damage := s.damage.Load(); damage != nil {
+		return fmt.Errorf("this node cannot read its own copy, and leaves the replica as it is: %w", *damage)
 	}
-}
-
-// handleDamage acts on the damage that the sender of an idle job has found, if any. The error names the remedy.
-func (m *Manager) handleDamage(s *sentState, j *controlv1.Job, c comparison) error {
-	found := s.damage.Load()
-	if found == nil || s.isLastCopy.Load() {
-		return nil
-	}
-	damage := fmt.Errorf("the state of job %s on node %s is damaged: %w", s.name, c.self, *found)
-	hasCopy, absent := c.hasOtherCopy(s.name, s.store), m.AbsentNodes(j)
-	switch {
-	case hasCopy && s.dir == m.dir(j):
-		return m.moveAside(s, damage)
-	case hasCopy:
-		return fmt.Errorf("%w; another node has this replica, too: stop node %s, delete %s, and start it again",
-			damage, c.self, filepath.Dir(s.dir))
-	case len(c.silent) > 0:
-		return damage
-	case len(absent) > 0 && m.config.Replicas > 0:
-		return fmt.Errorf("%w; start %s, which may have a replica, or delete the job (cancel -forget)",
-			damage, strings.Join(absent, ", "))
-	}
-	m.config.Log.Error(damage.Error()+"; no node has another copy, so it is sent as it is", "job", s.name)
-	s.isLastCopy.Store(true)
 	return nil
 }
 
-// moveAside renames this node's damaged directory of an idle job. It is deleted with the job.
-func (m *Manager) moveAside(s *sentState, damage error) error {
+// scrubIdleJobs scrubs the directories of idle jobs, one after the other, until the node closes.
+func (m *Manager) scrubIdleJobs() {
+	for env.Wait(m.ctx, snapshot.ScrubPeriod.Get()); m.ctx.Err() == nil; env.Wait(m.ctx, snapshot.ScrubPeriod.Get()) {
+		for _, s := range m.idleSenders("") {
+			m.scrubIdle(s)
+		}
+	}
+}
+
+// scrubIdle verifies a directory and its complete replicas. It gives way to any other use of them.
+func (m *Manager) scrubIdle(s *sentState) {
+	ctx, cancel := context.WithCancel(m.ctx)
+	defer cancel()
+	m.mu.Lock()
+	if s.ctx.Err() != nil {
+		m.mu.Unlock()
+		return
+	}
+	defer context.AfterFunc(s.ctx, cancel)()
+	s.sending.Add(1)
+	defer s.sending.Done()
+	s.stopScrub = cancel
+	slots := slices.Clone(s.slots)
+	m.mu.Unlock()
+
+	scrubIdlePoint.Hit()
+	if m.verifyIdle(ctx, s, snapshot.Background) != nil {
+		return
+	}
+	for i, was := range slots {
+		if was.retarget == nil {
+			continue
+		}
+		sender, end := s.newSender(ctx, m.dialer(was.node), m.config.Timeouts.Patience, nil)
+		err := snapshot.ReplicateDir(s.dir, pacedReplica{sender, ctx})
+		end()
+
+		m.mu.Lock()
+		if err != nil && ctx.Err() == nil {
+			s.slots[i].err = err
+			s.slots[i].retarget()
+		}
+		m.mu.Unlock()
+	}
+}
+
+// A pacedReplica takes files at the rate of a scrub.
+type pacedReplica struct {
+	snapshot.Replica
+	ctx context.Context
+}
+
+func (r pacedReplica) Apply(c volume.Change) {
+	r.Replica.Apply(c)
+	_ = snapshot.Background.Pause(r.ctx, c.Length) // the sender ends with ctx, too
+}
+
+// handleDamage repairs the directory of an idle job if its sender has found damage. The error names the remedy.
+func (m *Manager) handleDamage(s *sentState, j *controlv1.Job, c comparison) error {
+	found := s.damage.Load()
+	if found == nil {
+		return nil
+	}
+	damage := fmt.Errorf("the state of job %s on node %s is damaged: %w", s.name, c.self, *found)
+	if len(c.silent) > 0 {
+		return damage
+	}
+	var absent []string
+	if m.config.Replicas > 0 {
+		absent = m.AbsentNodes(j)
+	}
+
+	if len(absent) == 0 || !slices.Equal(absent, s.awaited) {
+		if err := m.repairIdle(s, j, absent); err != nil {
+			return errors.Join(damage, err)
+		}
+	}
+	if s.awaited != nil {
+		return fmt.Errorf("%w; start %s, which may have a replica, or delete the job (cancel -forget)",
+			damage, strings.Join(absent, ", "))
+	}
+	return nil
+}
+
+// repairIdle repairs a directory from the nodes that are there. It gives up the checkpoints that stay damaged, unless
+// absent nodes may have them.
+func (m *Manager) repairIdle(s *sentState, j *controlv1.Job, absent []string) error {
 	ctx, cancel := context.WithTimeout(m.ctx, m.config.Timeouts.Claim)
 	defer cancel()
 	unlock, err := m.config.Jobs.Lock(ctx, s.name)
 	if err != nil {
-		return errors.Join(damage, err)
+		return err
 	}
 	defer unlock()
-	if !m.sendsIdle(s.store) { // the directory has been opened or changed meanwhile
-		return damage
+	if !m.sendsIdle(s.store) {
+		return errors.New("the directory has been opened or changed meanwhile")
+	}
+	m.stopSending(s)
+	defer m.startSending(s)
+
+	var left snapshot.Health
+	repair := func(dir string) error {
+		owner, err := snapshot.Owner(dir)
+		if err == nil {
+			cfg := snapshot.Config{Dir: dir, Flow: owner.Flow, Logger: m.config.Log.With("job", s.name)}
+			left, err = snapshot.RepairDir(m.ctx, cfg, source{m, s.name, s.store, dir})
+		}
+		return err
+	}
+	if s.dir == m.dir(j) {
+		err = repair(s.dir)
+	} else {
+		err = m.local.Change(s.identity, s.store, repair)
 	}
 
-	parent := filepath.Dir(s.dir)
-	aside := filepath.Join(parent, "damaged-"+s.store)
-	m.stopSending(s)
-	if err := os.Rename(s.dir, aside); err != nil {
-		return errors.Join(damage, err)
+	switch {
+	case err != nil:
+		return err
+	case left.IsGrave() && len(absent) > 0:
+		s.awaited = absent
+		return nil
+	case left.All != nil:
+		m.config.Log.Error("checkpoints are damaged, and no node has another copy; check the disk, and resume the job "+
+			"from another one (submit -from)", "job", s.name, "checkpoints", left.All)
 	}
-	m.config.Log.Error(damage.Error()+"; its replicas take its place; check the disk", "job", s.name, "moved", aside)
-	m.hasLostDir.Store(true)
-	m.requestComparison()
-	return volume.Disk{}.SyncDir(parent)
+	s.lost, s.awaited = left.All, nil
+	s.damage.Store(nil)
+	return nil
 }

@@ -8,6 +8,7 @@
 //   - sends the directories of running jobs (senders.go) and of idle ones, which do not run (idle.go),
 //   - keeps the replicas that other nodes send, until no checkpoint needs them (replicas.go),
 //   - lists the directories on all nodes (statedirs.go), and copies manifests between them (manifests.go),
+//   - repairs damaged directories from their replicas (damage.go, source.go),
 //   - says whether a checkpoint can be restored, and what to do if not (restorable.go).
 //
 // Managers ask each other by the protobuf service stores.v1.StoreService (service.go, client.go). Nodes of earlier
@@ -15,7 +16,7 @@
 //
 // # Guarantees
 //
-//   - A replica that moves to a better node stays until its successor is complete.
+//   - A replica that moves to a better node stays until its successor is complete, with verified bytes.
 //   - While [Manager.Ready] returns nil, each directory that this node sends has all its replicas, and the state of
 //     each idle job had its replicas on nodes that stay at the latest comparison.
 //   - A node that does not answer is reported as silent. It is never taken for a node without state.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
@@ -17,6 +16,9 @@ import (
 // The flow stays closed: the files of a state directory are sent as they are. The owner of a directory sends it, or a
 // node that has a replica if the owner has lost the directory. The nodes compare their directories when a job ends,
 // when a process comes, drains or goes, and again until the state has all its replicas on nodes that stay.
+//
+// Ended jobs may be thousands. So a complete replica has neither a connection nor a goroutine, and a job whose replicas
+// are complete is compared again only when the nodes change.
 //
 // A draining node sends one replica more, which takes the place of its own copy. It tells each node that compares that
 // it drains, and compares only after that. So of two nodes that drain together, at least one does not count on the
@@ -31,6 +33,45 @@ type idleCheck struct {
 	running  bool            // the next comparison is running
 	outdated bool            // state has changed since that one began, so another must follow
 	lost     map[string]bool // identities of state that was reported as lost
+
+	sent    map[string]*sentState // by the identity of the directory
+	settled map[string]settledJob // by name
+}
+
+// A settledJob had all its replicas at a comparison.
+type settledJob struct {
+	key    string   // of the job and the nodes
+	stores []string // that this node sends
+}
+
+// maxIdleCopies limits the directories of idle jobs that a node sends at the same time.
+const maxIdleCopies = 8
+
+// awaitTurn waits until a directory may be sent, or ctx ends. The caller then calls end.
+func (m *Manager) awaitTurn(ctx context.Context, s *sentState) (end func()) {
+	if s.idle {
+		select {
+		case m.idleCopies <- struct{}{}:
+			return func() { <-m.idleCopies }
+		case <-ctx.Done():
+		}
+	}
+	return func() {}
+}
+
+// rest records that the replica of slot i is complete, and that its goroutine ends.
+func (m *Manager) rest(s *sentState, i int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	slot := &s.slots[i]
+	slot.err, slot.keeper = nil, slot.node
+	slot.retarget = func() {
+		if s.stopScrub != nil {
+			s.stopScrub()
+		}
+		slot.retarget = nil
+		m.startSlot(s, i)
+	}
 }
 
 // idleNodes returns the nodes that may keep the state of idle jobs.
@@ -79,6 +120,7 @@ func (m *Manager) requestComparison() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.idle.compared, m.idle.outdated = "", true
+	clear(m.idle.settled)
 }
 
 // CheckIdle returns nil if the state of all idle jobs has its replicas on nodes that stay, as far as there are nodes
@@ -96,7 +138,9 @@ func (m *Manager) CheckIdle() error {
 // sendIdleJobs compares the state directories of idle jobs on all nodes. It begins to send those that this node must
 // send, and stops sending all others. The results are those of [idleCheck].
 func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (absent, err error) {
-	idle, complete := idleJobs(state), m.completeTargets()
+	processes := nodesKey(nodes)
+	idle, settled := m.unsettledJobs(state, processes)
+	complete := m.completeTargets()
 	c := comparison{self: m.config.Name, build: m.config.Build, nodes: nodes}
 	if len(idle) > 0 {
 		c.dirs, c.silent = m.stateDirsOfJobs(m.ctx, idle, m.hasLostDir.Load())
@@ -106,32 +150,73 @@ func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (abse
 	}
 	err = c.checkAnswers()
 
-	wanted := map[string]bool{}
+	senders := map[string][]*sentState{}
+	for _, s := range m.idleSenders("") {
+		senders[s.name] = append(senders[s.name], s)
+		if !IsIdle(state.GetJobs()[s.name]) {
+			m.stopSending(s)
+		}
+	}
 	for _, name := range idle {
 		j := state.Jobs[name]
-		if len(c.silent) == 0 {
-			absent = errors.Join(absent, m.reportLostState(j, c.dirs[name]))
-		}
 		send, why := c.judge(j)
+		why = errors.Join(why, m.sendIdleJob(j, c, send, senders[name], complete))
 		err = errors.Join(err, why)
-		for _, store := range send {
-			wanted[store] = true
-			err = errors.Join(err, m.sendIdleState(j, store))
+		if len(c.silent) > 0 {
+			continue
+		}
+		needsNodes := m.reportLostState(j, c.dirs[name])
+		absent = errors.Join(absent, needsNodes)
+		if why == nil && needsNodes == nil {
+			settled[name] = settledJob{jobKey(j) + processes, send}
 		}
 	}
 
-	for _, s := range m.idleSenders("") {
-		isOutdated := s.replicas != m.idleReplicas() || c.hasLostReplica(s.name, s.store, complete[s], m.targets(s))
-		if wanted[s.store] && !isOutdated {
-			err = errors.Join(m.handleDamage(s, state.Jobs[s.name], c), err)
-			continue
-		}
-		m.stopSending(s)
-		if wanted[s.store] {
-			err = errors.Join(err, m.sendIdleState(state.Jobs[s.name], s.store))
-		}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.idle.outdated {
+		m.idle.settled = settled
 	}
 	return absent, err
+}
+
+// unsettledJobs divides the idle jobs into those that need a comparison and the others. Processes is the result of
+// nodesKey.
+func (m *Manager) unsettledJobs(state *controlv1.State, processes string) (due []string, settled map[string]settledJob) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	settled, lost := map[string]settledJob{}, map[string]bool{}
+	isUnsent := func(store string) bool { return m.idle.sent[store] == nil }
+	for _, name := range idleJobs(state) {
+		j, was := state.Jobs[name], m.idle.settled[name]
+		if was.key == jobKey(j)+processes && !slices.ContainsFunc(was.stores, isUnsent) {
+			settled[name] = was
+		} else {
+			due = append(due, name)
+		}
+		lost[j.Identity] = m.idle.lost[j.Identity]
+	}
+	m.idle.lost = lost // without forgotten jobs
+	return due, settled
+}
+
+// sendIdleJob makes this node send the wanted directories of a job, and no others. Current has those that it sends so
+// far, and complete is the result of completeTargets from before the comparison.
+func (m *Manager) sendIdleJob(
+	j *controlv1.Job, c comparison, wanted []string, current []*sentState, complete map[*sentState][]string,
+) (err error) {
+	for _, s := range current {
+		isOutdated := s.replicas != m.idleReplicas() || c.hasLostReplica(s.name, s.store, complete[s], m.targets(s))
+		if slices.Contains(wanted, s.store) && !isOutdated {
+			err = errors.Join(err, m.handleDamage(s, j, c))
+		} else {
+			m.stopSending(s)
+		}
+	}
+	for _, store := range wanted {
+		err = errors.Join(err, m.sendIdleState(j, store))
+	}
+	return err
 }
 
 // completeTargets returns the nodes that have got a complete replica of each state directory that this node sends.
@@ -198,7 +283,12 @@ func (m *Manager) sendIdleState(j *controlv1.Job, store string) error {
 		name: name, identity: j.Identity, store: store, epoch: j.Job.Run, idle: true, replicas: m.idleReplicas(),
 		dir: dir, removeReplica: func(snapshot.Replica) {},
 	}
-	s.addReplica = m.addToIdle(s, control.LatestCheckpoint(j).GetId())
+	s.addReplica = func(ctx context.Context, r snapshot.Replica) error {
+		if err := m.verifyIdle(ctx, s, snapshot.FullSpeed); err != nil {
+			return err
+		}
+		return snapshot.ReplicateDir(dir, r)
+	}
 	m.startSending(s)
 	return nil
 }
@@ -217,7 +307,9 @@ func (m *Manager) idleSenders(job string) (all []*sentState) {
 
 // sendsIdle reports whether this node sends a state directory of an idle job.
 func (m *Manager) sendsIdle(store string) bool {
-	return slices.ContainsFunc(m.idleSenders(""), func(s *sentState) bool { return s.store == store })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.idle.sent[store] != nil
 }
 
 // StopIdle stops sending the state of an idle job, or of all if the name is empty. The replicas stay. It must be called

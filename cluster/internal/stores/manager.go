@@ -90,7 +90,9 @@ type Manager struct {
 	shared *replica.Receiver // replicas in the shared directory, nil without one
 	calls  env.Patience      // with requests to nodes
 
-	hasLostDir atomic.Bool // some nodes have yet to hear that a directory of an idle job is gone from this one
+	idleCopies  chan struct{} // a semaphore; see awaitTurn
+	startScrubs sync.Once
+	hasLostDir  atomic.Bool // some nodes have yet to hear that a directory of an idle job is damaged on this one
 
 	lastCleaning   time.Time       // when Review last looked for replicas that no checkpoint needs
 	cleaningFailed map[string]bool // jobs for which that failed
@@ -106,7 +108,7 @@ func New(ctx context.Context, c Config) (*Manager, error) {
 	c.Timeouts = cmp.Or(c.Timeouts, timeouts.Default())
 	m := &Manager{
 		config: c, ctx: ctx, clock: env.NewClock(), cleaningFailed: map[string]bool{}, sent: map[*sentState]bool{},
-		idle: idleCheck{lost: map[string]bool{}},
+		idle: idleCheck{sent: map[string]*sentState{}}, idleCopies: make(chan struct{}, maxIdleCopies),
 	}
 	var err error
 	if m.local, err = replica.NewReceiver(c.Dir, c.Listener, c.Log); err != nil {
@@ -137,6 +139,7 @@ func (m *Manager) Close() (err error) {
 // Review moves replicas for which there is a better node, and from time to time deletes those that no checkpoint
 // needs. One goroutine calls it, whenever jobs or nodes have changed.
 func (m *Manager) Review(state *controlv1.State) {
+	m.startScrubs.Do(func() { m.config.Go(m.scrubIdleJobs) })
 	m.retargetReplicas()
 	m.deleteOldReplicas(state)
 }

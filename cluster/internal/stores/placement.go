@@ -30,11 +30,18 @@ func idleJobs(state *controlv1.State) []string {
 func idleKey(state *controlv1.State, nodes []place.Node) string {
 	var b strings.Builder
 	for _, name := range idleJobs(state) {
-		fmt.Fprintln(&b, state.Jobs[name].Identity, state.Jobs[name].Job.Run)
+		b.WriteString(jobKey(state.Jobs[name]))
 	}
 	if b.Len() == 0 {
 		return ""
 	}
+	return b.String() + nodesKey(nodes)
+}
+
+func jobKey(j *controlv1.Job) string { return fmt.Sprintln(j.Identity, j.Job.Run) }
+
+func nodesKey(nodes []place.Node) string {
+	var b strings.Builder
 	for _, node := range nodes {
 		fmt.Fprintln(&b, node.Name, node.Started, node.Draining)
 	}
@@ -82,16 +89,4 @@ func (c comparison) hasLostReplica(job, store string, complete []string, targets
 		isTarget := func(n place.Node) bool { return to == target{n.Name, n.Started} }
 		return to.node != "" && !slices.ContainsFunc(c.nodes, isTarget)
 	})
-}
-
-// hasOtherCopy reports whether another node or the shared directory has a state directory, with all checkpoints that it
-// has here.
-func (c comparison) hasOtherCopy(job, store string) bool {
-	all := slices.Clone(c.dirs[job])
-	for i := range all {
-		if all[i].Shared { // it counts as a node without a name
-			all[i].Node, all[i].Shared = "", false
-		}
-	}
-	return len(place.Without(place.Holders(c.self, store, all), []string{c.self})) > 0
 }

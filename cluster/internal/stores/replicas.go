@@ -3,6 +3,7 @@ package stores
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -92,6 +93,7 @@ func (m *Manager) deleteOldReplicas(state *controlv1.State) {
 		return
 	}
 	m.lastCleaning = now
+	maps.DeleteFunc(m.cleaningFailed, func(name string, _ bool) bool { return state.GetJobs()[name] == nil })
 	for name, j := range state.GetJobs() {
 		s := jobs.Store(name)
 		if s == nil || !HasCheckpoint(s, control.LatestCheckpoint(j)) || !place.IsSaved(j) {

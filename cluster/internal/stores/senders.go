@@ -36,12 +36,15 @@ type sentState struct {
 	removeReplica func(snapshot.Replica)
 
 	// Only an idle job has these; see damage.go.
-	dir        string
-	damage     atomic.Pointer[error]
-	isLastCopy atomic.Bool // the directory is sent despite its damage
+	dir       string
+	damage    atomic.Pointer[error]
+	lost      []uint64           // checkpoints that could not be repaired
+	awaited   []string           // absent nodes without which a repair has not succeeded
+	stopScrub context.CancelFunc // guarded by Manager.mu; may be nil
 
-	slots   []slot             // one for each replica on another node, then one for the shared directory, if any
-	stop    context.CancelFunc // ends the goroutines that send
+	slots   []slot          // one for each replica on another node, then one for the shared directory, if any
+	ctx     context.Context // of the goroutines that send
+	stop    context.CancelFunc
 	sending sync.WaitGroup
 }
 
@@ -104,12 +107,18 @@ func (s *sentState) checkZones(targets place.Targets) error {
 // Replicate sends the open state directory of a job's epoch to other nodes, until the caller calls stop. The remaining
 // nodes then have all of the state when some are lost.
 func (m *Manager) Replicate(store *snapshot.Store, job string, epoch uint64) (stop func()) {
+	ctx, cancel := context.WithCancel(m.ctx)
+	store.SetSource(ctx, m.Source(job, store.ID()))
 	s := &sentState{
 		name: job, identity: m.job(job).GetIdentity(), store: store.ID(), epoch: epoch,
-		replicas: m.config.Replicas, addReplica: m.addToOpen(store, job), removeReplica: store.RemoveReplica,
+		replicas: m.config.Replicas, removeReplica: store.RemoveReplica,
+		addReplica: func(_ context.Context, r snapshot.Replica) error { return store.AddReplica(r) },
 	}
 	m.startSending(s)
-	return func() { m.stopSending(s) }
+	return func() {
+		cancel()
+		m.stopSending(s)
+	}
 }
 
 // ReplicaNodes returns the nodes that have or get replicas of this node's state of a running job.
@@ -126,29 +135,44 @@ func (m *Manager) ReplicaNodes(job string) (nodes []string) {
 
 // startSending starts a goroutine for each replica of a state directory, and returns at once.
 func (m *Manager) startSending(s *sentState) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	s.slots = make([]slot, s.replicas)
 	if m.shared != nil {
 		s.slots = append(s.slots, slot{})
 	}
-	var ctx context.Context
-	ctx, s.stop = context.WithCancel(context.Background())
+	s.ctx, s.stop = context.WithCancel(context.Background())
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.sent[s] = true
+	if s.idle {
+		m.idle.sent[s.store] = s
+	}
 	for i := range s.slots {
 		s.slots[i].err = errors.New("it has only begun")
+		m.startSlot(s, i)
+	}
+}
+
+// startSlot starts the goroutine of slot i, unless the sending has been stopped. The caller holds mu.
+func (m *Manager) startSlot(s *sentState, i int) {
+	if ctx := s.ctx; ctx.Err() == nil {
 		s.sending.Go(func() { m.sendReplica(ctx, s, i) })
 	}
 }
 
 // stopSending stops sending a state directory. The replicas stay.
 func (m *Manager) stopSending(s *sentState) {
+	m.mu.Lock()
 	s.stop()
+	m.mu.Unlock()
 	s.sending.Wait()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.sent, s)
+	if m.idle.sent[s.store] == s {
+		delete(m.idle.sent, s.store)
+	}
 }
 
 // StopReplaced stops sending the state of a job's earlier epochs, and returns at once.
@@ -167,7 +191,8 @@ func (m *Manager) StopReplaced(j *controlv1.Job) {
 }
 
 // sendReplica maintains the replica of slot i until ctx ends. If it fails, sendReplica makes a new one, on another node
-// if there is one. If another node becomes the better place, the replica stays until the new one is complete.
+// if there is one. If another node becomes the better place, the replica stays until the new one is complete, and
+// thus verified. For an idle job, sendReplica returns when the replica is complete.
 func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 	setError := func(err error) {
 		m.mu.Lock()
@@ -177,7 +202,7 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 	reported, failed := replica.ErrorFilter{}, ""
 	backoff := remote.Backoff{First: 50 * time.Millisecond, Max: 5 * time.Second}
 	var patience env.Patience // a large replica on a slow disk may take long to open or to compare
-	closeOld := func() {}
+	oldNode, closeOld := "", func() {}
 	defer func() { closeOld() }()
 	for ended := ctx.Err(); ended == nil; ended = backoff.Pause(ctx) {
 		name, open := m.chooseTarget(s, i, failed)
@@ -187,17 +212,27 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 			continue
 		}
 
+		if name == oldNode { // a replica has one sender
+			closeOld()
+		}
+		endTurn := m.awaitTurn(ctx, s)
 		sender, closeSender := s.newSender(ctx, open, patience.Timeout(m.config.Timeouts.Patience), setError)
 		err := s.addReplica(ctx, sender)
-		closeOld()
+		endTurn()
+		if err == nil && s.idle {
+			closeSender()
+			m.rest(s, i)
+			return
+		}
 		if err == nil {
+			closeOld()
 			m.config.Log.Debug("a replica is complete", "job", s.name, "on", name)
 			err = m.keepReplica(ctx, &s.slots[i], sender)
 			backoff.Reset()
 		}
 		if err == nil {
 			close(sender.replaced)
-			closeOld, failed = closeSender, ""
+			oldNode, closeOld, failed = name, closeSender, ""
 			continue
 		}
 
@@ -209,7 +244,9 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 			if reported.ShouldLog(err, m.clock.Wall()) {
 				m.config.Log.Warn("a replica is replaced", "job", s.name, "on", name, "err", err)
 			}
-			failed = name
+			if !isDamage(err) { // which is not the fault of that node
+				failed = name
+			}
 		}
 		closeSender()
 	}
@@ -293,7 +330,15 @@ func (m *Manager) chooseTarget(
 	}
 	s.slots[i].target = target{to.Name, to.Started}
 	s.slots[i].pace.Chosen(failed != "", m.clock.Wall())
-	return to.Name, func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, to.Name) }
+	return to.Name, m.dialer(to.Name)
+}
+
+// dialer returns a function that connects with the receiver of a node or, for "", of the shared directory.
+func (m *Manager) dialer(node string) func(context.Context) (net.Conn, error) {
+	if node == "" {
+		return m.shared.Dial
+	}
+	return func(ctx context.Context) (net.Conn, error) { return m.config.Peers.Dial(ctx, node) }
 }
 
 func (m *Manager) targetsOf(s *sentState) place.Targets {
