@@ -143,10 +143,12 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 	start.Generation, start.Stores = a.order.Generation, map[string]string{}
 	for i, answer := range answers {
 		d, err := host.As[message.Deployed](answer, nil)
+		if err == nil {
+			err = addOwner(start.Stores, d.Store, a.order.Hosts[i])
+		}
 		if err != nil {
 			return start, 0, err
 		}
-		start.Stores[d.Store] = a.order.Hosts[i]
 		next = max(next, d.Next)
 	}
 
@@ -291,7 +293,7 @@ func (a *attempt) askEach(ctx context.Context, hosts []string, request func(host
 	env.ForEach(hosts, func(i int, name string) {
 		var err error
 		if answers[i], err = a.job.host.Ask(ctx, name, request(name)); err != nil {
-			cancel(err)
+			cancel(message.OnHost(err, name))
 		}
 	})
 	return answers, context.Cause(ctx)

@@ -33,6 +33,15 @@ type Epoch struct {
 	// ChangeLeader lets another host lead the next epoch, or this one again if there is no other. The job calls it
 	// every two seconds while it cannot restore the latest checkpoint. The error says why no host can.
 	ChangeLeader func() error
+	// Escape asks the cluster for an epoch in which a host runs no tasks, because the job fails there. IsLast says that
+	// the job has no restart left. If such an epoch follows, Escape cancels the job. It may be nil.
+	Escape func(ctx context.Context, host string, failure error, isLast bool)
+	// HasEscaped says that this epoch follows one without restarts left. It fails at once if it cannot open its sources
+	// and sinks, like a first start.
+	HasEscaped bool
+	// IsBarred reports whether a host must get no tasks, and takes part only to hand over its state. It must not block,
+	// and may be nil.
+	IsBarred func(host string) bool
 	// DiskFailed is called with each error of the files in this host's state directory, if it is not nil. It must not
 	// wait.
 	DiskFailed func(error)

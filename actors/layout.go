@@ -14,6 +14,7 @@ import (
 type layout struct {
 	// hosts has the names by index. The name is "" if the host has left the running attempt.
 	hosts       []string
+	barred      int // so many hosts at the end of the list began the attempt without tasks; see [Epoch.IsBarred]
 	parallelism int
 	plan        *plan.Plan // at that parallelism
 	bound       Bound
@@ -67,20 +68,28 @@ func (j *Job) updateLayout(f func(l *layout) error) error {
 	return nil
 }
 
-// restartLayout returns the layout of the next attempt. Its hosts are numbered again, this one first, and so are its
-// tasks.
+// restartLayout returns the layout of the next attempt. Its hosts are numbered again, this one first and barred ones
+// last, and so are its tasks.
 func (j *Job) restartLayout() (next layout, err error) {
 	err = j.updateLayout(func(l *layout) error {
-		hosts := j.Hosts()
+		var working, barred []string
+		for _, name := range j.Hosts() {
+			if j.cfg.isBarred(name) {
+				barred = append(barred, name)
+			} else {
+				working = append(working, name)
+			}
+		}
+		hosts := slices.Concat(working, barred)
 		switch {
 		case l.isMoved:
 			l.assignment = l.assignment.OnHosts(indexesIn(l.hosts, hosts)).Restart()
 		case j.cfg.Assign != nil:
-			l.assignment = j.cfg.Assign(l.plan, len(hosts))
+			l.assignment = j.cfg.Assign(l.plan, len(working))
 		default: // until the checkpoint is known; see followState
-			l.assignment = plan.Assign(l.plan, len(hosts))
+			l.assignment = plan.Assign(l.plan, len(working))
 		}
-		l.hosts = hosts
+		l.hosts, l.barred = hosts, len(barred)
 		l.fitBound(j.cfg.on(hosts))
 		next = *l
 		return operator.Permanent(l.assignment.Validate(l.plan, len(hosts)))
@@ -101,7 +110,7 @@ func indexesIn(names, list []string) []int {
 // current plan cannot carry it out.
 func (l *layout) apply(c Change, cfg Config) (notLive, err error) {
 	usable := slices.DeleteFunc(slices.Clone(l.hosts), func(name string) bool {
-		return len(l.hosts) > 1 && (name == "" || name == c.vacates)
+		return len(l.hosts) > 1 && (name == "" || name == c.vacates || cfg.isBarred(name))
 	})
 	if len(usable) == 0 {
 		return nil, errors.New("no other host is left for them")

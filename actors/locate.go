@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,6 +19,16 @@ import (
 type location struct {
 	hosts    map[string]string   // the owner, or the first of replicas
 	replicas map[string][]string // the hosts with a whole replica, if the owner does not take part
+}
+
+// addOwner enters a host as the owner of a state directory, unless another host has one of the same identity.
+func addOwner(owners map[string]string, store, name string) error {
+	if first, ok := owners[store]; ok && first != name {
+		return message.OnHost(fmt.Errorf("hosts %q and %q both have the state directory %s, so one has a copy of the "+
+			"other's; delete the copy", first, name, store), name)
+	}
+	owners[store] = name
+	return nil
 }
 
 // startOf returns the start for a host with an index. It reads the replicas that it has itself, and the hosts without
@@ -69,7 +80,8 @@ func (j *Job) followState(l *layout, m *snapshot.Manifest) {
 	if m == nil || l.isMoved || len(l.hosts) == 1 || j.cfg.Assign != nil {
 		return
 	}
-	next := plan.Resume(l.plan, len(l.hosts), j.located.holdings(m, l.plan, l.hosts))
+	hosts := l.hosts[:len(l.hosts)-l.barred]
+	next := plan.Resume(l.plan, len(hosts), j.located.holdings(m, l.plan, hosts))
 	_ = j.updateLayout(func(now *layout) error {
 		if now.assignment == l.assignment { // otherwise a change has begun, and its target names these tasks
 			now.assignment, l.assignment = next, next
@@ -96,10 +108,10 @@ func (j *Job) locate(ctx context.Context, m *snapshot.Manifest) (location, error
 	})
 	at, keepers, isShared := location{map[string]string{}, map[string][]string{}}, map[string][]string{}, false
 	for i, d := range answers {
-		if errs[i] != nil {
-			return location{}, errs[i]
+		if err := cmp.Or(addOwner(at.hosts, d.Store, names[i]), errs[i]); err != nil { // a copy may look damaged
+			return location{}, err
 		}
-		at.hosts[d.Store], isShared = names[i], isShared || d.IsShared
+		isShared = isShared || d.IsShared
 		for _, store := range d.Replicas {
 			keepers[store] = append(keepers[store], names[i])
 		}
@@ -164,5 +176,5 @@ func (j *Job) checkState(ctx context.Context, name string, request message.Check
 	if operator.IsPermanent(err) {
 		err = snapshot.Damage{Checkpoint: request.Manifest.ID, Path: fmt.Sprintf("host %q", name), Err: err}
 	}
-	return d, err
+	return d, message.OnHost(err, name)
 }

@@ -184,8 +184,12 @@ func (h *hold) addHost(name string, admit func(context.Context) error) error {
 		return err
 	}
 
-	h.next = deployed.Next
-	h.checkpoints.ownStores[deployed.Store], h.checkpoints.savepointsShared = name, false
+	if err := addOwner(h.checkpoints.ownStores, deployed.Store, name); err != nil {
+		h.end(lead.Outcome{Err: err, Kind: message.State, Retriable: true})
+		return err
+	}
+
+	h.next, h.checkpoints.savepointsShared = deployed.Next, false
 	roster := h.roster()
 	if _, err := h.ask(before, roster); err != nil {
 		return err

@@ -33,6 +33,7 @@ func (j *Job) Run(ctx context.Context) error {
 	defer j.startJudging(ctx)()
 
 	restarts, logged := restarts{policy: j.cfg.Restart}, ""
+	faults := hostFaults{job: j, counts: map[string]int{}}
 	first := 1
 	if j.taken != nil {
 		first = j.taken.Order.Attempt
@@ -57,10 +58,13 @@ func (j *Job) Run(ctx context.Context) error {
 
 		if j.stats.takeProgress() {
 			restarts.resetFailures()
+			clear(faults.counts)
 		}
 		wait, restart := restarts.next(o.Kind)
-		retriable := number > 1 || o.Retriable || j.cfg.Resumes || o.Kind == message.Lost
-		if !restart || !retriable || ctx.Err() != nil || message.IsLasting(o.Err) {
+		retriable := number > 1 || o.Retriable || j.cfg.hasOpenedBefore() || o.Kind == message.Lost
+		isLast := !restart || !retriable || message.IsLasting(o.Err)
+		o.Err = faults.report(ctx, o, isLast)
+		if isLast || ctx.Err() != nil {
 			return o.Err
 		}
 

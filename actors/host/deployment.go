@@ -149,20 +149,23 @@ func (d *deployment) newEnvironment(p *plan.Plan, settings task.Settings) *task.
 	}
 }
 
-// blameHost turns the failure of a task into the loss of a host if that has caused it: another host does not
-// answer, or this host has ended its tasks while the leader still counts on them.
+// blameHost adds this host to the failure of a task. It turns the failure into the loss of a host if that has caused
+// it: another host does not answer, or this host has ended its tasks while the leader still counts on them.
 func (d *deployment) blameHost(msg any) any {
+	if m, ok := msg.(message.Declined); ok {
+		m.Host = d.host.Name
+		return m
+	}
 	m, ok := msg.(message.Failed)
 	if !ok {
 		return msg
 	}
-	ended := d.env.Ctx.Err() != nil
-	if !ended && !errors.Is(m.Err, message.ErrAbsent) {
-		return msg
-	}
 
-	e := *m.Err
-	e.Kind = message.Lost
+	e, ended := *m.Err, d.env.Ctx.Err() != nil
+	e.Host = d.host.Name
+	if ended || errors.Is(m.Err, message.ErrAbsent) {
+		e.Kind = message.Lost
+	}
 	if ended {
 		e.Err = &unreachableError{d.host.Name, errors.New("it has ended its tasks")}
 	}

@@ -49,7 +49,8 @@ type TaskError struct {
 	Subtask int
 	Attempt int // 0 if the failure was before the attempt had started
 	Kind    Kind
-	Err     error `flyball:"-"` // travels as text
+	Host    string // that has reported it to the leader, or ""; see [HostOf]
+	Err     error  `flyball:"-"` // travels as text
 }
 
 // Error returns the flow, step, subtask and cause. The text is the same for each attempt that fails in the same way.
@@ -109,6 +110,33 @@ func KindOf(err error, otherwise Kind) Kind {
 		return Unavailable
 	}
 	return otherwise
+}
+
+// A hostError is an error with the host on which it has occurred.
+type hostError struct {
+	error
+	host string
+}
+
+func (e *hostError) Unwrap() error { return e.error }
+
+// OnHost returns err, which may be nil, as an error of a host. Its text stays the same.
+func OnHost(err error, host string) error {
+	if err == nil || host == "" {
+		return err
+	}
+	return &hostError{err, host}
+}
+
+// HostOf returns the host on which an error has occurred, or "" if the error does not tell.
+func HostOf(err error) string {
+	if e, ok := errors.AsType[*hostError](err); ok {
+		return e.host
+	}
+	if e, ok := errors.AsType[*TaskError](err); ok {
+		return e.Host
+	}
+	return ""
 }
 
 // FailureOf returns the fields of an error, also of one that another host has sent.

@@ -143,7 +143,8 @@ type (
 	Declined struct {
 		Task       TaskID
 		Checkpoint uint64
-		Err        error `flyball:"-"` // travels as text
+		Host       string // of the task
+		Err        error  `flyball:"-"` // travels as text
 	}
 	// Committed says that the sinks of a task have committed a checkpoint.
 	Committed struct {

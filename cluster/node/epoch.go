@@ -160,6 +160,7 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 	cfg := e.job.node.withCluster(e.record(), e.built.config)
 	cfg.Resumes, cfg.PrepareHost, cfg.Cluster = resumes, e.ensureJoined, rescaler{e}
 	e.trial.configure(cfg.Epoch)
+	escape{e}.configure(cfg.Epoch)
 	e.job.node.inquest.configure(e.record(), cfg.Epoch)
 	cfg.Events.Restored = func(id uint64, _ time.Time) {
 		e.mu.Lock()
@@ -341,6 +342,9 @@ func (e *epoch) run() {
 	defer close(e.done)
 	j, n := e.job, e.job.node
 	j.log().Info("running", "nodes", e.record().Nodes)
+	if bars := place.DescribeBars(e.committed(), n.usableNodes()); bars != "" {
+		j.log().Warn("the job has " + bars) // the leader that has logged the move may have left
+	}
 	watched := make(chan struct{})
 	n.running.Go(func() {
 		defer close(watched)

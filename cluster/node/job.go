@@ -41,6 +41,7 @@ type job struct {
 	// trialState is the state of the job's trial that was last logged; see logTrial.
 	trialState controlv1.Trial_State
 	damage     atomic.Pointer[knownDamage] // the latest that was found in the state; see damage.go
+	liftedBars atomic.Int64                // see [place.BarTime]
 
 	mu          sync.Mutex
 	record      *nodev1.Job   // replaced, never changed; without a flow if the job is unknown
@@ -185,6 +186,8 @@ func (e *epoch) withProgress(record *nodev1.Job, now measurement) *nodev1.Job {
 		record.Reason = text
 	} else if why := e.whyUnchanged(); why != nil {
 		record.Reason = why.Error()
+	} else if text := place.DescribeBars(e.committed(), j.node.usableNodes()); text != "" {
+		record.Reason = text
 	}
 	return record
 }

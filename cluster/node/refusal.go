@@ -42,24 +42,41 @@ const retryPeriod = 30 * time.Second
 func (e *epoch) retryRefusals(ctx context.Context) {
 	n := e.job.node
 	for env.Wait(ctx, n.retryPeriod); ctx.Err() == nil; env.Wait(ctx, n.retryPeriod) {
-		committed := n.control.State().GetJobs()[e.record().Name]
+		committed, lifted := e.committed(), int(e.job.liftedBars.Load())
 		for _, node := range n.usableNodes() {
-			if len(place.Accepting(committed, []place.Node{node})) > 0 || !e.wouldTakePart(ctx, node.Name) {
+			bar := place.BarTime(committed, node, lifted)
+			if len(place.Accepting(committed, []place.Node{node})) > 0 || n.clock.Wall().Sub(e.began) < bar ||
+				slices.Contains(committed.Job.Nodes, node.Name) || !e.wouldTakePart(ctx, node.Name) {
 				continue
 			}
-			if n.checkChanges() == nil && e.record().Width > 0 {
-				e.acceptNode(ctx, node.Name)
-				continue
+			if bar > 0 {
+				e.job.liftedBars.Add(1)
+				e.job.log().Info("trying a node again on which the job has failed", "node", node.Name)
 			}
-			next := n.epochWith(committed, node.Name)
-			if next == nil {
-				continue
-			}
-			next.Reason, next.Accepts = node.Name+" can take part again", node.Name
-			if err := n.propose(&controlv1.Command{Decision: &controlv1.Command_StartRun{StartRun: next}}); err != nil {
-				e.job.log().Info("a node that can take part again does not yet", "node", node.Name, "err", err)
+			e.readmit(ctx, committed, node.Name)
+		}
+		for _, r := range committed.Refusals { // or each node that has ever refused would stay in the cluster's state
+			if !slices.Contains(place.Names(n.knownNodes()), r.Node) && n.checkChanges() == nil {
+				e.acceptNode(ctx, r.Node)
 			}
 		}
+	}
+}
+
+// readmit lets a node take part that no longer refuses the job: in this epoch if it can, or else in the next.
+func (e *epoch) readmit(ctx context.Context, committed *controlv1.Job, name string) {
+	n := e.job.node
+	if n.checkChanges() == nil && e.record().Width > 0 {
+		e.acceptNode(ctx, name)
+		return
+	}
+	next := n.epochWith(committed, name)
+	if next == nil {
+		return
+	}
+	next.Reason, next.Accepts = name+" can take part again", name
+	if err := n.propose(&controlv1.Command{Decision: &controlv1.Command_StartRun{StartRun: next}}); err != nil {
+		e.job.log().Info("a node that can take part again does not yet", "node", name, "err", err)
 	}
 }
 

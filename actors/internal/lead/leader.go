@@ -199,7 +199,7 @@ func (l *Leader) Receive(msg any) {
 		l.handleAcked(m)
 	case message.Declined:
 		l.noteDeclined(m)
-		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, m.Err))
+		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, message.OnHost(m.Err, m.Host)))
 	case saved:
 		l.handleSaved(m)
 	case verified:

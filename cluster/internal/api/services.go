@@ -124,6 +124,11 @@ func (s services) ExplainJob(ctx context.Context, q *nodev1.ExplainJobRequest) (
 // explain returns the answer of the command why. It begins with the sentence of the overview.
 func (s *Server) explain(m *nodev1.Status) (text, json string) {
 	o := overview.Of(m)
-	return report.Explain(status.Stats(m),
-		report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence, Record: overview.RecordOf(m)})
+	v := report.Verdict{Word: overview.Word(o.Verdict), Sentence: o.Sentence, Record: overview.RecordOf(m)}
+	for _, a := range m.Job.GetAbsences() {
+		if a.Refused {
+			v.Without = append(v.Without, a.Node+": "+a.Reason)
+		}
+	}
+	return report.Explain(status.Stats(m), v)
 }

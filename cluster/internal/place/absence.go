@@ -38,6 +38,8 @@ func Absences(j *controlv1.Job, all []Node) (absences []*nodev1.Absence) {
 			continue
 		case n.Draining:
 			why = "is drained; undo that (drain -undo), or start it again"
+		case refusal.GetFailedRun() != 0:
+			why = fmt.Sprintf("made the job fail: %s; start that node again when this is fixed", refusal.Reason)
 		case refusal != nil:
 			why = fmt.Sprintf("refused: %s; start that node again when this is fixed", refusal.Reason)
 		case n.Full:
@@ -49,7 +51,7 @@ func Absences(j *controlv1.Job, all []Node) (absences []*nodev1.Absence) {
 		default:
 			why = fmt.Sprintf("is not needed: the job is on %d nodes, which is as many as it can use", len(r.Nodes))
 		}
-		absences = append(absences, &nodev1.Absence{Node: n.Name, Reason: why})
+		absences = append(absences, &nodev1.Absence{Node: n.Name, Reason: why, Refused: refusal != nil})
 	}
 	return absences
 }

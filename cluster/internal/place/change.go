@@ -21,6 +21,8 @@ type Change struct {
 // them, or must wait: for a lost node, which [NextEpoch] replaces, or for a node to go to. Upgrades says whether the
 // job may go on with another program.
 //
+// Draining and barred nodes leave.
+//
 // Nodes join before others leave, and the leader leaves last. Before a trial the job leaves the draining nodes, so
 // that its way back needs only nodes that stay. While it has that way, nothing changes, because a change takes a
 // checkpoint.
@@ -30,7 +32,7 @@ func NextChange(j *controlv1.Job, all []Node, upgrades bool) (Change, bool) {
 	if len(Without(r.Nodes, Names(usable))) > 0 || canGoBack(j, all) {
 		return Change{}, false
 	}
-	leaving := Without(r.Nodes, Names(staying(usable)))
+	leaving := Without(r.Nodes, Without(Names(staying(usable)), Barred(j, usable)))
 	remaining := Without(r.Nodes, leaving)
 	if next := Successors(j, all); upgrades && len(next) > 0 {
 		areStable := !slices.ContainsFunc(next, func(n Node) bool { return !n.Stable })

@@ -28,6 +28,8 @@
 // A job moves to another program for a trial, and goes back if that fails; see trial.go. An [Examiner] judges the
 // running job, and [NextVerdict] its nodes. [Retrier] says when a job that has failed is tried under another program.
 //
+// [Escape] moves a job away from a node on which it fails. [CheckOwner] finds state directories that are copies.
+//
 // [Absences] says why a node does not take part in a job.
 //
 // # Elsewhere

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -13,8 +11,7 @@ import (
 // would be left than refuse: then the leader may be wrong.
 func EpochWithout(j *controlv1.Job, node, why string, usable []Node) *controlv1.StartRun {
 	r := RefusalOf(node, why, usable)
-	j = proto.CloneOf(j)
-	j.Refusals = append(slices.DeleteFunc(j.Refusals, func(r *controlv1.Refusal) bool { return r.Node == node }), r)
+	j = withRefusal(j, r)
 	accepting := Accepting(j, usable)
 	left := Without(j.Job.Nodes, Without(j.Job.Nodes, Names(accepting)))
 	if len(left) == 0 || len(accepting) < len(usable)-len(accepting) {

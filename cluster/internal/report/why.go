@@ -36,6 +36,7 @@ var whyTemplate = template.Must(template.New("").Funcs(whyFuncs).Parse(whyText))
 type Verdict struct {
 	Word, Sentence string
 	Record         stats.Record // by which the job was judged
+	Without        []string     // the nodes that cannot run the job, each with the reason
 }
 
 // An explanation has all that the template shows.
@@ -83,6 +84,10 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 	for _, v := range verdict {
 		fields["verdict"], fields["sentence"], last = v.Word, v.Sentence, v
 		t.WriteString(v.Sentence + "\n")
+	}
+	if last.Without != nil {
+		fields["without"] = last.Without
+		t.WriteString("without " + strings.Join(last.Without, "\nwithout ") + "\n")
 	}
 	e := explanation{&s, last.Sentence, otherFindings(s, last.Record)}
 	fields["findings"] = e.Findings

@@ -441,8 +441,12 @@ type Refusal struct {
 	// Start of the process, in nanoseconds since 1970.
 	StartedUnixNanos int64  `protobuf:"varint,2,opt,name=started_unix_nanos,json=startedUnixNanos,proto3" json:"started_unix_nanos,omitempty"`
 	Reason           string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Epoch in which the job has failed on the node, if that is the reason. No rule reads this field or the next.
+	FailedRun uint64 `protobuf:"varint,4,opt,name=failed_run,json=failedRun,proto3" json:"failed_run,omitempty"`
+	// The job had restarts left then, as it has while a service does not answer.
+	Early         bool `protobuf:"varint,5,opt,name=early,proto3" json:"early,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Refusal) Reset() {
@@ -494,6 +498,20 @@ func (x *Refusal) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Refusal) GetFailedRun() uint64 {
+	if x != nil {
+		return x.FailedRun
+	}
+	return 0
+}
+
+func (x *Refusal) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
 }
 
 // Checkpoint is a durable checkpoint.
@@ -1584,11 +1602,14 @@ const file_control_v1_control_proto_rawDesc = "" +
 	"\fSTATE_TRYING\x10\x02\x12\x0f\n" +
 	"\vSTATE_QUIET\x10\x03\x12\x10\n" +
 	"\fSTATE_PASSED\x10\x04\x12\x10\n" +
-	"\fSTATE_FAILED\x10\x05\"c\n" +
+	"\fSTATE_FAILED\x10\x05\"\x98\x01\n" +
 	"\aRefusal\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12,\n" +
 	"\x12started_unix_nanos\x18\x02 \x01(\x03R\x10startedUnixNanos\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"N\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"failed_run\x18\x04 \x01(\x04R\tfailedRun\x12\x14\n" +
+	"\x05early\x18\x05 \x01(\bR\x05early\"N\n" +
 	"\n" +
 	"Checkpoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +

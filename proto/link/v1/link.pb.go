@@ -390,7 +390,9 @@ type Hello struct {
 	Identity string `protobuf:"bytes,12,opt,name=identity,proto3" json:"identity,omitempty"`
 	// Session of the link: the pair of its first connections. If it differs from pair, the connection resumes the session.
 	// The answer repeats it. Earlier releases send 0, and cannot resume.
-	Session       uint64 `protobuf:"varint,13,opt,name=session,proto3" json:"session,omitempty"`
+	Session uint64 `protobuf:"varint,13,opt,name=session,proto3" json:"session,omitempty"`
+	// Identity of the sender's directory, which is also its identity in Raft. Earlier releases send none.
+	NodeId        string `protobuf:"bytes,14,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -516,6 +518,13 @@ func (x *Hello) GetSession() uint64 {
 	return 0
 }
 
+func (x *Hello) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
 // Refusal contains the reason why a connection is refused.
 type Refusal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -601,7 +610,7 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\x05cause\x18\b \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\t \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\n" +
-	" \x01(\tR\x06remedy\"\xfd\x02\n" +
+	" \x01(\tR\x06remedy\"\x96\x03\n" +
 	"\x05Hello\x12%\n" +
 	"\x0elowest_version\x18\x01 \x01(\rR\rlowestVersion\x12'\n" +
 	"\x0fhighest_version\x18\x02 \x01(\rR\x0ehighestVersion\x12\x18\n" +
@@ -616,7 +625,8 @@ const file_link_v1_link_proto_rawDesc = "" +
 	" \x01(\v2\x10.link.v1.RefusalR\arefusal\x12\x18\n" +
 	"\aservice\x18\v \x01(\tR\aservice\x12\x1a\n" +
 	"\bidentity\x18\f \x01(\tR\bidentity\x12\x18\n" +
-	"\asession\x18\r \x01(\x04R\asession\"5\n" +
+	"\asession\x18\r \x01(\x04R\asession\x12\x17\n" +
+	"\anode_id\x18\x0e \x01(\tR\x06nodeId\"5\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04textB8Z6github.com/flyball-stream/flyball/proto/link/v1;linkv1b\x06proto3"
