@@ -149,7 +149,7 @@ func (n *Network) answerHello(c *conn) (first *conn, err error) {
 		err = n.check(c, p)
 	}
 	if err == nil {
-		err = n.checkName(c.hello)
+		err = cmp.Or(n.checkName(c.hello), n.checkNodeID(c.hello))
 	}
 	if err == nil && resumes(c.hello) && p.resumedBy(c.hello) == nil {
 		err = refuse(ErrSession, "%s has taken %s for lost", n.config.Name, c.hello.From)

@@ -35,6 +35,7 @@
 //     Any number of such connections does not keep nodes out.
 //   - Nodes of two clusters refuse each other, whatever their addresses and names; see [Network.SetIdentity].
 //   - A node's name belongs to its process while that answers. Another process with the same name is refused.
+//     The same holds for its ID; see [Network.SetNodeID].
 //   - A pause of either process or of the network that is shorter than Tolerance ends no session. Nor does a slow
 //     network, as long as it carries a part of 128 KiB within Patience.
 //   - A peer is lost at once if its address refuses connections, or another process has taken its place. It is lost if

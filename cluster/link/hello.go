@@ -33,10 +33,11 @@ var (
 	ErrTaken   = errors.New("the name is taken")
 	ErrForeign = errors.New("the node belongs to another cluster")
 	ErrSession = errors.New("the session has ended")
+	ErrClone   = errors.New("the identity is taken")
 )
 
 // reasons has the reasons by their number in a refusal. Append new ones at the end.
-var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign, ErrSession}
+var reasons = []error{ErrHello, ErrVersion, ErrCluster, ErrName, ErrTLS, ErrTaken, ErrForeign, ErrSession, ErrClone}
 
 // A reasonError is one of the reasons, with details. A refusal has the two in fields of their own.
 type reasonError struct{ reason, details error }
@@ -75,6 +76,7 @@ func (n *Network) hello(to string, pair uint64, data bool) *linkv1.Hello {
 	return &linkv1.Hello{
 		LowestVersion: version, HighestVersion: version, Cluster: n.config.Cluster, Build: n.config.Build,
 		From: n.config.Name, To: to, StartedUnixNanos: n.started, Pair: pair, Data: data, Identity: n.Identity(),
+		NodeId: n.nodeID(),
 	}
 }
 
@@ -135,7 +137,7 @@ func (n *Network) checkName(h *linkv1.Hello) error {
 	} else if p := n.peer(h.From); p != nil {
 		switch s := p.session.Load(); {
 		case s == nil || h.StartedUnixNanos == s.started:
-		case s.isInterrupted.Load() || s.silence() >= n.config.Timeouts.Answer:
+		case !s.answers():
 			succeeded.Hit()
 			s.end(ErrRestarted)
 		default:

@@ -20,6 +20,7 @@ import (
 type identity struct {
 	mu      sync.Mutex
 	id      string          // "" while there is none
+	node    string          // see [Network.SetNodeID]
 	foreign map[string]bool // other identities that have been reported
 }
 

@@ -173,7 +173,7 @@ func (n *Network) peer(name string) *peer {
 var ErrSelf = refuse(ErrName, "it has the name of this one")
 
 // Ask returns the name of the node at an address. The error wraps [ErrTaken] if that node is connected with another
-// process that has the name of this one.
+// process that has the name of this one, and [ErrClone] for one that has its ID.
 func (n *Network) Ask(ctx context.Context, address string) (name string, err error) {
 	c, err := newPeer(n, "", address).open(ctx, n.hello("", 0, false))
 	if err != nil {

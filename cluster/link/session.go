@@ -40,6 +40,7 @@ type session struct {
 	timeouts timeouts.Table
 	number   uint64 // 0 if the peer cannot resume a session
 	started  int64  // identifies the process of the peer
+	nodeID   string // identifies its directory
 	control  *lane  // for messages and credits
 	data     *lane  // for frames
 	ctx      context.Context
@@ -55,13 +56,16 @@ type session struct {
 func newSession(p *peer, h *linkv1.Hello) *session {
 	t, resumable := p.network.config.Timeouts, h.Session != 0
 	s := &session{
-		peer: p, timeouts: t, number: h.Session, started: h.StartedUnixNanos,
+		peer: p, timeouts: t, number: h.Session, started: h.StartedUnixNanos, nodeID: h.NodeId,
 		control: newLane(resumable, t.Answer), data: newLane(resumable, t.Answer),
 		offers: make(chan connPair), stalls: make(chan struct{}, 1),
 	}
 	s.ctx, s.end = context.WithCancelCause(p.ctx)
 	return s
 }
+
+// answers reports whether the peer's process has shown lately that it runs.
+func (s *session) answers() bool { return !s.isInterrupted.Load() && s.silence() < s.timeouts.Answer }
 
 // run exchanges items with the peer until the session ends, and returns the reason.
 func (s *session) run(r wire.Receiver, conns connPair) error {

@@ -73,6 +73,7 @@ func (n *Node) joinCluster() (err error) {
 	if err != nil {
 		return err
 	}
+	n.network.SetNodeID(n.control.Self().ID)
 	if n.stores, err = newStores(n); err != nil {
 		return errors.Join(err, n.control.Close())
 	}

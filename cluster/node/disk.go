@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
@@ -185,7 +186,7 @@ func (d *disk) works() bool {
 func explainFailure(node, dir string, why error) error {
 	remedy := "repair the disk of " + dir + ", or start the node with an empty directory on another one (-data)"
 	switch {
-	case errors.Is(why, errReplaced):
+	case errors.Is(why, errReplaced), errors.Is(why, link.ErrClone):
 		return fmt.Errorf("node %s is refused: %w", node, why)
 	case errors.Is(why, control.ErrDamaged):
 		remedy = "check the disk of " + dir + ", and start the node again: it gets the log from the others"

@@ -183,7 +183,7 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 	if record.Width > 0 && n.width(e.flow.Plan()) == 0 {
 		err = fmt.Errorf("the flow of job %s now has files on each node, and did not when it was submitted; submit it "+
 			"again", record.Name)
-	} else if err = j.checkDamage(e.flow.Store(), cfg); err == nil {
+	} else if err = j.checkStore(e.flow.Store(), cfg); err == nil {
 		err = division{len(record.Nodes), resumes}.reserve(j, f.graph, f.config)
 	}
 	if err != nil {

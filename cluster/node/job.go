@@ -35,6 +35,7 @@ type job struct {
 	lock       chan struct{}
 	finishedAt uint64 // the final checkpoint from which the latest epoch was opened, or 0; guarded by lock
 	begunEpoch uint64 // the latest epoch that this process has led; guarded by lock
+	ownStore   string // identity of the state directory that checkStore has last accepted; guarded by lock
 	// applying is a semaphore for the one request that may stop the job and submit it again; see apply.go. It is
 	// acquired before lock.
 	applying chan struct{}

@@ -182,6 +182,7 @@ func (n *Node) start() (err error) {
 	} else if err != nil {
 		return errors.Join(err, n.Close())
 	}
+	n.running.Go(cloneWatch{n}.run)
 	if n.Cluster.Expect == 1 && len(n.Cluster.Join) == 0 { // a quorum by itself should not refuse the first requests
 		ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Claim)
 		defer cancel()
@@ -259,9 +260,9 @@ func Build() (string, error) { return programHash() }
 // claimPause is the time between two attempts to ask the other nodes.
 const claimPause = 100 * time.Millisecond
 
-// checkName returns an error if another node has this node's name. The node that had the name before it was restarted
-// may still seem to be there, so an error must last. If no other node answers, the name is accepted: the others refuse
-// a second node of a name when they hear of it.
+// checkName returns an error if another node has this node's name or ID. The process that had them before a restart
+// may still seem to be there, so an error must last. If no other node answers, both are accepted: the others refuse a
+// second holder when they hear of it.
 func (n *Node) checkName() (err error) {
 	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Claim)
 	defer cancel()
@@ -284,7 +285,7 @@ func (n *Node) askForName(ctx context.Context, before error) error {
 		})
 	}
 	for range n.Cluster.Join {
-		if err := <-answers; err == nil || errors.Is(err, link.ErrTaken) {
+		if err := <-answers; err == nil || errors.Is(err, link.ErrTaken) || errors.Is(err, link.ErrClone) {
 			return err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -562,7 +561,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	if err != nil {
 		return err
 	}
-	if err = j.checkDamage(h.Store, cfg); err == nil {
+	if err = j.checkStore(h.Store, cfg); err == nil {
 		err = divisionOf(q).reserve(j, f.graph, f.config)
 	}
 	if err != nil {
@@ -598,11 +597,11 @@ func (n *Node) compareFiles(q *nodev1.OpenJobRequest, describe func() (map[strin
 }
 
 // hostID returns the number by which the nodes of an epoch know its hosts. Epochs of different jobs may have the same
-// number.
+// number, so all 64 bits depend on the name.
 func hostID(job string, epoch uint64) uint64 {
-	h := fnv.New32a()
-	_, _ = io.WriteString(h, job)
-	return uint64(h.Sum32())<<32 | epoch
+	h := fnv.New64a()
+	_, _ = fmt.Fprintf(h, "%d %s", epoch, job)
+	return h.Sum64()
 }
 
 // takeState gives a new job the state directory of a flow that ran in one process. The function that it returns moves

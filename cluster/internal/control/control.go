@@ -84,6 +84,7 @@ type Control struct {
 	changed   chan struct{} // closed when the state or the leader changes
 	news      chan struct{} // the same, except for routine checkpoints; nil until News is called
 	nodes     []Node        // others that are there, nil before the first SetNodes
+	clones    []string      // names of further nodes that have the ID of one of these
 	announced Node          // has the zone of this node, and whether it drains, as the others know it
 	leader    string
 	isLeader  bool

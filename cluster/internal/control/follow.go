@@ -59,14 +59,19 @@ func (c *Control) setSilence(silence time.Duration) {
 // first call, also one without nodes, the caller has asked all nodes that it knows: only then may this node begin a
 // cluster.
 func (c *Control) SetNodes(nodes []Node) {
-	others := slices.DeleteFunc(append([]Node{}, nodes...), func(n Node) bool { return n.ID == c.id })
-	slices.SortFunc(others, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	var self Node
-	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == c.id }); i >= 0 {
+	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == c.id && n.Name == c.Name }); i >= 0 {
 		self = Node{Draining: nodes[i].Draining, Zone: nodes[i].Zone}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	others, clones := firstHolders(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.ID == c.id }),
+		c.nodes)
+	if len(clones) > 0 && !slices.Equal(clones, c.clones) {
+		c.Log.Warn("nodes stay out of Raft while others have their identities; unless they have just been renamed, "+
+			"start them with empty directories (-data)", "nodes", clones)
+	}
+	c.clones = clones
 	if c.nodes == nil || !slices.Equal(c.nodes, others) || self != c.announced {
 		c.nodes, c.announced = others, self
 		env.Notify(c.nodesChanged)

@@ -34,6 +34,28 @@ func parseNode(a raft.ServerAddress) (n Node) {
 	return n
 }
 
+// firstHolders returns one node for each ID, sorted by that, and the names of the other nodes. A node that was among
+// the holders before keeps its ID, so that Raft does not take turns between two logs. The holders are not nil.
+func firstHolders(nodes, before []Node) (holders []Node, clones []string) {
+	position := func(n Node) uint { // the greatest for a new node
+		return uint(slices.IndexFunc(before, func(o Node) bool { return o.ID == n.ID && o.Name == n.Name }))
+	}
+	holders = []Node{}
+	for _, n := range slices.SortedStableFunc(slices.Values(nodes), func(a, b Node) int {
+		if a.ID != b.ID {
+			return cmp.Compare(a.ID, b.ID)
+		}
+		return cmp.Compare(position(a), position(b))
+	}) {
+		if len(holders) > 0 && holders[len(holders)-1].ID == n.ID {
+			clones = append(clones, n.Name)
+		} else {
+			holders = append(holders, n)
+		}
+	}
+	return holders, clones
+}
+
 // inZones returns servers as package place knows them, named by their IDs.
 func inZones(servers []Node) (nodes []place.Node) {
 	for _, n := range servers {
