@@ -147,6 +147,16 @@ func (x *Exchange) setReachable(peer string, cause error) {
 	x.changed = make(chan struct{})
 }
 
+// Forget deletes what the exchange knows of a peer, unless that can be reached.
+func (x *Exchange) Forget(peer string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.reachable[peer] {
+		delete(x.reachable, peer)
+		delete(x.causes, peer)
+	}
+}
+
 // Unreachable returns the first of some peers that cannot be reached, and the cause. Changed is closed when the answer
 // may be another one.
 func (x *Exchange) Unreachable(peers []string) (name string, changed <-chan struct{}, cause error) {

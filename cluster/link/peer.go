@@ -20,6 +20,7 @@ type State struct {
 	RoundTrip     time.Duration // 0 if unknown
 	Why           error         // the reason why the node is not connected
 	Silence       time.Duration // for which no bytes have arrived from a connected node, in half seconds
+	Away          time.Duration // the same for a node that is not connected
 	// Unreachable says that the node is not connected, and that this is more than the moment between two sessions.
 	Unreachable bool
 }
@@ -108,7 +109,7 @@ func (p *peer) state() State {
 		return state
 	}
 	t, unheard := p.network.config.Timeouts, time.Since(p.lastHeard)
-	state.Why = p.lastErr
+	state.Why, state.Away = p.lastErr, unheard
 	state.Unreachable = unheard >= t.Tolerance || unheard >= t.Answer && hasEnded(p.lastErr)
 	return state
 }

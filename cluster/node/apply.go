@@ -36,7 +36,9 @@ func (n *Node) ApplyJob(ctx context.Context, q *nodev1.ApplyJobRequest) (*nodev1
 	if err := n.awaitEpoch(ctx, name, 0); err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
-	a := application{job: n.job(name), name: name, request: q.Submission}
+	j, done := n.useJob(name)
+	defer done()
+	a := application{job: j, name: name, request: q.Submission}
 	for left := n.timeouts.Patience; ; left -= askPause {
 		answer, err := a.try(ctx)
 		if connect.CodeOf(err) != connect.CodeAborted || left <= 0 || ctx.Err() != nil {

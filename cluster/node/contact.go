@@ -35,17 +35,11 @@ func (c *leaderContact) mayHaveMissed(now time.Time) bool {
 	return c.lost || !c.checked.IsZero() && now.Sub(c.checked) > pauseTime
 }
 
-// watchLeader checks until the node closes whether it hears the leader of the cluster. It also forgets nodes that the
-// user has removed.
+// watchLeader checks until the node closes whether it hears the leader of the cluster.
 func (n *Node) watchLeader() {
 	for reported := (complaint{}); n.ctx.Err() == nil; env.Wait(n.ctx, contactPeriod) {
 		if trouble := n.checkLeader(); reported.shouldLog(trouble, n.clock.Wall()) {
 			n.Log.Warn("nothing can be committed", "why", trouble)
-		}
-		for _, name := range n.control.State().GetRemovedNodes() {
-			if n.members.Forget(name) {
-				n.network.Forget(name)
-			}
 		}
 
 		leader, _ := n.control.Leader()

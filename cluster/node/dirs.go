@@ -23,6 +23,7 @@ import (
 //
 //	jobs/NAME/state-IDENTITY/    this node's part of a job's state
 //	jobs/NAME/history-IDENTITY/  what this node has recorded of the job, and copies from other nodes
+//	jobs/NAME/log-IDENTITY       the log entries of a job that does not run
 //	jobs/NAME/damaged-STORE/     state that its replicas have replaced
 //	copies/                      replicas of other nodes' state
 //	control/                     the Raft log and its snapshots

@@ -166,9 +166,9 @@ func (n *Node) checkJobsCanLeave(jobs []*controlv1.Job) (err error) {
 		if e != nil && len(j.Job.Nodes) == 1 && errors.Is(e.whyUnchanged(), errUnfit) {
 			why = fmt.Errorf("job %s: %w", j.Job.Name, e.whyUnchanged())
 		}
-		if g := n.job(j.Job.Name).currentGraph(); g != nil && place.LocatedSource(g) != "" {
+		if step := n.job(j.Job.Name).lastOutline().locatedSource; step != "" {
 			why = fmt.Errorf("step %q of job %s reads input that only this machine has; stop the job first",
-				place.LocatedSource(g), j.Job.Name)
+				step, j.Job.Name)
 		}
 		err = errors.Join(err, why)
 	}
@@ -235,9 +235,9 @@ func (n *Node) drainProgress() string {
 // outputWarnings names the output of jobs that stays on this machine.
 func (n *Node) outputWarnings(jobs []*controlv1.Job) (all []string) {
 	for _, j := range jobs {
-		if g := n.job(j.Job.Name).currentGraph(); g != nil && place.LocatedSink(g) != "" {
+		if step := n.job(j.Job.Name).lastOutline().locatedSink; step != "" {
 			all = append(all, fmt.Sprintf("the output that step %q of job %s has written on node %s stays there",
-				place.LocatedSink(g), j.Job.Name, n.Link.Name))
+				step, j.Job.Name, n.Link.Name))
 		}
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -174,6 +175,9 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 // openEpoch opens an epoch of the job that this node is to lead, and reserves memory for it. The caller holds the lock,
 // and runs the epoch or closes its flow.
 func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch, err error) {
+	if record.Run > math.MaxUint32 { // a generation has 32 bits for it, and a lower one would be fenced
+		return nil, errors.New("the cluster has used up the numbers of epochs; start the job over in a new cluster")
+	}
 	n, e := j.node, j.newEpoch(record, f, resumes)
 	cfg := e.flowConfig(resumes)
 	if e.flow, err = actors.New(f.graph, cfg); err != nil {
@@ -332,7 +336,7 @@ func (e *epoch) start() {
 	j.begunEpoch = record.Run
 	j.mu.Lock()
 	j.record, j.epoch = record, e
-	j.graph, j.graphEpoch = e.built.graph, record.Run
+	j.outline = outlineOf(e.built.graph, record.Run)
 	j.mu.Unlock()
 	j.node.running.Go(e.run)
 }

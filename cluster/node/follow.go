@@ -129,6 +129,7 @@ func (n *Node) followCluster() {
 			n.followJob(j)
 		}
 		n.dropForgottenJobs()
+		sweeper{n}.sweep()
 		if caughtUp { // requests were waiting for the records of the jobs
 			close(n.follow.caughtUp)
 		}

@@ -86,6 +86,6 @@ func (j *job) takeOver(record *nodev1.Job) error {
 	e.start()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.host, j.stopReplication, j.joinedEpoch = nil, nil, 0
+	j.host, j.stopReplication, j.joinedEpoch, j.hostConfig = nil, nil, 0, actors.Config{}
 	return nil
 }

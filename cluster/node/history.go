@@ -30,6 +30,7 @@ func (j *job) openHistory() *history.Store {
 	dir := filepath.Join(n.jobDir(name), historyPrefix+identity)
 
 	j.mu.Lock()
+	j.usedAt = n.clock.Wall()
 	s, outdated := j.history, (*history.Store)(nil)
 	if s == nil || s.Dir != dir {
 		outdated, s = s, history.Open(history.Config{

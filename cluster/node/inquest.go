@@ -196,6 +196,9 @@ func (q *inquest) askMembers() {
 	members := n.members.Nodes()
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	maps.DeleteFunc(q.asked, func(name string, _ int64) bool {
+		return !slices.ContainsFunc(members, func(m member.Node) bool { return m.Name == name })
+	})
 	for _, m := range members {
 		if !m.Deaths || m.Name == n.Link.Name || q.asked[m.Name] == m.Started {
 			continue

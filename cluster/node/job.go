@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -27,8 +28,10 @@ import (
 // A job is this node's entry for a job of the cluster. It has the job's record, and this node's part in it: an epoch
 // that it leads, or a host in an epoch that another node leads.
 type job struct {
-	node    *Node
-	journal *journal.Journal
+	node      *Node
+	journal   *journal.Journal
+	users     int         // requests that keep the entry; guarded by Node.mu
+	isDropped atomic.Bool // the node no longer has the entry; set with the lock
 	// lock is a semaphore: the job is locked while it has an element. Only the goroutine that holds the lock begins
 	// or ends an epoch, or this node's part in one. It is a channel because that may take long, and callers give up
 	// waiting.
@@ -52,26 +55,44 @@ type job struct {
 	joinedEpoch uint64        // number of that epoch
 	// stopReplication ends the replication of the host's state.
 	stopReplication func()
-	graph           *plan.Graph // the flow as this node has last run it, or nil
-	graphEpoch      uint64      // the epoch in which it did
+	outline         outline
 	reserved        part
 
 	history *history.Store // nil until it is used
+	usedAt  time.Time      // when the job has last run, or its history was used; zero while it rests
 }
 
-// job returns this node's entry for a job. It makes one for an unknown job.
+// job returns this node's entry for a job. It makes one for an unknown job, which the sweeper may drop at any time.
 func (n *Node) job(name string) *job {
+	j, done := n.useJob(name)
+	done()
+	return j
+}
+
+// useJob is job for a request that may submit the job. The entry stays at least until done is called.
+func (n *Node) useJob(name string) (j *job, done func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	j := n.jobs[name]
-	if j == nil {
+	if j = n.jobs[name]; j == nil {
 		j = &job{
 			node: n, journal: journal.New(n.Link.Name, n.clock.Wall()), lock: make(chan struct{}, 1),
 			applying: make(chan struct{}, 1), record: &nodev1.Job{Name: name},
 		}
 		n.jobs[name] = j
 	}
-	return j
+	j.users++
+	return j, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		j.users--
+	}
+}
+
+// isBlank reports whether the entry has neither a record nor anything open.
+func (j *job) isBlank() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.record.Run == 0 && j.epoch == nil && j.host == nil && j.history == nil
 }
 
 // acquire waits for the job's lock. The caller releases it with the function that acquire returns. A node that closes
@@ -79,7 +100,7 @@ func (n *Node) job(name string) *job {
 func (j *job) acquire(ctx context.Context) (release func(), err error) {
 	select {
 	case j.lock <- struct{}{}:
-		if j.node.ctx.Err() == nil {
+		if j.node.ctx.Err() == nil && !j.isDropped.Load() {
 			return func() { <-j.lock }, nil
 		}
 		<-j.lock
@@ -88,6 +109,9 @@ func (j *job) acquire(ctx context.Context) (release func(), err error) {
 	}
 	if j.node.ctx.Err() != nil {
 		return nil, fmt.Errorf("node %s is closing", j.node.Link.Name)
+	}
+	if j.isDropped.Load() {
+		return nil, fmt.Errorf("job %s has been forgotten", j.currentRecord().Name)
 	}
 	return nil, fmt.Errorf("job %s is being started or ended: %w", j.currentRecord().Name, ctx.Err())
 }
@@ -137,11 +161,24 @@ func (j *job) ledEpoch() *epoch {
 	return j.epoch
 }
 
-// currentGraph returns the flow of the job, nil if it has not run on this node.
-func (j *job) currentGraph() *plan.Graph {
+// An outline is what a node remembers of a flow. The graph belongs to the epoch, because its functions may hold any
+// amount of memory.
+type outline struct {
+	epoch  uint64   // in which the node has run the flow, 0 for none
+	tables []string // that it serves
+	// Steps that use files of their own on each node, or "".
+	locatedSource, locatedSink string
+}
+
+func outlineOf(g *plan.Graph, epoch uint64) outline {
+	return outline{epoch, g.ServedTables(), place.LocatedSource(g), place.LocatedSink(g)}
+}
+
+// lastOutline returns the outline of the flow as this node has last run it.
+func (j *job) lastOutline() outline {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.graph
+	return j.outline
 }
 
 // currentStore returns the state directory that the job has open on this node. It returns nil if the job does not run
@@ -227,6 +264,7 @@ func (j *job) leaveEpoch() error {
 	j.mu.Lock()
 	h, stopReplication := j.host, j.stopReplication
 	j.host, j.stopReplication, j.joinedEpoch, j.reserved = nil, nil, 0, part{}
+	j.hostConfig = actors.Config{}
 	j.mu.Unlock()
 	if h == nil {
 		return nil

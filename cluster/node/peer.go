@@ -176,6 +176,13 @@ func (ps *peerPools) get(t peerTransport) (*peerPool, error) {
 	return ps.byName[t.peer], nil
 }
 
+// forget deletes the pool of a node that is gone.
+func (ps *peerPools) forget(name string) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	delete(ps.byName, name)
+}
+
 // maxDials is the number of connections to one node that are opened at the same time. A node closes new connections if
 // too many have not said hello, and a list of jobs asks for all of them at once.
 const maxDials = 4

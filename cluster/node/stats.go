@@ -142,15 +142,15 @@ func (n *Node) keepReportingWorkload() {
 // reportWorkload tells the other nodes the loads of the tasks that this node runs for jobs that they lead. If the
 // summaries of all jobs do not fit into gossip, the leaders of the last ones ask for theirs.
 func (n *Node) reportWorkload() {
-	n.mu.Lock()
-	jobs := maps.Clone(n.jobs)
-	n.mu.Unlock()
-
-	var summaries []workload.Summary
-	for _, name := range slices.Sorted(maps.Keys(jobs)) {
-		if s, ok := jobs[name].summary(); ok {
-			summaries = append(summaries, s)
+	byName := map[string]workload.Summary{}
+	for _, j := range n.allJobs() {
+		if s, ok := j.summary(); ok {
+			byName[j.currentRecord().Name] = s
 		}
+	}
+	var summaries []workload.Summary
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		summaries = append(summaries, byName[name])
 	}
 	n.members.SetSummary(workload.Pack(summaries, member.MaxSummary))
 }

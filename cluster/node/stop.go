@@ -234,7 +234,7 @@ func (n *Node) dropForgottenJobs() {
 	for _, j := range n.allJobs() {
 		j.doIfDue(func() bool {
 			r, state := j.currentRecord(), n.control.State()
-			return state.GetJobs()[r.Name] == nil && r.Run > 0 && r.Run <= state.GetForgotten()
+			return state.GetJobs()[r.Name] == nil && !j.isBlank() && r.Run <= state.GetForgotten()
 		}, func() {
 			if err := j.leaveAndDelete(); err != nil {
 				j.log().Warn("something is left of a forgotten job", "err", err)
@@ -253,7 +253,8 @@ func (n *Node) dropForgottenJobs() {
 func (n *Node) deleteForgottenState() {
 	dirs, err := fs.Glob(os.DirFS(n.jobsDir()), "*/state-*")
 	histories, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/"+historyPrefix+"*") // fails only for an invalid pattern
-	dirs = append(dirs, histories...)
+	logs, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/"+logPrefix+"*")
+	dirs = slices.Concat(dirs, histories, logs)
 	for _, j := range n.allJobs() {
 		own := filepath.Base(n.jobDir(j.currentRecord().Name))
 		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return len(j.lock) > 0 && path.Dir(dir) == own })

@@ -52,7 +52,9 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	}
 	others := n.awaitConnections(ctx)
-	j, self, passed := n.job(name), n.Link.Name, api.Caller(ctx) != ""
+	j, done := n.useJob(name)
+	defer done()
+	self, passed := n.Link.Name, api.Caller(ctx) != ""
 	j.awaitClosedEpoch(ctx)
 
 	// The node that led the job before has its state, so it leads again if it is there.
@@ -570,7 +572,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.host, j.joinedEpoch, j.stopReplication = h, q.Job.Run, n.stores.Replicate(h.Store, q.Job.Name, q.Job.Run)
-	j.graph, j.graphEpoch, j.hostConfig = f.graph, q.Job.Run, f.config
+	j.outline, j.hostConfig = outlineOf(f.graph, q.Job.Run), f.config
 	return nil
 }
 

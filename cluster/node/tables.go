@@ -85,7 +85,7 @@ func (t tables) askJob(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.Ge
 func (j *job) lacksTable(table string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.graph != nil && j.graphEpoch == j.record.Run && !slices.Contains(j.graph.ServedTables(), table)
+	return j.outline.epoch != 0 && j.outline.epoch == j.record.Run && !slices.Contains(j.outline.tables, table)
 }
 
 // askRunning is [askLeader] for a request whose ctx ends after [api.RowTime]. If a client has sent the request, it

@@ -71,13 +71,9 @@ func NextState(before *controlv1.State, index uint64, c *controlv1.Command) (*co
 		MaxFormat)
 }
 
-// cloneFor returns a copy of a state that a command may change. Nearly all commands complete a checkpoint, and their
-// copy shares all other jobs with the original.
+// cloneFor returns a copy of a state that a command may change. It shares the jobs that the command does not name with
+// the original.
 func cloneFor(before *controlv1.State, c *controlv1.Command) *controlv1.State {
-	name := c.GetCompleteCheckpoint().GetName()
-	if c.GetCompleteCheckpoint() == nil || c.SetTrial != nil || before.Jobs[name] == nil {
-		return proto.CloneOf(before)
-	}
 	s := &controlv1.State{}
 	from, to := before.ProtoReflect(), s.ProtoReflect()
 	from.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
@@ -85,8 +81,15 @@ func cloneFor(before *controlv1.State, c *controlv1.Command) *controlv1.State {
 		return true
 	})
 	to.SetUnknown(from.GetUnknown())
-	s.Jobs = maps.Clone(before.Jobs)
-	s.Jobs[name] = proto.CloneOf(before.Jobs[name])
+	s.Jobs, s.RemovedNodes = maps.Clone(before.Jobs), slices.Clone(before.RemovedNodes)
+	for _, name := range []string{
+		c.GetPutJob().GetJob().GetName(), c.GetStartRun().GetName(), c.GetCompleteCheckpoint().GetName(),
+		c.GetEndJob().GetName(), c.GetChangeJob().GetName(), c.GetSetTrial().GetName(),
+	} {
+		if j := before.Jobs[name]; j != nil {
+			s.Jobs[name] = proto.CloneOf(j)
+		}
+	}
 	return s
 }
 

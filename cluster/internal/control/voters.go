@@ -17,6 +17,13 @@ func (c *Control) Voters() (all, alive int) {
 	return all, all - len(lostVoters(servers, append(c.known(), c.Self())))
 }
 
+// HasVote reports whether a server of a name has a vote, whether it is there or not.
+func (c *Control) HasVote(name string) bool {
+	f := c.raft.GetConfiguration()
+	hasName := func(s raft.Server) bool { return parseNode(s.Address).Name == name }
+	return f.Error() == nil && slices.ContainsFunc(votersOf(f.Configuration().Servers), hasName)
+}
+
 // AwaitsVote reports whether this node is a server that is about to get a vote: the cluster has too few voters, or
 // still counts on the disk that the node had before.
 func (c *Control) AwaitsVote() bool {
@@ -25,8 +32,7 @@ func (c *Control) AwaitsVote() bool {
 		return false
 	}
 	voters := votersOf(f.Configuration().Servers)
-	hasName := func(s raft.Server) bool { return parseNode(s.Address).Name == self.Name }
-	return slices.ContainsFunc(voters, hasName) || len(voters) < wantedVoters(c.known())
+	return c.HasVote(self.Name) || len(voters) < wantedVoters(c.known())
 }
 
 // wantedVoters returns how many servers should vote, judging by those that are there and stay.

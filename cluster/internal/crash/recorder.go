@@ -51,6 +51,9 @@ type visit struct {
 // endedMemory is the time after its beginning at which a visit that has ended is dropped.
 const endedMemory = 24 * time.Hour
 
+// maxEnded is the number of such visits that are kept. Each start of a job writes all of them.
+const maxEnded = 64
+
 // A Recorder keeps the files of one process. Any goroutine may call its methods.
 type Recorder struct {
 	dir     string
@@ -128,6 +131,20 @@ func (l *life) find(job string) int {
 	return found
 }
 
+// dropEnded drops the visits that have ended and are too old or too many.
+func (l *life) dropEnded(now time.Time) {
+	ended := 0
+	for i := len(l.Visits) - 1; i >= 0; i-- {
+		if !l.Visits[i].Ended {
+			continue
+		}
+		ended++
+		if ended > maxEnded || now.Sub(l.Visits[i].Began) > endedMemory {
+			l.Visits = slices.Delete(l.Visits, i, i+1)
+		}
+	}
+}
+
 // Enter records that the process is about to run code of a job. The visit lasts until leave is called, and then while
 // [Recorder.Beat] hears that the job runs. Leave is valid despite an error.
 func (r *Recorder) Enter(v place.Visit, now time.Time) (leave func(), err error) {
@@ -161,9 +178,7 @@ func (r *Recorder) Beat(now time.Time, runs func(place.Submission) bool) error {
 			v.Ended, r.isStored = ended, false
 		}
 	}
-	r.life.Visits = slices.DeleteFunc(r.life.Visits, func(v visit) bool {
-		return v.Ended && now.Sub(v.Began) > endedMemory
-	})
+	r.life.dropEnded(now)
 	if m := r.machine(); m != r.life.Machine {
 		r.life.Machine, r.isStored = m, false
 	}

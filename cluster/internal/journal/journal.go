@@ -31,6 +31,7 @@ type Journal struct {
 
 	mu      sync.Mutex
 	entries []*nodev1.LogEntry
+	spilled spill // the entries before these
 	// written is the number of the last entry. It begins at the time when the journal was made, so the journal of a
 	// later process has higher numbers.
 	written uint64
@@ -54,9 +55,13 @@ func (l *Journal) add(e *nodev1.LogEntry) {
 // Since returns the entries after a number, as far as they are kept, and the number of the last.
 func (l *Journal) Since(read uint64) ([]*nodev1.LogEntry, uint64) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	fresh := min(l.written-read, uint64(len(l.entries)))
-	return slices.Clone(l.entries[uint64(len(l.entries))-fresh:]), l.written
+	all, spilled, last := slices.Clone(l.entries), l.spilled, l.written
+	l.mu.Unlock()
+	if last-read > uint64(len(all)) && spilled.path != "" && spilled.last == last-uint64(len(all)) {
+		all = append(spilled.read(l.node), all...)
+	}
+	fresh := min(last-read, uint64(len(all)), maxEntries)
+	return all[uint64(len(all))-fresh:], last
 }
 
 // Handler returns a handler that adds the entries from the level Info on.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,6 +31,7 @@ func (l *List) keepConnected() {
 		l.reloadKeys()
 		l.join(l.view.missing(l.config.Join))
 		l.saveNodes()
+		l.forgetAddresses()
 
 		ctx, cancel := context.WithTimeout(l.ctx, pauses.Next())
 		select {
@@ -39,6 +41,21 @@ func (l *List) keepConnected() {
 		}
 		cancel()
 	}
+}
+
+// forgetAddresses deletes what is kept by address for nodes that the list no longer remembers.
+func (l *List) forgetAddresses() {
+	known := map[string]bool{}
+	for _, a := range l.view.missing(l.config.Join) {
+		known[a] = true
+	}
+	for _, n := range l.view.nodes() {
+		known[n.Address] = true
+	}
+	l.transport.retain(known)
+	l.problemsMu.Lock()
+	defer l.problemsMu.Unlock()
+	maps.DeleteFunc(l.problems, func(a string, _ problem) bool { return !known[a] })
 }
 
 // join exchanges the lists of nodes with the nodes at the given addresses, all at the same time.

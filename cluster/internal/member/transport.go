@@ -51,6 +51,7 @@ type transport struct {
 
 	mu             sync.Mutex
 	addresses      map[string]string      // real addresses by synthetic ones
+	used           map[string]time.Time   // when each real address was last registered or retained
 	refusals       map[string]error       // of the latest exchange, by address; memberlist keeps only their texts
 	takesDatagrams map[string]bool        // addresses of nodes that receive datagrams without a connection
 	routes         map[string]chan []byte // datagrams to be sent, by address
@@ -59,7 +60,7 @@ type transport struct {
 func newTransport(c *Config, isAlone func() bool) *transport {
 	t := &transport{config: c, isAlone: isAlone, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
 		addresses: map[string]string{}, takesDatagrams: map[string]bool{}, routes: map[string]chan []byte{},
-		refusals: map[string]error{}}
+		refusals: map[string]error{}, used: map[string]time.Time{}}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.running.Go(t.acceptConns)
 	if c.Packets != nil {
@@ -83,8 +84,25 @@ func (t *transport) register(address string) string {
 	synthetic := net.JoinHostPort(syntheticIP(address).String(), strconv.Itoa(syntheticPort))
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.addresses[synthetic] = address
+	t.addresses[synthetic], t.used[address] = address, time.Now()
 	return synthetic
+}
+
+// retain forgets the addresses that have not been among the known ones for an hour. Memberlist uses an address shortly
+// before the list has its node, and for a while afterwards.
+func (t *transport) retain(known map[string]bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for synthetic, address := range t.addresses {
+		if known[address] {
+			t.used[address] = time.Now()
+		} else if time.Since(t.used[address]) > time.Hour {
+			delete(t.addresses, synthetic)
+			delete(t.used, address)
+			delete(t.refusals, address)
+			delete(t.takesDatagrams, address)
+		}
+	}
 }
 
 // NotifyAlive implements [memberlist.AliveDelegate]. Memberlist calls it before it accepts a message about a node. An

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -13,8 +14,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
-// searchTime is how long the list remembers a node that is gone, and tries to reach it.
-const searchTime = 24 * time.Hour
+// SearchTime is how long the list remembers a node that is gone, and tries to reach it.
+const SearchTime = 24 * time.Hour
 
 // A view is the state of the cluster as this node knows it. Memberlist updates it through the interfaces at the end of
 // this file. It holds its own locks during these calls, so they must not wait.
@@ -102,7 +103,7 @@ func (v *view) missing(join []string) []string {
 		switch {
 		case n.alive:
 			live[n.Address] = true
-		case time.Since(n.seen) > searchTime && !n.isPresent():
+		case time.Since(n.seen) > SearchTime && !n.isPresent():
 			delete(v.others, name)
 		default:
 			addresses = append(addresses, n.Address)
@@ -124,22 +125,32 @@ func (v *view) forget(name string) bool {
 	return true
 }
 
+// A savedNode is a node in the file of the known ones.
+type savedNode struct {
+	Node
+	Seen time.Time `json:",omitzero"` // so that a restart does not begin the search for a node anew
+}
+
 // save encodes the other nodes for restore.
 func (v *view) save() ([]byte, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return json.MarshalIndent(v.others, "", "\t")
+	saved := map[string]savedNode{}
+	for name, n := range v.others {
+		saved[name] = savedNode{n.Node, n.seen}
+	}
+	return json.MarshalIndent(saved, "", "\t")
 }
 
 // restore adds the saved nodes as missing ones, except those of other clusters.
 func (v *view) restore(b []byte, isForeign func(Node) bool) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	var saved map[string]Node
+	var saved map[string]savedNode
 	err := json.Unmarshal(b, &saved)
 	for name, n := range saved {
-		if !isForeign(n) {
-			v.others[name] = &knownNode{Node: n, seen: time.Now()}
+		if !isForeign(n.Node) {
+			v.others[name] = &knownNode{Node: n.Node, seen: cmp.Or(n.Seen, time.Now())}
 		}
 	}
 	delete(v.others, v.self.Name)
