@@ -38,8 +38,12 @@ type followState struct {
 	wake          chan struct{} // begins the next round; any goroutine may send
 }
 
-// meet notes the peers that are both connected and members, or have ended.
+// meet notes the peers that are both connected and members, or have ended. A process that is settled has no use for
+// that.
 func (f *followState) meet(peers []link.State, members []string) {
+	if f.isSettled.Load() {
+		return
+	}
 	for _, p := range peers {
 		if p.Connected && slices.Contains(members, p.Name) || p.HasEnded() {
 			f.met[p.Name] = true

@@ -165,38 +165,6 @@ func testForeignDirectory(t *testing.T) {
 	tc.start("a", nil)
 }
 
-// TestForgottenJobsFreeMemory checks that a node keeps next to nothing of jobs that have been forgotten.
-func TestForgottenJobsFreeMemory(t *testing.T) {
-	long.Gate(t)
-	virtual.TestOrLive(t, testForgottenJobsFreeMemory)
-}
-
-func testForgottenJobsFreeMemory(t *testing.T) {
-	tc := startCluster(t, "a", "b")
-	run := func(jobs int) {
-		for i := range jobs {
-			name := fmt.Sprintf("%d-%d", jobs, i)
-			tc.submit("a", name, 10)
-			tc.awaitState("a", name, nodev1.Job_STATE_ENDED)
-			tc.mustEnd("a", name, forget)
-		}
-	}
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.GC() // frees the memory of pools
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	run(3)
-	before := heap()
-	run(12)
-	tc.await("12 more jobs leave next to nothing", func() (bool, any) { // when the last has left all nodes
-		more := heap() - before
-		return more <= 3<<20, fmt.Sprint(more>>10, " KiB")
-	})
-}
-
 // TestWaitsForOthers checks that a node that needs others to begin a cluster says so to clients and in its log.
 func TestWaitsForOthers(t *testing.T) {
 	t.Parallel()

@@ -113,7 +113,4 @@ func (s sweeper) forgetNode(name string) {
 	n.network.Forget(name)
 	n.exchange.Forget(name)
 	n.peers.forget(name)
-	if n.follow.isSettled.Load() {
-		delete(n.follow.met, name)
-	}
 }
