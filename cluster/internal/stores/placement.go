@@ -67,7 +67,17 @@ func (c comparison) judge(j *controlv1.Job) (send []string, err error) {
 	if why := place.CheckReplicas(latest, all, answered); why != nil {
 		err = fmt.Errorf("job %s does not run, and %w", j.Job.Name, why)
 	}
-	return place.StoresToSend(c.self, latest, all), err
+	return slices.DeleteFunc(place.StoresToSend(c.self, latest, all), func(store string) bool {
+		return c.mayBeOutdated(store, latest, all)
+	}), err
+}
+
+// mayBeOutdated reports whether this node must not begin to send a state directory yet, because that lacks the latest
+// checkpoint and others have not answered. A node from an old disk image would overwrite their newer replicas.
+func (c comparison) mayBeOutdated(store string, latest uint64, all []place.StateDir) bool {
+	return (len(c.silent) > 0 || len(c.nodes) == 1) && !slices.ContainsFunc(all, func(d place.StateDir) bool {
+		return d.Node == c.self && d.Store == store && (d.Sends || d.Has(latest))
+	})
 }
 
 // hasLostReplica reports whether a replica of a state directory is gone, though its sender has seen no error. A sender
