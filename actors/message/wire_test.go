@@ -186,7 +186,7 @@ func TestErrorsTravel(t *testing.T) {
 		if text := got.Err.Error(); c.err.Error()[:3] != got.Err.Err.Error()[:3] || text == "" {
 			t.Errorf("got %q, want %q", text, want.Err)
 		}
-		b, _ = Encode(Letter{Body: Declined{TaskID{}, 2, c.err}})
+		b, _ = Encode(Letter{Body: Declined{TaskID{}, 2, "a", c.err}})
 		if l, _ = Decode(b); l.Body.(Declined).Err.Error() != got.Err.Err.Error() {
 			t.Errorf("declined with %v, want %v", l.Body.(Declined).Err, got.Err.Err)
 		}

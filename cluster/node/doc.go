@@ -31,6 +31,8 @@
 //     drain.go frees a node.
 //   - check.go refuses a start before it changes anything, trial.go and rollout.go try a new program, and retry.go
 //     tries a failed job under another one.
+//   - escape.go moves a job away from a node on which it fails, and clone.go refuses copies of directories.
+//   - sweep.go frees what is left of jobs and nodes that are gone.
 //   - stores.go shows the node to package stores, which keeps state on several nodes and finds it again.
 //
 // # Guarantees
@@ -97,6 +99,16 @@
 //
 // A node whose part of the latest checkpoint is damaged refuses the job, if there are replicas. It is asked every 30
 // seconds, and agrees once there is a later checkpoint. The state of a stopped job is verified before it is copied.
+//
+// # Bad nodes
+//
+// A job that has no restart left bars the node of its last failure for ten minutes, unless more than two thirds of the
+// nodes would then be barred. With restarts left, it bars a node for one minute after seven failures there without
+// progress, but at most two nodes, and at most half of them. The times count from the start of the epoch, and double
+// with each bar that the leader has lifted, up to 64 times as long. A restart of the node, a submission and the loss of
+// the leader end a bar. Input that is no record, and any failure during a trial, count against the job alone.
+//
+// A node that has been away for a day is forgotten, unless it votes, is in -join or -peers, or is a node of some job.
 //
 // # Jobs that end processes
 //

@@ -36,7 +36,9 @@ func (x escape) leave(ctx context.Context, node string, failure error, isLast bo
 	e := x.epoch
 	cause, _ := operator.Redact(failure) // /readyz shows it, so it quotes no records
 	cause, _, _ = strings.Cut(strings.ToValidUTF8(cause, "\ufffd"), "\n")
-	next := x.nextEpoch(ctx, place.Fault{Node: node, Cause: cause, IsLast: isLast})
+	next := x.nextEpoch(ctx, place.Fault{
+		Node: node, Cause: cause, IsLast: isLast, HasOwnInput: place.LocatedSource(e.built.graph) != "",
+	})
 	if next == nil || isLast && e.findNodeFault(failure) != nil { // a node whose disk has failed ends instead
 		return
 	}

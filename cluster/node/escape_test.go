@@ -28,6 +28,7 @@ type defect struct {
 	at      string
 	err     error // nil for a panic
 	restart actors.RestartPolicy
+	located bool // the sink counts as one with files on each node
 
 	nodes atomic.Pointer[[]string]
 	hits  atomic.Int64
@@ -57,7 +58,7 @@ func (d *defect) on(tc *testCluster, copies int) func(*Config) {
 			g, err := fragile(t).In(j.Directory).Build(&struct{}{})
 			if err == nil {
 				g.Step("numbers").Source.Source = trappedSource{g.Step("numbers").Source.Source, t}
-				g.Step("counts").Sink = trappedSink{g.Step("counts").Sink, t}
+				g.Step("counts").Sink = trappedSink{g.Step("counts").Sink, t, d.located}
 			}
 			return g, cfg, err
 		}
@@ -110,8 +111,11 @@ func (s trappedSource) Start(context.Context, operator.Site) error { return s.tr
 
 type trappedSink struct {
 	operator.Sink
-	trap trap
+	trap    trap
+	located bool
 }
+
+func (s trappedSink) Located() bool { return s.located }
 
 func (s trappedSink) Unwrap() any { return s.Sink }
 
@@ -154,6 +158,7 @@ func TestBadLeader(t *testing.T) {
 		"unavailable":   {at: "step", err: operator.Unavailable(errNoSecret)},
 		"no restarts":   {at: "step", err: errNoSecret, restart: noRestarts},
 		"many restarts": {at: "step", err: errNoSecret, restart: actors.RestartPolicy{Attempts: 99, UserAttempts: 99}},
+		"located sink":  {at: "step", err: errNoSecret, located: true},
 		"open":          {at: "open", err: errNoSecret},
 		"start":         {at: "start", err: errNoSecret},
 		"listing":       {at: "listing", err: errNoSecret},
@@ -166,8 +171,8 @@ func TestBadLeader(t *testing.T) {
 			tc := newCluster(t, "a", "b", "c")
 			tc.startAll(d.on(tc, 1))
 			d.strike("a")
-			if j := tc.submit("a", "x", -1); j.Lead != "a" {
-				t.Fatalf("%s leads the job", j.Lead)
+			if j := tc.submit("a", "x", -1); j.Lead != "a" || d.located != (j.Width == 0) {
+				t.Fatalf("the job begins as %v", j)
 			}
 			tc.awaitEscape("b", "a")
 			tc.finish("b", "x")

@@ -26,6 +26,7 @@ import (
 type Fault struct {
 	Node, Cause string
 	IsLast      bool // the job has no restart left
+	HasOwnInput bool // a source reads other input on each node
 }
 
 // maxEarlyBars limits the nodes that a job bars while it has restarts left. Mostly a service is down for all nodes
@@ -33,10 +34,10 @@ type Fault struct {
 const maxEarlyBars = 2
 
 // Escape returns the epoch in which a job goes on after a fault, or nil if the fault counts as the job's own. It does
-// for a program on trial, and for a job with files on each node. Dirs is needed only if the node is barred already.
+// for a program on trial, and if no other node could read the input. Dirs is needed only if the node is barred already.
 func Escape(j *controlv1.Job, f Fault, usable []Node, dirs []StateDir) *controlv1.StartRun {
 	r := j.Job
-	if r.Width == 0 || IsOnTrial(j) || !slices.Contains(r.Nodes, f.Node) {
+	if f.HasOwnInput || IsOnTrial(j) || !slices.Contains(r.Nodes, f.Node) {
 		return nil
 	}
 	bar := RefusalOf(f.Node, f.Cause, usable)
@@ -57,7 +58,7 @@ func Escape(j *controlv1.Job, f Fault, usable []Node, dirs []StateDir) *controlv
 	if wasBarred { // it fails even without tasks
 		next.Nodes = Without(next.Nodes, []string{f.Node})
 		next.Nodes = append(next.Nodes, NodesWithState(latestOf(j), dirs, next.Nodes, Names(accepting))...)
-		if !canRestore(latestOf(j), next.Nodes, dirs) {
+		if r.Width == 0 || !canRestore(latestOf(j), next.Nodes, dirs) { // only the node can commit its own files
 			return nil
 		}
 	}
