@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -53,7 +52,9 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	}
 	others := n.awaitConnections(ctx)
-	j, self, passed := n.job(name), n.Link.Name, api.Caller(ctx) != ""
+	j, done := n.useJob(name)
+	defer done()
+	self, passed := n.Link.Name, api.Caller(ctx) != ""
 	j.awaitClosedEpoch(ctx)
 
 	// The node that led the job before has its state, so it leads again if it is there.
@@ -562,7 +563,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	if err != nil {
 		return err
 	}
-	if err = j.checkDamage(h.Store, cfg); err == nil {
+	if err = j.checkStore(h.Store, cfg); err == nil {
 		err = divisionOf(q).reserve(j, f.graph, f.config)
 	}
 	if err != nil {
@@ -571,7 +572,7 @@ func (j *job) openHost(q *nodev1.OpenJobRequest) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.host, j.joinedEpoch, j.stopReplication = h, q.Job.Run, n.stores.Replicate(h.Store, q.Job.Name, q.Job.Run)
-	j.graph, j.graphEpoch, j.hostConfig = f.graph, q.Job.Run, f.config
+	j.outline, j.hostConfig = outlineOf(f.graph, q.Job.Run), f.config
 	return nil
 }
 
@@ -598,11 +599,11 @@ func (n *Node) compareFiles(q *nodev1.OpenJobRequest, describe func() (map[strin
 }
 
 // hostID returns the number by which the nodes of an epoch know its hosts. Epochs of different jobs may have the same
-// number.
+// number, so all 64 bits depend on the name.
 func hostID(job string, epoch uint64) uint64 {
-	h := fnv.New32a()
-	_, _ = io.WriteString(h, job)
-	return uint64(h.Sum32())<<32 | epoch
+	h := fnv.New64a()
+	_, _ = fmt.Fprintf(h, "%d %s", epoch, job)
+	return h.Sum64()
 }
 
 // takeState gives a new job the state directory of a flow that ran in one process. The function that it returns moves
