@@ -28,7 +28,8 @@
 //     ones. [Receiver.Open] disconnects the sender before it opens the replica.
 //   - The receiver verifies its connected replicas once an hour. It removes a damaged one, and the sender fails.
 //
-// Verification reads at most 4 MiB a second.
+// Verification reads at most 4 MiB a second. The owner verifies what it sends, and a damaged byte fails the sender
+// before the file takes the place of another.
 //
 // # Frames and certificates
 //
