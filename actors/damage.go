@@ -50,13 +50,13 @@ func (c *checkpoints) checkFinal() error {
 // describeDamage returns the trouble of a job whose hosts report damage, or "".
 func describeDamage(reports map[int]message.Report) string {
 	for _, index := range slices.Sorted(maps.Keys(reports)) {
-		d, where := reports[index].Damage, ""
+		d, where, how := reports[index].Damage, "", "stop the flow, and delete this one"
 		if d.Host != "" {
-			where = " on node " + d.Host
+			where, how = " on node "+d.Host, "and delete this one"
 		}
 		if lost := d.Health.Savepoints; len(lost) > 0 {
-			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; take a new savepoint, and "+
-				"delete this one (checkpoints delete)", lost[0], where)
+			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; take a new savepoint, %s "+
+				"(checkpoints delete -force)", lost[0], where, how)
 		}
 		if id := d.Health.Latest; id != 0 {
 			return fmt.Sprintf("checkpoint %d is damaged%s; keep the job running until it has completed the next one", id, where)

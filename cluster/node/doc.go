@@ -97,8 +97,8 @@
 //   - the Raft log has an I/O error or is damaged, or the term cannot be stored; or
 //   - a job has no restart left, and its state directory has had an I/O error within the last minute.
 //
-// A node whose part of the latest checkpoint is damaged refuses the job, if there are replicas. It is asked every 30
-// seconds, and agrees once there is a later checkpoint. The state of a stopped job is verified before it is copied.
+// A node whose part of the latest checkpoint is damaged repairs it from a replica. If it cannot, it refuses the job. It
+// is asked every 30 seconds, and agrees once there is a later checkpoint.
 //
 // # Bad nodes
 //
