@@ -48,15 +48,18 @@ func (c *checkpoints) checkFinal() error {
 }
 
 // describeDamage returns the trouble of a job whose hosts report damage, or "".
-func describeDamage(reports map[int]message.Report) string {
+func describeDamage(reports map[int]message.Report, hasBucket bool) string {
 	for _, index := range slices.Sorted(maps.Keys(reports)) {
-		d, where, how := reports[index].Damage, "", "stop the flow, and delete this one"
-		if d.Host != "" {
-			where, how = " on node "+d.Host, "and delete this one"
+		d, where := reports[index].Damage, ""
+		remedy := "take a new savepoint, stop the flow, and delete this one (checkpoints delete -force)"
+		switch {
+		case d.Host != "":
+			where, remedy = " on node "+d.Host, "take a new savepoint, and delete this one (checkpoints delete -force)"
+		case hasBucket: // from which a deletion would remove the good copy
+			remedy = "stop the flow, move its state directory away, and start it again from its bucket"
 		}
 		if lost := d.Health.Savepoints; len(lost) > 0 {
-			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; take a new savepoint, %s "+
-				"(checkpoints delete -force)", lost[0], where, how)
+			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; %s", lost[0], where, remedy)
 		}
 		if id := d.Health.Latest; id != 0 {
 			return fmt.Sprintf("checkpoint %d is damaged%s; keep the job running until it has completed the next one", id, where)

@@ -98,6 +98,7 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 // emptyJob returns a job without a configuration, a layout and a host.
 func emptyJob(g *plan.Graph, cfg Config) *Job {
 	j := &Job{graph: g, stats: newJobStats(g.Flow, cfg.Events), ended: make(chan struct{})}
+	j.stats.hasBucket = cfg.Bucket != nil
 	j.tuning = newTuning(j)
 	j.draining, j.drain = context.WithCancel(context.Background())
 	j.canceled, j.cancel = context.WithCancel(context.Background())

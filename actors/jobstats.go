@@ -16,7 +16,8 @@ import (
 
 // jobStats has the stats of a job over all its attempts. It is the [lead.Observer] of the leader.
 type jobStats struct {
-	events Events
+	events    Events
+	hasBucket bool
 
 	mu  sync.Mutex
 	job stats.Job // without the stats that Snapshot adds
@@ -249,7 +250,7 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 		s.Waits[i].Lasted = max(0, now.Sub(s.Waits[i].Since))
 	}
 	s.Trouble = cmp.Or(s.LongestWait(), s.Trouble, s.BadRows(), j.scattered, s.Checkpoints.Overdue(),
-		describeDamage(j.reports))
+		describeDamage(j.reports, j.hasBucket))
 	j.past.Observe(now, &s)
 	return s
 }
