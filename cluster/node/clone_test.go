@@ -157,7 +157,8 @@ func TestOutdatedCopy(t *testing.T) {
 		tc.copyDir("image", "c")
 		dir := tc.start("c", joining).stateDir("x", tc.nodes["a"].control.State().Jobs["x"].Identity)
 		tc.awaitReady()
-		checkRefused(t, errOf(tc.trySubmit("a", "x", "count", -1)), connect.CodeFailedPrecondition, "outdated copy", dir)
+		_, err := tc.trySubmit("a", "x", "count", -1)
+		checkRefused(t, err, connect.CodeFailedPrecondition, "outdated copy", dir)
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,8 @@ func testForgottenJobsFreeMemory(t *testing.T) {
 	}
 	few, many := after(10), after(long.Cases(15, 15, 1000))
 	t.Logf("after 10 jobs: %+v; after %d: %+v", few, jobs, many)
-	if 5*many.HeapKiB > 6*few.HeapKiB || 5*many.Descriptors > 6*few.Descriptors || 5*many.Goroutines > 6*few.Goroutines {
+	if 5*many.HeapKiB > 6*few.HeapKiB || 5*many.Descriptors > 6*few.Descriptors ||
+		5*many.Goroutines > 6*few.Goroutines {
 		t.Error("the process has grown by more than a fifth")
 	}
 }

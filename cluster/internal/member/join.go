@@ -43,7 +43,7 @@ func (l *List) keepConnected() {
 	}
 }
 
-// forgetAddresses deletes what is kept by address for nodes that the list no longer remembers.
+// forgetAddresses deletes the addresses and problems of nodes that the list no longer remembers.
 func (l *List) forgetAddresses() {
 	known := map[string]bool{}
 	for _, a := range l.view.missing(l.config.Join) {

@@ -128,7 +128,7 @@ func (v *view) forget(name string) bool {
 // A savedNode is a node in the file of the known ones.
 type savedNode struct {
 	Node
-	Seen time.Time `json:",omitzero"` // so that a restart does not begin the search for a node anew
+	Seen time.Time `json:",omitzero"` // so that a restart does not extend the search for a node
 }
 
 // save encodes the other nodes for restore.

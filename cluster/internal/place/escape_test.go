@@ -54,7 +54,8 @@ func TestBarredNode(t *testing.T) {
 	if c, _ := NextChange(j, all, true); c.Remove != "n2" {
 		t.Errorf("got the change %+v, want n2 to leave", c)
 	}
-	if first := BarTime(j, all[2], 0); first == 0 || BarTime(j, all[2], 1) != 2*first || BarTime(j, all[2], 99) < first {
+	first := BarTime(j, all[2], 0)
+	if first == 0 || BarTime(j, all[2], 1) != 2*first || BarTime(j, all[2], 99) < first {
 		t.Errorf("the bar lasts for %v, and does not grow", first)
 	}
 
