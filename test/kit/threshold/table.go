@@ -19,6 +19,10 @@ var table = map[string][]int64{
 	"state.kept-items":       {usual, 1},
 	"state.log-span":         {usual, 3},
 
+	"file.max-cuts":   {usual, usual, 1},
+	"file.max-open":   {usual, 1},
+	"file.max-pieces": {usual, 3},
+
 	"changes.gone-keys":   {usual, 2},
 	"process.cached-rows": {usual, 0},
 	"steps.min-given-up":  {usual, 1},
