@@ -28,7 +28,7 @@ func (s *source) listFollowed(ctx context.Context) ([]operator.Split, error) {
 	}
 
 	switch path := paths.Absolute(s.path); {
-	case len(splits) > 0:
+	case s.followed().Listed() > 0:
 		s.awaited.set("", false)
 	case s.followed().Matched() > 0:
 		s.awaited.set(fmt.Sprintf("a first record with a line end in %q", path), false)

@@ -17,6 +17,9 @@ func (s *source) DescribeSplit(of operator.Split, offset []byte) (name, position
 	if err != nil {
 		return "", ""
 	}
+	if p.IsNote() {
+		return "list of missing files", ""
+	}
 	name = p.Path
 	if p.From > 0 {
 		name += " from " + roughSize(p.From)

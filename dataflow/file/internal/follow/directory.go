@@ -143,6 +143,20 @@ func (c contents) open(p split.Piece) (*os.File, error) {
 	return nil, nil
 }
 
+// inode returns the number of the directory's inode, or 0 if that is unknown.
+func (d *directory) inode() (number uint64) {
+	if info, err := os.Stat(d.path + "."); err == nil {
+		number, _ = inode(info)
+	}
+	return number
+}
+
+// isEmptied reports whether the latest reading has found nothing in the very directory that had a piece. A mount point
+// without its file system has another inode.
+func (d *directory) isEmptied(p split.Piece) bool {
+	return d.latest().empty && p.DirInode != 0 && d.inode() == p.DirInode
+}
+
 // isComplete reads the directory and reports whether a file that is not in it was removed. An empty
 // directory may be a mount point without its file system. If the directory itself was removed, the
 // one above it decides, up to root.

@@ -58,7 +58,7 @@ type state struct {
 	bases      map[string]*base
 	inspected  map[string]inspection // by path
 	suspects   map[string]suspect    // by ID
-	ignored    map[string]bool       // IDs of rotated files that do not belong to the path
+	ignored    map[string]string     // from the IDs of rotated files that are older than the source, to their bases
 	searchedAt time.Time             // time of the latest search for missing files
 	forgotten  []string              // IDs for the next call of Forgotten
 	round      round
@@ -85,7 +85,7 @@ func New(cfg Config) *Files {
 func newState() state {
 	return state{
 		bases: map[string]*base{}, inspected: map[string]inspection{},
-		suspects: map[string]suspect{}, ignored: map[string]bool{},
+		suspects: map[string]suspect{}, ignored: map[string]string{},
 	}
 }
 
@@ -129,6 +129,9 @@ func (f *Files) Splits(ctx context.Context) ([]operator.Split, error) {
 
 // Matched returns the number of files that the latest call of Splits has found at the path, with or without a record.
 func (f *Files) Matched() int { return len(f.round.found.Files) }
+
+// Listed returns the number of files among the splits of the latest call of Splits.
+func (f *Files) Listed() int { return len(f.round.listed) }
 
 func (f *Files) list(ctx context.Context) ([]operator.Split, operator.Unlisted) {
 	r, now := &f.round, f.cfg.Watch.Now()
@@ -211,6 +214,7 @@ func (f *Files) listPiece(
 		} else if wait {
 			return nil
 		}
+		p.DirInode = f.registry.dirs.of(p.Path).inode()
 		if listed, err = f.registry.add(id, p, f.inspected[p.Path].prefixes); err != nil {
 			return operator.Unlisted{err}
 		}

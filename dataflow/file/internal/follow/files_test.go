@@ -135,7 +135,7 @@ func TestFilesComeAndGo(t *testing.T) {
 	remembered := func() int {
 		r := f.registry
 		return len(r.pieces) + len(r.byRecord) + len(r.byPath) + len(r.copies) +
-			len(f.bases) + len(f.inspected) + len(f.ignored) + len(f.suspects)
+			len(f.bases) + len(f.inspected) + len(f.ignored) + len(f.suspects) + len(r.notes.byID) + len(r.notes.missing)
 	}
 	before := remembered()
 
@@ -153,17 +153,46 @@ func TestFilesComeAndGo(t *testing.T) {
 		}
 
 		forgotten := 0
-		for range 4 {
+		for _, notes := range []int{1, 0, 0, 0} {
 			s.clock = s.clock.Add(forgetAfter / 2)
-			splitsOf(t, f, 1)
+			for _, note := range splitsOf(t, f, 1+notes)[1:] {
+				f.Committed([]operator.Committed{{Split: note, Done: true}})
+			}
 			forgotten += len(f.Forgotten())
 		}
-		if forgotten != 500 {
-			t.Fatalf("%d positions are forgotten, want 500", forgotten)
+		if forgotten != 501 {
+			t.Fatalf("%d positions are forgotten, want 500 and their note", forgotten)
 		}
 	}
 	if after := remembered(); after > before {
 		t.Errorf("Files remembers %d things after 1,500 files, and %d before", after, before)
+	}
+}
+
+// TestRotatedFilesAreForgotten renames a log to a new name every ten minutes, and removes the one before. Most file
+// systems give the next log the inode of the removed one.
+func TestRotatedFilesAreForgotten(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	s := &script{clock: time.Now()}
+	f := newFiles(path, s)
+	for i := range 60 {
+		os.Remove(fmt.Sprint(path, "-", 1000+i-1))
+		os.Rename(path, fmt.Sprint(path, "-", 1000+i))
+		add(t, path, fmt.Sprintln(i))
+		s.clock = s.clock.Add(10 * time.Minute)
+		splits, err := f.Splits(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, split := range splits {
+			f.Committed([]operator.Committed{{Split: split, Done: true}})
+		}
+		if p, _ := split.Parse(splits[0]); p.Created == 0 {
+			return // without times of creation, a reused inode looks like a renamed file
+		}
+	}
+	if r := f.registry; len(r.pieces) > 8 || len(r.notes.byID) > 2 || len(f.inspected) > 2 {
+		t.Errorf("Files remembers %d pieces, %d notes and %d paths", len(r.pieces), len(r.notes.byID), len(f.inspected))
 	}
 }
 

@@ -2,12 +2,14 @@ package follow
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 )
 
@@ -34,16 +36,37 @@ func (f *Files) forget(now time.Time) {
 	f.searchedAt = now
 
 	missing := f.withoutNeeded(f.missingForLong(now))
+	f.round.splits = append(f.round.splits, f.registry.addNote()...)
+	f.forgotten = append(f.forgotten, f.registry.removeNotes()...)
 	for _, e := range missing {
-		delete(f.ignored, e.id)
-		delete(f.suspects, e.id)
 		f.forgotten = append(f.forgotten, e.id)
 	}
 	f.registry.remove(missing)
+	f.forgetPaths(now)
+}
 
+// forgetPaths removes what listings remember of files that are gone, whether these became pieces or not.
+func (f *Files) forgetPaths(now time.Time) {
 	maps.DeleteFunc(f.bases, func(path string, b *base) bool {
 		return !f.round.present[path] && now.Sub(b.changedAt) >= forgetAfter && !f.registry.hasPath(path)
 	})
+	maps.DeleteFunc(f.ignored, func(_, base string) bool { return f.bases[base] == nil })
+	maps.DeleteFunc(f.inspected, func(path string, _ inspection) bool { return !f.round.present[path] && isGone(path) })
+	if len(f.suspects) == 0 {
+		return
+	}
+	exists := map[string]bool{}
+	for _, found := range f.inspected {
+		exists[found.piece.ID()] = true
+	}
+	maps.DeleteFunc(f.suspects, func(id string, s suspect) bool {
+		return !exists[id] && now.Sub(s.since) >= forgetAfter
+	})
+}
+
+func isGone(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // missingForLong returns the pieces whose files have been missing for forgetAfter. A file is not
@@ -57,7 +80,7 @@ func (f *Files) missingForLong(now time.Time) (missing []entry) {
 			if _, ok := isComplete[dir]; !ok {
 				isComplete[dir] = dir.isComplete(f.root(e.piece.Path))
 			}
-			if !isComplete[dir] || f.contains(dir.latest(), e) {
+			if !isComplete[dir] && !dir.isEmptied(e.piece) || f.contains(dir.latest(), e) {
 				since = time.Time{}
 			}
 		}
@@ -75,16 +98,30 @@ func (f *Files) contains(c contents, e unlistedEntry) bool {
 	if c.byInode == nil {
 		return false
 	}
-	for _, number := range append(e.copies, e.piece.Inode) {
-		for _, path := range c.byInode()[number] {
-			// Another piece may have the inode now. Then the path is a base of that piece.
+	for _, file := range append(e.copies, e.piece) {
+		for _, path := range c.byInode()[file.Inode] {
+			// Another file may have the inode now. Then the path is a base of another piece, or the file is younger.
 			b := f.bases[path]
-			if !f.round.present[path] || b == nil || b.piece == e.id || f.registry.originalOf(b.piece) == e.id {
+			if !f.round.present[path] || b == nil {
+				if mayBeAt(path, file) {
+					return true
+				}
+			} else if b.piece == e.id || f.registry.originalOf(b.piece) == e.id {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// mayBeAt reports whether the file at a path may be that of a piece.
+func mayBeAt(path string, p split.Piece) bool {
+	f, err := openPiece(path, p)
+	if f == nil {
+		return err != nil
+	}
+	_ = f.Close() // it was not written
+	return true
 }
 
 // withoutNeeded removes the pieces from missing by which a restart distinguishes old rotated files

@@ -31,6 +31,7 @@ type registry struct {
 	// withoutTime has the IDs of pieces without a time of creation, as in checkpoints of earlier
 	// versions.
 	withoutTime map[inodeAndRecord]string
+	notes       notes
 	reports     operator.Unlisted
 	listing     int  // number of the latest listing
 	restored    bool // there are pieces from a checkpoint, whose files may have changed since
@@ -69,13 +70,17 @@ func (r *registry) reset(positions []operator.Committed) {
 	r.pieces, r.copies = map[string]*entry{}, map[string]string{}
 	r.byRecord, r.byPath = map[uint64][]*entry{}, map[string][]*entry{}
 	r.withoutTime = map[inodeAndRecord]string{}
-	r.reports, r.listing = nil, 0
+	r.notes, r.reports, r.listing = notes{byID: map[string]*note{}}, nil, 0
 	r.scarce.Store(false)
 	r.restored = len(positions) > 0
 	for _, p := range positions {
 		piece, err := split.Parse(p.Split)
 		if err != nil || !piece.IsFollowed() {
 			continue // opening the split returns the error
+		}
+		if piece.IsNote() {
+			r.notes.add(p.Split.ID, piece, p.Done)
+			continue
 		}
 		e := &entry{id: p.Split.ID, piece: piece, split: p.Split, paths: []string{piece.Path}}
 		e.setCommitted(p)
@@ -84,6 +89,7 @@ func (r *registry) reset(positions []operator.Committed) {
 			r.withoutTime[inodeAndRecord{piece.Inode, piece.FirstRecord}] = e.id
 		}
 	}
+	r.restoreMissing()
 }
 
 func (e *entry) setCommitted(p operator.Committed) {
@@ -101,6 +107,8 @@ func (r *registry) setCommitted(positions []operator.Committed) {
 	for _, p := range positions {
 		if e := r.pieces[p.Split.ID]; e != nil {
 			e.setCommitted(p)
+		} else if n := r.notes.byID[p.Split.ID]; n != nil {
+			n.isDurable = p.Done
 		}
 	}
 }
@@ -191,7 +199,7 @@ func removeFrom[K comparable](index map[K][]*entry, key K, e *entry) {
 // An unlistedEntry is an entry whose file is not in the latest listing.
 type unlistedEntry struct {
 	entry
-	copies []uint64 // inodes of the copies
+	copies []split.Piece // with only their inodes and times of creation
 }
 
 // readAndUnlisted returns the pieces that were read to their ends and are not in the latest
@@ -200,11 +208,11 @@ func (r *registry) readAndUnlisted() (all []unlistedEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	copies := map[string][]uint64{}
+	copies := map[string][]split.Piece{}
 	for id, original := range r.copies {
-		var number uint64
-		if _, err := fmt.Sscanf(id, "%x-", &number); err == nil {
-			copies[original] = append(copies[original], number)
+		var c split.Piece
+		if _, err := fmt.Sscanf(id, "%x-%x-", &c.Inode, &c.Created); err == nil {
+			copies[original] = append(copies[original], c)
 		}
 	}
 	for _, e := range r.pieces {

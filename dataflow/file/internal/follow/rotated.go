@@ -146,7 +146,7 @@ func (f *Files) listRotatedFile(ctx context.Context, path, basePath string, now 
 	p, err := f.inspect(ctx, path, info, now)
 	id, known := f.registry.idOf(p)
 	if isOlder && !known {
-		f.ignored[id] = true
+		f.ignored[id] = basePath
 		if b.readBefore == 0 {
 			b.foundOlder = max(b.foundOlder, modified+1)
 		}
@@ -157,7 +157,7 @@ func (f *Files) listRotatedFile(ctx context.Context, path, basePath string, now 
 	switch {
 	case err != nil:
 		errs = operator.Unlisted{err}
-	case p.FirstRecord == 0, known, f.ignored[id], f.registry.originalOf(id) != "":
+	case p.FirstRecord == 0, known, f.ignored[id] != "", f.registry.originalOf(id) != "":
 		return nil
 	default:
 		errs = f.listPiece(ctx, p, id, now, basePath)

@@ -40,7 +40,19 @@ type Piece struct {
 	// CopyOf is the ID of another piece that has the whole text of this one.
 	CopyOf string      `json:"Of,omitempty"`
 	Format text.Format `json:"Packing"` // files that are not plain are one piece
+
+	// DirInode is the inode of the directory in which a followed file was found; 0 if unknown.
+	DirInode uint64 `json:"Dir,omitempty"`
+	// Missing belongs to a piece that is a note and no file. It has the IDs of other pieces, by the time since which
+	// their files have been missing, in seconds since 1970.
+	Missing map[int64][]string `json:",omitempty"`
 }
+
+// CopyOfNothing is the CopyOf of a note.
+const CopyOfNothing = "nothing"
+
+// IsNote reports whether the piece is a note on missing files.
+func (p Piece) IsNote() bool { return p.CopyOf == CopyOfNothing }
 
 // IsFollowed reports whether the piece is from a source that follows its files.
 func (p Piece) IsFollowed() bool { return p.FirstRecord != 0 }
