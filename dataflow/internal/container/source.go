@@ -79,6 +79,8 @@ type Source struct {
 	selected            selection                 // by the latest listing
 	hidden              map[string]string         // of the latest listing
 	isPartial           bool                      // likewise
+	listings            int                       // in this attempt
+	isConfirming        bool                      // see confirmAfter
 	notes               notes
 }
 
@@ -218,7 +220,7 @@ func (s *Source) Restored(positions []operator.Committed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listed, s.splits, s.listedAt, s.done = map[File][]operator.Split{}, nil, time.Time{}, map[string]*doneSplit{}
-	s.listBegan, s.isPartial = time.Time{}, false
+	s.listBegan, s.isPartial, s.listings, s.isConfirming = time.Time{}, false, 0, false
 	s.restoreNotes(positions)
 	for _, c := range positions {
 		if p, err := parsePayload(c.Split); err == nil && p.Note == nil {
@@ -252,6 +254,16 @@ func (s *Source) noteDone(positions []operator.Committed) {
 // forgetAfter is the number of listings in a row that must lack a file. A store that starts may list too few.
 const forgetAfter = 3
 
+// confirmAfter is the longest time between the first listings of an attempt, while they all lack some file. Checkpoints
+// do not count listings, so a job that restarts more often than it makes three would otherwise forget nothing.
+const confirmAfter = time.Minute
+
+// isListingDue reports whether the latest listing is too old. The caller holds the lock.
+func (s *Source) isListingDue() bool {
+	age := time.Since(s.listedAt)
+	return s.isPartial || age >= s.Every || s.isConfirming && age >= confirmAfter
+}
+
 // Forgotten returns the finished splits whose files have left the store or are closed.
 func (s *Source) Forgotten() (ids []string) {
 	s.mu.Lock()
@@ -268,7 +280,7 @@ func (s *Source) Forgotten() (ids []string) {
 // Splits lists the files, unless the latest listing is recent.
 func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	s.mu.Lock()
-	known, splits, isDue := s.listed, s.splits, s.isPartial || time.Since(s.listedAt) >= s.Every
+	known, splits, isDue := s.listed, s.splits, s.isListingDue()
 	isFirst, log := s.listedAt.IsZero(), s.site.Log
 	var added []operator.Split
 	if w := s.window(); w != nil && isDue {
@@ -372,11 +384,13 @@ func (s *Source) noteListing(
 		maps.Copy(s.listed, listed)
 		return
 	}
-	s.listed = listed
+	s.listed, s.listings, s.isConfirming = listed, s.listings+1, false
 	for _, d := range s.done {
 		d.missed++
 		if listed[d.file] != nil {
 			d.missed = 0
+		} else if d.missed == s.listings && d.missed < forgetAfter {
+			s.isConfirming = true
 		}
 	}
 }
