@@ -3,6 +3,7 @@ package scan
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -68,13 +69,17 @@ func (s *Scanner) Fail(file string, err error) {
 	s.failures[journal.KeyOf(file)] = failure{err, s.Watch.Now()}
 }
 
+// forgetFailures removes the failures that are over, also those of files that no listing will find again.
+func (s *Scanner) forgetFailures() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.Watch.Now()
+	maps.DeleteFunc(s.failures, func(_ journal.Key, f failure) bool { return now.Sub(f.at) >= retryFailed })
+}
+
 // recentFailure returns the error that was passed to Fail, until the file is to be tried again.
 func (s *Scanner) recentFailure(file string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := journal.KeyOf(file)
-	if f, ok := s.failures[key]; ok && s.Watch.Now().Sub(f.at) >= retryFailed {
-		delete(s.failures, key)
-	}
-	return s.failures[key].err
+	return s.failures[journal.KeyOf(file)].err
 }

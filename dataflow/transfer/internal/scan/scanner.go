@@ -100,6 +100,7 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 	if s.Journal.IsLarge(s.files) {
 		l.present = map[journal.Key]bool{}
 	}
+	s.forgetFailures()
 	mark := s.Journal.Begin()
 	s.Journal.Advance(journal.VersionAt(s.Watch.Now()))
 	err = l.listDir(ctx, "")
