@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,10 +12,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A token identifies a file that is durable but not yet visible. The token of a transaction is a
@@ -24,19 +25,38 @@ type token struct {
 	Pending, Final string
 	Size           int64
 	CRC            uint32 // Castagnoli checksum of the file
+
+	// Open is the name of a file that may still grow; see [Roll]. Size and CRC are those of its beginning. Pending is
+	// empty then, which makes releases up to 0.5.0 refuse the token.
+	Open    string `json:",omitempty"`
+	Trailer []byte `json:",omitempty"` // ends the open file if it is compressed
+	IsLog   bool   `json:",omitempty"` // the open file has pieces of a format; see [rollPacker]
+	Joined  string `json:",omitempty"` // the name of the log that Pending replaces
+}
+
+// noFiles is the token of a transaction that has turned out to be empty.
+const noFiles = "none"
+
+func (t token) isOpen() bool { return t.Open != "" }
+
+func (t token) hiddenName() string { return cmp.Or(t.Open, t.Pending) }
+
+func (s *sink) finalPath(t token) string {
+	return filepath.Join(s.dir, filepath.FromSlash(t.Dir), t.Final)
 }
 
 func (s *sink) parseTokens(b []byte) (tokens []token, err error) {
+	if string(b) == noFiles {
+		return nil, nil
+	}
 	if err := json.Unmarshal(b, &tokens); err != nil {
 		return nil, fmt.Errorf("commit: token: %w", err)
 	}
 	for i := range tokens {
 		t := &tokens[i]
 		t.Pending, t.Final = s.restoreName(".", t.Pending), s.restoreName("", t.Final)
-		pending, ok1 := s.parseName(t.Pending)
-		final, ok2 := s.parseName(t.Final)
-		ok3 := t.Dir == "" || s.partition != nil && isPartitionDir(t.Dir)
-		if !ok1 || !ok2 || !ok3 || !pending.isPending || final.isPending || t.Size < 0 {
+		t.Open, t.Joined = s.restoreName(".", t.Open), s.restoreName(".", t.Joined)
+		if !s.canCommit(*t) {
 			tokens = nil
 			break
 		}
@@ -49,6 +69,16 @@ func (s *sink) parseTokens(b []byte) (tokens []token, err error) {
 	return tokens, nil
 }
 
+// canCommit reports whether a token has names and a format that the sink writes.
+func (s *sink) canCommit(t token) bool {
+	isName := func(name string, isPending bool) bool {
+		n, ok := s.parseName(name)
+		return ok && n.isPending == isPending
+	}
+	return isName(t.hiddenName(), true) && isName(t.Final, false) && (t.Joined == "" || isName(t.Joined, true)) &&
+		(t.Dir == "" || s.partition != nil && isPartitionDir(t.Dir)) && t.Size >= 0 && (!t.IsLog || s.format != nil)
+}
+
 // restoreName returns the name in a token with the bytes of the sink's base. JSON has replaced each
 // byte that is not UTF-8, as a conversion to runes does.
 func (s *sink) restoreName(prefix, name string) string {
@@ -58,7 +88,8 @@ func (s *sink) restoreName(prefix, name string) string {
 	return name
 }
 
-// CheckToken returns an error unless the files of a transaction belong to the sink and exist.
+// CheckToken returns an error unless the files of a transaction belong to the sink and exist. It does not look for
+// open files, which a later token may have finished; see [sink.checkOpen].
 func (s *sink) CheckToken(b []byte) error {
 	if s.stdout != nil {
 		return nil
@@ -69,12 +100,7 @@ func (s *sink) CheckToken(b []byte) error {
 	}
 
 	for _, t := range tokens {
-		final := filepath.Join(s.dir, filepath.FromSlash(t.Dir), t.Final)
-		_, err := os.Lstat(filepath.Join(s.dir, t.Pending))
-		if errors.Is(err, fs.ErrNotExist) {
-			_, err = os.Lstat(final)
-		}
-		if errors.Is(err, fs.ErrNotExist) {
+		if final := s.finalPath(t); !t.isOpen() && isMissing(s.findPending(t.Pending)) && isMissing(final) {
 			return fmt.Errorf("the checkpoint holds output in %q, which is not there; put it back, or "+
 				"restore the path of the sink", final)
 		}
@@ -83,37 +109,52 @@ func (s *sink) CheckToken(b []byte) error {
 	return nil
 }
 
-// Commit makes the files of a transaction visible under their final names.
-func (s *sink) Commit(_ context.Context, b []byte) error {
+// Commit makes the finished files of a transaction visible under their final names.
+func (s *sink) Commit(ctx context.Context, b []byte) error {
 	tokens, err := s.parseTokens(b)
 	if err != nil {
 		return err
 	}
+	if err := s.unfinished.update(ctx, tokens); err != nil {
+		return err
+	}
+	tokens = slices.DeleteFunc(tokens, token.isOpen)
 	for _, t := range tokens {
 		if err := s.commitFile(t); err != nil {
 			return err
 		}
 	}
 
-	// The new names in other directories must be durable before the old ones are removed, or a crash
-	// could lose the file. Names in the sink's directory change with one sync, the last one.
-	if err := s.syncPartitions(tokens); err != nil {
-		return err
-	}
+	// The new names must be durable before the last old ones are removed, or a power cut could lose a file. A second
+	// link goes before the sync, because Recover finds it only by the name in the work directory.
+	var obsolete []string
 	for _, t := range tokens {
-		pending := filepath.Join(s.dir, t.Pending)
-		if err := os.Remove(pending); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return s.pathError("commit", pending, err)
+		path, legacy := s.findPending(t.Pending), s.legacyPath(t.Pending)
+		if path != legacy {
+			if err := s.removeFile(legacy); err != nil {
+				return err
+			}
+		}
+		obsolete = append(obsolete, path)
+		if t.Joined != "" {
+			obsolete = append(obsolete, s.pendingPath(t.Joined))
 		}
 	}
-
-	return s.syncDirectory("commit", s.dir)
+	if err := s.syncFinalNames(tokens); err != nil {
+		return err
+	}
+	for _, path := range obsolete {
+		err = errors.Join(err, s.removeFile(path))
+	}
+	return err
 }
+
+var errNameTaken = errors.New("another file has the name; restore the original, or move the file away if it is " +
+	"another flow's")
 
 // commitFile gives a file its final name. It does nothing if an earlier commit has done so.
 func (s *sink) commitFile(t token) error {
-	dir := filepath.Join(s.dir, filepath.FromSlash(t.Dir))
-	pending, final := filepath.Join(s.dir, t.Pending), filepath.Join(dir, t.Final)
+	pending, final := s.findPending(t.Pending), s.finalPath(t)
 	there, err := os.Lstat(final)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s.pathError("commit", final, err)
@@ -128,19 +169,23 @@ func (s *sink) commitFile(t token) error {
 			"missing; restore it, or start over with another state directory"))
 	case there != nil && written == nil && there.Size() == t.Size:
 		return nil // an earlier commit has named it
-	case there != nil && (written == nil || !os.SameFile(there, written)):
-		return s.pathError("commit", final, errors.New("another file has the name; restore the "+
-			"original, or move the file away if it is another flow's"))
-	case there == nil:
-		if t.Dir != "" {
-			if err := os.MkdirAll(dir, 0o777); err != nil {
-				return s.pathError("make directory", dir, err)
-			}
-		}
-		return s.linkFinal(t, pending, final)
+	case there != nil && (written == nil || !os.SameFile(there, written) && t.verify(final) != nil):
+		return s.pathError("commit", final, errNameTaken) // not just a copy of the directory without its links
 	}
 
-	return nil // an earlier commit has named it, but not yet removed the old name
+	name, _ := s.parseName(t.Final)
+	if err := s.raiseMark(name.number); err != nil {
+		return err
+	}
+	if there != nil {
+		return nil // an earlier commit has named it, but not yet removed the old name
+	}
+	if dir := filepath.Dir(final); t.Dir != "" {
+		if err := os.MkdirAll(dir, 0o777); err != nil {
+			return s.pathError("make directory", dir, err)
+		}
+	}
+	return s.linkFinal(t, pending, final)
 }
 
 // linkFinal gives a file its final name, which no other file may have.
@@ -157,7 +202,10 @@ func (s *sink) linkFinal(t token, pending, final string) error {
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		return s.pathError("commit", final, ignoreIfRenamed(err, was, final))
 	}
-	// Some file systems have no hard links.
+	// Some file systems have no hard links. No pending name stays there, so the mark must be durable first.
+	if err := s.syncDirectory("commit", s.workDir()); err != nil {
+		return err
+	}
 	return s.pathError("commit", final, renameFile(pending, final))
 }
 
@@ -192,9 +240,12 @@ func (t token) verify(path string) error {
 		return err
 	}
 	defer f.Close()
+	return t.verifyContent(f)
+}
 
+func (t token) verifyContent(r io.Reader) error {
 	sum := crc32.New(castagnoli)
-	n, err := io.Copy(sum, f)
+	n, err := io.Copy(sum, r)
 	if err == nil && (n != t.Size || sum.Sum32() != t.CRC) {
 		err = fmt.Errorf("the file has changed since it was written: %d bytes with checksum %08x, "+
 			"want %d with %08x; restore it, or start over with another state directory",
@@ -203,46 +254,11 @@ func (t token) verify(path string) error {
 	return err
 }
 
-// Recover makes the run the owner of the directory and removes the files of transactions that were
-// never committed. The files of later attempts stay.
-func (s *sink) Recover(_ context.Context, r operator.Recovery) error {
-	if s.stdout != nil {
-		return nil
-	}
-	if err := s.takeOver(r); err != nil {
-		return err
-	}
-
-	names, err := s.listFiles(s.dir, false)
-	if err != nil {
-		return err
-	}
-	removed := false
-	for _, n := range names {
-		if !n.isPending || r.Generation > 0 && n.generation > r.Generation {
-			continue
-		}
-		if err := os.Remove(n.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return s.pathError("remove", n.path, err)
-		}
-		removed = true
-	}
-
-	if !removed {
-		return nil
-	}
-	return s.syncDirectory("recover", s.dir)
-}
-
-// syncPartitions syncs the directories of files in partitions, and those above them up to the
-// sink's directory.
-func (s *sink) syncPartitions(tokens []token) error {
+// syncFinalNames syncs the directories of files, and those above them up to the sink's directory.
+func (s *sink) syncFinalNames(tokens []token) error {
 	synced := map[string]bool{}
 	for _, t := range tokens {
-		if t.Dir == "" {
-			continue
-		}
-		for dir := t.Dir; !synced[dir]; dir = path.Dir(dir) { // up to ".", which is above itself
+		for dir := path.Clean(t.Dir); !synced[dir]; dir = path.Dir(dir) { // up to ".", which is above itself
 			if err := s.syncDirectory("commit", filepath.Join(s.dir, filepath.FromSlash(dir))); err != nil {
 				return err
 			}

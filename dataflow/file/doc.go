@@ -152,12 +152,14 @@
 //
 //	out/hourly-<generation>-<checkpoint>-<subtask>.jsonl
 //
-// The pattern hourly*.jsonl matches all of them. A longer interval of checkpoints gives fewer
-// files. The generation numbers the attempts of the flow; on a cluster, each epoch of the job adds
-// 4294967296 to it.
+// The pattern hourly*.jsonl matches all of them. [Roll] gives fewer files. The generation numbers
+// the attempts of the flow; on a cluster, each epoch of the job adds 4294967296 to it.
 //
-// Until its checkpoint has committed, a file is hidden, as .hourly-….jsonl.pending. Then it gets
-// its name in one step. A visible file is complete, and the file and its name are synced to disk.
+// Until its checkpoint has committed, a file is hidden, as .hourly-….jsonl.pending in the directory
+// .hourly.jsonl.work. A start lists only that directory, unless it goes back to an older checkpoint,
+// or follows another run or a release up to 0.5.0. The commit gives the file its name in one step.
+// A visible file is complete, and the file and its name are synced to disk.
+//
 // The sink overwrites no file, and removes only hidden files with its own names. The hidden file
 // .hourly.jsonl.owner names the flow and state directory that the output belongs to. A run of
 // another flow or state directory is refused before it changes anything. Each path must have only
@@ -170,7 +172,7 @@
 //	})
 //
 // This writes out/bids/dt=2015-07-15/hm=00-00/bids-<generation>-<checkpoint>-<subtask>.jsonl and so
-// on. Hidden files are in out/bids itself, so that a directory appears together with its first
+// on. Hidden files are in no partition, so that a directory appears together with its first
 // file. The files of a checkpoint appear one after another, each complete.
 //
 // [Partition] and [WriteJSONTo] escape % and the names that readers would skip: .a becomes %2Ea. Readers do not

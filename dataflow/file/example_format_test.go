@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
@@ -112,4 +113,19 @@ func ExamplePartition() {
 	// Output:
 	// towns/Lund .csv "Town;Name\nLund;Bo\nLund;Tira\n"
 	// towns/Ulm .csv "Town;Name\nUlm;Rex\n"
+}
+
+// A file ends when it has 12 bytes, or after ten minutes. The end of the input finishes the last one.
+func ExampleRoll() {
+	type dog struct{ Name string }
+	dir, _ := os.MkdirTemp("", "dogs")
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		dogs := dataflowtest.FromSlice(g, "dogs", []dog{{"Bo"}, {"Rex"}, {"Luna"}, {"Max"}, {"Pip"}})
+		file.WriteCSV(dogs, "out", dir+"/dogs", file.Roll(12, 10*time.Minute))
+	})
+	printFiles(dir, "dogs-*.csv")
+	// Output:
+	// . .csv "Name\nBo\nRex\n"
+	// . .csv "Name\nLuna\nMax\n"
+	// . .csv "Name\nPip\n"
 }

@@ -37,6 +37,9 @@ func TestForgotten(t *testing.T) {
 		"removed with its directory": {func(dir string) {
 			os.RemoveAll(filepath.Join(dir, "sub"))
 		}, nil, 1},
+		"removed from a directory that stays empty": {func(dir string) {
+			os.Remove(filepath.Join(dir, "sub", "c.log"))
+		}, nil, 1},
 		"renamed": {func(dir string) {
 			move(t, filepath.Join(dir, "a.log"), filepath.Join(dir, "a.old"))
 		}, nil, 0},
@@ -93,5 +96,49 @@ func TestForgotten(t *testing.T) {
 		if len(p.out) > 0 {
 			t.Errorf("%s: after a restart %q were read again", name, p.out)
 		}
+	}
+}
+
+// TestForgottenAcrossRestarts restarts every 18 minutes. A file that comes back in between begins its hour anew.
+func TestForgottenAcrossRestarts(t *testing.T) {
+	dir, away := t.TempDir(), filepath.Join(t.TempDir(), "b.log")
+	for _, name := range []string{"a.log", "b.log", "c.log"} {
+		appendTo(t, filepath.Join(dir, name), name+"\n")
+	}
+	p, clock := followingAt(t, dir)
+	clock.clock = time.Now()
+	p.readAll()
+	noError(t, os.Remove(filepath.Join(dir, "a.log")))
+	move(t, filepath.Join(dir, "b.log"), away)
+	for range 2 {
+		clock.clock = clock.clock.Add(time.Minute)
+		p.readAll()
+	}
+
+	for run, want := range []string{"abc", "abc", "abc", "bc", "bc", "c", "c", "c"} {
+		p.changeWhileDown(func() {
+			switch run {
+			case 1:
+				move(t, away, filepath.Join(dir, "b.log"))
+			case 2:
+				move(t, filepath.Join(dir, "b.log"), away)
+			}
+		})
+		for _, id := range p.advance(clock, 18*time.Minute) {
+			delete(p.splits, id)
+			p.order = slices.DeleteFunc(p.order, func(other string) bool { return other == id })
+		}
+		got := ""
+		for _, c := range p.durable {
+			if name, _ := p.source.DescribeSplit(c.Split, nil); filepath.Ext(name) == ".log" {
+				got += filepath.Base(name)[:1]
+			}
+		}
+		if got != want {
+			t.Errorf("after run %d the checkpoint has the files %s, want %s", run, got, want)
+		}
+	}
+	if len(p.durable) != 1 || len(p.out) != 3 {
+		t.Errorf("%d splits are left and %q were read, want one split and each line once", len(p.durable), p.out)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// An output is one subtask of a sink: a [writer] or a [printer].
+// An output is one subtask of a sink, such as a [writer], a [packer] or a [printer].
 type output interface {
 	// write writes the first n records of a batch.
 	write(b batch, n int) error

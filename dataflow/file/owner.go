@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
@@ -22,11 +23,17 @@ import (
 // it. The number of a checkpoint would not be enough, because numbers start again with each state
 // directory.
 type owner struct {
-	Flow, State, Step string
+	Flow, State string
+	// One of these is the name of the step. Releases up to 0.5.0 know only Step, and rewrite the file when they start
+	// unless it is their step. So Sink proves that none of them has run since the work directory was complete.
+	Step, Sink string `json:",omitempty"`
 }
 
+func ownerOf(r operator.Recovery) owner { return owner{Flow: r.Flow, State: r.State, Sink: r.Step} }
+
 func (o owner) String() string {
-	return fmt.Sprintf("flow %q, step %q, whose state directory has the identity %s", o.Flow, o.Step, o.State)
+	return fmt.Sprintf("flow %q, step %q, whose state directory has the identity %s",
+		o.Flow, cmp.Or(o.Sink, o.Step), o.State)
 }
 
 func (s *sink) ownerPath(base string) string {
@@ -89,38 +96,70 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		return err
 	}
 	r := t.Recovery()
-	isLatest := !t.GoesBack && (len(t.Kept) == 0 || t.Kept[len(t.Kept)-1] <= t.Restored)
+	isLatest := !t.GoesBack && !goesBack(r)
 	if isLatest && !t.IsOwner && of != nil && of.State == t.State {
 		r.Restored = math.MaxUint64 // later files are those of the process that still runs
+	} else if !s.cfg.local {
+		if err := s.checkTrialOpen(ctx, t); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(s.checkFiles(of, r), s.pathError("write to", s.dir, paths.CheckWritable(s.dir)),
-		s.format.Check(ctx, t))
+		s.pathError("write to", s.workDir(), paths.CheckWritable(s.workDir())), s.format.Check(ctx, t))
 }
 
-// checkFiles returns an error if a file of the given owner must not be mixed with those of the run.
+// goesBack reports whether a run resumes from an older checkpoint than its latest.
+func goesBack(r operator.Recovery) bool { return len(r.Kept) > 0 && r.Kept[len(r.Kept)-1] > r.Restored }
+
+// checkFiles returns an error if a file of the given owner must not be mixed with those of the run. It lists the output
+// only if the work directory cannot rule that out.
 func (s *sink) checkFiles(of *owner, r operator.Recovery) error {
-	names, err := s.listFiles(s.dir, s.partition != nil)
+	w, err := s.readWork()
 	if err != nil {
 		return err
 	}
-	for _, n := range names {
-		switch {
-		case of != nil && of.State != r.State:
-			return s.pathError("open", n.path, fmt.Errorf("the file belongs to another run. If its results are not "+
-				"needed, remove them:\n  %s\nOtherwise write to another path, or continue that run with its state "+
-				"directory (-state). The run is of %v", s.removeCommand(), of))
-		case of == nil && n.isPending:
-			return s.pathError("open", n.path, fmt.Errorf("the file belongs to an unknown, unfinished "+
-				"run; remove that run's output: %s; or write to another path", s.removeCommand()))
-		case n.isDir && !n.isPending && n.number > r.Restored:
-			return s.pathError("open", n.path, errors.New("a directory has the name of a file that the flow "+
-				"will write; move it away, or write to another path"))
-		case !n.isDir && !n.isPending && n.number > r.Restored:
-			return s.pathError("open", n.path, s.repeatError(n, r))
+	if w.isComplete(of) && of.State == r.State && r.Restored > 0 && !goesBack(r) && slices.Max(w.marks) <= r.Restored {
+		return nil
+	}
+	return s.checkListed(of, r, w)
+}
+
+// checkListed is checkFiles with a listing. The error names the first file in the order of paths.
+func (s *sink) checkListed(of *owner, r operator.Recovery, w work) (refusal error) {
+	first := ""
+	check := func(n fileName) {
+		if refusal != nil && n.path > first {
+			return
+		}
+		if err := s.checkFile(n, of, r); err != nil {
+			first, refusal = n.path, s.pathError("open", n.path, err)
 		}
 	}
+	for _, n := range w.pending {
+		check(n)
+	}
+	if err := s.eachFile(s.dir, s.partition != nil, check); err != nil {
+		return err
+	}
+	return refusal
+}
 
-	return nil
+func (s *sink) checkFile(n fileName, of *owner, r operator.Recovery) error {
+	switch {
+	case of != nil && of.State != r.State:
+		return fmt.Errorf("the file belongs to another run. If its results are not "+
+			"needed, remove them:\n  %s\nOtherwise write to another path, or continue that run with its state "+
+			"directory (-state). The run is of %v", s.removeCommand(), of)
+	case of == nil && n.isPending:
+		return fmt.Errorf("the file belongs to an unknown, unfinished "+
+			"run; remove that run's output: %s; or write to another path", s.removeCommand())
+	case n.isPending || n.number <= r.Restored:
+		return nil
+	case n.isDir:
+		return errors.New("a directory has the name of a file that the flow " +
+			"will write; move it away, or write to another path")
+	}
+	return s.repeatError(n, r)
 }
 
 // repeatError explains why a run must not write next to a visible file.
@@ -137,10 +176,12 @@ func (s *sink) repeatError(n fileName, r operator.Recovery) error {
 // removeCommand returns a shell command that removes the sink's files.
 func (s *sink) removeCommand() string {
 	if s.partition != nil {
-		return fmt.Sprintf("find %s -name %s'[0-9]*' -delete", shellQuote(s.dir), shellQuote(s.base+"-"))
+		return fmt.Sprintf("find %s -name %s'[0-9]*' -delete -o -name %s'[0-9]*' -delete",
+			shellQuote(s.dir), shellQuote(s.base+"-"), shellQuote("."+s.base+"-"))
 	}
-	return fmt.Sprintf("rm -f %s[0-9]* %s[0-9]*",
-		shellQuote(filepath.Join(s.dir, s.base+"-")), shellQuote(filepath.Join(s.dir, "."+s.base+"-")))
+	hidden := "." + s.base + "-"
+	return fmt.Sprintf("rm -f %s[0-9]* %s[0-9]* %s[0-9]*", shellQuote(filepath.Join(s.dir, s.base+"-")),
+		shellQuote(s.legacyPath(hidden)), shellQuote(s.pendingPath(hidden)))
 }
 
 // listCommand returns a shell command that lists the visible files of checkpoints after the given
@@ -163,30 +204,35 @@ const unquotedChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234
 // takeOver makes the run the owner of the directory. The previous owner may still be running, even
 // if there are no files. Each run writes its name or file first and then looks for that of the
 // other, so at least one of the two notices; see [sink.checkOwner].
-func (s *sink) takeOver(r operator.Recovery) error {
+// It returns the owner as it is stored now.
+func (s *sink) takeOver(r operator.Recovery) (*owner, error) {
 	if err := durable.MakeDir(s.dir); err != nil {
-		return s.pathError("make directory", s.dir, err)
+		return nil, s.pathError("make directory", s.dir, err)
 	}
 	was, err := s.readOwner()
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	s.stateID = r.State
-	if was != nil && was.State == r.State && was.Step == r.Step {
-		return nil
+	if was != nil && was.State == r.State {
+		return was, nil
 	}
-	if err := s.writeOwner(owner{r.Flow, r.State, r.Step}); err != nil {
-		return err
+	now := ownerOf(r)
+	if err := s.writeOwner(now); err != nil {
+		return nil, err
 	}
 
 	if err := s.checkFiles(was, r); err != nil {
 		if was != nil {
 			err = errors.Join(err, s.writeOwner(*was))
 		}
-		return err
+		return nil, err
 	}
-	return s.checkOwner(r.State)
+	if err := s.checkOwner(r.State); err != nil {
+		return nil, err
+	}
+	return &now, s.removeMarks(s.base) // they count the checkpoints of another run
 }
 
 // writeOwner writes and syncs the hidden file.

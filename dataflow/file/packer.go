@@ -17,9 +17,10 @@ import (
 // A packer is one subtask of a sink with a format. It collects records in a spool, and writes the files of a
 // transaction when that is persisted.
 type packer struct {
-	writer  *writer
-	limit   int      // of spools
-	current *packing // nil until a record is written after Prepare
+	writer     *writer
+	limit      int      // of spools
+	pieceLimit int      // of their pieces, or 0
+	current    *packing // nil until a record is written after Prepare
 }
 
 func newPacker(s *sink, p operator.Place) *packer {
@@ -40,11 +41,12 @@ type packing struct {
 
 func (k *packer) begin() *packing {
 	w := k.writer
-	w.files++
-	scratch := filepath.Join(w.sink.dir, w.sink.pendingName(w.place, w.files)) // so Recover would remove it
+	scratch := w.newPart("").path() // so Recover would remove it
+	spool := container.NewSpool(w.sink.format, k.limit, func() (*os.File, error) { return os.Create(scratch) })
+	spool.PieceLimit = k.pieceLimit
 	return &packing{
 		transaction: transaction{writer: w, byName: map[string]*part{}, byDir: map[string]*part{}},
-		spool:       container.NewSpool(w.sink.format, k.limit, func() (*os.File, error) { return os.Create(scratch) }),
+		spool:       spool,
 		records:     map[*part]*container.Part{},
 	}
 }
@@ -79,10 +81,7 @@ func (k *packer) write(b batch, n int) (err error) {
 
 // add adds the record that v points to.
 func (t *packing) add(v any) (err error) {
-	name := ""
-	if t.writer.sink.partition != nil {
-		name = t.writer.sink.partition(v)
-	}
+	name := t.writer.sink.partitionOf(v)
 	if t.lastOf == nil || name != t.lastName {
 		p := t.byName[name]
 		if p == nil {
@@ -98,19 +97,29 @@ func (t *packing) add(v any) (err error) {
 	return t.spool.Add(t.lastOf, reflect.ValueOf(v).UnsafePointer())
 }
 
-// Prepare ends the current transaction. Partitions whose records were all refused get no file.
+// Prepare ends the current transaction.
 func (k *packer) Prepare(checkpoint uint64) (operator.Prepared, error) {
-	t := k.current
+	t := k.takeCurrent()
 	if t == nil {
 		return nil, nil
 	}
-	k.current = nil
 	t.finalName = k.writer.sink.finalName(k.writer.place, checkpoint)
+	return t, nil
+}
+
+// takeCurrent returns the current transaction, or nil if it has no records. Partitions whose records were all refused
+// get no file.
+func (k *packer) takeCurrent() *packing {
+	t := k.current
+	if t == nil {
+		return nil
+	}
+	k.current = nil
 	t.parts = slices.DeleteFunc(t.parts, func(p *part) bool { return t.records[p].Records == 0 })
 	if len(t.parts) == 0 {
-		return nil, nil
+		return nil
 	}
-	return t, nil
+	return t
 }
 
 // Close discards the records of the current transaction.
@@ -122,10 +131,12 @@ func (k *packer) Close() error {
 	return nil
 }
 
+var errFormatPanicked = errors.New("the format has panicked")
+
 // Persist writes the files, and then persists them as a writer's.
 func (t *packing) Persist(ctx context.Context) ([]byte, error) {
 	if !t.isPacked {
-		t.isPacked, t.failure = true, errors.New("the format has panicked")
+		t.isPacked, t.failure = true, errFormatPanicked
 		t.failure = t.pack()
 	}
 	return t.transaction.Persist(ctx)

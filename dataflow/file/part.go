@@ -9,9 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
+	"slices"
 )
 
 // writeBytes is the size of a part's buffer.
@@ -21,24 +19,40 @@ const writeBytes = 64 << 10
 // compressor and the checksum to the file. A part may be closed and opened again; a compressed file
 // then has several members.
 type part struct {
-	sink       *sink
-	partition  string // directory of the visible file, below the sink's directory
-	name       string
-	file       *os.File // nil while it is closed
-	checksum   hash.Hash32
-	size       int64
-	compressor io.Closer // nil for plain files
-	buf        *bufio.Writer
-	created    bool
-	lastUse    uint64 // value of transaction.uses when the part was last chosen
-	failure    error  // set if written records are missing in the file, which can then not be used
+	sink        *sink
+	partition   string // directory of the visible file, below the sink's directory
+	name        string
+	file        *os.File // nil while it is closed
+	checksum    hash.Hash32
+	size        int64
+	prepared    int64 // size at the latest barrier, with [Roll]
+	compression Compression
+	compressor  compressor // nil for plain files
+	buf         *bufio.Writer
+	created     bool
+	lastUse     uint64 // value of openParts.uses when the part was last chosen
+	failure     error  // set if written records are missing in the file, which can then not be used
 }
 
 func newPart(s *sink, dir, pending string) *part {
-	return &part{sink: s, partition: dir, name: pending, checksum: crc32.New(castagnoli)}
+	return &part{sink: s, partition: dir, name: pending, checksum: crc32.New(castagnoli), compression: s.cfg.compression}
 }
 
-func (p *part) path() string { return filepath.Join(p.sink.dir, p.name) }
+func (p *part) path() string { return filepath.Join(p.sink.workDir(), p.name) }
+
+// token returns the token of a part that is complete.
+func (p *part) token(final string) token {
+	return token{Dir: p.partition, Pending: p.name, Final: final, Size: p.size, CRC: p.checksum.Sum32()}
+}
+
+// openToken returns the token of a part that is flushed, and may get more records.
+func (p *part) openToken(final string) token {
+	t := token{Dir: p.partition, Open: p.name, Final: final, Size: p.size, CRC: p.checksum.Sum32()}
+	if z, ok := p.compressor.(*rollCompressor); ok {
+		t.Trailer = z.trailer()
+	}
+	return t
+}
 
 // open creates the file with a header, or opens it again. It reuses buf unless that is nil.
 func (p *part) open(buf *bufio.Writer, header []byte) (err error) {
@@ -50,7 +64,7 @@ func (p *part) open(buf *bufio.Writer, header []byte) (err error) {
 		return p.sink.pathError("create", p.path(), err)
 	}
 
-	out, err := p.newCompressor(p.sink.cfg.compression)
+	out, err := p.beginMember()
 	if err != nil {
 		return p.sink.pathError("write", p.path(), err)
 	}
@@ -68,20 +82,16 @@ func (p *part) open(buf *bufio.Writer, header []byte) (err error) {
 	return p.sink.pathError("write", p.path(), err)
 }
 
-// newCompressor returns the writer between the buffer and the file.
-func (p *part) newCompressor(c Compression) (io.Writer, error) {
-	switch c {
-	case Gzip:
-		z := gzip.NewWriter((*fileBytes)(p))
-		p.compressor = z
-		return z, nil
-	case Zstd:
-		z, err := zstd.NewWriter((*fileBytes)(p), zstd.WithEncoderConcurrency(1),
-			zstd.WithLowerEncoderMem(true))
-		p.compressor = z
-		return z, err
+// beginMember returns the writer between the buffer and the file.
+func (p *part) beginMember() (_ io.Writer, err error) {
+	out := (*fileBytes)(p)
+	if p.compressor, err = newCompressor(out, p.compression); err != nil || p.compressor == nil {
+		return out, err
 	}
-	return (*fileBytes)(p), nil
+	if p.sink.cfg.rolling != nil && p.sink.format == nil {
+		p.compressor = newRollCompressor(p.compressor, out, p.compression)
+	}
+	return p.compressor, nil
 }
 
 // fileBytes is a part as the writer of its file's bytes.
@@ -101,8 +111,32 @@ func (p *part) write(line []byte) error {
 	return nil
 }
 
-// flush writes buffered records to the file.
+// fill appends what a function writes to a closed part, and syncs it.
+func (p *part) fill(write func(io.Writer) error) error {
+	defer p.closeUnfinished()
+	if err := p.open(nil, nil); err != nil {
+		return err
+	}
+	if err := write(p.buf); err != nil {
+		return p.sink.pathError("write", p.path(), err)
+	}
+	return p.persist()
+}
+
+// flush writes buffered records to the file, and keeps the state of the compressor.
 func (p *part) flush() error {
+	if p.file == nil {
+		return p.failure
+	}
+	err := p.buf.Flush()
+	if err == nil && p.compressor != nil {
+		err = p.compressor.Flush()
+	}
+	return p.sink.pathError("write", p.path(), err)
+}
+
+// endMember writes buffered records to the file, and closes the compressor.
+func (p *part) endMember() error {
 	if err := p.buf.Flush(); err != nil {
 		return err
 	}
@@ -114,7 +148,7 @@ func (p *part) flush() error {
 
 // close closes the file until further records are written, and returns the buffer for another part.
 func (p *part) close() (*bufio.Writer, error) {
-	err := p.flush()
+	err := p.endMember()
 	err = p.sink.pathError("write", p.path(), errors.Join(err, p.file.Close()))
 	buf := p.buf
 	p.file, p.compressor, p.buf, p.failure = nil, nil, nil, err
@@ -130,7 +164,7 @@ func (p *part) persist() (err error) {
 	}
 	// The file is closed if there are many partitions, or if an earlier call has synced it.
 	if p.file != nil {
-		err = p.flush()
+		err = p.endMember()
 	} else if p.file, err = os.OpenFile(p.path(), os.O_WRONLY, 0); err != nil {
 		return p.sink.pathError("write", p.path(), err)
 	}
@@ -163,5 +197,48 @@ func (p *part) remove() error {
 		}
 		err = errors.Join(err, p.sink.pathError("discard", p.path(), removed))
 	}
+	return err
+}
+
+// openParts has the parts that have a descriptor and a buffer.
+type openParts struct {
+	parts []*part
+	uses  uint64 // counts changes from one part to another; see part.lastUse
+}
+
+// use opens a part if it is closed. If the writer has too many open, it closes the one that was not used for longest.
+func (o *openParts) use(p *part, w *writer) error {
+	o.uses++
+	p.lastUse = o.uses
+	if p.file != nil {
+		return nil
+	}
+
+	if len(o.parts) < w.openFiles {
+		o.parts = append(o.parts, p)
+		return p.open(nil, w.header)
+	}
+	oldest := 0
+	for i, other := range o.parts {
+		if other.lastUse < o.parts[oldest].lastUse {
+			oldest = i
+		}
+	}
+
+	buf, err := o.parts[oldest].close()
+	o.parts[oldest] = p
+	if err != nil {
+		return err
+	}
+	return p.open(buf, w.header)
+}
+
+// close closes a part if it is open.
+func (o *openParts) close(p *part) error {
+	if p.file == nil {
+		return p.failure
+	}
+	o.parts = slices.DeleteFunc(o.parts, func(other *part) bool { return other == p })
+	_, err := p.close()
 	return err
 }

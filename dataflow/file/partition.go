@@ -23,6 +23,14 @@ func partitionDir(name string, isBinary bool) (string, error) {
 	return joinElements(name, func(e string) string { return container.PlainDir(e, isBinary) })
 }
 
+// partitionOf returns the name of the partition of the record that v points to, or "" if the sink has none.
+func (s *sink) partitionOf(v any) string {
+	if s.partition == nil {
+		return ""
+	}
+	return s.partition(v)
+}
+
 // dirOf is partitionDir for a result of the sink's function. With PartitionBy, it has its escapes already.
 func (s *sink) dirOf(name string) (string, error) {
 	if len(s.levels) > 0 {

@@ -42,12 +42,12 @@ func TestPartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range tree(t, dir) {
-		if !strings.HasPrefix(name, ".") || strings.Contains(name, "/") {
+		if !strings.HasPrefix(name, ".") || !strings.HasPrefix(filepath.Base(name), ".") {
 			t.Errorf("before the commit there is %q, want hidden files only", name)
 		}
 	}
-	if entries, _ := os.ReadDir(dir); len(entries) != 4 {
-		t.Errorf("before the commit there are %v, want four files and no directory", entries)
+	if entries, _ := os.ReadDir(dir); len(entries) != 5 {
+		t.Errorf("before the commit there are %v, want four files and only the work directory", entries)
 	}
 	if err := s.Commit(t.Context(), token); err != nil {
 		t.Fatal(err)
@@ -94,8 +94,8 @@ func TestTokensOutsideDirectory(t *testing.T) {
 		if err := c.sink.Commit(t.Context(), []byte(bad)); err == nil || !strings.Contains(err.Error(), "other names") {
 			t.Errorf("directory %q: got %v, want the token refused", c.dir, err)
 		}
-		if got := tree(t, above); len(got) != 2 {
-			t.Errorf("directory %q: there are %v, want the hidden file and its owner", c.dir, got)
+		if got := tree(t, above); len(got) != 3 {
+			t.Errorf("directory %q: there are %v, want both names of the hidden file, and its owner", c.dir, got)
 		}
 		if err := c.sink.Recover(t.Context(), recovery("run")); err != nil {
 			t.Fatal(err)

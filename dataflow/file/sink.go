@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
-	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -38,6 +38,8 @@ type sink struct {
 	invalid        error         // error in the definition
 	stateID        string        // state directory of the run, set by takeOver
 	site           operator.Site // of the current attempt
+	mark           highWater
+	unfinished     unfinished
 }
 
 var _ interface {
@@ -110,6 +112,11 @@ func (s *sink) checkLength(name string) error {
 	return nil
 }
 
+// checkPendingLength is checkLength for the pending files of a writer, which have the longest names.
+func (s *sink) checkPendingLength(p operator.Place) error {
+	return s.checkLength(filepath.Join(filepath.Base(s.workDir()), s.pendingName(p, 1)))
+}
+
 // Delivery returns Transactional, or AtLeastOnce for standard output.
 func (s *sink) Delivery() operator.Delivery {
 	if s.stdout != nil {
@@ -137,6 +144,8 @@ func (s *sink) Resource() string {
 // Start stores the site for the outputs of an attempt.
 func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.site = site
+	s.mark.reset()
+	s.unfinished.take()
 	if s.format != nil && s.format.Start != nil {
 		return s.format.Start(ctx, site)
 	}
@@ -153,14 +162,19 @@ func (s *sink) open(p operator.Place) (output, error) {
 	if err := s.checkVisible(p.State); err != nil {
 		return nil, err
 	}
-	if err := s.checkLength(s.pendingName(p, 1)); err != nil {
+	if err := s.checkPendingLength(p); err != nil {
 		return nil, operator.Permanent(err) // the numbers may have more digits than at build time
 	}
 
-	if err := durable.MakeDir(s.dir); err != nil {
-		return nil, s.pathError("make directory", s.dir, err)
+	if err := s.makeWorkDir(); err != nil {
+		return nil, err
 	}
-	if s.format != nil {
+	switch rolls := s.cfg.rolling != nil; {
+	case rolls && s.format != nil:
+		return newRollPacker(s, p), nil
+	case rolls:
+		return newRollWriter(s, p), nil
+	case s.format != nil:
 		return newPacker(s, p), nil
 	}
 	return newWriter(s, p), nil
@@ -204,9 +218,9 @@ func remedyFor(err error) string {
 // A fileName is the parsed name of a sink's file.
 type fileName struct {
 	path       string
+	base       string
 	generation uint64
 	number     uint64 // of the writer's transaction while the file is pending, and then of the checkpoint
-	subtask    int
 	isPending  bool
 	isDir      bool // it is a directory
 }
@@ -254,50 +268,65 @@ func (s *sink) parseNumbers(n *fileName, name, base string) bool {
 		rest = strings.TrimSuffix(rest, c.suffix())
 	}
 
-	if rest, ok = strings.CutSuffix(rest, s.ext); !ok || !numbersPattern.MatchString(rest) {
-		return false
+	rest, ok = strings.CutSuffix(rest, s.ext)
+	generation, rest, _ := strings.Cut(rest, "-")
+	number, subtask, _ := strings.Cut(rest, "-")
+	parse := func(digits string, least int) uint64 {
+		v, err := strconv.ParseUint(digits, 10, 64)
+		ok = ok && err == nil && len(digits) >= least
+		return v
 	}
-	_, err := fmt.Sscanf(rest, "%d-%d-%d", &n.generation, &n.number, &n.subtask)
-	return err == nil
+	n.base, n.generation, n.number = base, parse(generation, 4), parse(number, 8)
+	parse(subtask, 3)
+	return ok
 }
 
 // setAliases stores former names of the step, so that the sink recognizes files that an earlier
 // version of the flow has written.
 func (s *sink) setAliases(aliases []string) {
 	if s.namedAfterStep {
-		s.formerBases = aliases
+		s.formerBases = slices.DeleteFunc(slices.Clone(aliases), func(a string) bool { return a == s.base })
 	}
 }
 
-var numbersPattern = regexp.MustCompile(`^\d{4,20}-\d{8,20}-\d{3,9}$`)
-
-// listFiles returns the sink's files in a directory and, with deep, in the visible directories
-// below it.
-func (s *sink) listFiles(dir string, deep bool) (names []fileName, err error) {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, s.pathError("list", dir, err)
-	}
-
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
+// eachFile calls f with the sink's files in a directory and, with deep, in the visible directories below it.
+func (s *sink) eachFile(dir string, deep bool, f func(fileName)) error {
+	return s.eachEntry(dir, func(e fs.DirEntry) error {
 		if deep && e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
-			below, err := s.listFiles(path, true)
-			if err != nil {
-				return nil, err
-			}
-			names = append(names, below...)
+			return s.eachFile(filepath.Join(dir, e.Name()), true, f)
 		}
-
 		if n, ok := s.parseName(e.Name()); ok && (e.Type().IsRegular() || e.IsDir() && !deep) {
-			n.path, n.isDir = path, e.IsDir()
-			names = append(names, n)
+			n.path, n.isDir = filepath.Join(dir, e.Name()), e.IsDir()
+			f(n)
+		}
+		return nil
+	})
+}
+
+// eachEntry calls f with the entries of a directory, if that exists. It does not sort them, because millions of names
+// may not fit in memory.
+func (s *sink) eachEntry(dir string, f func(fs.DirEntry) error) error {
+	d, err := os.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return s.pathError("list", dir, err)
+	}
+	defer d.Close()
+
+	for {
+		entries, err := d.ReadDir(1024)
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return s.pathError("list", dir, err)
+		}
+		for _, e := range entries {
+			if err := f(e); err != nil {
+				return err
+			}
 		}
 	}
-
-	return names, nil
 }
 
 // Keeps implements [operator.Keeper]. Checkpoints have only the names of the latest files; see [sink.CheckToken].

@@ -93,12 +93,12 @@ func visibleLines(t testing.TB, dir string) (lines, hidden []string) {
 	return lines, hidden
 }
 
-// tree returns the text of all files below a directory, by relative path.
+// tree returns the text of all files below a directory, by relative path. It leaves out the marks of sinks.
 func tree(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), markPrefix) {
 			return err
 		}
 		text, err := os.ReadFile(path)
@@ -334,7 +334,8 @@ func TestCommitErrors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pending, final := filepath.Join(dir, tokens[0].Pending), filepath.Join(dir, tokens[0].Final)
+		pending, final := s.pendingPath(tokens[0].Pending), filepath.Join(dir, tokens[0].Final)
+		noError(t, os.Remove(s.legacyPath(tokens[0].Pending)))
 		c.spoil(pending, final)
 		before, _ := os.ReadFile(final)
 		err = s.Commit(t.Context(), token)
@@ -380,7 +381,7 @@ func TestRecoverLeavesOthersAlone(t *testing.T) {
 	if err := s.writeOwner(owner{State: "mine"}); err != nil {
 		t.Fatal(err)
 	}
-	keep = append(keep, filepath.Base(s.ownerPath(s.base)))
+	keep = append(keep, filepath.Base(s.ownerPath(s.base)), filepath.Base(s.workDir()))
 	if err := s.Recover(t.Context(), of); err != nil {
 		t.Fatal(err)
 	}
@@ -448,7 +449,7 @@ func TestCloseDiscards(t *testing.T) {
 	if err := errors.Join(w.Write(t.Context(), batchOf("a")), w.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if left, _ := os.ReadDir(filepath.Join(dir, "new", "deep")); len(left) > 0 {
+	if left := tree(t, dir); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 }

@@ -136,6 +136,7 @@ func (s *typedSink[T]) Open(_ context.Context, p operator.Place) (dataflow.Write
 
 type typedWriter[T any] struct{ output output }
 
+func (w *typedWriter[T]) Unwrap() any  { return w.output }
 func (w *typedWriter[T]) Close() error { return w.output.Close() }
 
 func (w *typedWriter[T]) Prepare(checkpoint uint64) (operator.Prepared, error) {

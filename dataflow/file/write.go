@@ -27,6 +27,7 @@ type sinkConfig struct {
 	compression Compression
 	openFiles   int
 	local       bool
+	rolling     *rolling // nil if each checkpoint finishes its files
 	csv         plaintext.CSV
 	csvOption   string // name of an option that is an error for other formats; empty if none is set
 }
@@ -177,7 +178,7 @@ func (s *sink) configure(opts []WriteOption) []dataflow.Option {
 		}
 	}
 
-	s.invalid = errors.Join(s.invalid, s.checkCSVOptions(), s.checkFormat())
+	s.invalid = errors.Join(s.invalid, s.checkCSVOptions(), s.checkFormat(), s.checkRolling())
 	if s.cfg.compression < ByContent || s.cfg.compression > Zstd {
 		s.invalid = errors.Join(s.invalid,
 			fmt.Errorf("unknown compression %d", s.cfg.compression))
@@ -188,7 +189,7 @@ func (s *sink) configure(opts []WriteOption) []dataflow.Option {
 	}
 
 	if s.stdout == nil && s.invalid == nil {
-		s.invalid = errors.Join(s.checkLength(s.pendingName(operator.Place{}, 1)),
+		s.invalid = errors.Join(s.checkPendingLength(operator.Place{}),
 			s.checkLength(filepath.Base(s.temporaryOwnerPath(owner{State: sampleStateID}))))
 	}
 	var step plan.Step

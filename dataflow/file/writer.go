@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -17,12 +18,12 @@ type writer struct {
 	place     operator.Place
 	refuser   refuser
 	encoder   encoder
-	header    []byte       // begins each file
-	line      []byte       // the latest record
-	openFiles int          // limits transaction.openParts
-	files     uint64       // number of files so far, which distinguishes their names
-	current   *transaction // nil until a record is written after Prepare
-	hasWarned bool         // of a partition that hides a column
+	header    []byte        // begins each file
+	line      []byte        // the latest record
+	openFiles int           // limits openParts
+	files     atomic.Uint64 // number of files so far, which distinguishes their names
+	current   *transaction  // nil until a record is written after Prepare
+	hasWarned bool          // of a partition that hides a column
 }
 
 func newWriter(s *sink, p operator.Place) *writer {
@@ -33,21 +34,31 @@ func newWriter(s *sink, p operator.Place) *writer {
 	}
 }
 
-// write appends the records to the current transaction. Each is encoded before its file is chosen,
-// so that a refused record leaves neither a part of a line nor an empty file.
-func (w *writer) write(b batch, n int) (err error) {
+// write appends the records to the current transaction.
+func (w *writer) write(b batch, n int) error {
+	if w.current == nil && n > 0 {
+		w.current = &transaction{writer: w, byName: map[string]*part{}, byDir: map[string]*part{}}
+	}
+	return w.encode(b, n, w.current)
+}
+
+// A lineWriter appends the line of the record that v points to, to the file of that record.
+type lineWriter interface {
+	writeLine(v any, line []byte) error
+}
+
+// encode passes on the lines of records. Each is encoded before its file is chosen, so that a refused record leaves
+// neither a part of a line nor an empty file.
+func (w *writer) encode(b batch, n int, to lineWriter) (err error) {
 	i := 0
 	defer blameRecord(&err, b, &i, n)
 	defer operator.Recover(&err)
 
-	if w.current == nil && n > 0 {
-		w.current = &transaction{writer: w, byName: map[string]*part{}, byDir: map[string]*part{}}
-	}
 	for ; i < n; i++ {
 		v := b.at(i)
 		if w.line, err = w.encoder.append(w.line[:0], v); err != nil {
 			err = w.refuser.refuse(b, i, err)
-		} else if err = w.current.write(v, w.line); errors.Is(err, errLongPartition) {
+		} else if err = to.writeLine(v, w.line); errors.Is(err, errLongPartition) {
 			err = w.refuser.refuse(b, i, err)
 		} else if err != nil {
 			err = operator.Errorf("%w, at record %s", operator.Conceal(err, v), operator.Quote(recordAt(b, i)))
@@ -83,6 +94,40 @@ func (w *writer) Close() (err error) {
 	return err
 }
 
+// admitPartition returns the directory of a partition that follows a number of others within one checkpoint.
+func (w *writer) admitPartition(name string, others int) (dir string, err error) {
+	s := w.sink
+	if dir, err = s.dirOf(name); err != nil {
+		return "", err
+	}
+	if others >= maxParts {
+		return "", fmt.Errorf("step %q: write: more than %d partitions within one checkpoint; use "+
+			"a function with fewer distinct names", s.step, maxParts)
+	}
+	if !w.hasWarned {
+		w.hasWarned = s.logHiding(dir)
+	}
+	return dir, nil
+}
+
+// newPart returns a part with a new name. Any goroutine may call it.
+func (w *writer) newPart(dir string) *part {
+	return newPart(w.sink, dir, w.sink.pendingName(w.place, w.files.Add(1)))
+}
+
+// seal makes the names of synced files durable, and returns the token of their transaction. Any goroutine may call it.
+func (w *writer) seal(tokens []token, hasNewFiles bool) ([]byte, error) {
+	if hasNewFiles {
+		if err := w.sink.syncDirectory("write", w.sink.workDir()); err != nil {
+			return nil, err
+		}
+	}
+	if err := w.sink.checkOwner(w.place.State); err != nil {
+		return nil, err
+	}
+	return json.Marshal(tokens)
+}
+
 // defaultOpenFiles is the number of files that a transaction keeps open.
 const defaultOpenFiles = 16
 
@@ -102,13 +147,11 @@ type transaction struct {
 	byDir     map[string]*part
 	lastName  string // result of the partition function for the previous record
 	lastPart  *part
-	openParts []*part
-	uses      uint64 // counts changes from one part to another; see part.lastUse
-	failure   error  // set by Persist if written records are missing in the files
+	openParts openParts
+	failure   error // set by Persist if written records are missing in the files
 }
 
-// write appends the line of a record to its part.
-func (t *transaction) write(v any, line []byte) error {
+func (t *transaction) writeLine(v any, line []byte) error {
 	p, err := t.partOf(v)
 	if err != nil {
 		return err
@@ -118,10 +161,7 @@ func (t *transaction) write(v any, line []byte) error {
 
 // partOf returns the open part to which a record belongs.
 func (t *transaction) partOf(v any) (*part, error) {
-	name := ""
-	if t.writer.sink.partition != nil {
-		name = t.writer.sink.partition(v)
-	}
+	name := t.writer.sink.partitionOf(v)
 
 	// Most records belong to the partition of the previous one.
 	if t.lastPart != nil && name == t.lastName {
@@ -137,7 +177,7 @@ func (t *transaction) partOf(v any) (*part, error) {
 		}
 	}
 
-	if err := t.ensureOpen(p); err != nil {
+	if err := t.openParts.use(p, t.writer); err != nil {
 		return nil, err
 	}
 	t.lastName, t.lastPart = name, p
@@ -146,56 +186,18 @@ func (t *transaction) partOf(v any) (*part, error) {
 
 // partNamed returns the part of a partition whose name is not in byName yet.
 func (t *transaction) partNamed(name string) (*part, error) {
-	s := t.writer.sink
-	dir, err := s.dirOf(name)
+	dir, err := t.writer.admitPartition(name, len(t.byName))
 	if err != nil {
 		return nil, err
 	}
-
-	if len(t.byName) >= maxParts {
-		return nil, fmt.Errorf("step %q: write: more than %d partitions within one checkpoint; use "+
-			"a function with fewer distinct names", s.step, maxParts)
-	}
-	if !t.writer.hasWarned {
-		t.writer.hasWarned = s.logHiding(dir)
-	}
 	p := t.byDir[dir]
 	if p == nil {
-		t.writer.files++
-		p = newPart(s, dir, s.pendingName(t.writer.place, t.writer.files))
+		p = t.writer.newPart(dir)
 		t.parts, t.byDir[dir] = append(t.parts, p), p
 	}
 
 	t.byName[name] = p
 	return p, nil
-}
-
-// ensureOpen opens a part if it is closed. If too many parts are open, it closes the one that was
-// not used for longest.
-func (t *transaction) ensureOpen(p *part) error {
-	t.uses++
-	p.lastUse = t.uses
-	if p.file != nil {
-		return nil
-	}
-
-	if len(t.openParts) < t.writer.openFiles {
-		t.openParts = append(t.openParts, p)
-		return p.open(nil, t.writer.header)
-	}
-	oldest := 0
-	for i, o := range t.openParts {
-		if o.lastUse < t.openParts[oldest].lastUse {
-			oldest = i
-		}
-	}
-
-	buf, err := t.openParts[oldest].close()
-	t.openParts[oldest] = p
-	if err != nil {
-		return err
-	}
-	return p.open(buf, t.writer.header)
 }
 
 // Persist syncs the files and returns their token. After an error, the next checkpoint calls Persist
@@ -208,24 +210,16 @@ func (t *transaction) Persist(context.Context) ([]byte, error) {
 	var err error
 	for _, p := range t.parts {
 		if err == nil {
+			t.writer.sink.linkLegacy(p.name)
 			err = p.persist()
 			t.failure = err
 		} else {
 			err = errors.Join(err, p.closeUnfinished())
 		}
-		tokens = append(tokens, token{
-			Dir: p.partition, Pending: p.name, Final: t.finalName, Size: p.size, CRC: p.checksum.Sum32(),
-		})
+		tokens = append(tokens, p.token(t.finalName))
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := t.writer.sink.syncDirectory("write", t.writer.sink.dir); err != nil {
-		return nil, err
-	}
-
-	if err := t.writer.sink.checkOwner(t.writer.place.State); err != nil {
-		return nil, err
-	}
-	return json.Marshal(tokens)
+	return t.writer.seal(tokens, true)
 }

@@ -38,6 +38,9 @@ func SpoolLimit(f *Format, bytes int64, writers int) int {
 // ones to a scratch file. So it needs one open file and bounded memory for any number of partitions, and each
 // partition still becomes one file. One goroutine at a time may use it.
 type Spool struct {
+	// PieceLimit, if not 0, is the size at which the buffer of a part becomes a piece.
+	PieceLimit int
+
 	format *Format
 	limit  int
 	create func() (*os.File, error)
@@ -97,6 +100,9 @@ func (s *Spool) count(p *Part, records int) error {
 	s.buffered += size - p.size
 	p.size = size
 	p.Records += int64(records)
+	if s.PieceLimit > 0 && size >= s.PieceLimit {
+		return s.writePiece(p, len(s.parts) == 1)
+	}
 	if s.buffered > s.limit {
 		return s.spill(s.limit / 2)
 	}
@@ -113,14 +119,22 @@ func (s *Spool) spill(keep int) error {
 		if s.buffered <= keep {
 			break
 		}
-		piece, err := s.Append(p.buffer.WritePiece)
-		if err != nil {
+		if err := s.writePiece(p, len(s.parts) == 1 && keep > 0); err != nil {
 			return err
 		}
-		p.pieces, s.buffered, p.size = append(p.pieces, piece), s.buffered-p.size, 0
-		if len(s.parts) > 1 || keep == 0 {
-			p.buffer = nil // its capacity does not count towards the limit
-		}
+	}
+	return nil
+}
+
+// writePiece moves the buffered records of a part to a piece.
+func (s *Spool) writePiece(p *Part, keepsBuffer bool) error {
+	piece, err := s.Append(p.buffer.WritePiece)
+	if err != nil {
+		return err
+	}
+	p.pieces, s.buffered, p.size = append(p.pieces, piece), s.buffered-p.size, 0
+	if !keepsBuffer {
+		p.buffer = nil // its capacity does not count towards the limit
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func outputFiles(out string) (paths []string) {
 			for n := range 6 {
 				for subtask := range 3 {
 					name := fmt.Sprintf(".%s-%04d-%08d-%03d.jsonl.pending", sink, run+1, n+1, subtask)
-					paths = append(paths, filepath.Join(out, name))
+					paths = append(paths, filepath.Join(out, "."+sink+".jsonl.work", name))
 				}
 			}
 		}

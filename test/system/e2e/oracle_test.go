@@ -205,7 +205,11 @@ func (o oracle) checkAll(t *testing.T, dir string) output {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hidden = slices.DeleteFunc(hidden, func(path string) bool { return filepath.Ext(path) == ".owner" })
+	work, _ := filepath.Glob(filepath.Join(dir, ".*.work", "*"))
+	hidden = slices.DeleteFunc(append(hidden, work...), func(path string) bool {
+		ext := filepath.Ext(path)
+		return ext == ".owner" || ext == ".work" || strings.HasPrefix(ext, ".committed-")
+	})
 	if len(hidden) > 0 {
 		t.Errorf("output: remaining temporary files: %q", hidden)
 	}

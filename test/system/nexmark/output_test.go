@@ -63,14 +63,14 @@ func onlyIn(a, b []string) string {
 }
 
 // written returns the lines of all visible files. Rows of one key are in the order in which they were written. The only
-// other file may be the one that names the owner of the output.
+// other files may be those that name the owner of the output and its latest checkpoint.
 func written(t *testing.T, query, dir string) (all []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		if filepath.Ext(path) == ".owner" {
+		if filepath.Ext(path) == ".owner" || strings.HasPrefix(d.Name(), ".committed-") {
 			return nil
 		}
 		if strings.HasPrefix(d.Name(), ".") || filepath.Ext(path) != ".jsonl" {

@@ -1,0 +1,154 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// With [Roll], files stay open across checkpoints. Invariant: each record before a durable checkpoint is in a finished
+// file of that checkpoint or an earlier one, or in the part of an open file that the writer's last token names. Writers
+// only append, and only to files of their own attempt. The attempt that resumes from the checkpoint finishes the open
+// files. It copies them instead of truncating them, because a node that was given up may still be appending.
+//
+// A file is named after the checkpoint of its last record. So all attempts that finish it under one name give it the
+// same records, and a run that goes back finds by the names alone which files it would repeat.
+
+// unfinished has the files that committed tokens have left open. Commit cannot finish them: after an aborted checkpoint
+// a writer has several tokens, and Commit does not know which is the last.
+type unfinished struct {
+	mu     sync.Mutex
+	byName map[string]token
+}
+
+// update applies the next transaction of a writer, unless its attempt has ended.
+func (u *unfinished) update(ctx context.Context, tokens []token) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.byName == nil {
+		u.byName = map[string]token{}
+	}
+	for _, t := range tokens {
+		switch {
+		case !t.isOpen():
+			delete(u.byName, t.Pending)
+			delete(u.byName, t.Joined)
+		case ctx.Err() != nil:
+			return ctx.Err() // the next attempt in this process may have applied a later token
+		default:
+			u.byName[t.Open] = t
+		}
+	}
+	return nil
+}
+
+// take returns the open files, and forgets them.
+func (u *unfinished) take() []token {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	defer clear(u.byName)
+	return slices.SortedFunc(maps.Values(u.byName), func(a, b token) int { return strings.Compare(a.Open, b.Open) })
+}
+
+// checkTrialOpen is [sink.checkOpen] for the tokens of a trial.
+func (s *sink) checkTrialOpen(ctx context.Context, t operator.Trial) error {
+	var u unfinished
+	for _, b := range t.Tokens {
+		tokens, _ := s.parseTokens(b) // CheckToken reports the error
+		if err := u.update(ctx, tokens); err != nil {
+			return err
+		}
+	}
+	return s.checkOpen(u.take(), t.Restored)
+}
+
+// checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished.
+func (s *sink) checkOpen(open []token, restored uint64) error {
+	for _, t := range open {
+		path := s.pendingPath(t.Open)
+		if !isMissing(path) || !isMissing(s.finalPath(t)) {
+			continue
+		}
+		advice := "resume from the latest checkpoint or a savepoint"
+		if !t.IsLog {
+			advice += ", or move the subtask's next file in that directory to the hidden path"
+		}
+		return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
+			"its hidden path %q; put it back, or restore the path of the sink. If a later checkpoint has finished "+
+			"it, %s", s.finalPath(t), restored, path, advice))
+	}
+	return nil
+}
+
+// finishOpen makes open files visible with the records that their tokens name, unless an attempt has done so.
+func (s *sink) finishOpen(ctx context.Context, open []token) error {
+	if len(open) == 0 {
+		return nil
+	}
+	for _, t := range open {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		there, err := os.Lstat(s.finalPath(t))
+		if err != nil {
+			err = s.finishCopy(t)
+		} else if !there.Mode().IsRegular() || !t.IsLog && there.Size() != t.Size+int64(len(t.Trailer)) {
+			err = s.pathError("commit", s.finalPath(t), errNameTaken)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.syncFinalNames(open)
+}
+
+// finishCopy makes a copy of an open file visible.
+func (s *sink) finishCopy(t token) (err error) {
+	p := newPart(s, t.Dir, s.pendingName(operator.Place{Generation: s.site.Generation}, 0)) // writers count from 1
+	if err := s.removeFile(p.path()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, p.remove()) }()
+
+	if t.IsLog {
+		p.compression = compressionOf(t.Final)
+		err = p.fill(func(w io.Writer) error { return s.joinLog(w, t, nil) })
+	} else {
+		p.compression = Plain // the bytes are compressed already
+		err = p.fill(func(w io.Writer) error { return s.copyLines(w, t) })
+	}
+	if err != nil {
+		return err
+	}
+	return s.commitFile(p.token(t.Final))
+}
+
+// copyLines writes a complete file with the lines that the token of an open file names.
+func (s *sink) copyLines(w io.Writer, t token) error {
+	f, err := os.Open(s.pendingPath(t.Open))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := t.copyOpen(w, f); err != nil {
+		return err
+	}
+	_, err = w.Write(t.Trailer)
+	return err
+}
+
+// copyOpen copies and verifies the bytes of an open file that its token names.
+func (t token) copyOpen(w io.Writer, f *os.File) error {
+	if err := t.verifyContent(io.TeeReader(io.LimitReader(f, t.Size), w)); err != nil {
+		return fmt.Errorf("copy %q: %w", f.Name(), err)
+	}
+	return nil
+}
