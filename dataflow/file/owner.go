@@ -232,7 +232,7 @@ func (s *sink) takeOver(r operator.Recovery) (*owner, error) {
 	if err := s.checkOwner(r.State); err != nil {
 		return nil, err
 	}
-	return &now, s.removeMarks(s.base) // they count the checkpoints of another run
+	return &now, s.removeMarks(s.workDir()) // they count the checkpoints of another run
 }
 
 // writeOwner writes and syncs the hidden file.

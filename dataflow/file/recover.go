@@ -101,7 +101,7 @@ func (s *sink) resetMarks(r operator.Recovery, w work) error {
 	return s.syncDirectory("recover", s.workDir())
 }
 
-// removeAbandoned removes the abandoned files in the work directories, and the directories of former names.
+// removeAbandoned removes the abandoned files in the work directories, and the former directories.
 func (s *sink) removeAbandoned(r operator.Recovery, w work) error {
 	for _, n := range w.pending {
 		if n.isAbandoned(r) {
@@ -110,18 +110,19 @@ func (s *sink) removeAbandoned(r operator.Recovery, w work) error {
 			}
 		}
 	}
-	for _, base := range s.formerBases {
-		if err := s.removeMarks(base); err != nil {
+	for _, dir := range s.formerWorkDirs() {
+		if err := s.removeMarks(dir); err != nil {
 			return err
 		}
-		_ = os.Remove(s.workDirOf(base)) // unless a later attempt has files there
+		for dir != s.dir && os.Remove(dir) == nil { // unless it is still in use
+			dir = filepath.Dir(dir)
+		}
 	}
 	return nil
 }
 
-// removeMarks removes all marks that the sink has under one of its names.
-func (s *sink) removeMarks(base string) error {
-	dir := s.workDirOf(base)
+// removeMarks removes all marks in a work directory.
+func (s *sink) removeMarks(dir string) error {
 	return s.eachEntry(dir, func(e fs.DirEntry) error {
 		if _, ok := parseMark(e.Name()); !ok {
 			return nil

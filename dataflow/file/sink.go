@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -114,7 +113,7 @@ func (s *sink) checkLength(name string) error {
 
 // checkPendingLength is checkLength for the pending files of a writer, which have the longest names.
 func (s *sink) checkPendingLength(p operator.Place) error {
-	return s.checkLength(filepath.Join(filepath.Base(s.workDir()), s.pendingName(p, 1)))
+	return s.checkLength(filepath.Join(s.workName(s.base, s.partition != nil), s.pendingName(p, 1)))
 }
 
 // Delivery returns Transactional, or AtLeastOnce for standard output.
@@ -218,7 +217,6 @@ func remedyFor(err error) string {
 // A fileName is the parsed name of a sink's file.
 type fileName struct {
 	path       string
-	base       string
 	generation uint64
 	number     uint64 // of the writer's transaction while the file is pending, and then of the checkpoint
 	isPending  bool
@@ -276,7 +274,7 @@ func (s *sink) parseNumbers(n *fileName, name, base string) bool {
 		ok = ok && err == nil && len(digits) >= least
 		return v
 	}
-	n.base, n.generation, n.number = base, parse(generation, 4), parse(number, 8)
+	n.generation, n.number = parse(generation, 4), parse(number, 8)
 	parse(subtask, 3)
 	return ok
 }
@@ -285,7 +283,7 @@ func (s *sink) parseNumbers(n *fileName, name, base string) bool {
 // version of the flow has written.
 func (s *sink) setAliases(aliases []string) {
 	if s.namedAfterStep {
-		s.formerBases = slices.DeleteFunc(slices.Clone(aliases), func(a string) bool { return a == s.base })
+		s.formerBases = aliases
 	}
 }
 

@@ -28,9 +28,33 @@ import (
 
 const markPrefix = ".committed-"
 
-func (s *sink) workDir() string { return s.workDirOf(s.base) }
+// belowPartitions is added to the work directory of a sink with partitions. The wildcards of DuckDB and others match
+// hidden names, so a pattern such as out/*/* would read pending files that are as deep as those in partitions.
+const belowPartitions = ".1/.2/.3/.4/.5/.6/.7/.8"
 
-func (s *sink) workDirOf(base string) string { return filepath.Join(s.dir, "."+base+s.ext+".work") }
+func (s *sink) workDir() string { return filepath.Join(s.dir, s.workName(s.base, s.partition != nil)) }
+
+// workName returns the path of a work directory below the sink's directory.
+func (s *sink) workName(base string, hasPartitions bool) string {
+	name := "." + base + s.ext + ".work"
+	if hasPartitions {
+		return filepath.Join(name, belowPartitions)
+	}
+	return name
+}
+
+// formerWorkDirs returns the work directories that the sink would have had with another name, or with or without
+// partitions.
+func (s *sink) formerWorkDirs() (dirs []string) {
+	for _, base := range s.allBases() {
+		for _, hasPartitions := range []bool{true, false} {
+			if dir := filepath.Join(s.dir, s.workName(base, hasPartitions)); dir != s.workDir() {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
+}
 
 // makeWorkDir creates the sink's directory and its work directory. Whoever may write to one may write to the other.
 func (s *sink) makeWorkDir() error {
@@ -43,19 +67,24 @@ func (s *sink) makeWorkDir() error {
 		}
 	}
 	if info, err := os.Stat(s.dir); err == nil {
-		_ = os.Chmod(s.workDir(), info.Mode()) // some file systems have no modes
+		for dir := s.workDir(); dir != s.dir; dir = filepath.Dir(dir) {
+			_ = os.Chmod(dir, info.Mode()) // some file systems have no modes
+		}
 	}
 	return nil
 }
 
-// pendingPath returns the path of a pending file, which may have a former name of the sink.
+// pendingPath returns the path of a pending file in the work directory, unless only a former one has the file.
 func (s *sink) pendingPath(name string) string {
-	if len(s.formerBases) > 0 {
-		if n, ok := s.parseName(name); ok {
-			return filepath.Join(s.workDirOf(n.base), name)
+	path := filepath.Join(s.workDir(), name)
+	if isMissing(path) {
+		for _, dir := range s.formerWorkDirs() {
+			if former := filepath.Join(dir, name); exists(former) {
+				return former
+			}
 		}
 	}
-	return filepath.Join(s.workDir(), name)
+	return path
 }
 
 // legacyPath returns the path at which releases up to 0.5.0 have a pending file.
@@ -87,21 +116,21 @@ func (s *sink) hasFinalName(path string) bool {
 
 // work is the content of a sink's work directories.
 type work struct {
-	pending   []fileName
-	marks     []uint64
-	isRenamed bool // a former name of the sink still has its work directory
+	pending  []fileName
+	marks    []uint64
+	hasMoved bool // a former work directory still has a mark
 }
 
 func (s *sink) readWork() (w work, err error) {
-	for _, base := range s.allBases() {
-		dir := s.workDirOf(base)
+	for _, dir := range append(s.formerWorkDirs(), s.workDir()) {
 		err := s.eachEntry(dir, func(e fs.DirEntry) error {
-			w.isRenamed = w.isRenamed || base != s.base
 			if n, ok := s.parseName(e.Name()); ok && n.isPending {
 				n.path = filepath.Join(dir, e.Name())
 				w.pending = append(w.pending, n)
-			} else if mark, ok := parseMark(e.Name()); ok && base == s.base {
+			} else if mark, ok := parseMark(e.Name()); ok && dir == s.workDir() {
 				w.marks = append(w.marks, mark)
+			} else if ok {
+				w.hasMoved = true
 			}
 			return nil
 		})
@@ -114,7 +143,7 @@ func (s *sink) readWork() (w work, err error) {
 
 // isComplete reports whether the work directory accounts for all files of an owner.
 func (w work) isComplete(of *owner) bool {
-	return of != nil && of.Sink != "" && len(w.marks) > 0 && !w.isRenamed
+	return of != nil && of.Sink != "" && len(w.marks) > 0 && !w.hasMoved
 }
 
 func (s *sink) markPath(checkpoint uint64) string {

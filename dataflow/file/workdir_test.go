@@ -186,3 +186,34 @@ func TestRemoveCommand(t *testing.T) {
 		noError(t, r.newSink().Claim(t.Context(), recovery("other")))
 	}
 }
+
+// TestPatternsMissPendingFiles matches partitions of several depths with wildcards that take hidden names.
+func TestPatternsMissPendingFiles(t *testing.T) {
+	r := &rig{t: t, dir: t.TempDir(), partitions: 2}
+	r.start()
+	r.leaveWork()
+	for pattern := "*/*"; len(pattern) < 16; pattern += "/*" {
+		paths, _ := filepath.Glob(filepath.Join(r.dir, pattern))
+		for _, path := range paths {
+			if info, err := os.Stat(path); err != nil || !info.IsDir() {
+				t.Errorf("%s matches %s", pattern, path)
+			}
+		}
+	}
+}
+
+// TestWorkDirMoves adds partitions to a sink that was killed with open files, and takes them away again.
+func TestWorkDirMoves(t *testing.T) {
+	eachRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.leaveWork()
+		r.partitions = 2
+		r.start()
+		r.partitions = 0
+		r.want(2)
+		r.failOver()
+		if left, _ := os.ReadDir(r.sink.workDir()); len(left) != 1 {
+			t.Errorf("the work directory has %v, want one mark", left)
+		}
+	}, Roll(1<<20, time.Hour))
+}
