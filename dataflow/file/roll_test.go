@@ -402,11 +402,15 @@ func TestRollGoesBack(t *testing.T) {
 		r.write(0, 3)
 		r.complete(operator.Barrier{Last: true})
 		r.durable = older
-		if err := r.wantRefusal(hidden); strings.Contains(err.Error(), "move the subtask's") == r.hasFormat {
+		if err := r.wantRefusal(hidden); strings.Contains(err.Error(), "are repeated") != r.hasFormat {
 			t.Errorf("wrong remedy: %v", err)
 		}
-		if !r.hasFormat {
-			move(t, filepath.Join(r.dir, "out-0001-00000002-0000000.csv.gz"), hidden)
+		if next := filepath.Join(r.dir, "out-0001-00000002-0000000.csv.gz"); r.hasFormat {
+			move(t, next, filepath.Join(r.dir, "out-0001-00000001-0000000.csv.gz"))
+			r.start()
+			r.want(6)
+		} else {
+			move(t, next, hidden)
 			r.failOver()
 		}
 	}, Roll(1<<20, time.Hour), Compress(Gzip))

@@ -77,13 +77,14 @@ func (s *sink) checkOpen(open []token, restored uint64) error {
 		if !isMissing(path) || !isMissing(s.finalPath(t)) {
 			continue
 		}
-		advice := "resume from the latest checkpoint or a savepoint"
-		if !t.IsLog {
-			advice += ", or move the subtask's next file in that directory to the hidden path"
+		advice := "the hidden path"
+		if t.IsLog { // joined pieces cannot be told apart
+			advice = "the first path, and accept that its later records are repeated"
 		}
 		return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
 			"its hidden path %q; put it back, or restore the path of the sink. If a later checkpoint has finished "+
-			"it, %s", s.finalPath(t), restored, path, advice))
+			"it, resume from a savepoint or the latest checkpoint, or move the subtask's next file in that "+
+			"directory to %s", s.finalPath(t), restored, path, advice))
 	}
 	return nil
 }
