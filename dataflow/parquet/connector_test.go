@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
@@ -198,7 +199,7 @@ func TestPartitions(t *testing.T) {
 		Write(gen.Records(g, "in", records, record, gen.Splits[nested](1)), "out", dir,
 			file.Partition(func(r nested) string { return fmt.Sprint("p=", r.N%partitions) }))
 	})
-	if paths, _ := filepath.Glob(dir + "/*/*"); err != nil || len(paths) != partitions {
+	if paths, _ := filepath.Glob(dir + "/*/*.parquet"); err != nil || len(paths) != partitions {
 		t.Fatalf("got %d files and the error %v, want %d", len(paths), err, partitions)
 	}
 	for p := range partitions {
@@ -208,6 +209,29 @@ func TestPartitions(t *testing.T) {
 		}
 		if got, err := readAll[nested](fmt.Sprintf("%s/p=%d/*", dir, p)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("partition %d: got %d rows and the error %v, want %d", p, len(got), err, len(want))
+		}
+	}
+}
+
+// TestRoll joins the rows of many checkpoints in one file.
+func TestRoll(t *testing.T) {
+	const records = 300
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		dataflowtest.Run(t, func(g *dataflow.Graph) {
+			in := gen.Records(g, "in", records, func(i int64) nested { return nested{N: int(i)} },
+				gen.Splits[nested](1), gen.Rate[nested](1000))
+			Write(in, "out", dir+"/", file.Roll(1<<20, time.Hour), dataflow.Parallelism(1))
+		})
+	})
+	paths, _ := filepath.Glob(dir + "/*.parquet")
+	got, err := readAll[nested](dir + "/*.parquet")
+	if err != nil || len(paths) != 1 || strings.Contains(paths[0], "-00000001-") || len(got) != records {
+		t.Fatalf("got %d rows in %q and the error %v, want %d in one file", len(got), paths, err, records)
+	}
+	for i, row := range got {
+		if row.N != i {
+			t.Fatalf("row %d has the number %d", i, row.N)
 		}
 	}
 }
