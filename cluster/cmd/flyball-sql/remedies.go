@@ -164,6 +164,7 @@ var phrases = []struct{ inGo, inSQL string }{
 
 	// Object stores.
 	{"option objects.PartitionByTime", "option partition_time"},
+	{"option file.Roll", "option roll"},
 	{"option objects.Roll", "option roll"},
 	{"use the option objects.SkipLost", startAnew},
 	{"use the option objects.AllowRepeats", "give the table another name to accept repeats"},

@@ -77,11 +77,15 @@ func (files) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataf
 		return t.Options.Fail("path", "for standard output, use connector = 'print'")
 	}
 	f, compression := outputOf(t, path)
+	age, rolls := t.Options.Duration("roll")
 	if err := t.Options.Err(); err != nil {
 		return err
 	}
 	stem, _, _ := splitPath(path)
 	all := append(sinkOptions[file.WriteOption](t, opts), file.Compress(compression))
+	if rolls {
+		all = append(all, file.Roll(rolledBytes, age))
+	}
 	file.WriteFormat(rows, t.Step, stem, f, all...)
 	return nil
 }

@@ -4,6 +4,8 @@ package connect
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -73,4 +75,22 @@ func TestDebeziumInTime(t *testing.T) {
 		CREATE TABLE rates (id int PRIMARY KEY, rate int, at timestamp)` + with + `rates.json', format = 'debezium');
 		SELECT n, rate FROM orders o LEFT JOIN as_of(rates, o.at) r ON r.id = o.id`))
 	p.equal(p.printed(), "n=1 rate=1", "n=2 rate=2", "n=3 rate=NULL")
+}
+
+// TestRoll waits for a file that only its age can finish. Its name has the four more digits of rolled files.
+func TestRoll(t *testing.T) {
+	t.Parallel()
+	const script = `CREATE TABLE t (n int) WITH (connector = 'file', path = '$DIR/in.csv', follow);
+		CREATE TABLE out WITH (connector = 'file', path = '$DIR/out.csv', roll = '200 ms') AS TABLE t`
+	p := newPlace(t)
+	p.add("in.csv", "n\n1\n")
+	p.must(p.start(script))
+	p.await(func() (text string) {
+		paths, _ := filepath.Glob(p.expand("$DIR/out-*-???0000.csv"))
+		for _, path := range paths {
+			content, _ := os.ReadFile(path)
+			text += string(content)
+		}
+		return strings.TrimSpace(text)
+	}, "n", "1")
 }

@@ -63,7 +63,7 @@ func readObjects[T any](
 	return objects.Read(g, t.Step, bucket.At(key), f, opts...)
 }
 
-// rolledBytes is the size at which an object with the option roll is finished early.
+// rolledBytes is the size at which a file or an object with the option roll is finished early.
 const rolledBytes = 128 << 20
 
 func (buckets) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
