@@ -35,7 +35,9 @@ type part struct {
 }
 
 func newPart(s *sink, dir, pending string) *part {
-	return &part{sink: s, partition: dir, name: pending, checksum: crc32.New(castagnoli), compression: s.cfg.compression}
+	return &part{
+		sink: s, partition: dir, name: pending, checksum: crc32.New(castagnoli), compression: s.cfg.compression,
+	}
 }
 
 func (p *part) path() string { return filepath.Join(p.sink.workDir(), p.name) }
@@ -111,7 +113,7 @@ func (p *part) write(line []byte) error {
 	return nil
 }
 
-// fill appends what a function writes to a closed part, and syncs it.
+// fill appends the output of a function to a closed part, and syncs it.
 func (p *part) fill(write func(io.Writer) error) error {
 	defer p.closeUnfinished()
 	if err := p.open(nil, nil); err != nil {

@@ -57,7 +57,8 @@ func (n fileName) isAbandoned(r operator.Recovery) bool {
 	return n.isPending && (r.Generation == 0 || n.generation <= r.Generation)
 }
 
-// removeLegacy removes the abandoned files beside the output. It lists that unless the work directory is complete.
+// removeLegacy removes the abandoned files in the sink's directory. It needs a listing unless the work directory is
+// complete.
 func (s *sink) removeLegacy(r operator.Recovery, w work, isComplete bool) error {
 	var paths []string
 	add := func(n fileName) {
@@ -84,7 +85,7 @@ func (s *sink) removeLegacy(r operator.Recovery, w work, isComplete bool) error 
 	return s.syncDirectory("recover", s.dir)
 }
 
-// resetMarks replaces the marks by that of the restored checkpoint, after which Claim has found no file. Higher marks
+// resetMarks replaces the marks with one for the restored checkpoint; Claim has found no later file. Higher marks
 // stay if a later attempt may have set them.
 func (s *sink) resetMarks(r operator.Recovery, w work) error {
 	s.mark.reset()

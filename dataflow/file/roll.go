@@ -142,8 +142,8 @@ func (r *roller) isDue(f *rolledFile, b operator.Barrier, now time.Time) bool {
 	return b.Last || b.Savepoint || f.size >= r.size || now.Sub(f.since) >= r.age || f.pieces >= maxPieces.Get()
 }
 
-// rolledName returns the final name of a file if it gets no more records. The index is no field of its own, because
-// earlier releases would then overlook the file when they check whether they would repeat output.
+// rolledName returns the final name of a file if it gets no more records. No hyphen precedes the index,
+// because earlier releases would then overlook the file when they check whether they would repeat output.
 func (s *sink) rolledName(p operator.Place, f *rolledFile) string {
 	return fmt.Sprintf("%s-%04d-%08d-%03d%04d%s", s.base, p.Generation, f.checkpoint, p.Subtask, f.index, s.suffix())
 }

@@ -159,7 +159,8 @@ func TestStoredOpenFiles(t *testing.T) {
 	r.durable = rigCheckpoint{id: 7, next: 4}
 	for i, c := range []struct{ suffix, content, fields string }{
 		{".csv", "N\n0\n", ""},
-		{".csv.gz", "\x1f\x8b\b\x00\x00\x00\x00\x00\x00\xff\x00\x04\x00\xfb\xffN\n1\n", `,"Trailer":"AQAA//9om5BxBAAAAA=="`},
+		{".csv.gz", "\x1f\x8b\b\x00\x00\x00\x00\x00\x00\xff\x00\x04\x00\xfb\xffN\n1\n",
+			`,"Trailer":"AQAA//9om5BxBAAAAA=="`},
 		{".csv.zst", "\x00\x00\x00\x00\x00\x00\x00\x04N\n2\n\x00\x00\x00\x00\x00\x00\x00\x04N\n3\n", `,"IsLog":true`},
 	} {
 		name := fmt.Sprintf(".out-0001-00000001-%03d%s.pending", i, c.suffix)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
@@ -21,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
 func onlyLastCheckpoint(c *actors.Config) { c.CheckpointInterval, c.Parallelism = time.Hour, 1 }
@@ -217,7 +217,7 @@ func TestPartitions(t *testing.T) {
 func TestRoll(t *testing.T) {
 	const records = 300
 	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		dataflowtest.Run(t, func(g *dataflow.Graph) {
 			in := gen.Records(g, "in", records, func(i int64) nested { return nested{N: int(i)} },
 				gen.Splits[nested](1), gen.Rate[nested](1000))

@@ -135,7 +135,8 @@ func TestFilesComeAndGo(t *testing.T) {
 	remembered := func() int {
 		r := f.registry
 		return len(r.pieces) + len(r.byRecord) + len(r.byPath) + len(r.copies) +
-			len(f.bases) + len(f.inspected) + len(f.ignored) + len(f.suspects) + len(r.notes.byID) + len(r.notes.missing)
+			len(f.bases) + len(f.inspected) + len(f.ignored) + len(f.suspects) +
+			len(r.notes.byID) + len(r.notes.missing)
 	}
 	before := remembered()
 
