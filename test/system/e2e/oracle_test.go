@@ -201,15 +201,16 @@ func (o oracle) checkAll(t *testing.T, dir string) output {
 		}
 	}
 
-	hidden, err := filepath.Glob(filepath.Join(dir, ".*"))
-	if err != nil {
+	var hidden []string
+	if err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		ext := filepath.Ext(path)
+		if err == nil && !e.IsDir() && e.Name()[0] == '.' && ext != ".owner" && !strings.HasPrefix(ext, ".committed-") {
+			hidden = append(hidden, path)
+		}
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
-	work, _ := filepath.Glob(filepath.Join(dir, ".*.work", "*"))
-	hidden = slices.DeleteFunc(append(hidden, work...), func(path string) bool {
-		ext := filepath.Ext(path)
-		return ext == ".owner" || ext == ".work" || strings.HasPrefix(ext, ".committed-")
-	})
 	if len(hidden) > 0 {
 		t.Errorf("output: remaining temporary files: %q", hidden)
 	}
