@@ -201,11 +201,16 @@ func (o oracle) checkAll(t *testing.T, dir string) output {
 		}
 	}
 
-	hidden, err := filepath.Glob(filepath.Join(dir, ".*"))
-	if err != nil {
+	var hidden []string
+	if err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		ext := filepath.Ext(path)
+		if err == nil && !e.IsDir() && e.Name()[0] == '.' && ext != ".owner" && !strings.HasPrefix(ext, ".committed-") {
+			hidden = append(hidden, path)
+		}
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
-	hidden = slices.DeleteFunc(hidden, func(path string) bool { return filepath.Ext(path) == ".owner" })
 	if len(hidden) > 0 {
 		t.Errorf("output: remaining temporary files: %q", hidden)
 	}
