@@ -46,6 +46,7 @@ var sourceOptions = [][]string{
 type input struct {
 	Line
 	splits []split
+	ledger *ledger
 	fed    *atomic.Int64 // replaces the clock in a [Flow], and is nil otherwise
 }
 
@@ -61,7 +62,7 @@ type record struct {
 }
 
 func newInput(l Line) *input {
-	in := &input{Line: l}
+	in := &input{Line: l, ledger: newLedger()}
 	r, n := rand.New(rand.NewPCG(uint64(l.Int("seed")), 1)), l.Int("splits")
 	for phase := range phases + 1 {
 		if phase == 0 || l.Has("files") {

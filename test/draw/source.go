@@ -54,22 +54,31 @@ func (s source) Splits(context.Context) (all []operator.Split, _ error) {
 }
 
 func (s source) Open(_ context.Context, x operator.Split, offset []byte) (dataflow.Reader[Event], error) {
-	i, err := strconv.Atoi(x.ID)
-	r := &reader{source: s, records: s.splits[i].records}
-	if offset != nil {
-		r.next, err = strconv.Atoi(string(offset))
+	i, first := s.position(x.ID, offset, false)
+	r := &reader{source: s, records: s.splits[i].records, split: i, first: first, next: first}
+	if err := s.ledger.open(r); err != nil {
+		return nil, err
 	}
-	return r, err
+	if s.Has("Acknowledge") {
+		return acknowledgingReader{r}, nil
+	}
+	return r, nil
 }
 
 type reader struct {
 	source
-	records []record
-	next    int
+	records     []record
+	split       int
+	first, next int  // offsets
+	hasRead     bool // the latest batch has records
 }
 
 func (r *reader) Offset() []byte { return []byte(strconv.Itoa(r.next)) }
-func (r *reader) Close() error   { return nil }
+
+func (r *reader) Close() error {
+	r.ledger.close(r)
+	return nil
+}
 
 func (r *reader) Origin() operator.Origin {
 	raw, _ := json.Marshal(r.records[r.next].Event)
@@ -77,6 +86,7 @@ func (r *reader) Origin() operator.Origin {
 }
 
 func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
+	r.hasRead = false
 	for !r.hasRecord() {
 		if r.next == len(r.records) && !r.Endless() {
 			return io.EOF
@@ -106,6 +116,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 	}
 	for ; r.hasRecord() && !in.Full() && in.Len() < most; r.next++ {
 		in.Append(r.records[r.next].Event, operator.MinTimestamp)
+		r.hasRead = true
 	}
 	return nil
 }
@@ -157,7 +168,11 @@ func (s source) read(at *site, nodes map[string]node) {
 		}
 	}
 
-	all := dataflow.Read(at.g, name, s, opts...)
+	var from dataflow.Source[Event] = s
+	if s.Has("Committed") {
+		from = committingSource{s}
+	}
+	all := dataflow.Read(at.g, name, from, opts...)
 	if s.Has("Retime") {
 		all = dataflow.Retime(all, at.part("times"), timeOf, s.Seconds("disorder"))
 	}
