@@ -3,19 +3,12 @@
 package stack
 
 import (
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
-	"sync"
 	"testing"
 
-	"github.com/flyball-stream/flyball/dataflow/invariants"
 	"github.com/flyball-stream/flyball/test/draw"
+	"github.com/flyball-stream/flyball/test/kit/planted"
 )
 
 var (
@@ -25,20 +18,8 @@ var (
 
 // findPlanted looks for each planted bug in the seeds that the flags name.
 func findPlanted(t *testing.T) {
-	var mu sync.Mutex
-	table := "| bug | first seed | broken rule | fails again |\n|---|---|---|---|\n"
-	t.Cleanup(func() { fmt.Print(table) })
-	for _, path := range plantedBugs(t) {
-		name := strings.TrimSuffix(filepath.Base(path), ".patch")
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			row := findBug(t, buildWith(t, path))
-			t.Log(row)
-			mu.Lock()
-			defer mu.Unlock()
-			table += fmt.Sprintf("| %s | %s |\n", name, row)
-		})
-	}
+	columns := []string{"first seed", "broken rule", "fails again"}
+	planted.Search(t, "testdata/planted", []string{"system"}, columns, findBug)
 }
 
 // findBug returns the cells of the table for a program with a bug.
@@ -64,29 +45,4 @@ func findBug(t *testing.T, program string) string {
 	}
 	t.Error("no seed finds the bug")
 	return "none | |"
-}
-
-// buildWith returns this test's binary with a patch.
-func buildWith(t *testing.T, patch string) (program string) {
-	files, err := applyPatch(patch)
-	dir, overlay := t.TempDir(), map[string]string{}
-	for name, text := range files {
-		overlay[name] = filepath.Join(dir, fmt.Sprint(len(overlay), ".go"))
-		err = errors.Join(err, os.WriteFile(overlay[name], []byte(text), 0o600))
-	}
-	list, _ := json.Marshal(map[string]any{"Replace": overlay}) // only strings
-	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "overlay.json"), list, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	program = filepath.Join(dir, "stack.test")
-	tags := "-tags=system"
-	if invariants.Enabled {
-		tags += ",invariants"
-	}
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", tags, "-ldflags=-s -w",
-		"-overlay", filepath.Join(dir, "overlay.json"), "-o", program)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build with %s: %v\n%s", patch, err, out)
-	}
-	return program
 }
