@@ -275,7 +275,8 @@ stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with c
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)
 
-stress/planted: ## Show for each bug in test/system/stack/testdata/planted the first of N (100) seeds that finds it
+stress/planted: ## Show for each planted bug of test/draw and test/system/stack the first of N (100) seeds that finds it
+	$(SEARCH) ./test/draw -v -run 'TestRuns|TestChanges' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
 
 stress/switches: ## Move key groups, splits and tasks through all kinds of steps and faults, with N (500) seeds

@@ -22,7 +22,11 @@ func needsQuiet(kind string) bool { return kind == "reset" || kind == "AsOf" }
 
 var (
 	deployOptions = [][]string{{"", "stopped"}, mayRescale}
-	duringFill    = []string{"", "deploy", "deploy", "refuse", "kill", "kill", "stop", "lose", "rescale", "move"}
+	fillOptions   = [][]string{{"", "fill=900", "fill=1800", "fill=1800", "fill=2400"}}
+	duringFill    = []string{
+		"", "deploy", "deploy", "refuse", "kill", "kill", "kill", "kill", "stop", "stop", "lose", "lose", "rescale",
+		"move", "savepoint",
+	}
 	// derivedVerbs make tables that the engine can rebuild.
 	derivedVerbs = []string{"MapRows", "Regroup", "JoinTables", "JoinBy", "Rank", "Latest"}
 )
@@ -48,7 +52,8 @@ func DrawChanges(seed uint64) *Script {
 	e := &evolution{drawing: drawing{r: rand.New(rand.NewPCG(seed, 4))}}
 	for !e.drawFirst() {
 	}
-	e.Settings, e.End = e.choose(settingOptions), e.choose(endOptions)
+	e.drawSettings()
+	e.Settings = append(e.Settings, e.choose(fillOptions)...)
 	e.Settings = without(e.Settings, "behind") // a sink could be ahead of the flow
 	e.Events = []Occurrence{{8 * time.Second, Line{"savepoint", nil}}}
 	for phase, isQuiet := 1, true; phase <= phases; phase++ {
@@ -299,6 +304,7 @@ func (e *evolution) merge() {
 // changeVocabulary returns the words that runs with changes must have.
 func changeVocabulary() []string {
 	all := map[string]bool{"Upsert TableRows": true, "refused": true, "evicted": true}
+	all["task.fill"], all[resumed+ofBackfill], all[resumed+ofSavepoint] = true, true, true
 	addWords(all, "deploy", changeKinds)
 	addWords(all, "mirror", mirrors.Options[0])
 	for _, verb := range derivedVerbs {

@@ -45,6 +45,9 @@ func (r *run) checkOutputs(hasHadTime bool) error {
 	if err := r.checkCounters(); err != nil {
 		return err
 	}
+	if hasHadTime && r.process.unanswered.Load() > 0 {
+		return errors.New("a request has no answer")
+	}
 	models, err := r.evaluate(sinceStart())
 	if err != nil {
 		return err
@@ -176,7 +179,7 @@ func (r *run) checkCalm() error {
 	if r.hasEvent("fail") && !r.service.mustFail.Swap(false) {
 		r.hit("fail")
 	}
-	return cmp.Or(r.checkOutputs(true), r.checkState(), r.checkServed(), r.checkRequests())
+	return cmp.Or(r.checkOutputs(true), r.checkState(), r.checkServed(), r.checkRequests(), r.checkAcknowledged())
 }
 
 // checkState checks the number of entries in the state of the steps that the watermark has left behind.
@@ -223,6 +226,12 @@ func (r *run) checkServed() error {
 	return nil
 }
 
+// hasSmallPacks reports whether the thresholds split a checkpoint into many packs. These neither count as requests nor
+// take time.
+func (s *Script) hasSmallPacks() bool {
+	return s.Thresholds["remote.pack-bytes"] > 0 || s.Thresholds["remote.spread-bytes"] > 0 && s.Settings.Has("hosts")
+}
+
 // checkRequests checks the requests to the bucket: four for a checkpoint, some for a start, none from an idle flow.
 func (r *run) checkRequests() error {
 	if !hasBucket(r.Settings) {
@@ -230,10 +239,12 @@ func (r *run) checkRequests() error {
 	}
 	const forStart = 30
 	n := int64(r.bucket.Requests(blobtest.Put, blobtest.List, blobtest.Delete)) - r.bucketRefused.Load()
+	n -= r.packs.Load()
 	if most := 4*r.checkpoints.Load() + forStart*int64(r.starts); n > most {
 		return fmt.Errorf("the bucket has had %d requests, want at most %d", n, most)
 	}
-	if slices.ContainsFunc(r.Sources, func(l Line) bool { return l.Has("Advance") }) { // event time is never idle
+	// Advancing event time is never idle, and state is written again when its epochs run out.
+	if r.hasSource("Advance") || r.Thresholds["state.last-epoch"] > 0 {
 		return nil
 	}
 	before := r.bucket.Requests(blobtest.Put)

@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -79,7 +80,7 @@ func (r *run) plan() (*actors.Resumption, error) {
 // deploy prepares the start of a release. The flags that it needs stay until it has taken a checkpoint.
 func (r *run) deploy(w Words) error {
 	if w.Has("From") {
-		r.from.Store(r.savepoint.Load())
+		r.from.Store(cmp.Or(r.savepointList()...))
 		r.hasGoneBack = true
 	}
 	if w.Has("reset") {
@@ -88,7 +89,7 @@ func (r *run) deploy(w Words) error {
 	if err := r.use(w.Int("release")); err != nil {
 		return err
 	}
-	r.disturb(5 * interval)
+	r.disturb(5*interval + r.backfillTime())
 
 	_, err := r.plan()
 	isOfStep := func(x restore.Refusal) bool {
@@ -148,19 +149,21 @@ func (r *run) readAll() (all [][]Event) {
 // inFill ends the word for an event or setting that a fill has had.
 const inFill = " in a fill"
 
-// noteFill notes an event and the settings, if a sink is being filled.
+// backfillTime returns the longest time that the setting fill adds to a start.
+func (r *run) backfillTime() time.Duration {
+	return time.Duration(len(r.Steps)) * r.Settings.millis("fill")
+}
+
+// noteFill notes an event and the settings, if a backfill is under way.
 func (r *run) noteFill(event string) {
-	for i := range r.outputs() {
-		if m := r.destinations[i].mirror; m != nil && m.look().isFilling {
-			for _, word := range append(Words{event}, r.Settings...) {
-				r.hit(nameOf(word) + inFill)
-			}
-		}
+	if r.release > 0 && r.process.Stats().Filling {
+		r.hitEach("", append(Words{event}, r.Settings...), inFill)
+		r.disturb(5*interval + r.backfillTime())
 	}
 }
 
-// history reports whether an output has had the same table since it was added, and whether the first release had it.
-func (r *run) history(o Output) (isSteady, isOriginal bool) {
+// pastOf reports whether an output has had the same table since it was added, and whether the first release had it.
+func (r *run) pastOf(o Output) (isSteady, isOriginal bool) {
 	first := r.release
 	for first > 0 && o.isIn(first-1) && r.releases.inRelease(first-1).lineage(o.From) == r.lineage(o.From) {
 		first--
@@ -172,11 +175,14 @@ func (r *run) history(o Output) (isSteady, isOriginal bool) {
 // checkMirror checks that a mirror has had only the fills that it needs. It reports whether its rows must add up to its
 // table. Those of a sink that appends do not, if it has missed some, or has got those of another table.
 func (r *run) checkMirror(o Output, m mirrored) (isWhole bool, err error) {
-	isSteady, isOriginal := r.history(o)
+	isSteady, isOriginal := r.pastOf(o)
 	hasPreload := slices.ContainsFunc(r.releases.Steps, func(s Step) bool { return s.Verb == "Preload" })
 	most := r.release
 	if o.Has("appends") || isSteady && isOriginal {
 		most = 0
+	}
+	if r.isFromSavepoint && o.Has("NeedsRows") {
+		most++
 	}
 	if m.fills > most || most == 0 && m.untimed > 0 && !hasPreload {
 		return false, fmt.Errorf("has had %d fills and %d batches of stored rows, want at most %d fills",

@@ -8,12 +8,23 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 )
 
 var settingOptions = [][]string{
 	{"parallelism=1", "parallelism=2", "parallelism=2", "parallelism=3"},
 	{"", "", "", "micro-batches"}, {"", "", "disk"}, {"", "", "bucket", "behind"}, {"", "", "", "", "hosts=2"},
 }
+
+// workOptions are further settings; see timing.go. With few key groups, keys share a group and runs are cheap.
+var workOptions = [][]string{
+	{"", "groups=3", "groups=3", "groups=4", "groups=4", "groups=7", "groups=7", "groups=12"},
+	{"", "encode=60", "encode=200", "encode=200", "paced", "paced encode=60"},
+}
+
+// idleWeights favors, behind idle sources, the verbs that delay or hold back event time in a source's own task.
+var idleWeights = map[string]int{"Retime": 16, "Call": 4, "CallBatch": 2}
 
 var (
 	mayRescale = []string{"", "parallelism=1", "parallelism=2", "parallelism=3"}
@@ -44,34 +55,58 @@ type drawing struct {
 	r      *rand.Rand
 	models map[string]*model
 
-	sourceOptions [][]string // nil for the usual ones
+	sourceOptions [][]string     // nil for the usual ones
+	weights       map[string]int // of the verbs that do not have their own
 }
 
 // Draw returns the run of a seed. Its last output goes to one of the sinks.
 func Draw(seed uint64, sinks []Sink) *Script {
 	d := &drawing{r: rand.New(rand.NewPCG(seed, 0))}
-	for !d.drawFlow() {
+	sources := 1
+	if d.r.IntN(3) == 0 { // idle sources that meet others
+		d.sourceOptions, d.weights, sources = idleOptions, idleWeights, 2
 	}
-	d.Settings, d.End = d.choose(settingOptions), d.choose(endOptions)
+	for !d.drawFlow() || len(d.Sources) < sources {
+	}
+	d.drawSettings()
 	d.drawOutputs(pick(d.r, sinks))
+	d.drawEvents()
+	return d.Script
+}
 
+// drawSettings draws the settings, the thresholds and the end. Some runs keep the thresholds that users have.
+func (d *drawing) drawSettings() {
+	d.Settings, d.End = d.choose(slices.Concat(settingOptions, workOptions)), d.choose(endOptions)
+	d.Thresholds = threshold.Values{}
+	if d.r.IntN(6) > 0 {
+		d.Thresholds = threshold.Draw(d.r)
+	}
+}
+
+func (d *drawing) drawEvents() {
 	for range d.r.IntN(5) {
 		name := pick(d.r, slices.Sorted(maps.Keys(eventOptions)))
 		if d.r.IntN(3) == 0 && hasBucket(d.Settings) {
 			name = "lose"
 		}
-		at := time.Duration(d.r.Int64N(int64(phaseTime))) // half of them among the records
-		if d.r.IntN(2) == 0 {
-			at = 2*time.Second + at/4
-		}
-		at += time.Duration(d.r.IntN(phases)) * phaseTime
-		e := Occurrence{at.Truncate(10 * time.Millisecond), Line{name, d.choose(eventOptions[name])}}
+		e := Occurrence{d.drawTime(), Line{name, d.choose(eventOptions[name])}}
 		if hasBucket(d.Settings) || name != "lose" && !e.Has("of-bucket") {
 			d.Events = append(d.Events, e)
 		}
 	}
+	if d.r.IntN(6) == 0 {
+		d.Events = append(d.Events, Occurrence{d.drawTime(), Line{Name: "savepoint"}})
+	} else if d.r.IntN(5) == 0 {
+		d.drawDamage()
+	}
 	slices.SortStableFunc(d.Events, func(a, b Occurrence) int { return cmp.Compare(a.At, b.At) })
-	return d.Script
+}
+
+// drawTime returns the time of an event: among the records of a phase, at its end when the job is idle, or anywhere.
+func (d *drawing) drawTime() time.Duration {
+	at := time.Duration(d.r.Int64N(int64(phaseTime)))
+	at = pick(d.r, []time.Duration{2*time.Second + at/4, 2*time.Second + at/4, phaseTime*3/4 + at/4, at})
+	return (at + time.Duration(d.r.IntN(phases))*phaseTime).Truncate(10 * time.Millisecond)
 }
 
 func hasBucket(settings Words) bool { return settings.Has("bucket") || settings.Has("behind") }
@@ -114,7 +149,7 @@ func (d *drawing) drawNode(want shape, steps int, isLast bool) string {
 	var candidates []*verb
 	for i, v := range verbs {
 		if (v.gives == aStream) == (want == aStream) && (want != aConstantTable || len(v.takes) == 0) {
-			candidates = append(candidates, slices.Repeat([]*verb{&verbs[i]}, max(1, v.weight))...)
+			candidates = append(candidates, slices.Repeat([]*verb{&verbs[i]}, cmp.Or(d.weights[v.name], v.weight, 1))...)
 		}
 	}
 	for range 4 {

@@ -25,6 +25,10 @@ func TestMain(m *testing.M) {
 }
 
 func TestRuns(t *testing.T) {
+	if *isPlanted {
+		findPlanted(t, "testdata/planted/runs")
+		return
+	}
 	if long.Few() && !*newList && *seeds == 0 {
 		Search(t, Sinks, 10, func(string) bool { return false })
 		return
@@ -41,6 +45,7 @@ func TestWideRuns(t *testing.T) {
 		if err != nil {
 			panic(err)
 		}
+		s.Settings = without(s.Settings, "groups")
 		return s
 	})
 }
@@ -48,6 +53,10 @@ func TestWideRuns(t *testing.T) {
 // TestChanges plays few seeds, because each has many starts. Testdata has scripts with all kinds of change.
 func TestChanges(t *testing.T) {
 	long.Gate(t)
+	if *isPlanted {
+		findPlanted(t, "testdata/planted/changes")
+		return
+	}
 	var wanted []string
 	if *seeds > 0 {
 		wanted = changeVocabulary()

@@ -40,6 +40,17 @@ var sourceOptions = [][]string{
 	{"", "", "lag", "Idle", "Idle", "Idle", "files", "Advance", "Advance Idle", "Advance files"},
 	{"", "", "", "", "", "", "Retime", "MaxBehind", "MaxAhead OnError Drop", "MaxAhead OnError To"},
 	{"", "", "", "MaxDrift=5"}, {"", "", "", "", "ReadParallelism=2"}, {"", "", "", "ReadAlias"},
+	{"", "trickle", "trickle"}, mayAcknowledge,
+}
+
+// idleOptions are the choices of sources that often fall silent, and often have the rarer options.
+var idleOptions = [][]string{
+	{"seed=*"}, {"splits=1", "splits=2", "splits=3"}, {"keys=3", "keys=8"}, {"records=12", "records=30"},
+	{"active=4095", "active=*", "active=*"}, {"", "closes=1", "closes=7"},
+	{"", "disorder=2"}, {"", "shift=1", "shift=2"}, {"", "sticky", "sticky"}, {"", "", "slow"},
+	{"", "lag", "Idle", "Idle", "Idle", "Idle", "Idle", "files", "files", "Advance Idle", "Advance files"},
+	{"", "", "Retime", "Retime", "MaxBehind", "MaxAhead OnError Drop", "MaxAhead OnError To"},
+	{"", "MaxDrift=5"}, {"", "", "ReadParallelism=2"}, {"", "", "ReadAlias"}, {"", "trickle"}, mayAcknowledge,
 }
 
 // An input has the records of a source. With the word "files", each phase has new splits, which end.
@@ -125,8 +136,12 @@ func (in *input) arrange(records []record, begins time.Duration) []record {
 			records = slices.Insert(records, n/2, odd)
 		}
 	}
+	bursts, gap := 4, time.Second/2
+	if in.Has("trickle") { // some records arrive while a checkpoint is encoded
+		bursts, gap = 11, 150*time.Millisecond
+	}
 	for i := range records {
-		records[i].arrives = begins + 2*time.Second + time.Duration(4*i/len(records))*time.Second/2
+		records[i].arrives = begins + 2*time.Second + time.Duration(bursts*i/len(records))*gap
 	}
 	return records
 }

@@ -17,16 +17,34 @@ import (
 var mirrors = Sink{
 	Name:    "mirror",
 	Options: [][]string{{"NeedsRows", "NeedsRows", "NeedsRows", "Fill", "appends"}},
-	Open: func(_ *testing.T, w Words, _ *Gate) *Destination {
-		m, option := &mirror{}, func(s *plan.Step) { s.NeedsRows = w.Has("NeedsRows") }
-		if w.Has("Fill") {
-			option = dataflow.Fill()
-		}
-		return &Destination{
-			Write: func(s events, name string) { dataflow.Write(s, name, m, option) },
-			Read:  func() ([]Event, error) { return m.look().rows, nil }, mirror: m,
-		}
-	},
+	Open:    func(_ *testing.T, w Words, _ *Gate) *Destination { return new(mirror).destination(w) },
+}
+
+func (m *mirror) destination(w Words) *Destination {
+	option := func(s *plan.Step) { s.NeedsRows = w.Has("NeedsRows") }
+	if w.Has("Fill") {
+		option = dataflow.Fill()
+	}
+	return &Destination{
+		Write: func(s events, name string) { dataflow.Write(s, name, m, option) },
+		Read:  func() ([]Event, error) { return m.look().rows, nil }, mirror: m,
+	}
+}
+
+// standIn returns a destination in memory that begins with the output of d, which has just committed a checkpoint.
+func (d *Destination) standIn(w Words, checkpoint uint64) *Destination {
+	m := &mirror{committed: checkpoint, isStandIn: true}
+	other := m.destination(w)
+	if d.mirror != nil {
+		m.mirrored, m.lastFill = d.mirror.look(), d.mirror.lastFill
+		return other
+	}
+	rows, _ := d.Read() // the next comparison reports the error
+	m.rows, other.mirror, other.AtLeastOnce = slices.Clone(rows), nil, d.AtLeastOnce
+	if d.Delay > 0 { // the output that is still open never reaches the stand-in, so none is ever due
+		other.Delay = farAhead
+	}
+	return other
 }
 
 // A mirror has the weighted rows of a table since the beginning of its latest fill. So they add up to the table only
@@ -35,6 +53,7 @@ type mirror struct {
 	mu        sync.Mutex
 	committed uint64
 	lastFill  uint64
+	isStandIn bool
 	mirrored
 }
 
@@ -53,9 +72,18 @@ func (m *mirror) look() mirrored {
 	return seen
 }
 
-func (*mirror) Delivery() operator.Delivery                      { return operator.Transactional }
-func (*mirror) Recover(context.Context, operator.Recovery) error { return nil }
-func (*mirror) Commit(context.Context, []byte) error             { panic("the sink commits all tokens at once") }
+func (*mirror) Delivery() operator.Delivery          { return operator.Transactional }
+func (*mirror) Commit(context.Context, []byte) error { panic("the sink commits all tokens at once") }
+
+// Recover lets a stand-in follow the numbers of its flow. These go back if a bucket lacks unchanged checkpoints.
+func (m *mirror) Recover(_ context.Context, r operator.Recovery) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.isStandIn {
+		m.committed = r.Restored
+	}
+	return nil
+}
 
 func (m *mirror) Open(context.Context, operator.Place) (dataflow.Writer[Event], error) {
 	return &mirrorWriter{mirror: m}, nil

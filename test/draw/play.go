@@ -18,9 +18,12 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -44,42 +47,85 @@ type run struct {
 	parallelism int
 	keyGroups   int // 0 for the default
 	starts      int
-	hasLostLag  bool          // a disk was lost while the bucket was behind
 	mayRepeat   bool          // the bucket has been told to go on nevertheless
 	calmFrom    time.Duration // before this time, results may be delayed
 
-	release         int
-	hasGoneBack     bool          // to the savepoint
-	savepoint, from atomic.Uint64 // the first one, and the checkpoint for the next start
+	history
+	album           *album // nil in a fork
+	isFromSavepoint bool   // a fork that goes back, so a sink that needs rows gets them again
+	isDamaged       bool   // the directory may not have healed yet
+	timing          atomic.Pointer[timing]
+	safe            atomic.Pointer[snapshot.Manifest] // a checkpoint that is known to survive any crash
+	from            atomic.Uint64                     // the checkpoint for the next start
 	dropsState      atomic.Bool
 
 	bucketAway, bucketRefused, checkpoints atomic.Int64
+	events, packs                          atomic.Int64 // carried out, and uploaded
 	checkpointAt                           atomic.Int64 // of the latest one, since the start
 
-	mu   sync.Mutex
-	hits map[string]bool
+	mu         sync.Mutex
+	hits       map[string]bool
+	savepoints []uint64
+	fault      error // the first one that was reported
+}
+
+// A history has what decides, besides the script, which output is right.
+type history struct {
+	release     int
+	hasGoneBack bool // to the savepoint
+	hasLostLag  bool // a disk was lost while the bucket was behind
 }
 
 // Play plays a script in virtual time, and fails the test with the script if a check fails. It returns the events that
-// have taken effect.
+// have taken effect, and the failpoints that were reached. It sets the thresholds of the process, so the test must not
+// be parallel.
 func Play(t *testing.T, s *Script, sinks []Sink) (hits map[string]bool) {
 	t.Helper()
-	hits = map[string]bool{}
+	restore, err := threshold.Set(s.Thresholds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer restore()
+	r, before := &run{releases: s, inputs: map[string]*input{}, hits: map[string]bool{}}, failpoint.Hits()
+	defer failpoint.Handle(func(point, _ string) error {
+		if timing := r.timing.Load(); timing != nil {
+			timing.spend(point)
+		}
+		return nil
+	})()
+
 	virtual.Test(t, func(t *testing.T) {
-		r := &run{releases: s, t: t, inputs: map[string]*input{}, hits: hits}
-		err := r.prepare(append([]Sink{Memory, mirrors}, sinks...))
-		if err == nil {
-			err = r.play()
+		fail := func(err error) {
+			if err != nil && !r.isRefusal(err) {
+				t.Errorf("at %v: %v\n%v", sinceStart().Round(time.Millisecond), err, s)
+			}
 		}
-		if r.process != nil {
-			r.process.kill()
-			<-r.process.done
-		}
-		if err != nil && !r.isRefusal(err) {
-			t.Errorf("at %v: %v\n%v", sinceStart().Round(time.Millisecond), err, s)
-		}
+		t.Cleanup(func() { fail(checkGoroutines()) }) // after the servers of sinks have closed
+		r.t = t
+		fail(r.playAll(append([]Sink{Memory, mirrors}, sinks...)))
 	})
-	return hits
+	for point, n := range failpoint.Hits() {
+		r.hits[point] = n > before[point]
+	}
+	return r.hits
+}
+
+// playAll plays the script, resumes from its images, and looks for leftovers.
+func (r *run) playAll(sinks []Sink) error {
+	if err := r.prepare(sinks); err != nil {
+		return err
+	}
+	r.keyGroups, r.album = r.Settings.Int("groups"), newAlbum(r.releases)
+	for _, in := range r.inputs {
+		in.ledger.observe = func(split, offset int) { r.judgeAcknowledgement(in, split, offset) }
+	}
+	defer r.halt()
+	err := r.play()
+	if err = cmp.Or(r.reported(), err); err != nil {
+		return err
+	}
+	r.timing.Store(nil)
+	return cmp.Or(r.checkFiles(), r.checkImages(), checkDescriptors(filepath.Dir(r.t.TempDir())))
 }
 
 // isRefusal reports whether an error is one with which a sink must end the flow.
@@ -93,6 +139,42 @@ func (r *run) hit(what string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.hits[what] = true
+}
+
+// hitEach notes the name of each word, between a prefix and a suffix.
+func (r *run) hitEach(prefix string, w Words, suffix string) {
+	for _, word := range w {
+		r.hit(prefix + nameOf(word) + suffix)
+	}
+}
+
+// report fails the run from any goroutine, unless err is nil.
+func (r *run) report(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.fault = cmp.Or(r.fault, err)
+}
+
+func (r *run) reported() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fault
+}
+
+func (r *run) takeSavepoint(ctx context.Context, p *process) error {
+	id, err := p.Savepoint(ctx, "")
+	if err == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.savepoints = append(r.savepoints, id)
+	}
+	return err
+}
+
+func (r *run) savepointList() []uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.savepoints)
 }
 
 func (r *run) prepare(sinks []Sink) (err error) {
@@ -118,11 +200,15 @@ func (r *run) prepare(sinks []Sink) (err error) {
 		r.service.slowRead = 3 * time.Millisecond
 	}
 	r.bucket = blobtest.NewMemory()
-	r.bucket.Before(func(ctx context.Context, op blobtest.Op, _ string) error {
+	r.bucket.Before(func(ctx context.Context, op blobtest.Op, name string) error {
 		if r.bucketAway.Load() > 0 {
 			r.bucketRefused.Add(1)
 			r.hit("outage of-bucket")
 			return operator.Unavailable(errors.New("connection refused"))
+		}
+		if op == blobtest.Put && strings.HasPrefix(name, "packs/") && r.hasSmallPacks() {
+			r.packs.Add(1)
+			return nil
 		}
 		if op == blobtest.Put && r.Settings.Has("behind") { // so that it is behind
 			return sleep(ctx, interval*7/10)
@@ -139,7 +225,7 @@ func (r *run) play() error {
 		return err
 	}
 	last := phases + 1
-	if slices.ContainsFunc(r.Sources, func(l Line) bool { return l.Has("lag") }) {
+	if r.hasSource("lag") {
 		last++
 	}
 	events := r.Events
@@ -160,6 +246,9 @@ func (r *run) play() error {
 	if err := r.checkCalm(); err != nil {
 		return err
 	}
+	if err := cmp.Or(r.checkGarbage(), r.keepLastImages()); err != nil {
+		return err
+	}
 	return r.end()
 }
 
@@ -173,7 +262,7 @@ func (r *run) waitUntil(at time.Duration) error {
 			return err
 		}
 	}
-	return nil
+	return r.reported()
 }
 
 func (r *run) remedy(err error) bool {
@@ -192,21 +281,28 @@ func (r *run) disturb(d time.Duration) {
 	r.calmFrom = max(r.calmFrom, sinceStart()+d+idleTime+4*interval)
 }
 
+// whenIdle ends the word for an event that has met an idle job.
+const whenIdle = " when idle"
+
 func (r *run) carryOut(e Line) error {
 	p := r.process
+	r.events.Add(1)
 	r.noteFill(e.Name)
+	if p.isIdle.Load() {
+		r.hit(e.Name + whenIdle)
+	}
 	switch e.Name {
+	case "damage":
+		return r.damage(e)
+	case "healed":
+		return r.noteHealed()
 	case "stop", "kill", "lose", "deploy", "refuse":
 		return r.restart(e)
 	case "fail":
 		r.service.mustFail.Store(true)
 		r.disturb(phaseTime)
 	case "savepoint":
-		p.request(e.Name, func(ctx context.Context) error {
-			id, err := p.Savepoint(ctx, "")
-			r.savepoint.CompareAndSwap(0, id)
-			return err
-		})
+		p.request(e.Name, func(ctx context.Context) error { return r.takeSavepoint(ctx, p) })
 	case "rescale":
 		r.parallelism = e.Int("parallelism")
 		p.request(e.Name, func(ctx context.Context) error {
@@ -274,8 +370,7 @@ func (r *run) restart(e Line) error {
 			r.hit(e.Name + " point")
 		}
 	}
-	r.process.kill()
-	<-r.process.done
+	r.halt()
 	r.hit(e.Name)
 	r.gate.firstRefused.Store(0)
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/actors/wire/wiretest/fabric"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -22,7 +24,10 @@ import (
 	"github.com/flyball-stream/flyball/governor"
 )
 
-const interval = time.Second // of checkpoints
+const (
+	interval  = time.Second // of checkpoints
+	bucketURL = "mem://bucket/drawn"
+)
 
 // A process runs the flow of a script.
 type process struct {
@@ -34,6 +39,12 @@ type process struct {
 	requests sync.WaitGroup // for moves and savepoints
 	done     chan struct{}
 	err      error
+	timing   *timing
+
+	restored, durable, committed atomic.Uint64            // checkpoints
+	commits                      chan stats.CheckpointRun // those that the run has yet to sample
+	isIdle                       atomic.Bool              // the latest checkpoint was unchanged, and skipped
+	unanswered                   atomic.Int32             // requests
 }
 
 // graph builds the flow.
@@ -82,17 +93,10 @@ func (r *run) config(p *process) actors.Config {
 		Dir: r.dir, Parallelism: r.parallelism, CheckpointInterval: interval, ControlPeriod: interval / 2,
 		StoreBytes: 16 << 20, Hosts: r.Settings.Int("hosts"), Fabric: fabric.Connect, Logger: r.log,
 		From: r.from.Load(), DropState: r.dropsState.Load(), SkipUnchanged: true,
-		Events: actors.Events{Checkpoint: func(stats.Checkpoint) {
-			r.from.Store(0)
-			r.dropsState.Store(false)
-			r.checkpoints.Add(1)
-			r.checkpointAt.Store(int64(sinceStart()))
-		}},
-		Faults: func(point string) {
-			if p.killAt.Load() == point {
-				p.kill()
-			}
-		},
+		Retain: retained, Events: p.events(), Faults: p.pass,
+	}
+	if r.Settings.Has("paced") && !r.Settings.Has("micro-batches") {
+		cfg.Policy = newPacedPolicy
 	}
 	if r.Settings.Has("micro-batches") {
 		policy := func() governor.BatchPolicy { return governor.FixedBatch(200) }
@@ -102,12 +106,51 @@ func (r *run) config(p *process) actors.Config {
 		cfg.Goals.Memory, cfg.Goals.Disk, cfg.EvictAt = 16<<30, 1<<30, 1
 	}
 	if hasBucket(r.Settings) {
-		cfg.Bucket = &actors.Bucket{Store: link{r.bucket, p}, URL: "mem://bucket/drawn", AllowRepeats: r.mayRepeat}
+		cfg.Bucket = &actors.Bucket{Store: link{r.bucket, p}, URL: bucketURL, AllowRepeats: r.mayRepeat}
 	}
 	if r.Settings.Has("behind") {
 		cfg.Bucket.Lag = time.Minute
 	}
 	return cfg
+}
+
+func (p *process) events() actors.Events {
+	r := p.run
+	return actors.Events{
+		Restored: func(checkpoint uint64, _ time.Time) { p.restored.Store(checkpoint) },
+		Checkpoint: func(c stats.Checkpoint) {
+			r.from.Store(0)
+			r.dropsState.Store(false)
+			r.checkpoints.Add(1)
+			r.checkpointAt.Store(int64(sinceStart()))
+			p.isIdle.Store(p.durable.Swap(c.ID) == c.ID)
+		},
+		CheckpointRun: func(c stats.CheckpointRun) {
+			if !c.Durable || c.Err != nil {
+				return
+			}
+			p.committed.Store(c.ID)
+			select {
+			case p.commits <- c:
+			default:
+			}
+		},
+		Damaged: func(err error) {
+			if d, ok := errors.AsType[snapshot.Damage](err); !ok || d.Checkpoint != 0 || !r.hasEvent("damage") {
+				r.report(fmt.Errorf("a start has skipped damage: %w", err))
+			}
+		},
+	}
+}
+
+// pass is called at each fault point.
+func (p *process) pass(point string) {
+	if point == env.BeforeInject {
+		p.timing.injectedAt.Store(int64(sinceStart()))
+	}
+	if p.killAt.Load() == point {
+		p.kill()
+	}
 }
 
 // start starts a process.
@@ -116,7 +159,17 @@ func (r *run) start() error {
 	if err != nil {
 		return err
 	}
-	p := &process{run: r, done: make(chan struct{})}
+	p := &process{run: r, done: make(chan struct{}), timing: r.newTiming()}
+	r.timing.Store(p.timing)
+	if r.album != nil {
+		p.commits = make(chan stats.CheckpointRun, 16)
+	}
+	if r.from.Load() != 0 {
+		for _, in := range r.inputs {
+			in.ledger.rewind()
+		}
+	}
+	r.safe.Store(nil)
 	if p.Job, err = actors.New(g, r.config(p)); err != nil {
 		return err
 	}
@@ -135,6 +188,14 @@ func (r *run) start() error {
 	return nil
 }
 
+// halt kills the process, if there is one, and waits for its end.
+func (r *run) halt() {
+	if r.process != nil {
+		r.process.kill()
+		<-r.process.done
+	}
+}
+
 // kill cuts the process off from the bucket and from the servers of sinks, and ends it.
 func (p *process) kill() {
 	if !p.isKilled.Swap(true) {
@@ -147,28 +208,40 @@ func (p *process) kill() {
 // the one before has left it.
 func (p *process) hasWorked() bool { return p.Stats().Checkpoints.Completed > 0 }
 
-// await reports whether the process ends within some time.
+// await reports whether the process ends within some time. Meanwhile it samples the checkpoints.
 func (p *process) await(d time.Duration) bool {
 	select {
 	case <-p.done:
 		return true
 	default:
 	}
-	select {
-	case <-p.done:
-		return true
-	case <-time.After(d):
-		return false
+	for timeout := time.After(d); ; {
+		select {
+		case <-p.done:
+			return true
+		case <-timeout:
+			return false
+		case c := <-p.commits:
+			p.run.report(p.run.sample(c))
+		}
 	}
 }
 
-// request asks the job for something in the background. The request counts as a hit if it succeeds.
+// request asks the job for something in the background. The request counts as a hit if it succeeds. It must succeed
+// if the job is calm and no other event comes before the answer.
 func (p *process) request(hit string, f func(context.Context) error) {
+	r := p.run
+	isCalm, events := sinceStart() >= max(r.calmFrom, interval) && !r.hasEvent("fail"), r.events.Load()
+	mayRefuse := hit != "savepoint" && r.Settings.Has("micro-batches")
+	p.unanswered.Add(1)
 	p.requests.Go(func() {
+		defer p.unanswered.Add(-1)
 		if err := f(context.Background()); err == nil {
-			p.run.hit(hit)
+			r.hit(hit)
+		} else if isCalm && !mayRefuse && r.events.Load() == events {
+			r.report(fmt.Errorf("a calm job has refused the request %q: %w", hit, err))
 		} else {
-			cmp.Or(p.run.log, slog.New(slog.DiscardHandler)).Info(hit, "err", err)
+			cmp.Or(r.log, slog.New(slog.DiscardHandler)).Info(hit, "err", err)
 		}
 	})
 }

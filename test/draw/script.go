@@ -2,10 +2,13 @@ package draw
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 )
 
 // Words are the options in a line of a script, such as "InOrder" and "Expire=7".
@@ -30,6 +33,8 @@ func (w Words) Int(name string) int {
 // Seconds returns the number behind a name as a duration.
 func (w Words) Seconds(name string) time.Duration { return time.Duration(w.Int(name)) * time.Second }
 
+func (w Words) millis(name string) time.Duration { return w.Seconds(name) / 1000 }
+
 func nameOf(word string) string {
 	name, _, _ := strings.Cut(word, "=")
 	return name
@@ -37,12 +42,13 @@ func nameOf(word string) string {
 
 // A Script describes a run.
 type Script struct {
-	Sources  []Line // Name is that of the stream
-	Steps    []Step
-	Outputs  []Output
-	Settings Words
-	Events   []Occurrence // in the order of time
-	End      Words
+	Sources    []Line // Name is that of the stream
+	Steps      []Step
+	Outputs    []Output
+	Settings   Words
+	Thresholds threshold.Values
+	Events     []Occurrence // in the order of time
+	End        Words
 }
 
 // A Line is a name with its options.
@@ -84,6 +90,13 @@ func (s *Script) String() string {
 		line(x.Words, "write", x.From, x.Name)
 	}
 	line(s.Settings, "set")
+	var lowered Words
+	for _, name := range slices.Sorted(maps.Keys(s.Thresholds)) {
+		lowered = append(lowered, fmt.Sprint(name, "=", s.Thresholds[name]))
+	}
+	if lowered != nil {
+		line(lowered, "thresholds")
+	}
 	for _, x := range s.Events {
 		line(x.Words, "at", fmt.Sprint(x.At.Milliseconds()), x.Name)
 	}
@@ -112,6 +125,12 @@ func (s *Script) add(f []string) bool {
 	switch {
 	case f[0] == "set":
 		s.Settings = f[1:]
+	case f[0] == "thresholds":
+		s.Thresholds = threshold.Values{}
+		for _, word := range f[1:] {
+			name, value, _ := strings.Cut(word, "=")
+			s.Thresholds[name], _ = strconv.ParseInt(value, 10, 64) // checked above
+		}
 	case f[0] == "end":
 		s.End = f[1:]
 	case len(f) < 3:
@@ -132,6 +151,11 @@ func (s *Script) add(f []string) bool {
 		s.Steps = append(s.Steps, Step{f[0], f[2], f[3 : 3+len(v.takes)], f[3+len(v.takes):]})
 	}
 	return true
+}
+
+// hasSource reports whether a source has a word.
+func (s *Script) hasSource(word string) bool {
+	return slices.ContainsFunc(s.Sources, func(l Line) bool { return l.Has(word) })
 }
 
 func (s *Script) hasEvent(name string) bool {

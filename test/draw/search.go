@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -44,40 +43,54 @@ func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(see
 		list = fixedList(draw, n, nil)
 	}
 
-	var mu sync.Mutex
-	hits, played := map[string]int{}, 0
-	t.Cleanup(func() {
-		missing := slices.DeleteFunc(wanted, func(word string) bool { return hits[word] > 0 })
-		if len(missing) > 0 && played == len(list) && (*seeds == 0 || *seeds >= 2000) {
-			t.Errorf("no run had: %s; if the generator has changed, run the test with -new-list",
-				strings.Join(missing, ", "))
+	c := &tally{Hits: map[string]int{}}
+	if *seeds > batchSize && *workers > 1 {
+		c.delegate(t, list)
+	} else {
+		for _, seed := range list {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { c.play(t, draw(seed), sinks) })
 		}
-		t.Logf("%d runs had: %v", played, hits)
-	})
-	for _, seed := range list {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			s := draw(seed)
-			happened := Play(t, s, sinks)
-
-			mu.Lock()
-			defer mu.Unlock()
-			played++
-			for word := range s.words() {
-				happened[word] = happened[word] || !mayNotHappen(word)
-			}
-			for word, has := range happened {
-				hits[word] += int(bit(has))
-			}
-		})
 	}
+	missing := slices.DeleteFunc(wanted, func(word string) bool { return c.Hits[word] > 0 })
+	if len(missing) > 0 && c.Played == len(list) && (*seeds == 0 || *seeds >= 2000) {
+		t.Errorf("no run had: %s; if the generator has changed, run the test with -new-list",
+			strings.Join(missing, ", "))
+	}
+	if err := c.save(); err != nil {
+		t.Error(err)
+	}
+	if testing.Verbose() {
+		t.Logf("%d runs had: %v", c.Played, c.Hits)
+	}
+}
+
+// play plays a script, and counts its words.
+func (c *tally) play(t *testing.T, s *Script, sinks []Sink) {
+	happened := Play(t, s, sinks)
+	c.Played++
+	for word := range s.words() {
+		happened[word] = happened[word] || !mayNotHappen(word)
+	}
+	for word, has := range happened {
+		c.Hits[word] += int(bit(has))
+	}
+}
+
+// effects are what a search must have seen, although no line of a script can ask for it. Those with a dot are
+// failpoints.
+var effects = []string{
+	"state.copy-on-write", "state.merge-runs", "state.new-base", "snapshot.compact",
+	"acknowledged", "acknowledged with bucket", "acknowledged with behind", "acknowledged with hosts",
+	resumed + ofCheckpoint, resumed + ofSavepoint, resumed + ofHealed, resumed + ofLatest, resumed + "bucket",
+	"kill" + whenIdle, "stop" + whenIdle, "lose" + whenIdle, "savepoint" + whenIdle, "rescale" + whenIdle,
+	"move" + whenIdle,
 }
 
 // mayNotHappen reports whether a word counts only if the run has seen its effect.
 func mayNotHappen(word string) bool {
 	return slices.Contains([]string{
 		"fail", "savepoint", "rescale", "move", "outage of-sink", "outage of-bucket", "kill point", "lose point",
-		"evicted",
+		"evicted", "damage", "damage flip", "damage delete", "damage stopped",
 	}, word)
 }
 
@@ -112,6 +125,14 @@ func (s *Script) words() map[string]bool {
 	all := map[string]bool{"evicted": s.Settings.Has("disk")}
 	for _, l := range s.Sources {
 		addWords(all, "Read", l.Words)
+		if l.Has("Idle") && len(s.Sources) > 1 {
+			addWords(all, "Idle", slices.Concat(l.Words, s.Settings))
+			for _, x := range s.Steps {
+				if slices.Contains(x.Inputs, l.Name) {
+					all["Idle before "+x.Verb] = true
+				}
+			}
+		}
 	}
 	for _, x := range s.Steps {
 		addWords(all, x.Verb, x.Words)
@@ -129,12 +150,21 @@ func (s *Script) words() map[string]bool {
 	return all
 }
 
-// Vocabulary returns all that runs can have: each verb, sink and event, alone and with each of its options, and each
-// sink with each setting.
+// Vocabulary returns all that runs can have: each verb, sink and event, alone and with each of its options, each
+// sink with each setting, an idle source with each option and setting, and the rare paths of the engine.
 func Vocabulary(sinks []Sink) []string {
 	flatten := func(choices [][]string) Words { return strings.Fields(strings.Join(slices.Concat(choices...), " ")) }
 	all := map[string]bool{"Serve": true, "evicted": true}
 	addWords(all, "Read", flatten(sourceOptions))
+	addWords(all, "Idle", without(flatten(slices.Concat(idleOptions, settingOptions)), "files", "lag"))
+	for verb := range idleWeights {
+		all["Idle before "+verb] = true
+	}
+	for _, word := range effects {
+		all[word] = true
+	}
+	addWords(all, "damage", flatten(damageOptions))
+	addWords(all, "set", flatten(workOptions))
 	for _, v := range verbs {
 		addWords(all, v.name, flatten(v.options))
 	}
@@ -157,7 +187,6 @@ func PlayFiles(t *testing.T, pattern string, sinks []Sink) {
 	}
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
-			t.Parallel()
 			text, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)

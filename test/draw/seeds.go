@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,7 +45,9 @@ func storedList(t *testing.T, draw func(seed uint64) *Script, n uint64, wanted [
 func fixedList(draw func(seed uint64) *Script, n uint64, wanted []string) (list []uint64) {
 	lacking := map[string]int{}
 	for _, word := range wanted {
-		lacking[word] = 1 + 9*int(bit(mayNotHappen(word)))
+		if !slices.Contains(effects, word) {
+			lacking[word] = 1 + 9*int(bit(mayNotHappen(word)))
+		}
 	}
 	for seed := uint64(1); seed < 10_000 && (seed <= n || len(lacking) > 0); seed++ {
 		isNeeded := seed <= n

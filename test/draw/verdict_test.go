@@ -12,7 +12,6 @@ func TestUnwellRuns(t *testing.T) {
 			"write s1 post PostJSON\nset parallelism=1\nat 1000 outage of-sink for=37\nend stop",
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			s, err := Parse(text)
 			if err != nil {
 				t.Fatal(err)

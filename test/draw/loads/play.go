@@ -1,6 +1,6 @@
 // Package loads plays randomized runs whose source loads its tables, and judges each result that a reader can see.
 //
-// A seed draws the log of a database with loads and bad rows, the settings of the engine, and events such as kills,
+// A seed draws the log of a database with loads and bad rows, the settings and thresholds, and events such as kills,
 // moves and deployments. The result of a [Query] goes to a sink and is served. Each commit and each answer must be the
 // result of plain loops for a state that the database has had, and never for an earlier one than before.
 package loads
@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -61,8 +62,13 @@ type run struct {
 }
 
 // Play plays the run of a seed in virtual time. It returns the events that have come while results were held back, and
-// the first fault.
+// the first fault. It sets the thresholds of the process, so the test must not be parallel.
 func Play(t *testing.T, seed uint64, q Query) (whileHeld []string, err error) {
+	restore, err := threshold.Set(threshold.Draw(rand.New(rand.NewPCG(seed, 6))))
+	if err != nil {
+		return nil, err
+	}
+	defer restore()
 	virtual.Test(t, func(t *testing.T) {
 		r := &run{Query: q, r: rand.New(rand.NewPCG(seed, 5))}
 		r.drawSource()

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 )
 
@@ -16,7 +15,6 @@ func Search(t *testing.T, n int, queries []Query) {
 	if *seeds > 0 {
 		n = *seeds
 	}
-	var mu sync.Mutex
 	var hits []string
 	played := 0
 	t.Cleanup(func() {
@@ -28,13 +26,10 @@ func Search(t *testing.T, n int, queries []Query) {
 	})
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
 			whileHeld, err := Play(t, uint64(seed), queries[seed%len(queries)])
 			if err != nil {
 				t.Error(err)
 			}
-			mu.Lock()
-			defer mu.Unlock()
 			hits, played = append(hits, whileHeld...), played+1
 		})
 	}

@@ -1,0 +1,203 @@
+package draw
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing/synctest"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+)
+
+// A wrong checkpoint shows only if a flow resumes from it, and the next checkpoint often repairs it. So a run does not
+// rely on a kill at the right moment. It keeps images of some checkpoints, and resumes from each of them at its end.
+
+// The kinds of images. A run keeps one of each of the first two, and all of the others.
+const (
+	ofCheckpoint = "checkpoint"
+	ofBackfill   = "checkpoint in a backfill"
+	ofSavepoint  = "savepoint"
+	ofHealed     = "checkpoint after damage"
+	ofLatest     = "latest checkpoint"
+)
+
+// An image is what a crash would leave right after a checkpoint was committed.
+type image struct {
+	kind       string
+	checkpoint uint64
+	dir        string           // a copy of the state directory, or an empty one
+	bucket     *blobtest.Memory // a copy of the bucket, if the directory is empty
+	sinks      []*Destination   // stand-ins that have the output so far
+	state      keyedState       // that of the running flow; nil unless it stands still
+	history
+}
+
+// An album has the images of a run.
+type album struct {
+	r       *rand.Rand
+	images  []*image
+	weights map[string]int64 // the sums over all candidates, by kind
+	rare    int64            // how often keyed state had taken a rare path by the previous checkpoint
+}
+
+func newAlbum(s *Script) *album {
+	seed := uint64(crc32.ChecksumIEEE([]byte(s.String())))
+	return &album{r: rand.New(rand.NewPCG(seed, 7)), weights: map[string]int64{}, rare: countRarePaths()}
+}
+
+// wants reports whether a checkpoint replaces the image of a kind. This is weighted reservoir sampling: it prefers
+// checkpoints for which keyed state has taken a rare path, such as copy on write.
+func (a *album) wants(kind string) bool {
+	before := a.rare
+	a.rare = countRarePaths()
+	weight := 1 + a.rare - before
+	a.weights[kind] += weight
+	return a.r.Int64N(a.weights[kind]) < weight
+}
+
+// countRarePaths returns a weighted count. Copy on write counts most, because its faults last for only one checkpoint.
+func countRarePaths() int64 {
+	hits := failpoint.Hits()
+	n := 50 * hits["state.copy-on-write"]
+	for name, count := range hits {
+		if strings.HasPrefix(name, "state.") {
+			n += count
+		}
+	}
+	return n
+}
+
+// sample may keep an image of a checkpoint that has just been committed.
+func (r *run) sample(c stats.CheckpointRun) error {
+	kind := ofCheckpoint
+	if !r.isAtRest() || r.process.committed.Load() != c.ID {
+		return nil
+	}
+	if r.releases.hasEvent("deploy") {
+		if m, err := r.process.Store().Load(c.ID); err == nil && m.IsFilling() {
+			kind = ofBackfill
+		}
+	}
+	if c.Savepoint { // its files are copied at the end, because they must last until then
+		r.album.images = append(r.album.images, r.newImage(ofSavepoint, c.ID))
+	}
+	if r.isDamaged || kind == ofCheckpoint && c.Entries == 0 || !r.album.wants(kind) {
+		return nil
+	}
+	if i := slices.IndexFunc(r.album.images, func(x *image) bool { return x.kind == kind }); i >= 0 {
+		if err := os.RemoveAll(r.album.images[i].dir); err != nil {
+			return err
+		}
+		r.album.images = slices.Delete(r.album.images, i, i+1)
+	}
+	_, err := r.keepImage(kind)
+	return err
+}
+
+// isAtRest waits until all other goroutines are blocked, and reports whether the latest durable checkpoint is
+// committed. Nothing changes then until the caller lets time pass.
+func (r *run) isAtRest() bool {
+	synctest.Wait()
+	if r.process.isKilled.Load() {
+		return false
+	}
+	all := r.process.Store().List()
+	return len(all) > 0 && all[len(all)-1].ID == r.process.committed.Load()
+}
+
+// awaitRest lets time pass until the flow is at rest.
+func (r *run) awaitRest() error {
+	for deadline := sinceStart() + patience; !r.isAtRest(); {
+		if sinceStart() > deadline {
+			return errors.New("the latest checkpoint is never committed")
+		}
+		if err := r.waitUntil(sinceStart() + interval/10); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newImage returns an image with the present output, and without files.
+func (r *run) newImage(kind string, checkpoint uint64) *image {
+	x := &image{kind: kind, checkpoint: checkpoint, history: r.history}
+	for i, d := range r.destinations {
+		x.sinks = append(x.sinks, d.standIn(r.Outputs[i].Words, checkpoint))
+	}
+	return x
+}
+
+// keepImage adds an image of the latest checkpoint to the album, once the flow is at rest.
+func (r *run) keepImage(kind string) (*image, error) {
+	if err := r.awaitRest(); err != nil {
+		return nil, err
+	}
+	x := r.newImage(kind, r.process.committed.Load())
+	r.album.images = append(r.album.images, x)
+	return x, r.copyState(x)
+}
+
+// copyState gives an image the state directory or, half of the time, a bucket that is written through.
+func (r *run) copyState(x *image) error {
+	x.dir = filepath.Join(r.t.TempDir(), "state")
+	if r.Settings.Has("bucket") && x.kind != ofHealed && r.album.r.IntN(2) == 0 {
+		x.bucket = r.copyBucket()
+		return nil
+	}
+	return os.CopyFS(x.dir, os.DirFS(r.dir))
+}
+
+func (r *run) copyBucket() *blobtest.Memory {
+	b := blobtest.NewMemory()
+	for name, content := range r.bucket.Objects() {
+		b.Set(name, content)
+	}
+	return b
+}
+
+// keepLastImages completes the album of a flow that has nothing more to do.
+func (r *run) keepLastImages() error {
+	latest, err := r.keepImage(ofLatest)
+	if err != nil {
+		return err
+	}
+	if r.hasEvent("damage") { // one process has no second copy of a savepoint
+		r.album.images = slices.DeleteFunc(r.album.images, func(x *image) bool { return x.kind == ofSavepoint })
+	} else if err := r.copySavepoints(); err != nil {
+		return err
+	}
+	if !r.hasSource("Advance") { // the clock would close windows
+		latest.state, err = r.process.readState()
+	}
+	return err
+}
+
+// copySavepoints checks that no savepoint is gone, and gives their images the present files.
+func (r *run) copySavepoints() error {
+	for _, id := range r.savepointList() {
+		isIt := func(c snapshot.Info) bool { return c.ID == id && c.Kind == snapshot.Savepoint }
+		if !slices.ContainsFunc(r.process.Store().List(), isIt) {
+			return fmt.Errorf("savepoint %d is gone", id)
+		}
+		if damage := r.process.Store().Verify(id); len(damage) > 0 {
+			return damage[0]
+		}
+	}
+	for _, x := range r.album.images {
+		if x.kind != ofSavepoint {
+			continue
+		}
+		if err := r.copyState(x); err != nil {
+			return err
+		}
+	}
+	return nil
+}
