@@ -143,10 +143,12 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 	start.Generation, start.Stores = a.order.Generation, map[string]string{}
 	for i, answer := range answers {
 		d, err := host.As[message.Deployed](answer, nil)
+		if err == nil {
+			err = addOwner(start.Stores, d.Store, a.order.Hosts[i])
+		}
 		if err != nil {
 			return start, 0, err
 		}
-		start.Stores[d.Store] = a.order.Hosts[i]
 		next = max(next, d.Next)
 	}
 
@@ -187,7 +189,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end, Stopping: a.checkpoints.uploads.Stop,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
-		Ran: cfg.Events.CheckpointRun,
+		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub,
 	}
 	switch {
 	case cfg.Adaptive:
@@ -245,6 +247,9 @@ func (a *attempt) awaitFinalCheckpoint() lead.Outcome {
 	}
 	select {
 	case o := <-a.outcome:
+		if o.Err == nil {
+			o.Err = a.checkpoints.checkFinal()
+		}
 		return o
 	case <-timeout.Done():
 		return lead.Outcome{Err: a.job.unfinishedError(), Kind: message.State, Retriable: true}
@@ -291,7 +296,7 @@ func (a *attempt) askEach(ctx context.Context, hosts []string, request func(host
 	env.ForEach(hosts, func(i int, name string) {
 		var err error
 		if answers[i], err = a.job.host.Ask(ctx, name, request(name)); err != nil {
-			cancel(err)
+			cancel(message.OnHost(err, name))
 		}
 	})
 	return answers, context.Cause(ctx)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -160,6 +161,7 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 	cfg := e.job.node.withCluster(e.record(), e.built.config)
 	cfg.Resumes, cfg.PrepareHost, cfg.Cluster = resumes, e.ensureJoined, rescaler{e}
 	e.trial.configure(cfg.Epoch)
+	escape{e}.configure(cfg.Epoch)
 	e.job.node.inquest.configure(e.record(), cfg.Epoch)
 	cfg.Events.Restored = func(id uint64, _ time.Time) {
 		e.mu.Lock()
@@ -173,6 +175,9 @@ func (e *epoch) flowConfig(resumes bool) actors.Config {
 // openEpoch opens an epoch of the job that this node is to lead, and reserves memory for it. The caller holds the lock,
 // and runs the epoch or closes its flow.
 func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch, err error) {
+	if record.Run > math.MaxUint32 { // a generation has 32 bits for it, and a lower one would be fenced
+		return nil, errors.New("the cluster has used up the numbers of epochs; start the job over in a new cluster")
+	}
 	n, e := j.node, j.newEpoch(record, f, resumes)
 	cfg := e.flowConfig(resumes)
 	if e.flow, err = actors.New(f.graph, cfg); err != nil {
@@ -182,7 +187,7 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 	if record.Width > 0 && n.width(e.flow.Plan()) == 0 {
 		err = fmt.Errorf("the flow of job %s now has files on each node, and did not when it was submitted; submit it "+
 			"again", record.Name)
-	} else if err = j.checkDamage(e.flow.Store(), cfg); err == nil {
+	} else if err = j.checkStore(e.flow.Store(), cfg); err == nil {
 		err = division{len(record.Nodes), resumes}.reserve(j, f.graph, f.config)
 	}
 	if err != nil {
@@ -331,7 +336,7 @@ func (e *epoch) start() {
 	j.begunEpoch = record.Run
 	j.mu.Lock()
 	j.record, j.epoch = record, e
-	j.graph, j.graphEpoch = e.built.graph, record.Run
+	j.outline = outlineOf(e.built.graph, record.Run)
 	j.mu.Unlock()
 	j.node.running.Go(e.run)
 }
@@ -341,6 +346,9 @@ func (e *epoch) run() {
 	defer close(e.done)
 	j, n := e.job, e.job.node
 	j.log().Info("running", "nodes", e.record().Nodes)
+	if bars := place.DescribeBars(e.committed(), n.usableNodes()); bars != "" {
+		j.log().Warn("the job has " + bars) // the leader that has logged the move may have left
+	}
 	watched := make(chan struct{})
 	n.running.Go(func() {
 		defer close(watched)
