@@ -8,20 +8,28 @@
 //	s1 = Upsert a InOrder
 //	s2 = AsOf b s1
 //	write s2 file WriteJSON Partition
-//	set parallelism=2 disk bucket
+//	set parallelism=2 disk bucket groups=4 encode=60
+//	thresholds state.fan-in=2 task.encode-slice=1
 //	at 14250 kill parallelism=3
 //	at 30500 lose
 //	end stop
 //
-// Capitalized words are the names of functions. Durations are in seconds, and the times of events in milliseconds. A
-// failing run prints its script. To keep it as a test, put it into testdata.
+// Capitalized words are the names of functions. The times of events, and the settings encode and fill, are in
+// milliseconds. Thresholds of age are in nanoseconds, and other durations in seconds. A failing run prints its script.
+// To keep it as a test, put it into testdata.
 //
-// [Play] checks four things:
+// [Play] checks these rules:
 //
 //   - The output equals that of plain loops. It may repeat records only where the manual allows that.
 //   - Results are visible while the input is open, as soon as the watermark that the manual promises has passed them.
 //   - State leaves when the manual says so, and a bucket gets no more requests than it says.
 //   - A run whose results are withheld is not called well for more than 30 seconds, and a healthy one has no warning.
+//   - A calm job carries out each request for a savepoint, a rescale or a move.
+//   - A source is never acknowledged beyond the checkpoint that would survive a crash, and in the end completely.
+//   - A flow that resumes from a copy of a checkpoint completes the output. This is tried for the latest checkpoint,
+//     the savepoints, a random checkpoint, and one in a backfill. The latest must also restore the live state.
+//   - A flipped bit or a deleted volume heals after a scrub and a checkpoint, or with a stop.
+//   - No goroutine, open file or pending file is left, and no volume or pack that the checkpoints do not need.
 //
 // The input has no late record, so any record that a step counts as late is a fault. A flow is drawn only if its
 // results depend neither on speed nor on parallelism; the model of each verb says when that is so.
@@ -37,8 +45,9 @@
 // Its tables must equal the plain loops of the running release. A sink gets only the fills that it needs, and a refused
 // start changes nothing.
 //
-// [Search] plays many seeds, and fails if a verb, option, event, or sink with a setting has not occurred. The module
-// in the directory lake adds the sinks of other modules. Package loads has runs whose source loads its tables.
+// [Search] plays many seeds, and fails if a verb, option, event, sink with a setting, or rare path of the engine has
+// not occurred. The bugs in testdata/planted show how soon it finds a fault. The module in the directory lake adds the
+// sinks of other modules. Package loads has runs whose source loads its tables.
 //
 // [DrawFlow] and [Flow] give the same flows and oracles to tests that run them elsewhere, as test/system/stack does.
 package draw

@@ -30,10 +30,13 @@ var files = Sink{
 			"WriteCSV NullAs EscapeFormulas InZone", "WriteFormat", "WriteFormat Partition",
 		},
 		{"", "", "Compress=2", "Compress=3"}, {"", "", "", "Local"},
+		{"", "", "", "", "Roll=3 bytes=100000", "Roll=7 bytes=300"},
 	},
 	Open: func(t *testing.T, w Words, _ *Gate) *Destination {
 		d := &Directory{Path: t.TempDir(), Decode: Decode}
-		return d.Destination(func(s events, name string) { writeFiles(s, name, filepath.Join(d.Path, "out"), w) })
+		to := d.Destination(func(s events, name string) { writeFiles(s, name, filepath.Join(d.Path, "out"), w) })
+		to.Delay = w.Seconds("Roll")
+		return to
 	},
 }
 
@@ -46,6 +49,7 @@ func writeFiles(s events, name, path string, w Words) {
 		"Compress": file.Compress(file.Compression(w.Int("Compress"))), "Local": file.Local(),
 		"OpenFiles": file.OpenFiles(w.Int("OpenFiles")), "Partition": file.Partition(PartitionOf),
 		"NullAs": file.NullAs(`\N`), "EscapeFormulas": file.EscapeFormulas(), "InZone": file.InZone(time.UTC),
+		"Roll": file.Roll(int64(w.Int("bytes")), w.Seconds("Roll")),
 	} {
 		if w.Has(word) {
 			opts = append(opts, option)

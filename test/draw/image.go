@@ -37,6 +37,7 @@ type image struct {
 	bucket     *blobtest.Memory // a copy of the bucket, if the directory is empty
 	sinks      []*Destination   // stand-ins that have the output so far
 	state      keyedState       // that of the running flow; nil unless it stands still
+	release    int
 	history
 }
 
@@ -128,7 +129,7 @@ func (r *run) awaitRest() error {
 
 // newImage returns an image with the present output, and without files.
 func (r *run) newImage(kind string, checkpoint uint64) *image {
-	x := &image{kind: kind, checkpoint: checkpoint, history: r.history}
+	x := &image{kind: kind, checkpoint: checkpoint, release: r.release, history: r.history}
 	for i, d := range r.destinations {
 		x.sinks = append(x.sinks, d.standIn(r.Outputs[i].Words, checkpoint))
 	}

@@ -51,6 +51,7 @@ type run struct {
 	calmFrom    time.Duration // before this time, results may be delayed
 
 	history
+	release         int
 	album           *album // nil in a fork
 	isFromSavepoint bool   // a fork that goes back, so a sink that needs rows gets them again
 	isDamaged       bool   // the directory may not have healed yet
@@ -69,9 +70,8 @@ type run struct {
 	fault      error // the first one that was reported
 }
 
-// A history has what decides, besides the script, which output is right.
+// A history has what decides, besides the release, which output is right.
 type history struct {
-	release     int
 	hasGoneBack bool // to the savepoint
 	hasLostLag  bool // a disk was lost while the bucket was behind
 }

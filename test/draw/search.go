@@ -79,7 +79,8 @@ func (c *tally) play(t *testing.T, s *Script, sinks []Sink) {
 // effects are what a search must have seen, although no line of a script can ask for it. Those with a dot are
 // failpoints.
 var effects = []string{
-	"state.copy-on-write", "state.merge-runs", "state.new-base", "snapshot.compact",
+	"state.copy-on-write", "state.merge-runs", "state.new-base", "state.renumber", "snapshot.compact",
+	"snapshot.scrub", "snapshot.evacuate", "lead.rewrite-damaged",
 	"acknowledged", "acknowledged with bucket", "acknowledged with behind", "acknowledged with hosts",
 	resumed + ofCheckpoint, resumed + ofSavepoint, resumed + ofHealed, resumed + ofLatest, resumed + "bucket",
 	"kill" + whenIdle, "stop" + whenIdle, "lose" + whenIdle, "savepoint" + whenIdle, "rescale" + whenIdle,
