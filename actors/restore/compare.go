@@ -155,12 +155,15 @@ func contentsOf(m *snapshot.Manifest) map[string][]content {
 	return all
 }
 
-// refuseOrphans refuses the contents of steps that are gone, or that are no longer sources or sinks.
+// refuseOrphans refuses the contents of steps that are gone, or that are no longer sources or sinks. A step whose
+// segments are all empty has no state to lose.
 func (c *comparison) refuseOrphans() {
 	for _, name := range slices.Sorted(maps.Keys(c.contents)) {
 		contents, s := c.contents[name], c.graph.Step(name)
 		if s == nil {
-			orphans := slices.DeleteFunc(slices.Clone(contents), func(x content) bool { return c.refused[x] })
+			orphans := slices.DeleteFunc(slices.Clone(contents), func(x content) bool {
+				return c.refused[x] || x.state != "" && !mayHaveEntries(c.manifest, name)
+			})
 			advice := remedy.Say("if the step has another name now, give it dataflow.Alias(%q)")
 			if slices.Contains(orphans, content{step: name, kind: positions}) {
 				advice = remedy.Say("if the step has another name now, give it dataflow.ReadAlias(%q)")

@@ -145,7 +145,7 @@ func (f *filler) courseOf(s *plan.Step) course {
 			f.drop(s)
 		}
 		x.why = cmp.Or(f.changeOf(s, x), in.why)
-		if s.PassesRows && f.mayHaveEntries(s.Name) {
+		if s.PassesRows && mayHaveEntries(f.manifest, s.Name) {
 			x.why = cmp.Or(x.why, f.unfitState(s))
 		}
 		x.isStale, x.ofTable = x.why != "", in.ofTable
@@ -221,14 +221,14 @@ func (f *filler) letsRowsPass(s *plan.Step) bool {
 		return true
 	}
 	if s.PassesRows { // updates that it holds are older than the rows
-		return s.Kind != "latest at end" && !f.mayHaveEntries(s.Name)
+		return s.Kind != "latest at end" && !mayHaveEntries(f.manifest, s.Name)
 	}
 	return s.New != nil && len(f.declared[s.Name]) == 0
 }
 
 // mayHaveEntries reports whether a segment of a step has entries. One that is emptied at each barrier has none.
-func (f *filler) mayHaveEntries(step string) bool {
-	for _, t := range f.manifest.Tasks {
+func mayHaveEntries(m *snapshot.Manifest, step string) bool {
+	for _, t := range m.Tasks {
 		for _, s := range t.States {
 			if s.Step == step && slices.ContainsFunc(s.Segments, func(r snapshot.Ref) bool { return r.Entries > 0 }) {
 				return true
