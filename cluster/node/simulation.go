@@ -32,6 +32,9 @@ func (n *Node) simulate() {
 	}
 }
 
+// Voters returns the names of the servers with a vote, as far as this node knows.
+func (n *Node) Voters() []string { return n.control.VoterNames() }
+
 // witness returns nil if s is nil.
 func (s *Simulation) witness() control.Witness {
 	if s == nil {

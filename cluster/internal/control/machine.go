@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
@@ -69,8 +70,11 @@ func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return stateSnapshot{m.State()}, m.Err()
 }
 
+var restorePoint = failpoint.New("control.restore-snapshot")
+
 // Restore implements [raft.FSM].
 func (m *stateMachine) Restore(from io.ReadCloser) error {
+	restorePoint.Hit()
 	data, err := io.ReadAll(from)
 	if err != nil {
 		return err

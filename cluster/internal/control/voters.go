@@ -52,3 +52,13 @@ func lostVoters(all []raft.Server, known []Node) []raft.Server {
 func votersOf(all []raft.Server) []raft.Server {
 	return slices.DeleteFunc(slices.Clone(all), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 }
+
+// VoterNames returns the names of the servers with a vote, as far as this node knows.
+func (c *Control) VoterNames() (names []string) {
+	if f := c.raft.GetConfiguration(); f.Error() == nil {
+		for _, s := range votersOf(f.Configuration().Servers) {
+			names = append(names, parseNode(s.Address).Name)
+		}
+	}
+	return names
+}
