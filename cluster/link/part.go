@@ -172,6 +172,7 @@ func readFrameHead(r *bufio.Reader) (f wire.Frame, err error) {
 	if f, err = wire.Parse(b); err != nil {
 		return f, fmt.Errorf("%w: %w", ErrPart, err)
 	}
+	f.Body = nil // it points into the buffer of r, where an append would overwrite later parts
 	_, err = r.Discard(wire.HeadBytes)
 	return f, err
 }
