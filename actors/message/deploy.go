@@ -62,7 +62,7 @@ func (d *Deploy) IsPerHost(connector any) bool {
 // host, such as those that a job on a single machine has read.
 func (d *Deploy) SplitsOn(host string, splits []snapshot.SplitOffset) []snapshot.SplitOffset {
 	return slices.DeleteFunc(slices.Clone(splits), func(s snapshot.SplitOffset) bool {
-		if d.Apart && slices.Contains(d.Hosts, s.Host) {
+		if d.Apart && s.Host != "" && slices.Contains(d.Hosts, s.Host) { // a host that has left has no name either
 			return s.Host != host
 		}
 		return d.Leader != host
