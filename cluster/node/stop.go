@@ -254,7 +254,8 @@ func (n *Node) deleteForgottenState() {
 	dirs, err := fs.Glob(os.DirFS(n.jobsDir()), "*/state-*")
 	histories, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/"+historyPrefix+"*") // fails only for an invalid pattern
 	logs, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/"+logPrefix+"*")
-	dirs = slices.Concat(dirs, histories, logs)
+	damaged, _ := fs.Glob(os.DirFS(n.jobsDir()), "*/damaged-*")
+	dirs = slices.Concat(dirs, histories, logs, damaged)
 	for _, j := range n.allJobs() {
 		own := filepath.Base(n.jobDir(j.currentRecord().Name))
 		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return len(j.lock) > 0 && path.Dir(dir) == own })
@@ -267,8 +268,10 @@ func (n *Node) deleteForgottenState() {
 	}
 
 	known := map[string]bool{}
-	for _, j := range n.control.State().GetJobs() {
+	for name, j := range n.control.State().GetJobs() {
 		known[j.Identity] = true
+		own := filepath.Base(n.jobDir(name)) + "/damaged-" // such a name has the identity of a store, not of the job
+		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return strings.HasPrefix(dir, own) })
 	}
 	for _, dir := range dirs {
 		if _, identity, _ := strings.Cut(path.Base(dir), "-"); !known[identity] {

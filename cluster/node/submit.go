@@ -51,6 +51,11 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 	if err := n.checkOlderJob(name); err != nil {
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	}
+	if n.control.State().GetJobs()[name] != nil { // it may just have been forgotten, and its state would seem lost
+		syncing, cancel := context.WithTimeout(ctx, n.timeouts.Election)
+		_ = n.control.ReadBarrier(syncing) // beginSubmission waits for a quorum
+		cancel()
+	}
 	others := n.awaitConnections(ctx)
 	j, done := n.useJob(name)
 	defer done()
@@ -396,6 +401,9 @@ func (n *Node) revokeEpoch(record *nodev1.Job, before *controlv1.Job) error {
 		r := outcome(record, nodev1.StopJobRequest_HOW_CANCEL, nil)
 		if err := n.proposeEnd(r); err != nil {
 			return err
+		}
+		if err := n.stores.Forget(r.Name); err != nil { // the nodes that have agreed may have sent replicas
+			n.Log.Warn("something is left of a refused job", "job", r.Name, "err", err)
 		}
 		return n.propose(&controlv1.Command{Decision: &controlv1.Command_ForgetJob{
 			ForgetJob: &controlv1.ForgetJob{Name: r.Name, Run: r.Run},
