@@ -13,12 +13,17 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
+
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
 // valueThreshold is the length, in bytes, from which on Badger writes a value to the value log instead of the table. A
 // value in the log is written once and never moved. The threshold must exceed the 20 bytes of the record with which
 // Badger ends a transaction.
 const valueThreshold = 256
+
+// loggedBytes is valueThreshold, or less in a simulator, whose values would otherwise hardly reach the value log.
+var loggedBytes = failpoint.NewThreshold[int64]("volume.value-bytes", valueThreshold)
 
 // tableBytes is the size for which Badger's table builder allocates its first buffers; it allocates twice as much. A
 // volume has a single table, which may be longer or shorter.
@@ -37,7 +42,7 @@ func badgerOptions(dir string, capacity, memtable int64) badger.Options {
 		WithLogger(nil).           // the errors that matter are returned, too
 		WithBypassLockGuard(true). // the state directory is locked already
 		WithSyncWrites(false).
-		WithValueThreshold(valueThreshold).
+		WithValueThreshold(loggedBytes.Get()).
 		WithValueLogFileSize(capacity).
 		WithMemTableSize(memtable).
 		WithNumMemtables(1).

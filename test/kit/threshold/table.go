@@ -39,6 +39,7 @@ var table = map[string][]int64{
 	"snapshot.scrub-period":   {usual, 3 * second, 10 * second},
 	"snapshot.volume-batches": {usual, usual, 12},
 	"volume.unsynced-bytes":   {usual, usual, 100},
+	"volume.value-bytes":      {usual, 21},
 
 	"remote.audit-period":  {usual, 10 * second},
 	"remote.gap-bytes":     {usual, 0},
