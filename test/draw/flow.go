@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -46,13 +47,44 @@ func DrawFlow(seed uint64) *Script {
 	return d.Script
 }
 
+// DrawReleases is [DrawFlow] for a flow of tables with further releases. Each can resume from the one before at any
+// time and without flags.
+func DrawReleases(seed uint64) *Script {
+	const releases = 3
+	e := &evolution{drawing: drawing{r: rand.New(rand.NewPCG(seed, 4)), sourceOptions: fedOptions}}
+	for !e.drawFirst() {
+	}
+	for len(e.releases) < releases {
+		e.drawRelease(pick(e.r, []string{"add", "add", "write", "version", "argument", "rewire"}), 0)
+	}
+	for i, l := range e.Sources {
+		e.Sources[i].Words = without(l.Words, "closes")
+	}
+	for i, o := range e.Outputs {
+		if o.Name == mirrors.Name {
+			e.Outputs[i].Words = append(Words{"NeedsRows"}, without(o.Words, mirrors.Options[0]...)...)
+		}
+	}
+	e.merge()
+	e.Settings = Words{fmt.Sprint("releases=", releases)}
+	return e.Script
+}
+
+// LastRelease returns the number of the last release of a script for [NewFlow], which has the setting releases if
+// there are several.
+func (s *Script) LastRelease() int { return max(s.Settings.Int("releases")-1, 0) }
+
 // A Flow is the flow of a script with its input, its destinations and its oracle, for a caller that runs it. It
 // outlives the processes that do. Besides the outputs of the script, it copies each source to a sink in memory.
 //
-// Any goroutine may call Graph, and one at a time the other methods.
+// Any goroutine may call its methods.
 type Flow struct {
-	run *run
-	fed atomic.Int64 // portions
+	script *Script
+	fed    atomic.Int64 // portions
+
+	mu     sync.Mutex
+	run    *run
+	models map[int]map[string]*model // by release
 }
 
 // NewFlow returns the flow of a script whose sinks are in memory or write files. No input has come yet. The
@@ -64,11 +96,12 @@ func NewFlow(t *testing.T, s *Script) (*Flow, error) {
 	}
 	all.Outputs = append(all.Outputs, s.Outputs...)
 
-	f := &Flow{run: &run{releases: all, t: t, inputs: map[string]*input{}}}
+	f := &Flow{script: s, run: &run{releases: all, t: t, inputs: map[string]*input{}}}
 	f.run.keyGroups = cmp.Or(s.Settings.Int("groups"), keyGroups)
-	if err := f.run.prepare([]Sink{Memory, files}); err != nil {
+	if err := f.run.prepare([]Sink{Memory, files, mirrors}); err != nil {
 		return nil, err
 	}
+	f.models = map[int]map[string]*model{0: f.run.models}
 	for _, in := range f.run.inputs {
 		in.fed = &f.fed
 		for _, s := range in.splits {
@@ -80,18 +113,40 @@ func NewFlow(t *testing.T, s *Script) (*Flow, error) {
 	return f, nil
 }
 
-// Graph builds the flow for one process. Steps with an alias have their other name in odd builds. The process writes
-// to what wrap makes of each sink in memory.
-func (f *Flow) Graph(build int, wrap func(dataflow.Sink[Event]) dataflow.Sink[Event]) (*plan.Graph, error) {
-	r := &run{Script: f.run.Script, models: f.run.models, inputs: f.run.inputs, starts: build}
-	r.keyGroups = f.run.keyGroups
+// A Program says how one process builds a [Flow].
+type Program struct {
+	// Build counts the programs. Steps with an alias have their other name in odd builds.
+	Build int
+	// Release is the release of the flow: the first one, or one that has been passed to [Flow.Expect].
+	Release int
+	// Write adds a sink in memory to the flow. A fork does not call it.
+	Write func(s dataflow.Stream[Event], name string, to dataflow.Sink[Event])
+}
+
+// Graph builds the flow for one process.
+func (f *Flow) Graph(p Program) (*plan.Graph, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := &run{
+		Script: f.run.releases.inRelease(p.Release), release: p.Release, models: f.models[p.Release],
+		inputs: f.run.inputs, starts: p.Build, keyGroups: f.run.keyGroups,
+	}
 	for _, d := range f.run.destinations {
 		if sink := d.memory; sink != nil {
-			d = &Destination{Write: func(s events, name string) { dataflow.Write(s, name, wrap(sink)) }}
+			d = &Destination{Write: func(s events, name string) { p.Write(s, name, sink) }}
 		}
 		r.destinations = append(r.destinations, d)
 	}
 	return r.graph()
+}
+
+// Expect makes a release the one with which Check compares the output.
+func (f *Flow) Expect(release int) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	err := f.run.use(release)
+	f.models[release] = f.run.models
+	return err
 }
 
 // Feed lets the input come up to some portion. Input that has come stays.
@@ -100,6 +155,8 @@ func (f *Flow) Feed(portions int) { f.fed.Store(max(f.fed.Load(), int64(portions
 // Progress returns how many records of the sources are visible in their copies, how many have come, and how many there
 // are in all.
 func (f *Flow) Progress() (copied, fed, all int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for i, l := range f.run.Sources {
 		got, _ := f.run.destinations[i].Read() // from memory
 		copied += len(got)
@@ -118,6 +175,8 @@ func (f *Flow) Progress() (copied, fed, all int) {
 // Check returns an error if an output has a wrong or repeated record, or a file that was visible is gone. If the flow
 // has been drained after all its input, no result may be missing either.
 func (f *Flow) Check(isDrained bool) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	due := int64(noTime)
 	if isDrained {
 		due = endOfTime
@@ -135,6 +194,8 @@ func (f *Flow) Check(isDrained bool) error {
 
 // LatestFile returns the highest checkpoint of which Check has seen a file, or 0.
 func (f *Flow) LatestFile() (checkpoint uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, path := range f.files() {
 		n, _ := strconv.ParseUint(checkpointOf.FindStringSubmatch(filepath.Base(path))[1], 10, 64)
 		checkpoint = max(checkpoint, n)

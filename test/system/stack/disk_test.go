@@ -94,6 +94,13 @@ func (d *disk) inodeAt(path string) (*inode, fs.FileInfo, error) {
 	return d.inodes[number], info, nil
 }
 
+// hasPin reports whether a file descriptor belongs to the disk itself.
+func (d *disk) hasPin(fd int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.pins, func(f *os.File) bool { return int(f.Fd()) == fd })
+}
+
 // synced makes a file or a directory durable. Other goroutines may remove files meanwhile.
 func (d *disk) synced(path string) error {
 	d.mu.Lock()
@@ -278,12 +285,23 @@ func (c contents) write(path string) error {
 	return errors.Join(err, f.Truncate(c.size), f.Close())
 }
 
-// flip changes one bit in a part of a disk without a process. It returns the file, or "" if that part is empty.
-func (d *disk) flip(part string, r stream) (string, error) {
-	type spot struct {
-		path string
-		at   int64
+// head returns the contents up to the last sector that is not zero, and one more.
+func (c contents) head() []byte {
+	b := make([]byte, slices.Max(slices.AppendSeq([]int64{0}, maps.Keys(c.sectors)))+2*sectorBytes)
+	for at, sector := range c.sectors {
+		copy(b[at:], sector)
 	}
+	return b
+}
+
+// A spot is a byte of a file.
+type spot struct {
+	path string
+	at   int64
+}
+
+// flip changes one bit in a part of a disk. It returns the file, or "" if that part is empty.
+func (d *disk) flip(part string, r stream) (string, error) {
 	var files [][]spot // the bytes of each that are not zero
 	err := filepath.WalkDir(d.dir, func(path string, e fs.DirEntry, err error) error {
 		if name, _ := filepath.Rel(d.dir, path); err != nil || e.IsDir() || partOf(name) != part {
@@ -311,12 +329,21 @@ func (d *disk) flip(part string, r stream) (string, error) {
 		d.owner = ""
 	}
 	s := pick(r, pick(r, files))
-	c, err := readContents(s.path)
+	return s.path, d.flipAt(s, r)
+}
+
+// flipAt changes one bit of a byte in place, so that a process that has the file open sees it.
+func (d *disk) flipAt(s spot, r stream) error {
+	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
-		return "", err
+		return err
 	}
-	c.sectors[s.at/sectorBytes*sectorBytes][s.at%sectorBytes] ^= 1 << r.IntN(8)
-	return s.path, errors.Join(c.write(s.path), d.synced(s.path))
+	var b [1]byte
+	if _, err = f.ReadAt(b[:], s.at); err == nil {
+		b[0] ^= 1 << r.IntN(8)
+		_, err = f.WriteAt(b[:], s.at)
+	}
+	return errors.Join(err, f.Close(), d.synced(s.path))
 }
 
 func TestDiskKeepsWhatWasSynced(t *testing.T) {

@@ -21,7 +21,23 @@ type kind struct {
 	// strike makes the fault, and reports whether it has happened.
 	strike  func(w *world, f words) bool
 	choices choices
-	isLast  bool // no fault may follow, because the cluster cannot know that it has one replica less
+	isLast  bool                // no fault may follow, because the cluster cannot know that it has one replica less
+	isExact bool                // it strikes only at the points of its choices
+	needs   func(jobLines) bool // reports whether it can strike a job; nil for all
+}
+
+// idlePercent says how often a fault that needs no input meets idle jobs.
+var idlePercent = map[string]int{
+	"kill": 25, "power": 25, "disk": 15, "cut": 15, "reset": 25, "pause": 15, "term": 25, "roll": 20, "join": 25,
+	"rot": 50, "outage": 15, "rescale": 40, "resubmit": 30, "drain": 40, "savepoint": 30, "deploy": 15,
+	"download": 15,
+}
+
+// afterRot has the weights of the faults that may follow damage of the state. They move or copy that state, but neither
+// destroy another copy nor demand that a job go on without one.
+var afterRot = map[string]int{
+	"roll": 6, "term": 3, "kill": 3, "power": 1, "cut": 1, "reset": 2, "join": 1, "rescale": 2, "resubmit": 2, "drain": 2,
+	"savepoint": 1, "deploy": 1, "rest": 1,
 }
 
 var alternativeSets = map[string][]string{
@@ -34,7 +50,7 @@ var alternativeSets = map[string][]string{
 }
 
 var (
-	anyPoint  = []string{"", "at=@start", "at=@checkpoint", "at=@confirm", "at=@move", "at=@disk"}
+	anyPoint  = []string{"", "at=@start", "at=@checkpoint", "at=@checkpoint", "at=@confirm", "at=@move", "at=@disk"}
 	somePoint = []string{"", "", "at=@start", "at=@confirm", "at=@move"}
 	mayDelay  = []string{"", "", "then=<3000"}
 	anyNode   = []string{"who=lead", "who=member", "who=raft", "who=@node"}
@@ -55,11 +71,22 @@ func init() { // the functions refer to kinds
 			orCaught, {"", "also=zone", "also=all", "also=all"}, append(anyPoint, "at=@disk", "at=@confirm"), mayDelay,
 			{"", "tear"}, anyDown,
 		}},
-		{name: "wipe", weight: 4, strike: (*world).strikeWipe, choices: choices{
-			orCaught, {"", "also=member"}, {"at=@confirm", "at=committed"}, {"", "slow=40"}, {"", "blackout"}, anyDown,
+		{name: "wipe", weight: 4, strike: (*world).strikeWipe, isExact: true, choices: choices{
+			orCaught, {"", "also=member"}, {"at=@confirm", "at=@confirm", "at=committed", "at=committed", "idle"},
+			{"", "slow=40"}, {"", "blackout"}, anyDown,
 		}},
 		{name: "flip", weight: 2, strike: (*world).strikeFlip, isLast: true, choices: choices{
 			anyNode, {"in=state", "in=replica", "in=log"},
+		}},
+		{name: "rot", weight: 6, strike: (*world).strikeRot, choices: choices{
+			{"in=state", "in=state", "in=replica"}, {"how=segment", "how=segment", "how=volume", "how=bit"},
+			{"", "saved"}, {"", "", "sealed", "sealed", "stopped=<6000"}, {"", "waits"},
+		}},
+		{name: "misfit", weight: 2, strike: (*world).strikeMisfit, choices: choices{
+			{"who=caught", "who=caught", "who=lead", "who=new"},
+		}},
+		{name: "clone", weight: 1, strike: (*world).strikeClone, choices: choices{
+			anyNode, {"name=clone", "name=twin"}, // before and behind the names of the others
 		}},
 		{name: "disk", weight: 3, strike: (*world).strikeDisable, choices: choices{
 			orCaught, {"how=full", "how=broken", "how=hang"}, somePoint, anyLength,
@@ -80,10 +107,10 @@ func init() { // the functions refer to kinds
 		{name: "pause", weight: 2, strike: (*world).strikeDisable, choices: choices{
 			orCaught, {"how=pause"}, somePoint, anyLength,
 		}},
-		{name: "hiccup", weight: 2, strike: (*world).strikeHiccup, choices: choices{
+		{name: "hiccup", weight: 2, strike: (*world).strikeHiccup, isExact: true, choices: choices{
 			orCaught, {"", "at=@checkpoint"}, {"percent=<75"},
 		}},
-		{name: "late", weight: 3, strike: (*world).strikeLate, choices: choices{
+		{name: "late", weight: 3, strike: (*world).strikeLate, isExact: true, choices: choices{
 			{"at=" + proposeCheckpoint, "at=@confirm", "at=@checkpoint"}, {"how=cut", "how=dead"},
 		}},
 		{name: "sick", weight: 3, strike: (*world).strikeSick, choices: choices{
@@ -106,13 +133,21 @@ func init() { // the functions refer to kinds
 			{"for=<1500"}, {"how=heir", "how=all"},
 		}},
 		{name: "join", weight: 1, strike: (*world).strikeJoin, choices: choices{somePoint}},
-		{name: "outage", weight: 2, strike: (*world).strikeOutage, choices: choices{somePoint, anyLength}},
+		{name: "outage", weight: 2, needs: jobLines.hasBucket, strike: (*world).strikeOutage, choices: choices{
+			somePoint, anyLength,
+		}},
 		{name: "rescale", weight: 2, strike: (*world).strikeRescale, choices: choices{anyTasks}},
 		{name: "resubmit", weight: 2, strike: (*world).strikeResubmit, choices: choices{
 			{"how=stop", "how=cancel"}, anyTasks, somePoint, {"down=0", "down=<3000"},
 		}},
+		{name: "deploy", weight: 14, needs: jobLines.hasReleases, strike: (*world).strikeDeploy, choices: choices{
+			{"how=stop", "how=cancel", "how=apply"}, anyTasks, {"", "crash who=lead", "crash who=member"},
+		}},
+		{name: "download", weight: 12, needs: jobLines.hasBucket, strike: (*world).strikeDownload, choices: choices{
+			{"how=stop", "how=cancel"}, anyTasks,
+		}},
 		{name: "drain", weight: 2, strike: (*world).strikeDrain, choices: choices{anyNode}},
-		{name: "savepoint", weight: 2, strike: (*world).strikeSavepoint},
+		{name: "savepoint", weight: 4, strike: (*world).strikeSavepoint},
 		{name: "rest", weight: 1, strike: (*world).strikeRest},
 	}
 }
@@ -166,7 +201,10 @@ func (w *world) strikeFlip(f words) bool {
 		w.fail("simulator", "flip a bit: %v", err)
 	}
 	w.say("flip a bit of %s", path)
-	w.isWounded, w.isRotten = true, f.text("in") != "log"
+	w.isWounded = true
+	if f.text("in") != "log" {
+		w.setRotten(m)
+	}
 	return path != ""
 }
 
@@ -315,7 +353,7 @@ func (w *world) strikeRoll(f words) bool {
 	if f.has("backward") {
 		slices.Reverse(order)
 	}
-	if f.has("build") {
+	if f.has("build") && w.rotten == nil { // a node that refuses a job for its damage would fail the trial
 		build++
 	}
 	for i, m := range order {
@@ -335,6 +373,7 @@ func (w *world) strikeRoll(f words) bool {
 			}
 			return w.probe(m)
 		})
+		w.checkSpread()
 	}
 	return true
 }
@@ -398,26 +437,6 @@ func (w *world) strikeRescale(f words) bool {
 	return true
 }
 
-// strikeResubmit stops a job, and has it go on with other tasks.
-func (w *world) strikeResubmit(f words) bool {
-	w.aim(f)
-	j, how := w.jobOf(f), nodev1.StopJobRequest_HOW_STOP
-	if f.text("how") == "cancel" {
-		how = nodev1.StopJobRequest_HOW_CANCEL
-	}
-	if j.isChanging.Swap(true) {
-		return false
-	}
-	w.judge.suspect("")
-	w.request(func() {
-		defer j.isChanging.Store(false)
-		w.stop(j, how)
-		time.Sleep(f.duration("down"))
-		w.submit(j, f.number("parallelism"))
-	})
-	return true
-}
-
 // strikeDrain drains a node, and takes that back.
 func (w *world) strikeDrain(f words) bool {
 	m := w.victims(f, nil)[0]
@@ -427,14 +446,13 @@ func (w *world) strikeDrain(f words) bool {
 	}
 	w.judge.suspect("")
 	w.request(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), requestTime)
-		defer cancel()
-		a, err := n.DrainNode(ctx, &nodev1.DrainNodeRequest{Name: m.name})
-		w.say("%s is drained: %v, %v", m.name, a, err)
-		if err == nil {
+		if w.expectAnswer(m, "drain", func(ctx context.Context) error {
+			_, err := n.DrainNode(ctx, &nodev1.DrainNodeRequest{Name: m.name})
+			return err
+		}) == nil {
 			w.count("done drain")
 		}
-		_, _ = n.DrainNode(ctx, &nodev1.DrainNodeRequest{Name: m.name, Undo: true}) // it cannot fail
+		_, _ = n.DrainNode(context.Background(), &nodev1.DrainNodeRequest{Name: m.name, Undo: true}) // it cannot fail
 	})
 	return true
 }
@@ -444,7 +462,7 @@ func (w *world) strikeSavepoint(f words) bool {
 	w.try(j, "savepoint", func(ctx context.Context, c client) error {
 		a, err := c.TakeSavepoint(ctx, &nodev1.TakeSavepointRequest{Name: j.name})
 		if err == nil {
-			j.savepoint.Store(a.Checkpoint)
+			j.ledger.addSavepoint(a.Checkpoint)
 		}
 		return err
 	})

@@ -16,7 +16,7 @@ import (
 // of the program.
 var unreached = map[string]string{
 	"control.reseal":                "only an older release leaves entries without checksums; see test/released",
-	"control.damaged-while-running": "bits flip between two processes; see TestDamageWhileRunning",
+	"control.damaged-while-running": "bits of the log flip only between two processes; see TestDamageWhileRunning",
 	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
 	"control.unknown-candidate":     "few seeds lose a leader just after a vote has moved; see testdata/ballot.txt",
 	"node.state-damaged":            "few flips hit the latest checkpoint; see TestDamagedState",
@@ -24,6 +24,8 @@ var unreached = map[string]string{
 	"replica.torn-write":            "the power must go within one write of a replica; see TestTorn",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
 	"stores.manifest-from-keeper":   "few seeds lose the first three nodes of a job; see testdata/excerpt.txt",
+	"node.clone":                    "a copy of a running node is refused at its start; see cluster/node",
+	"node.state-copied":             "no story copies only the state of a job to another node; see cluster/node",
 	"node.replaced":                 "no story loses a quorum for good; see TestRecover",
 }
 
@@ -45,13 +47,29 @@ var usualHits = map[string]string{
 	"rule confirmed files": "file", "rule right output": "", "rule all output": "", "rule no failure": "",
 	"rule no restart": "", "rule no false loss": "", "rule no exit": "disk how=broken", "rule quorum": "",
 	"rule sick node": "fault sick", "rule killer": "fault killer", "node.job-guilty": "fault killer",
-	"rule savepoint": "fault savepoint", "late how=cut": "late how=cut",
+	"late how=cut": "late how=cut",
+
+	// Acknowledgements.
+	"rule durable acknowledgement": "job acks", "rule all acknowledged": "job acks",
+	// The code behind thresholds, and state that changes while it is encoded.
+	"courier " + bucketWrite: "job bucket", "link.several-parts": "", "control.restore-snapshot": "",
+	"state.new-base": "", "state.merge-runs": "", "state.copy-on-write": "", "snapshot.compact": "", "snapshot.scrub": "",
+	// Buckets and backfills.
+	"job downloads": "fault download", "rule uploaded output": "job bucket", "restored bucket": "job bucket",
+	taskFill: "fault deploy", "checkpoint in a backfill": "fault deploy",
+	// Idle jobs.
+	"idle fault": "", "rule answers": "", "rule idle request": "savepoint idle",
+	// Promises other than right output.
+	"restored checkpoint": "", "restored savepoint": "fault savepoint", "rule replicas": "", "rule voters": "",
+	"rule nothing left": "", "rule no spread": "fault rot", "rule good copy": "fault rot",
+	"rule named node": "fault misfit", "rule clone": "fault clone",
 }
 
 // rareHits are the further effects that a long search wants.
 var rareHits = []string{
 	"disk loses log", "disk loses replica", "disk loses names", "disk tears log", "disk tears state",
-	"disk tears replica", "rule parted", "several jobs", "newcomer leads",
+	"disk tears replica", "rule parted", "several jobs", "newcomer leads", "rule damage heals", "rule idle senders",
+	"courier " + bucketRead, "trap " + bucketRead, "trap " + bucketWrite, "trap " + taskFill, "trap " + midFill,
 }
 
 // settingOf returns the hit of a word in a line, or "" if only its line counts.
@@ -138,7 +156,8 @@ func TestPointsExist(t *testing.T) {
 	t.Parallel()
 	points := failpoint.Hits()
 	for _, name := range slices.Concat(
-		startPoints, confirmPoints, diskPoints, failingPoints, waitingPoints, slices.Collect(maps.Keys(unreached)),
+		startPoints, confirmPoints, diskPoints, failingPoints, waitingPoints, []string{taskEncode, taskFill},
+		slices.Collect(maps.Keys(unreached)),
 	) {
 		if _, ok := points[name]; !ok && !slices.Contains(env.Points(), name) {
 			t.Errorf("the program has no point %q", name)

@@ -10,7 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -36,11 +36,23 @@ type job struct {
 	outages     atomic.Int32 // of the bucket
 	parallelism atomic.Int32 // that the user has last asked for
 	isChanging  atomic.Bool  // the user is stopping it or submitting it
-	savepoint   atomic.Uint64
+	release     atomic.Int32 // that the user has last deployed
+	isFilling   atomic.Bool  // its latest checkpoint is in the middle of a backfill
+	misfit      atomic.Pointer[misfit]
+
+	ledger ledger
+	broker broker
 }
 
 // jobOf returns the job that the word job names.
 func (w *world) jobOf(f words) *job { return w.jobs[f.number("job")%len(w.story.jobs)] }
+
+func (w *world) jobNamed(name string) *job {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all := slices.Concat(w.jobs, w.killers)
+	return all[slices.IndexFunc(all, func(j *job) bool { return j.name == name })]
+}
 
 // submitNew adds a job to the world.
 func (w *world) submitNew(lines jobLines) {
@@ -61,6 +73,8 @@ func (w *world) newJob(lines jobLines) *job {
 	}
 	flow.Feed(w.portions)
 	j := &job{jobLines: lines, flow: flow, bucket: blobtest.NewMemory()}
+	j.ledger.confirmed = map[uint64]*confirmation{}
+	j.broker.readers, j.broker.committed = map[*reader]bool{}, map[split]int{}
 	j.bucket.Before(func(context.Context, blobtest.Op, string) error {
 		if j.outages.Load() == 0 {
 			return nil
@@ -80,40 +94,48 @@ func (j *job) check(w *world) {
 	j.checked = commits
 	err := j.flow.Check(false)
 	w.judge.demand(err == nil, "right output", "job %s: %v", j.name, err)
-	if n, latest := j.flow.LatestFile(), latestCheckpoint(w.judge.job(j.name)).GetId(); n > 0 {
+	if n, latest := j.flow.LatestFile(), j.durable(); n > 0 {
 		w.judge.demand(n <= latest, "confirmed files",
-			"job %s shows a file of checkpoint %d, and Raft has confirmed %d", j.name, n, latest)
+			"job %s shows a file of checkpoint %d, and %d is durable", j.name, n, latest)
 	}
 }
 
 // flowBuilder returns the function by which a process builds jobs.
 func (w *world) flowBuilder(p *process) func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, error) {
 	return func(record *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
-		w.mu.Lock()
-		all := slices.Concat(w.jobs, w.killers)
-		w.mu.Unlock()
-		j := all[slices.IndexFunc(all, func(j *job) bool { return j.name == record.Name })]
-		g, err := j.flow.Graph(p.build, func(s dataflow.Sink[draw.Event]) dataflow.Sink[draw.Event] {
+		j := w.jobNamed(record.Name)
+		held := w.newBallast(j, p)
+		write := func(s dataflow.Stream[draw.Event], name string, to dataflow.Sink[draw.Event]) {
 			if isKiller(j.name) {
-				s = deadlySink{s, func() { w.dieOf(j, p) }}
+				to = deadlySink{to, func() { w.dieOf(j, p) }}
 			}
-			return sink{s, w.judge, &w.owners, p, j.name}
-		})
+			s = dataflow.Map(s, name+"-step", func(e draw.Event) draw.Event {
+				j.runStep(held.p)
+				return e
+			})
+			dataflow.Write(s, name, sink{to, w.judge, &w.owners, p, j})
+		}
+		g, err := j.flow.Graph(draw.Program{Build: p.build, Release: releaseOf(record), Write: write})
+		if err == nil && j.has("acks") {
+			w.watchSources(g, j, p)
+		}
 		cfg := w.configure(j, p)
 		cfg.Logger = log
-		cfg.Parallelism, _ = strconv.Atoi(record.Arguments[0]) // see submit
+		cfg.Parallelism = words(record.Arguments).number("tasks")
 		return g, cfg, err
 	}
 }
 
+const storeBytes = 16 << 20
+
 func (w *world) configure(j *job, p *process) actors.Config {
 	cfg := actors.Config{
 		CheckpointInterval: cmp.Or(j.duration("interval"), time.Second), ControlPeriod: 500 * time.Millisecond,
-		Linger: 50 * time.Millisecond, StoreBytes: 16 << 20, ExcerptBytes: 1,
-		Restart: actors.RestartPolicy{Attempts: 1000, UserAttempts: -1}, // however long a disk is full
+		Linger: 50 * time.Millisecond, StoreBytes: storeBytes,
+		Restart: actors.RestartPolicy{Attempts: 1000}, // however long a disk is full
 		Events: actors.Events{Restarting: func(_ int, _ time.Duration, err error) {
 			if !p.isDead() {
-				w.judge.checkRestart(j.name, err)
+				w.checkFailure(j, err)
 			}
 		}},
 		Faults: func(point string) {
@@ -122,13 +144,18 @@ func (w *world) configure(j *job, p *process) actors.Config {
 				j.commits.Add(1)
 			}
 			_ = w.pass(p, point, "") // the engine's points do not fail
+			if point == env.BeforeCollect && j.isFilling.Load() {
+				w.count("checkpoint in a backfill")
+				_ = w.pass(p, midFill, "")
+			}
 		},
 	}
 	if j.has("spill") {
 		cfg.Goals.Memory, cfg.Goals.Disk, cfg.EvictAt = 16<<30, 1<<30, 1
 	}
 	if j.has("bucket") {
-		cfg.Bucket = &actors.Bucket{Store: bucket{j.bucket, p}, URL: "mem://bucket/" + j.name}
+		cfg.Bucket = &actors.Bucket{Store: bucket{j.bucket, w, j, p}, URL: "mem://bucket/" + j.name}
+		cfg.Events.Downloading = func(uint64, int64) { w.count("job downloads") }
 	}
 	return cfg
 }
@@ -138,14 +165,37 @@ var errDead = errors.New("the process has been killed")
 // A bucket is one as a process reaches it.
 type bucket struct {
 	blob.Store
-	p *process
+	w   *world
+	job *job
+	p   *process
 }
 
 func (b bucket) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	b.pass(bucketWrite, name)
 	if b.p.isDead() {
 		return errDead
 	}
-	return b.Store.Put(ctx, name, body, size)
+	err := b.Store.Put(ctx, name, body, size)
+	if err == nil {
+		b.job.ledger.noteUpload(name)
+	}
+	return err
+}
+
+func (b bucket) Get(ctx context.Context, name string, offset, n int64) (io.ReadCloser, error) {
+	b.pass(bucketRead, name)
+	return b.Store.Get(ctx, name, offset, n)
+}
+
+// pass lets a request for an object take its time. One for a pack of segments passes a point.
+func (b bucket) pass(point, name string) {
+	if strings.HasPrefix(name, "packs/") {
+		if lead := b.w.judge.job(b.job.name).GetJob().GetLead(); lead != b.p.name && lead != "" && !b.p.isDead() {
+			b.w.count("courier " + point)
+		}
+		_ = b.w.pass(b.p, point, "") // it does not fail
+	}
+	time.Sleep(b.job.duration("latency"))
 }
 
 func (b bucket) Delete(ctx context.Context, names []string) error {
@@ -162,14 +212,14 @@ type sink struct {
 	judge  *judge
 	owners *owners
 	p      *process
-	job    string
+	job    *job
 }
 
 func (s sink) Recover(ctx context.Context, r operator.Recovery) error {
 	if s.p.isDead() {
 		return errDead
 	}
-	s.judge.checkAttempt(s.p, attempt{s.job, r.Generation})
+	s.judge.checkAttempt(s.p, attempt{s.job.name, r.Generation})
 	return s.Sink.Recover(ctx, r)
 }
 
@@ -182,9 +232,15 @@ func (s sink) Commit(ctx context.Context, token []byte) error {
 	if s.p.isDead() {
 		return errDead
 	}
-	s.judge.checkCommit(attempt{s.job, binary.BigEndian.Uint64(token)}, binary.BigEndian.Uint64(token[8:]))
+	checkpoint := binary.BigEndian.Uint64(token[8:])
+	s.judge.checkCommit(attempt{s.job.name, binary.BigEndian.Uint64(token)}, checkpoint)
+	if durable := s.job.durable(); s.job.has("bucket") {
+		s.judge.demand(checkpoint <= durable, "uploaded output", "job %s commits checkpoint %d, and its bucket has %d",
+			s.job.name, checkpoint, durable)
+	}
 	err := s.Sink.Commit(ctx, token[16:])
-	s.judge.demand(err == nil, "kept output", "job %s has discarded output of a confirmed checkpoint: %v", s.job, err)
+	s.judge.demand(err == nil, "kept output", "job %s has discarded output of a confirmed checkpoint: %v",
+		s.job.name, err)
 	return err
 }
 

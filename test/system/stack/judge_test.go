@@ -18,6 +18,7 @@ import (
 // call its methods.
 type judge struct {
 	*report
+	onConfirm func(*controlv1.Job) // is told of each new checkpoint
 
 	mu       sync.Mutex
 	leaders  map[uint64]string // identities by term
@@ -33,7 +34,8 @@ type judge struct {
 
 	// suspects has the time until which a fault of a node excuses what follows from it. The node "" stands for the
 	// user, whose requests excuse new epochs but no failures.
-	suspects map[string]time.Time
+	suspects   map[string]time.Time
+	excusesAll bool // there is a fault that may show at any time
 }
 
 type vote struct {
@@ -57,11 +59,11 @@ type attempt struct {
 // epochOf returns the epoch of a generation.
 func epochOf(generation uint64) uint64 { return generation >> 32 }
 
-func newJudge(r *report) *judge {
+func newJudge(r *report, onConfirm func(*controlv1.Job)) *judge {
 	return &judge{
 		report: r, leaders: map[uint64]string{}, votes: map[vote]string{}, promises: map[string]promise{},
 		states: map[uint64]*controlv1.State{}, confirmed: map[jobEpoch]uint64{}, attempts: map[attempt]*process{},
-		suspects: map[string]time.Time{},
+		suspects: map[string]time.Time{}, onConfirm: onConfirm,
 	}
 }
 
@@ -165,6 +167,7 @@ func (j *judge) checkChange(name string, before, now *controlv1.Job) {
 		j.demand(c.GetId() > old.GetId() && ran && c.Run == was.Run, "current epoch",
 			"checkpoint {%v} of job %s is confirmed after {%v}, in epoch %d", c, name, old, was.GetRun())
 		j.confirmed[jobEpoch{name, c.Run}] = c.Id
+		j.onConfirm(now)
 	}
 	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping() || isKiller(name), "no failure",
 		"job %s has failed: %s", name, is.Reason)
@@ -255,6 +258,20 @@ func (j *judge) suspect(node string) {
 	j.suspects[node] = time.Now().Add(forever)
 }
 
+// excuseAll notes a fault that never is over.
+func (j *judge) excuseAll() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.excusesAll = true
+}
+
+// isCalm reports whether no fault excuses anything.
+func (j *judge) isCalm() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return !j.hasFault()
+}
+
 // trustSoon notes that all faults are over.
 func (j *judge) trustSoon() {
 	j.mu.Lock()
@@ -274,7 +291,9 @@ func (j *judge) untilTrusted() (d time.Duration) {
 	return d
 }
 
-func (j *judge) isSuspect(node string) bool { return time.Now().Before(j.suspects[node]) }
+func (j *judge) isSuspect(node string) bool {
+	return j.excusesAll || time.Now().Before(j.suspects[node])
+}
 
 func (j *judge) hasFault() bool {
 	for node := range j.suspects {
@@ -282,5 +301,5 @@ func (j *judge) hasFault() bool {
 			return true
 		}
 	}
-	return false
+	return j.excusesAll
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,6 +53,18 @@ type process struct {
 	isLeaving atomic.Bool               // it has had a SIGTERM
 	isDying   atomic.Bool               // it has had a panic
 	exit      atomic.Pointer[error]     // not nil when it has ended by itself
+	senders   atomic.Int32              // open connections on which it sends replicas
+}
+
+// err returns the error with which the process has ended or is about to, or nil.
+func (p *process) err() error {
+	if err := p.exit.Load(); err != nil {
+		return *err
+	}
+	if n := p.node.Load(); n != nil {
+		return n.Err()
+	}
+	return nil
 }
 
 func (p *process) isDead() bool { return p.host.Stopped() }
@@ -133,7 +146,8 @@ func (w *world) start(m *machine) {
 		},
 		Dir: p.disk.dir, BuildFlow: w.flowBuilder(p), Log: slog.New(slog.NewTextHandler(voice{w.report, p}, nil)),
 		Simulation: &node.Simulation{
-			Build: fmt.Sprint("build", m.build), Skew: m.skew, Replicate: w.replicate, Witness: witness{w.judge, p},
+			Build: fmt.Sprint("build", m.build), Skew: m.skew, Witness: witness{w.judge, p},
+			Replicate: func(to string, c net.Conn) net.Conn { return w.replicate(p, to, c) },
 			FreeDisk: func() int64 {
 				if errors.Is(w.ailmentOf(m).err, syscall.ENOSPC) {
 					return 0
@@ -268,6 +282,10 @@ func (w *world) choose(who string, f words, caught *process) []*machine {
 		who = nodes[0]
 	case "member": // another node of the job
 		who = nodes[max(len(nodes)-2, 0)]
+	case "rotten":
+		return []*machine{cmp.Or(w.rotten, w.machines[0])}
+	case "intact":
+		return []*machine{cmp.Or(w.intact, w.machines[0])}
 	case "raft":
 		who = w.judge.leader()
 	}

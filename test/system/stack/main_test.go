@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"runtime/pprof"
@@ -18,7 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -97,6 +98,15 @@ func runPlayer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	values := threshold.Values{}
+	for _, word := range s.thresholds {
+		name, _, _ := strings.Cut(word, "=")
+		values[name] = int64(s.thresholds.number(name))
+	}
+	if _, err := threshold.Set(values); err != nil { // until the process ends
+		t.Fatal(err)
+	}
+	snapshot.UseSmallVolumes() // a volume reserves its space, which is slow in memory
 	r := &report{hits: map[string]int64{}}
 	if s.cluster.has("scale") { // a step of a hundred nodes may take minutes
 		go r.watch(900)
@@ -148,13 +158,38 @@ func (r *report) countSetting(line, word string) {
 	}
 }
 
+// pauseHits leaves out the points that are passed until resume is called, which are the judge's own work.
+func (r *report) pauseHits() (resume func()) {
+	add := func(sign int64) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.addPoints(sign)
+	}
+	add(1)
+	return func() { add(-1) }
+}
+
+// addPoints adds the hits of all points so far, or subtracts them. The caller holds the mutex.
+func (r *report) addPoints(sign int64) {
+	for point, n := range failpoint.Hits() {
+		r.hits[point] += sign * n
+	}
+}
+
+// must ends the story if the simulator itself has failed at something.
+func (r *report) must(what string, err error) {
+	if err != nil {
+		r.fail("simulator", "%s: %v", what, err)
+	}
+}
+
 // fail ends the story because a rule is broken.
 func (r *report) fail(rule, format string, args ...any) { r.finish(rule, fmt.Sprintf(format, args...)) }
 
 // finish prints the verdict and ends the process.
 func (r *report) finish(rule, why string) {
 	r.mu.Lock()
-	maps.Copy(r.hits, failpoint.Hits())
+	r.addPoints(1)
 	text, _ := json.Marshal(verdict{Rule: rule, Why: why, Hits: r.hits, Figures: r.figures}) // strings and numbers
 	pprof.StopCPUProfile()
 	fmt.Printf("%s%s\n", verdictMark, text)

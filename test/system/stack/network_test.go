@@ -67,13 +67,15 @@ func (w *world) part(a, b []*machine, d time.Duration) {
 
 // replicate returns a connection on which a replica travels as fast as the disk of its keeper takes it. The keeper
 // itself cannot wait for its disk, because it holds a mutex.
-func (w *world) replicate(to string, c net.Conn) net.Conn {
-	return &replicaConn{Conn: c, w: w, keeper: w.processAt(to).machine}
+func (w *world) replicate(from *process, to string, c net.Conn) net.Conn {
+	from.senders.Add(1)
+	return &replicaConn{Conn: c, w: w, sender: from, keeper: w.processAt(to).machine}
 }
 
 type replicaConn struct {
 	net.Conn
 	w        *world
+	sender   *process
 	keeper   *machine
 	deadline atomic.Pointer[time.Time] // of writes
 	isClosed atomic.Bool
@@ -104,6 +106,8 @@ func (c *replicaConn) SetWriteDeadline(t time.Time) error {
 }
 
 func (c *replicaConn) Close() error {
-	c.isClosed.Store(true)
+	if !c.isClosed.Swap(true) {
+		c.sender.senders.Add(-1)
+	}
 	return c.Conn.Close()
 }

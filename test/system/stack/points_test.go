@@ -26,6 +26,15 @@ const (
 	volumeRename      = "volume.rename"
 	volumeRemove      = "volume.remove"
 	volumeCall        = "volume.call"
+	taskEncode        = "task.encode"
+	taskFill          = "task.fill"
+)
+
+// Points of the simulator itself.
+const (
+	bucketRead  = "download" // before a pack of segments is read from a bucket
+	bucketWrite = "upload"
+	midFill     = "filling" // after a checkpoint in the middle of a backfill
 )
 
 // Points by when they are passed, and by what can happen there.
@@ -33,7 +42,7 @@ var (
 	startPoints = []string{
 		env.BeforeBegin, env.AfterBegin, env.BeforeRecommit, env.BeforeRecover, env.AfterRecover, proposeEpoch,
 	}
-	checkpointPoints = env.Points()[slices.Index(env.Points(), env.BeforeInject):]
+	checkpointPoints = append(env.Points()[slices.Index(env.Points(), env.BeforeInject):], taskEncode)
 	// confirmPoints surround the confirmation of a checkpoint.
 	confirmPoints = []string{env.BeforePublish, proposeCheckpoint, env.AfterPublish, env.BeforeCommit, env.AfterCommit}
 	diskPoints    = []string{logWrite, logSynced, volumeWrite, volumeSync, volumeSynced, volumeRename, volumeRemove}
@@ -78,10 +87,17 @@ func (w *world) ailmentOf(m *machine) (sum ailment) {
 
 // passPoint is the handler of package failpoint.
 func (w *world) passPoint(point, where string) error {
-	if p := w.processAt(where); p != nil {
-		return w.pass(p, point, where)
+	p := w.processAt(where)
+	if p == nil {
+		return nil
 	}
-	return nil
+	switch point { // work takes no virtual time by itself, so nothing would happen during it
+	case taskEncode:
+		time.Sleep(time.Duration(w.cluster.number("encode")) * time.Microsecond)
+	case taskFill:
+		time.Sleep(w.cluster.duration("fill"))
+	}
+	return w.pass(p, point, where)
 }
 
 // processAt returns the process that has a path, or the latest one with a name.
@@ -185,7 +201,8 @@ func (w *world) catch(point string, spares *machine, limit time.Duration, provok
 }
 
 // aim waits for the point that the word at names, and then for as many microseconds as the word then says. It brings
-// about the restart or the move that the point belongs to. It returns the process that was there, or nil.
+// about the restart, move, backfill or download that the point belongs to. It returns the process that was there, or
+// nil.
 func (w *world) aim(f words) *process {
 	point := f.text("at")
 	if point == "" {
@@ -198,6 +215,10 @@ func (w *world) aim(f words) *process {
 		case slices.Contains(env.MovePoints(), point):
 			j := w.jobOf(f)
 			w.rescale(j, int(j.parallelism.Load())%4+1)
+		case point == taskFill || point == midFill:
+			w.strikeDeploy(words{"job=" + f.text("job")})
+		case point == bucketRead:
+			w.strikeDownload(words{"job=" + f.text("job")})
 		}
 	})
 	if f.has("then") {

@@ -117,7 +117,7 @@ func (w *world) healQuorum() {
 	if w.isWounded || slices.ContainsFunc(w.jobs, func(j *job) bool { return j.isChanging.Load() }) {
 		w.calm() // a lost disk takes a vote until its node has a new one
 	}
-	isExposed := w.isExposed || w.isRotten
+	isExposed := w.isExposed || w.rotten != nil
 	left := slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.down == 0 })
 	for _, m := range w.victims(w.end, nil) {
 		if !slices.Contains(left, m) {
@@ -133,7 +133,9 @@ func (w *world) healQuorum() {
 		}
 	}
 	w.disable(w.end.text("how"), forever, left...)
-	w.countSetting("end", "how="+w.end.text("how"))
+	for _, word := range w.end {
+		w.countSetting("end", word)
+	}
 
 	healthy := w.others(left...)
 	via := fmt.Sprint("via=", healthy[0].name)
@@ -146,7 +148,7 @@ func (w *world) healQuorum() {
 		}
 		asked[j] = time.Now()
 		waits[j]++
-		if !w.waitsFor(j, left) {
+		if w.rotten == nil && !w.waitsFor(j, left) { // a list of checkpoints does not show all damage
 			waits[j] = 0
 		}
 		if waits[j] < 4 {
@@ -173,8 +175,8 @@ func (w *world) finishJobs() {
 		copied, _, all := j.flow.Progress()
 		w.fail("all output", "job %s shows %d of %d records: %v", j.name, copied, all, w.status(j, w.machines))
 	}
+	w.awaitAcknowledgements()
 	for _, j := range w.jobs {
-		w.checkSavepoint(j)
 		w.request(func() { w.stop(j, nodev1.StopJobRequest_HOW_DRAIN) })
 	}
 	w.awaitRequests()
@@ -184,20 +186,4 @@ func (w *world) finishJobs() {
 		err := j.flow.Check(true)
 		w.judge.demand(err == nil, "all output", "job %s: %v", j.name, err)
 	}
-}
-
-// checkSavepoint checks that the latest savepoint of a job is whole, unless a bit has been flipped.
-func (w *world) checkSavepoint(j *job) {
-	id := j.savepoint.Load()
-	if id == 0 || w.isRotten {
-		return
-	}
-	w.await("savepoint", "the savepoint is listed", func() error {
-		all, err := w.listCheckpoints(j, w.machines[0])
-		if !slices.ContainsFunc(all, func(c *nodev1.Checkpoint) bool { return c.Id == id && c.Savepoint }) {
-			return errors.Join(err, fmt.Errorf("savepoint %d of job %s is not in %v", id, j.name, all))
-		}
-		return nil
-	})
-	w.count("rule savepoint")
 }

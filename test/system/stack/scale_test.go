@@ -29,6 +29,7 @@ var sizes = flag.String("nodes", "10", "the `sizes` of the clusters of TestScale
 func scaleScript(nodes int) string {
 	tasks := 2 * nodes
 	return fmt.Sprintf(`cluster nodes=%d servers=5 zones=3 copies=1 udp scale
+thresholds actors.excerpt-bytes=1
 job x parallelism=%d interval=1000
 	read a seed=1 splits=%[2]d keys=%d records=%d active=4095 sticky
 	s1 = Upsert a large

@@ -39,12 +39,13 @@ func shrink(s story, limit int, fails func(story) bool) (_ story, plays int) {
 // optionalWords can be left out of a line that has them.
 var optionalWords = []string{
 	"zones", "network", "udp", "bucket", "spill", "also", "at", "then", "tear", "slow", "blackout", "crash", "build",
+	"encode", "acks", "latency", "idle", "saved", "sealed", "waits", "stopped", "away", "linger",
 }
 
 // shorter returns stories that lack one thing of s, the larger things first.
 func (s story) shorter() (all []story) {
 	add := func(change func(*story)) {
-		c := story{s.cluster, slices.Clone(s.jobs), slices.Clone(s.faults), s.end}
+		c := story{s.cluster, s.thresholds, slices.Clone(s.jobs), slices.Clone(s.faults), s.end}
 		change(&c)
 		all = append(all, c)
 	}
@@ -66,6 +67,13 @@ func (s story) shorter() (all []story) {
 		}
 		if plain := plainFlow(); j.flow.String() != plain.String() {
 			add(func(c *story) { c.jobs[i].flow = plain })
+		}
+	}
+	if n := len(s.thresholds); n > 0 {
+		add(func(c *story) { c.thresholds = nil })
+		for part := range slices.Chunk(s.thresholds, (n+3)/4) {
+			isLeftOut := func(word string) bool { return slices.Contains(part, word) }
+			add(func(c *story) { c.thresholds = slices.DeleteFunc(slices.Clone(c.thresholds), isLeftOut) })
 		}
 	}
 	if s.cluster.number("nodes") > 3 {
@@ -90,6 +98,7 @@ func (s story) shorter() (all []story) {
 func TestShrink(t *testing.T) {
 	t.Parallel()
 	s, err := parseStory(`cluster nodes=5 servers=5 zones=2 copies=2 udp
+thresholds a.one=1 a.two=2 a.three=3
 job x bucket spill
 	read a seed=7 splits=1 keys=3 records=50 active=4095
 	write a memory
@@ -103,6 +112,7 @@ end who=lead also=raft how=dead`)
 		t.Fatal(err)
 	}
 	want, _ := parseStory(`cluster nodes=3 servers=3 copies=2
+thresholds a.two=2
 job x bucket
 after 20 power who=all tear
 after 40 cut who=raft how=mute for=100
@@ -114,7 +124,7 @@ end who=lead how=dead`)
 		isLucky := len(tried) == 1 && !tried[text] // one passes by chance
 		tried[text] = true
 		return !isLucky && strings.Contains(text, "bucket") && strings.Contains(text, "tear") &&
-			strings.Contains(text, "mute")
+			strings.Contains(text, "mute") && strings.Contains(text, "a.two")
 	}
 	if got, _ := shrink(s, 1000, fails); got.String() != want.String() || s.String() != before {
 		t.Errorf("got\n%v\nwant\n%v\nof\n%v", got, want, s)

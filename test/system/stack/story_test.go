@@ -4,6 +4,7 @@ package stack
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -12,14 +13,16 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/draw"
+	"github.com/flyball-stream/flyball/test/kit/threshold"
 )
 
 // A story is all that happens in one run. The package comment shows its script.
 type story struct {
-	cluster words
-	jobs    []jobLines
-	faults  []fault
-	end     words
+	cluster    words
+	thresholds words // those that differ from their defaults
+	jobs       []jobLines
+	faults     []fault
+	end        words
 }
 
 // jobLines describe a job.
@@ -65,10 +68,13 @@ func (f fault) String() string { return f.line(f.name) }
 // String returns the script that parseStory reads.
 func (s story) String() string {
 	lines := []string{s.cluster.line("cluster")}
+	for some := range slices.Chunk(s.thresholds, 4) {
+		lines = append(lines, some.line("thresholds"))
+	}
 	for _, j := range s.jobs {
 		lines = append(lines, j.line("job", j.name))
 		for _, l := range strings.Split(j.flow.String(), "\n") {
-			if strings.Contains(l, " ") { // the settings and the end are empty
+			if strings.Contains(l, " ") { // the end is empty, and the settings may be
 				lines = append(lines, "\t"+l)
 			}
 		}
@@ -90,6 +96,8 @@ func parseStory(text string) (s story, err error) {
 			s.jobs[len(s.jobs)-1].flow, err = draw.Parse(flow)
 		case f[0] == "cluster":
 			s.cluster = f[1:]
+		case f[0] == "thresholds":
+			s.thresholds = append(s.thresholds, f[1:]...)
 		case f[0] == "job" && len(f) > 1:
 			s.jobs, flow = append(s.jobs, jobLines{f[1], f[2:], plainFlow()}), ""
 		case f[0] == "after" && len(f) > 2 && kindNamed(f[2]) != nil:
@@ -130,14 +138,17 @@ var (
 		},
 		{"", "zones=2", "zones=3"}, {"copies=1", "copies=1", "copies=2"},
 		{"", "", "", "", "", "", "", "network=lan", "network=lan", "network=wan"}, {"", "udp"}, {"noise=<10000"},
+		{"", "encode=<2000", "encode=<10000"}, {"fill=20", "fill=150", "fill=300"},
 	}
 	jobChoices = choices{
 		{"parallelism=1", "parallelism=2", "parallelism=3", "parallelism=4"}, {"interval=500", "interval=1000"},
-		{"", "", "bucket"}, {"", "", "", "spill"}, {"via=@node"},
+		{"", "", "", "bucket", "bucket latency=<40"}, {"", "", "", "spill"}, {"via=@node"}, {"", "acks", "acks"},
+		{"", "saved"},
 	}
 	endChoices = choices{
 		{"who=lead", "who=raft", "who=member", "who=@node"}, {"", "also=raft", "also=@node"},
 		{"how=dead", "how=dark", "how=cut", "how=mute", "how=deaf", "how=pause", "how=hang"},
+		{"", "", "", "away", "linger"}, {"", "saved"},
 	}
 )
 
@@ -151,6 +162,7 @@ const (
 	endStream
 	networkStream
 	diskStream
+	thresholdStream
 	jobStream   = 100
 	faultStream = 200
 )
@@ -180,9 +192,13 @@ func (r stream) choose(all choices) (w words) {
 func drawStory(seed uint64) story {
 	r := newStream(seed, clusterStream)
 	s := story{cluster: r.choose(clusterChoices)}
+	values := threshold.Draw(newStream(seed, thresholdStream).Rand)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		s.thresholds = append(s.thresholds, fmt.Sprint(name, "=", values[name]))
+	}
 	for i := range pick(r, []int{1, 1, 1, 1, 1, 1, 1, 2, 2, 3}) {
 		r := newStream(seed, jobStream+i)
-		flow := draw.DrawFlow(r.Uint64())
+		flow := pick(r, []func(uint64) *draw.Script{draw.DrawFlow, draw.DrawFlow, draw.DrawReleases})(r.Uint64())
 		s.jobs = append(s.jobs, jobLines{string(rune('x' + i)), r.choose(jobChoices), flow})
 	}
 	for i := range 3 + r.IntN(4) {
@@ -196,23 +212,60 @@ func drawStory(seed uint64) story {
 	return s
 }
 
+// drawFault draws the next fault of a story.
 func (s story) drawFault(r stream) fault {
+	target := r.IntN(len(s.jobs))
+	j, isRotten := s.jobs[target], slices.ContainsFunc(s.faults, func(f fault) bool { return f.name == "rot" })
 	var weighted []*kind
 	for i, k := range kinds {
-		weighted = append(weighted, slices.Repeat([]*kind{&kinds[i]}, k.weight)...)
-	}
-	hasBucket := slices.ContainsFunc(s.jobs, func(j jobLines) bool { return j.has("bucket") })
-	for {
-		k := pick(r, weighted)
-		after := time.Duration(r.IntN(pick(r, []int{100, 1500, 3000}))) * time.Millisecond
-		f := fault{after, k.name, r.choose(k.choices)}
-		if len(s.jobs) > 1 {
-			f.words = append(f.words, fmt.Sprint("job=", r.IntN(len(s.jobs))))
+		if isRotten {
+			k.weight = afterRot[k.name]
 		}
-		if f.name != "outage" || hasBucket {
-			return f
+		if k.needs == nil || k.needs(j) {
+			weighted = append(weighted, slices.Repeat([]*kind{&kinds[i]}, k.weight)...)
 		}
 	}
+	k := pick(r, weighted)
+	after := time.Duration(r.IntN(pick(r, []int{100, 1500, 3000}))) * time.Millisecond
+	f := fault{after, k.name, r.choose(k.choices)}
+
+	at := slices.IndexFunc(f.words, func(word string) bool { return strings.HasPrefix(word, "at=") })
+	if own := j.ownPoints(); at >= 0 && len(own) > 0 && !k.isExact && r.IntN(3) == 0 {
+		f.words = append(slices.DeleteFunc(f.words, func(word string) bool {
+			return strings.HasPrefix(word, "at=") || strings.HasPrefix(word, "then=")
+		}), r.choose(choices{own})...)
+	}
+	if isRotten && strings.HasPrefix(f.line(), "who=") && r.IntN(3) > 0 {
+		f.words[0] = pick(r, []string{"who=intact", "who=intact", "who=rotten"})
+	}
+	// New input would soon replace damaged state, so an idle job stays idle after its damage.
+	staysIdle := isRotten && s.faults[len(s.faults)-1].has("idle")
+	if !needsInput(f.text("at")) && (staysIdle || r.IntN(100) < idlePercent[k.name]) {
+		f.words = append(f.words, "idle")
+	}
+	if len(s.jobs) > 1 {
+		f.words = append(f.words, fmt.Sprint("job=", target))
+	}
+	return f
+}
+
+func (j jobLines) hasBucket() bool   { return j.has("bucket") }
+func (j jobLines) hasReleases() bool { return j.flow.LastRelease() > 0 }
+
+// ownPoints returns the traps that only some jobs come to.
+func (j jobLines) ownPoints() (traps []string) {
+	if j.hasBucket() {
+		traps = append(traps, "at="+bucketRead, "at="+bucketRead+" then=<100000", "at="+bucketWrite)
+	}
+	if j.hasReleases() {
+		traps = append(traps, "at="+taskFill, "at="+midFill, "at="+taskFill+" then=<3000000")
+	}
+	return traps
+}
+
+// needsInput reports whether an idle job may never come to a point.
+func needsInput(point string) bool {
+	return point == bucketWrite || slices.Contains(slices.Concat(checkpointPoints, confirmPoints, diskPoints), point)
 }
 
 func TestStoriesComeBack(t *testing.T) {

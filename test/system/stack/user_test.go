@@ -14,8 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
+	"github.com/flyball-stream/flyball/proto/node/v1alpha/nodev1alphaconnect"
 )
 
 // The user works beside the player, so that faults meet requests.
@@ -24,14 +26,30 @@ import (
 type client struct {
 	nodev1connect.NodeServiceClient
 	nodev1connect.ScaleServiceClient
+	nodev1connect.AdminServiceClient
+	nodev1connect.DeployServiceClient
+	nodev1connect.StatusServiceClient
+	nodev1connect.InspectServiceClient
+	nodev1alphaconnect.ExportServiceClient
 }
 
-// requestTime is how long the user waits for an answer.
+func (w *world) clientOf(m *machine) client {
+	c, url := w.client, "http://"+m.address()
+	return client{
+		nodev1connect.NewNodeServiceClient(c, url), nodev1connect.NewScaleServiceClient(c, url),
+		nodev1connect.NewAdminServiceClient(c, url), nodev1connect.NewDeployServiceClient(c, url),
+		nodev1connect.NewStatusServiceClient(c, url), nodev1connect.NewInspectServiceClient(c, url),
+		nodev1alphaconnect.NewExportServiceClient(c, url),
+	}
+}
+
+// requestTime is how long the user waits for an answer, unless the cluster is calm.
 const requestTime = 10 * time.Second
 
 // request lets the user do something.
 func (w *world) request(f func()) {
 	w.requests.Add(1)
+	w.begun.Add(1)
 	go func() {
 		defer w.requests.Add(-1)
 		f()
@@ -60,18 +78,41 @@ func (w *world) call(f func() error) (err error) {
 	return err
 }
 
-// ask makes one request of the node with a number, counted around.
-func (w *world) ask(node int, what string, f func(context.Context, client) error) error {
+// machineAt returns the machine with a number, counted around.
+func (w *world) machineAt(i int) *machine {
 	w.mu.Lock()
-	m := w.machines[node%len(w.machines)]
-	w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), requestTime)
+	defer w.mu.Unlock()
+	return w.machines[i%len(w.machines)]
+}
+
+// ask makes one request of the node with a number.
+func (w *world) ask(node int, what string, f func(context.Context, client) error) error {
+	m := w.machineAt(node)
+	return w.expectAnswer(m, what, func(ctx context.Context) error { return f(ctx, w.clientOf(m)) })
+}
+
+// expectAnswer makes a request. As long as there is no fault, the user waits for the answer, which must come. It must
+// be a success if the jobs are idle and there is no other request, because nothing can be in its way then.
+func (w *world) expectAnswer(m *machine, what string, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), patience/2)
 	defer cancel()
-	url := "http://" + m.address()
-	err := f(ctx, client{
-		nodev1connect.NewNodeServiceClient(w.client, url), nodev1connect.NewScaleServiceClient(w.client, url),
-	})
+	wasCalm, begun := w.judge.isCalm(), w.begun.Load()
+	wasAlone := w.isIdle.Load() && w.requests.Load() == 1
+	go func() {
+		for env.Wait(ctx, requestTime); ctx.Err() == nil && wasCalm && w.judge.isCalm(); {
+			env.Wait(ctx, step)
+		}
+		cancel()
+	}()
+	began := time.Now()
+	err := f(ctx)
 	w.say("%s answers to %s: %v", m.name, what, err)
+	if wasCalm && w.judge.isCalm() {
+		w.judge.demand(time.Since(began) < patience/2-step, "answers", "%s does not answer to %s: %v", m.name, what, err)
+		if wasAlone && w.begun.Load() == begun {
+			w.judge.demand(err == nil, "idle request", "%s fails to %s: %v", m.name, what, err)
+		}
+	}
 	return err
 }
 
@@ -117,8 +158,48 @@ func (w *world) submit(j *job, parallelism int) {
 
 func (w *world) submission(j *job, parallelism int) *nodev1.SubmitJobRequest {
 	return &nodev1.SubmitJobRequest{Job: &nodev1.Job{
-		Name: j.name, Flow: "drawn", Arguments: []string{strconv.Itoa(parallelism)}, Directory: w.dir,
+		Name: j.name, Flow: "drawn", Directory: w.dir,
+		Arguments: []string{fmt.Sprint("tasks=", parallelism), fmt.Sprint("release=", j.release.Load())},
 	}}
+}
+
+func releaseOf(record *nodev1.Job) int { return words(record.Arguments).number("release") }
+
+// apply has the cluster stop a job and submit it again.
+func (w *world) apply(j *job, parallelism int) {
+	j.parallelism.Store(int32(parallelism))
+	w.insist(j, "apply", func(ctx context.Context, c client) error {
+		_, err := c.ApplyJob(ctx, &nodev1.ApplyJobRequest{Submission: w.submission(j, parallelism)})
+		return err
+	})
+}
+
+// forget deletes a job with its state.
+func (w *world) forget(j *job) {
+	w.insist(j, "forget", func(ctx context.Context, c client) error {
+		if w.judge.job(j.name) == nil { // a request that has failed has taken effect
+			return nil
+		}
+		_, err := c.StopJob(ctx, &nodev1.StopJobRequest{Name: j.name, How: nodev1.StopJobRequest_HOW_FORGET})
+		return err
+	})
+}
+
+// inspect makes the requests that only look at a job.
+func (w *world) inspect(j *job) {
+	w.insist(j, "inspect", func(ctx context.Context, c client) error {
+		errOf := func(_ any, err error) error { return err }
+		return errors.Join(
+			errOf(c.ListJobs(ctx, &nodev1.ListJobsRequest{})),
+			errOf(c.ListNodes(ctx, &nodev1.ListNodesRequest{})),
+			errOf(c.GetStatus(ctx, &nodev1.GetStatusRequest{Name: j.name})),
+			errOf(c.ExplainJob(ctx, &nodev1.ExplainJobRequest{Name: j.name})),
+			errOf(c.ReadLogs(ctx, &nodev1.ReadLogsRequest{Name: j.name})),
+			errOf(c.ListCheckpoints(ctx, &nodev1.ListCheckpointsRequest{Name: j.name})),
+			errOf(c.ListInspectable(ctx, &nodev1.ListInspectableRequest{Name: j.name})),
+			errOf(c.ListDropped(ctx, &nodev1.ListDroppedRequest{Name: j.name})),
+		)
+	})
 }
 
 func (w *world) stop(j *job, how nodev1.StopJobRequest_How) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/test/draw"
@@ -43,14 +44,20 @@ type world struct {
 	release     func()    // lets the node go on that a trap has caught
 	isExposed   bool      // a node or its replicas may have been lost since the world was calm
 	isWounded   bool      // a disk has been lost or damaged since then
-	isRotten    bool      // a bit has been flipped in state, which may go unnoticed for long
+	rotten      *machine  // has damaged state, which may go unnoticed for long; nil for none
+	intact      *machine  // had a good copy of that state; nil for none
+	clones      int
+	withoutJobs map[string]string // the result of jobFunctions before the first job
 
 	requests atomic.Int32 // of the user that are under way
+	begun    atomic.Int32 // likewise, with those that are over
+	isIdle   atomic.Bool  // no input comes, unless a rule demands progress
 
 	mu        sync.Mutex // guards the fields below, and those of machines and processes
 	machines  []*machine
 	processes []*process // also those that have ended
 	trap      *trap
+	ballasts  []weak.Pointer[ballast]
 }
 
 // An appointment is the end of a fault.
@@ -67,9 +74,10 @@ func play(t *testing.T, s story, r *report) {
 	noise := uint64(s.cluster.number("noise"))
 	w := &world{
 		story: s, report: r, t: t, dir: t.TempDir(), network: newNetwork(newStream(noise, networkStream)),
-		judge: newJudge(r), random: newStream(noise, diskStream), release: func() {},
+		random: newStream(noise, diskStream), release: func() {},
 		owners: owners{byKey: map[int64]*machine{}},
 	}
+	w.judge = newJudge(r, w.noteCheckpoint)
 	w.client = &http.Client{Transport: &http.Transport{DialContext: w.network.Host("127.0.1.1").Dial}}
 	failpoint.Handle(w.passPoint)
 	for _, word := range s.cluster {
@@ -79,6 +87,7 @@ func play(t *testing.T, s story, r *report) {
 		w.addMachine()
 	}
 	w.calm()
+	w.withoutJobs = jobFunctions()
 	for _, j := range s.jobs {
 		w.submitNew(j)
 	}
@@ -89,18 +98,29 @@ func play(t *testing.T, s story, r *report) {
 
 	if s.cluster.has("scale") {
 		w.playScale()
+		w.finishJobs()
 	} else {
 		w.playFaults()
+		w.playEnd()
 	}
-	w.finishJobs()
 	w.finish("", "")
 }
 
 // playFaults plays the faults and the end of the story, and leaves the world calm.
 func (w *world) playFaults() {
+	for i, j := range w.jobs {
+		if j.has("saved") && w.awaitOutput(j) { // the savepoint must outlast all faults
+			w.strikeSavepoint(words{fmt.Sprint("job=", i)})
+		}
+	}
 	for _, f := range w.faults {
-		w.feed(f.after + 2*time.Second)
-		w.sleep(f.after)
+		if f.has("idle") {
+			w.idle()
+		} else {
+			w.isIdle.Store(false)
+			w.feed(f.after + 2*time.Second)
+			w.sleep(f.after)
+		}
 		w.say("%v", f)
 		if kindNamed(f.name).strike(w, f.words) {
 			w.count("fault " + f.name)
@@ -109,11 +129,56 @@ func (w *world) playFaults() {
 			}
 		}
 		w.release()
+		if f.has("idle") { // the cluster must get over it without input
+			w.count("idle fault")
+			w.sleep(max(step, f.duration("for"), f.duration("down")))
+			w.calm()
+		}
 	}
+	w.isIdle.Store(false)
 	w.feed(2 * time.Second)
 	w.sleep(time.Second)
 	w.healQuorum()
 	w.calm()
+}
+
+// restTime is how long a job takes after its last record to skip checkpoints and to slow down its clock.
+const restTime = 4 * time.Second
+
+// idle makes the world calm, and ends the input until the jobs have come to rest.
+func (w *world) idle() {
+	if w.portions < draw.Portions/10 { // so that they have state
+		w.portions = draw.Portions / 10
+		w.feedPortion()
+	}
+	w.calm()
+	w.feed(0)
+	w.sleep(max(restTime, w.judge.untilTrusted()))
+	w.calm()
+	w.isIdle.Store(true)
+	w.awaitAcknowledgements()
+}
+
+// playEnd checks all that a calm cluster has promised, and ends it.
+func (w *world) playEnd() {
+	if w.end.has("saved") {
+		w.idle()
+		w.strikeSavepoint(nil)
+		w.awaitRequests()
+	}
+	w.feed(0)
+	w.request(func() { w.inspect(w.jobs[0]) })
+	w.awaitRequests()
+	w.checkPlacement()
+	archives := w.exportCheckpoints()
+	w.isIdle.Store(false)
+	w.finishJobs()
+	w.forgetJobs()
+	w.kill(crash{wipes: true}, w.machines...)
+	for _, a := range archives {
+		w.steps.Add(1)
+		w.checkArchive(a)
+	}
 }
 
 // wait lets time pass. It returns early with a process that a trap has caught, if caught is not nil.
@@ -146,7 +211,7 @@ func (w *world) takeStep() {
 	w.steps.Add(1)
 	w.supervise()
 	const reserve = draw.Portions / 8 // for the demands of progress
-	if time.Now().Before(w.feedEnds) && w.portions < draw.Portions-reserve {
+	if time.Now().Before(w.feedEnds) && !w.isIdle.Load() && w.portions < draw.Portions-reserve {
 		w.feedPortion()
 	}
 	for _, j := range w.jobs {
@@ -197,6 +262,12 @@ func (w *world) await(rule, what string, ok func() error) {
 	}
 }
 
+// demand is await, and counts the check of the rule.
+func (w *world) demand(rule, what string, ok func() error) {
+	w.await(rule, what, ok)
+	w.count("rule " + rule)
+}
+
 // within returns nil as soon as ok does, and otherwise its error after some time.
 func (w *world) within(limit time.Duration, ok func() error) error {
 	for began := time.Now(); ; w.sleep(step) {
@@ -213,11 +284,12 @@ func (w *world) calm() {
 	w.awaitRequests()
 	w.await("ready", "all nodes are ready", func() error {
 		err := w.checkReady()
-		if err != nil && w.isRotten {
+		if err != nil && w.rotten != nil {
 			w.followRemedy(err.Error())
 		}
 		return err
 	})
+	w.checkSpread()
 	w.judge.trustSoon()
 	w.isExposed, w.isWounded = false, false
 	w.feed(3 * time.Second)
