@@ -40,12 +40,24 @@ var sourceOptions = [][]string{
 	{"", "", "lag", "Idle", "Idle", "Idle", "files", "Advance", "Advance Idle", "Advance files"},
 	{"", "", "", "", "", "", "Retime", "MaxBehind", "MaxAhead OnError Drop", "MaxAhead OnError To"},
 	{"", "", "", "MaxDrift=5"}, {"", "", "", "", "ReadParallelism=2"}, {"", "", "", "ReadAlias"},
+	{"", "trickle", "trickle"}, mayAcknowledge,
+}
+
+// idleOptions are the choices of sources that often fall silent, and often have the rarer options.
+var idleOptions = [][]string{
+	{"seed=*"}, {"splits=1", "splits=2", "splits=3"}, {"keys=3", "keys=8"}, {"records=12", "records=30"},
+	{"active=4095", "active=*", "active=*"}, {"", "closes=1", "closes=7"},
+	{"", "disorder=2"}, {"", "shift=1", "shift=2"}, {"", "sticky", "sticky"}, {"", "", "slow"},
+	{"", "lag", "Idle", "Idle", "Idle", "Idle", "Idle", "files", "files", "Advance Idle", "Advance files"},
+	{"", "", "Retime", "Retime", "MaxBehind", "MaxAhead OnError Drop", "MaxAhead OnError To"},
+	{"", "MaxDrift=5"}, {"", "", "ReadParallelism=2"}, {"", "", "ReadAlias"}, {"", "trickle"}, mayAcknowledge,
 }
 
 // An input has the records of a source. With the word "files", each phase has new splits, which end.
 type input struct {
 	Line
 	splits []split
+	ledger *ledger
 	fed    *atomic.Int64 // replaces the clock in a [Flow], and is nil otherwise
 }
 
@@ -61,7 +73,7 @@ type record struct {
 }
 
 func newInput(l Line) *input {
-	in := &input{Line: l}
+	in := &input{Line: l, ledger: newLedger()}
 	r, n := rand.New(rand.NewPCG(uint64(l.Int("seed")), 1)), l.Int("splits")
 	for phase := range phases + 1 {
 		if phase == 0 || l.Has("files") {
@@ -124,8 +136,12 @@ func (in *input) arrange(records []record, begins time.Duration) []record {
 			records = slices.Insert(records, n/2, odd)
 		}
 	}
+	bursts, gap := 4, time.Second/2
+	if in.Has("trickle") { // some records arrive while a checkpoint is encoded
+		bursts, gap = 11, 150*time.Millisecond
+	}
 	for i := range records {
-		records[i].arrives = begins + 2*time.Second + time.Duration(4*i/len(records))*time.Second/2
+		records[i].arrives = begins + 2*time.Second + time.Duration(bursts*i/len(records))*gap
 	}
 	return records
 }
