@@ -62,7 +62,8 @@ func describeDamage(reports map[int]message.Report, hasBucket bool) string {
 			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; %s", lost[0], where, remedy)
 		}
 		if id := d.Health.Latest; id != 0 {
-			return fmt.Sprintf("checkpoint %d is damaged%s; keep the job running until it has completed the next one", id, where)
+			return fmt.Sprintf("checkpoint %d is damaged%s; keep the job running until it has completed the next one",
+				id, where)
 		}
 	}
 	return ""

@@ -47,7 +47,8 @@ func (c *coldJob) run(times int) *running {
 		cues = append(cues, cue{ev: ev{Key: i % coldKeys}})
 	}
 	r := runJob(c.t, c.cfg, func(g *dataflow.Graph) {
-		in := dataflow.Read(g, "in", &scripted{splits: map[string][]cue{"a": cues}, order: []string{"a"}, endless: true})
+		source := &scripted{splits: map[string][]cue{"a": cues}, order: []string{"a"}, endless: true}
+		in := dataflow.Read(g, "in", source)
 		byKey := dataflow.KeyBy(in, "key", func(e ev) string { return fmt.Sprintf("%s %300d", coldMark, e.Key) })
 		dataflow.Write(dataflow.Rolling(byKey, "count", agg.Count[ev]()), "out", c.out)
 	})

@@ -14,7 +14,7 @@ import (
 type layout struct {
 	// hosts has the names by index. The name is "" if the host has left the running attempt.
 	hosts       []string
-	barred      int // so many hosts at the end of the list began the attempt without tasks; see [Epoch.IsBarred]
+	barred      int // number of hosts at the end of the list that began without tasks; see [Epoch.IsBarred]
 	parallelism int
 	plan        *plan.Plan // at that parallelism
 	bound       Bound

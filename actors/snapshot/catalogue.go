@@ -87,7 +87,7 @@ func (s *Store) checkDir() error {
 	found, err := os.Stat(filepath.Join(s.cfg.Dir, identityName))
 	if errors.Is(err, fs.ErrNotExist) && !s.closed { // it is the oldest file, which a cleaner takes first
 		if dir, why := os.Stat(s.cfg.Dir); why == nil && os.SameFile(s.dirFile, dir) {
-			return s.mendIdentity(err)
+			return s.repairIdentity(err)
 		}
 	}
 	if err == nil && !os.SameFile(s.identityFile, found) {

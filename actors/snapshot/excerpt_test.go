@@ -53,7 +53,8 @@ func TestNothingResumesFromExcerpt(t *testing.T) {
 	m := &Manifest{Info: Info{ID: 1, Generation: g}, Flow: "f"}
 	m.Tasks = []TaskSnapshot{{States: []StateSnapshot{{Segments: []Ref{{Store: "other"}}}}}}
 	x := m.Excerpts(map[string]string{s.ID(): "a", "other": "b"}, nil)["a"]
-	if err = errors.Join(err, s.Publish(x), s.Scrub(t.Context(), FullSpeed), s.firstDamage()); err != nil || x.Flow == m.Flow {
+	err = errors.Join(err, s.Publish(x), s.Scrub(t.Context(), FullSpeed), s.firstDamage())
+	if err != nil || x.Flow == m.Flow {
 		t.Fatalf("an excerpt with the flow %q: %v", x.Flow, err)
 	}
 	if _, err := s.Load(1); !errors.Is(err, ErrExcerpt) {

@@ -35,8 +35,9 @@ func (s *Store) Health() Health {
 	}
 
 	var h Health
+	isDamaged := func(g *segment) bool { return g.damaged }
 	for i, e := range x.catalogue.entries {
-		if x.damaged[e.ID] == nil && !slices.ContainsFunc(x.retained[e.ID], func(g *segment) bool { return g.damaged }) {
+		if x.damaged[e.ID] == nil && !slices.ContainsFunc(x.retained[e.ID], isDamaged) {
 			continue
 		}
 		h.All = append(h.All, e.ID)
@@ -58,8 +59,8 @@ func (s *Store) reportDamage(path string, cause error) {
 }
 
 func (s *Store) logDamage(path string, cause error) {
-	if s.origin == s.cfg.Dir { // whoever reads a view gets the error
-		s.cfg.Logger.Error("stored state is damaged; check the disk, and that no other program deletes or changes its files",
+	if s.origin == s.cfg.Dir { // the reader of a view gets the error
+		s.cfg.Logger.Error("stored state is damaged; check the disk, and that no other program touches its files",
 			"path", path, "err", cause)
 	}
 }

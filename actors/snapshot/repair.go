@@ -142,7 +142,7 @@ func (s *Store) AwaitRepair() {
 	}
 }
 
-// CheckFiles looks whether all volumes still exist, and evacuates those that are quarantined. Afterwards each segment
+// CheckFiles checks that all volumes still exist, and evacuates the quarantined ones. Afterwards each segment
 // is either known to be damaged, or in a volume without known damage.
 func (s *Store) CheckFiles() error {
 	s.mu.Lock()
@@ -159,7 +159,9 @@ func (s *Store) CheckFiles() error {
 
 // unevacuated returns the quarantined volumes that may still have intact segments.
 func (s *Store) unevacuated() []*trackedVolume {
-	return slices.DeleteFunc(s.volumes(), func(v *trackedVolume) bool { return v.Damage() == nil || v.isEvacuated.Load() })
+	return slices.DeleteFunc(s.volumes(), func(v *trackedVolume) bool {
+		return v.Damage() == nil || v.isEvacuated.Load()
+	})
 }
 
 // evacuate moves the intact segments out of the quarantined volumes, and marks the others as damaged.

@@ -74,7 +74,7 @@ func (s *Store) copyTo(r Replica) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sealing.Wait()
-	if err := s.mendRecords(); err != nil {
+	if err := s.repairRecords(); err != nil {
 		return err
 	}
 	if err := cmp.Or(s.verifyManifests(), s.checkRepaired()); err != nil {

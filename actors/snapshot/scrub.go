@@ -25,7 +25,7 @@ type Rate int64
 
 // The rates of scrubs.
 const (
-	FullSpeed  Rate = 0       // somebody waits for the result
+	FullSpeed  Rate = 0       // a caller waits for the result
 	Background Rate = 4 << 20 // leaves the disk to others
 )
 
@@ -42,7 +42,7 @@ func (r Rate) Pause(ctx context.Context, bytes int64) error {
 func (s *Store) Scrub(ctx context.Context, rate Rate) (err error) {
 	defer wrap(&err, "verify state directory %s", s.origin)
 	s.mu.Lock()
-	err = s.mendRecords()
+	err = s.repairRecords()
 	s.mu.Unlock()
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
@@ -82,8 +82,8 @@ func (s *Store) liveIn(v *trackedVolume) volume.Filter {
 	}
 }
 
-// mendRecords writes the identity and the catalogue again if they are damaged. The caller holds mu.
-func (s *Store) mendRecords() error {
+// repairRecords writes the identity and the catalogue again if they are damaged. The caller holds mu.
+func (s *Store) repairRecords() error {
 	if s.closed {
 		return ErrClosed
 	}
@@ -92,7 +92,7 @@ func (s *Store) mendRecords() error {
 	}
 	err := s.cfg.disk.VerifyRecord(filepath.Join(s.cfg.Dir, identityName))
 	if volume.IsDamage(err) {
-		err = s.mendIdentity(err)
+		err = s.repairIdentity(err)
 	}
 
 	// Begin saves the first catalogue, and one that was made from the manifests.
@@ -108,8 +108,8 @@ func (s *Store) mendRecords() error {
 	return err
 }
 
-// mendIdentity writes the identity again. The caller holds mu.
-func (s *Store) mendIdentity(cause error) error {
+// repairIdentity writes the identity again. The caller holds mu.
+func (s *Store) repairIdentity(cause error) error {
 	s.logDamage(filepath.Join(s.cfg.Dir, identityName), cause)
 	return s.writeIdentity(s.id)
 }
@@ -130,7 +130,9 @@ func (s *Store) verifyManifests() error {
 		x.Lock()
 		isNew := x.catalogue.find(e.ID) >= 0 && x.damaged[e.ID] == nil
 		if isNew {
-			x.damaged[e.ID] = Damage{Checkpoint: e.ID, Path: s.originalPath(path), Err: fmt.Errorf("read manifest: %w", err)}
+			x.damaged[e.ID] = Damage{
+				Checkpoint: e.ID, Path: s.originalPath(path), Err: fmt.Errorf("read manifest: %w", err),
+			}
 			x.health = nil
 		}
 		x.Unlock()

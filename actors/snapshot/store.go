@@ -167,7 +167,8 @@ func (s *Store) sealActive() (err error) {
 	s.mu.Lock()
 	s.sealing.Wait()
 	if v := s.index.active; v != nil && !s.closed {
-		if err = v.Suspend(); v.Damage() != nil {
+		err = v.Suspend()
+		if v.Damage() != nil {
 			err = nil
 		}
 	}

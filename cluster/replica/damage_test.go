@@ -39,7 +39,7 @@ func (d dirSource) Segments(_ context.Context, m *snapshot.Manifest) iter.Seq2[[
 	}
 }
 
-// TestDamageDoesNotSpread damages each file of an open store in each way, and sends the store to its good replica again.
+// TestDamageDoesNotSpread damages each file of an open store in each way, and sends it to its good replica again.
 // The replica must stay whole. After a repair, the store alone must suffice for a new one.
 func TestDamageDoesNotSpread(t *testing.T) {
 	t.Parallel()

@@ -58,7 +58,8 @@ func (m *mover) isDone() bool { return m.current.IsSame(m.target) && !m.loader.h
 
 // route chooses the next step towards the target. Runs has the state in the latest checkpoint.
 func (m *mover) route(runs snapshot.Runs, checkpoint uint64) route {
-	return route{m.current, m.current.Step(m.plan, m.target, maxMovedEntries.Get(), m.weigh(runs, checkpoint)), m.target}
+	next := m.current.Step(m.plan, m.target, maxMovedEntries.Get(), m.weigh(runs, checkpoint))
+	return route{m.current, next, m.target}
 }
 
 // start starts the step to an assignment.

@@ -41,7 +41,8 @@ func rangesOf(packs []pack, parts []part) (all []message.GetRange) {
 	var end, size int64 // of the last range
 	for i, p := range parts {
 		at, n := int64(p.Offset), int64(p.ref.Bytes)
-		if i == 0 || p.Pack != parts[i-1].Pack || at < end || at > end+gapBytes.Get() || size+n > rangeBytes.Get() {
+		if i == 0 || p.Pack != parts[i-1].Pack || at < end || at > end+gapBytes.Get() ||
+			size+n > rangeBytes.Get() {
 			all, size = append(all, message.GetRange{Pack: packs[p.Pack].Name}), 0
 		}
 		last := &all[len(all)-1]

@@ -23,7 +23,7 @@ func spansOf(data []byte) []span {
 }
 
 // A fileBody is a [Body] that reads a part of a file, and verifies it on the way. The read that completes a damaged
-// span fails, so a replica never gets a whole damaged file. That costs no pass of its own, and leaves no time between
+// span fails, so a replica never gets a whole damaged file. That costs no extra pass, and leaves no time between
 // the check and the use.
 type fileBody struct {
 	file           *os.File

@@ -16,8 +16,8 @@ import (
 )
 
 // Quarantine records that the files of the volume are damaged, and tells [Disk.Damaged] the first time. From then on
-// the volume takes no records, and sends nothing to replicas, which keep their good copies. Its intact records can still
-// be read. The caller must move them to another volume before it relies on them, even if Sync succeeds.
+// the volume takes no records, and sends nothing to replicas, which keep their good copies. Its intact records can
+// still be read. The caller must move them to another volume before it relies on them, even if Sync succeeds.
 func (v *Volume) Quarantine(cause error) {
 	if v.damage.CompareAndSwap(nil, &cause) && v.disk.Damaged != nil {
 		v.disk.Damaged(v.dir, cause)

@@ -18,7 +18,7 @@ import (
 //
 // A sender makes a replica equal to its directory, so it would replace good bytes by damaged ones. It therefore first
 // verifies the directory, and sends nothing if that is damaged. The next comparison repairs it from the other copies.
-// Once in each scrub period every directory is sent again, which verifies both ends and mends the replica.
+// Once in each scrub period every directory is sent again, which verifies both ends and repairs the replica.
 
 var scrubIdlePoint = failpoint.New("stores.scrub-idle")
 

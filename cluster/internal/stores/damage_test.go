@@ -39,7 +39,9 @@ func TestDrainWaitsForRepair(t *testing.T) {
 		}
 
 		w.must(s.Repair(w.t.Context()))
-		w.settle("only c gets the replica", func() bool { return w.holders(s.ID()) == "b c" && b.Stats().Received == 0 })
+		w.settle("only c gets the replica", func() bool {
+			return w.holders(s.ID()) == "b c" && b.Stats().Received == 0
+		})
 		stop()
 		c.checkRestores(s.ID(), old)
 	})

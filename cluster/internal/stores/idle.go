@@ -182,7 +182,9 @@ func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (abse
 
 // unsettledJobs divides the idle jobs into those that need a comparison and the others. Processes is the result of
 // nodesKey.
-func (m *Manager) unsettledJobs(state *controlv1.State, processes string) (due []string, settled map[string]settledJob) {
+func (m *Manager) unsettledJobs(
+	state *controlv1.State, processes string,
+) (due []string, settled map[string]settledJob) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	settled, lost := map[string]settledJob{}, map[string]bool{}

@@ -28,7 +28,7 @@ type segmentReader struct {
 	end     func() error
 }
 
-// read returns the next segment. If the current holder fails, it asks each of them anew. The error wraps
+// read returns the next segment. If the current holder fails, it asks each of them again. The error wraps
 // [snapshot.ErrNoCopy] if all have answered that they lack the segment.
 func (s *segmentReader) read(ctx context.Context, r snapshot.Ref) ([]byte, error) {
 	errs := []error{fmt.Errorf("no node can read the state of step %q in directory %s", r.Step, r.Store)}
