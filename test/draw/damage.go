@@ -2,6 +2,7 @@ package draw
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
 // The event damage flips a bit of the latest checkpoint, or deletes one of its volumes, while the process runs. The
@@ -28,6 +31,9 @@ func (d *drawing) drawDamage() {
 		return o.At > e.At-healTime && o.At <= e.At+healTime
 	})
 	d.Events = append(d.Events, e)
+	if d.r.IntN(3) > 0 { // the active volume can heal from its memtable, but a sealed one needs a full checkpoint
+		d.Thresholds["snapshot.volume-batches"] = 8
+	}
 	if e.Has("stopped") {
 		delete(d.Thresholds, "snapshot.scrub-period")
 		return
@@ -53,7 +59,9 @@ func (r *run) damage(e Line) error {
 	if len(refs) == 0 {
 		return nil
 	}
-	segment, err := store.Read(*pick(random, refs), nil)
+	// Old segments are the least likely to be replaced by chance.
+	slices.SortStableFunc(refs, func(a, b *snapshot.Ref) int { return cmp.Compare(a.Checkpoint, b.Checkpoint) })
+	segment, err := store.Read(*pick(random, refs[:1+len(refs)/3]), nil)
 	if err != nil {
 		return err
 	}
@@ -130,7 +138,7 @@ func readVolume(dir string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	return files, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
-			files[path], err = os.ReadFile(path)
+			files[path], _, err = readWritten(path)
 		}
 		return err
 	})

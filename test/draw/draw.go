@@ -19,7 +19,7 @@ var settingOptions = [][]string{
 
 // workOptions are further settings; see timing.go. With few key groups, keys share a group and runs are cheap.
 var workOptions = [][]string{
-	{"", "groups=3", "groups=3", "groups=4", "groups=4", "groups=7", "groups=7", "groups=12"},
+	append(slices.Repeat([]string{"groups=3", "groups=4", "groups=7"}, 4), "groups=12", ""),
 	{"", "encode=60", "encode=200", "encode=200", "paced", "paced encode=60"},
 }
 
@@ -71,7 +71,7 @@ func Draw(seed uint64, sinks []Sink) *Script {
 	d.drawSettings()
 	d.drawOutputs(pick(d.r, sinks))
 	d.drawEvents()
-	// TODO: a file sink that rolls refuses to go back to a checkpoint whose open files it has finished since.
+	// TODO: a file sink that rolls then asks its user to rename a file, which Directory.moveAway cannot do yet.
 	if o := &d.Outputs[len(d.Outputs)-1]; o.Name == files.Name && d.Settings.Has("behind") && d.hasEvent("lose") {
 		o.Words = without(o.Words, "Roll", "bytes")
 	}
@@ -84,6 +84,9 @@ func (d *drawing) drawSettings() {
 	d.Thresholds = threshold.Values{}
 	if d.r.IntN(6) > 0 {
 		d.Thresholds = threshold.Draw(d.r)
+	}
+	if d.r.IntN(2) == 0 { // each new volume is expensive
+		delete(d.Thresholds, "snapshot.volume-batches")
 	}
 }
 

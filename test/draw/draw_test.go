@@ -33,7 +33,7 @@ func TestRuns(t *testing.T) {
 		Search(t, Sinks, 10, func(string) bool { return false })
 		return
 	}
-	Search(t, Sinks, 20, func(string) bool { return true })
+	Search(t, Sinks, 60, func(string) bool { return true })
 }
 
 // TestWideRuns has so many subtasks that their channels share a budget, before or after a rescale.

@@ -1,9 +1,11 @@
 package draw
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -153,7 +155,43 @@ func (r *run) copyState(x *image) error {
 		x.bucket = r.copyBucket()
 		return nil
 	}
-	return os.CopyFS(x.dir, os.DirFS(r.dir))
+	return filepath.WalkDir(r.dir, func(path string, e os.DirEntry, err error) error {
+		switch to := x.dir + strings.TrimPrefix(path, r.dir); {
+		case err != nil:
+			return err
+		case e.IsDir():
+			return os.Mkdir(to, 0o700)
+		default:
+			return copyFile(path, to)
+		}
+	})
+}
+
+func copyFile(from, to string) error {
+	content, size, err := readWritten(from)
+	return cmp.Or(err, os.WriteFile(to, content, 0o600), os.Truncate(to, size))
+}
+
+// readWritten returns the beginning of a file, and its size. It stops after a long run of zeros: volumes reserve
+// megabytes that small flows never write.
+func readWritten(path string) (content []byte, size int64, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer f.Close()
+	var page, zeros [8 << 10]byte
+	for {
+		n, err := f.Read(page[:])
+		content = append(content, page[:n]...)
+		if err != nil && err != io.EOF {
+			return nil, 0, err
+		}
+		if n == 0 || page == zeros {
+			size, err = f.Seek(0, io.SeekEnd)
+			return content, size, err
+		}
+	}
 }
 
 func (r *run) copyBucket() *blobtest.Memory {

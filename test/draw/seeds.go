@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// listFile stores the fixed list of seeds, because finding it takes as long as twenty runs.
+// listFile stores the fixed list of seeds, because finding it takes as long as dozens of runs.
 const listFile = "testdata/seeds.list"
 
 var newList = flag.Bool("new-list", false, "search the fixed list of seeds again, and write it to "+listFile)
@@ -49,18 +49,40 @@ func fixedList(draw func(seed uint64) *Script, n uint64, wanted []string) (list 
 			lacking[word] = 1 + 9*int(bit(mayNotHappen(word)))
 		}
 	}
-	for seed := uint64(1); seed < 10_000 && (seed <= n || len(lacking) > 0); seed++ {
-		isNeeded := seed <= n
-		for word := range draw(seed).words() {
-			isNeeded = isNeeded || lacking[word] > 0
-			lacking[word]--
-			if lacking[word] <= 0 {
-				delete(lacking, word)
-			}
+	words := []map[string]bool{nil} // by seed
+	for seed := uint64(1); seed <= n || len(lacking) > 0 && seed <= candidates; seed++ {
+		words = append(words, draw(seed).words())
+	}
+	for {
+		seed := uint64(len(list)) + 1
+		if seed > n {
+			seed = richest(words, lacking)
 		}
-		if isNeeded {
-			list = append(list, seed)
+		if seed == 0 {
+			slices.Sort(list)
+			return list
+		}
+		for word := range words[seed] {
+			lacking[word]--
+		}
+		list, words[seed] = append(list, seed), nil
+	}
+}
+
+// candidates is the number of seeds from which the list is chosen.
+const candidates = 3000
+
+// richest returns the seed with the most words that are lacking, or 0 if none has any.
+func richest(words []map[string]bool, lacking map[string]int) (best uint64) {
+	var most int64
+	for seed := range words {
+		var n int64
+		for word := range words[seed] {
+			n += bit(lacking[word] > 0)
+		}
+		if n > most {
+			best, most = uint64(seed), n
 		}
 	}
-	return list
+	return best
 }
