@@ -39,7 +39,8 @@ func built(t *testing.T) {
 			return err
 		}
 		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-s",
-			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./suite", "./api/...")
+			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./rolled", "./suite",
+			"./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}
@@ -79,6 +80,7 @@ func inModule(name string, args ...string) (string, error) {
 func flows(args ...string) program   { return inPlace("flows", args) }
 func second(args ...string) program  { return inPlace("second", args) }
 func third(args ...string) program   { return inPlace("third", args) }
+func rolled(args ...string) program  { return inPlace("rolled", args) }
 func fifth(args ...string) program   { return inPlace("fifth", args) }
 func changes(args ...string) program { return inPlace("changes", args) }
 func suite(args ...string) program   { return inPlace("suite", args) }

@@ -19,7 +19,7 @@ import (
 
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
 var bounded = []string{
-	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills",
+	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills", "rolled",
 }
 
 // hurry is the file that lets the flow tuned read its input at full speed.
@@ -48,6 +48,8 @@ func programOf(name string) func(args ...string) program {
 		return fifth
 	case "fills":
 		return changes
+	case "rolled":
+		return rolled
 	}
 	return flows
 }

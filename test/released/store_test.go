@@ -21,7 +21,7 @@ import (
 var pace = map[string][]string{
 	"kinds": {"-rate", "125"}, "joins": {"-rate", "100"}, "windows": {"-rate", "300"}, "tables": {"-rate", "300"},
 	"files": {"-pace", "4ms"}, "follow": {"-pace", "7ms"}, "own": {"-pace", "14ms"}, "places": {"-rate", "100"},
-	"trades": {"-rate", "100"}, "rates": {"-rate", "120"}, "fills": {"-pace", "10ms"},
+	"trades": {"-rate", "100"}, "rates": {"-rate", "120"}, "fills": {"-pace", "10ms"}, "rolled": {"-rate", "100"},
 }
 
 // TestStore builds a release and stores what later ones must keep; see README.md. It changes no file that exists.

@@ -22,7 +22,7 @@ import (
 // job meanwhile, for which they ask each other.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	for release, port := range map[version]int{"bd19e093": 7831, "f0b52644": 7834} {
+	for release, port := range map[version]int{"bd19e093": 7831, "f0b52644": 7834, "85edd910": 7837} {
 		t.Run(string(release), func(t *testing.T) { testUpgrade(t, release, port) })
 	}
 }
