@@ -10,6 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -29,6 +30,9 @@ const changePause = 2 * time.Second
 func (e *epoch) followNodes(ctx context.Context) {
 	n, pauses := e.job.node, remote.Backoff{First: askPause, Max: changePause}
 	optional := &mover{epoch: e}
+	if probation := n.inquest.suspicion(e.record()).Probation(); probation > 0 {
+		env.Wait(ctx, probation) // a change takes a checkpoint, in which a suspect might die before its time
+	}
 	for ctx.Err() == nil {
 		_, news := n.placement()
 		var err error
