@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 
 	"released/again"
@@ -32,7 +33,7 @@ var Rolled = dataflow.Define("rolled", dataflow.ExactlyOnce, func(g *dataflow.Gr
 	file.WriteJSON(squares, "plain", p.Out+"plain")
 	file.WriteCSV(squares, "gzip", p.Out+"gzip", roll, file.Compress(file.Gzip))
 	file.WriteJSON(squares, "zstd", p.Out+"zstd", roll, file.Compress(file.Zstd))
-	file.WriteJSON(squares, "parts", p.Out+"parts", roll, byParity)
+	file.WriteFormat(squares, "parts", p.Out+"parts", format.JSONLines[Square](), roll, byParity)
 })
 
 func main() { cluster.Main(Rolled) }
