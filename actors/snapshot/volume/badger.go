@@ -38,11 +38,15 @@ const tableBytes = 256 << 10
 // VerifyValueChecksum is needed for closing: without it, reading a value with a damaged length leaves a lock behind
 // that DB.Close waits for.
 func badgerOptions(dir string, capacity, memtable int64) badger.Options {
+	logged := loggedBytes.Get()
+	if filepath.Base(filepath.Dir(dir)) == trialDir { // its values must lie where storedTable expects them
+		logged = valueThreshold
+	}
 	return badger.DefaultOptions(dir).
 		WithLogger(nil).           // the errors that matter are returned, too
 		WithBypassLockGuard(true). // the state directory is locked already
 		WithSyncWrites(false).
-		WithValueThreshold(loggedBytes.Get()).
+		WithValueThreshold(logged).
 		WithValueLogFileSize(capacity).
 		WithMemTableSize(memtable).
 		WithNumMemtables(1).
