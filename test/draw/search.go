@@ -145,6 +145,12 @@ func (s *Script) words() map[string]bool {
 	for _, e := range s.Events {
 		addWords(all, e.Name, e.Words)
 	}
+	// The fixed list must not rely on events that can hardly take effect.
+	sink := s.Outputs[len(s.Outputs)-1].Name
+	all["outage of-sink"] = all["outage of-sink"] && sink != Memory.Name && sink != files.Name
+	all["kill point"] = slices.ContainsFunc(s.Events, func(o Occurrence) bool {
+		return o.Name == "kill" && o.Has("point") && o.At%phaseTime < phaseTime/4
+	})
 	addWords(all, "set", s.Settings)
 	addWords(all, "end", s.End)
 	maps.DeleteFunc(all, func(_ string, has bool) bool { return !has })
