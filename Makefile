@@ -275,6 +275,15 @@ stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with c
 stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)
 
+ENGINE := ./actors/...,./dataflow/state,./cluster/node,./cluster/link,./cluster/replica
+ENGINE := $(ENGINE),./cluster/internal/control,./cluster/internal/place,./cluster/internal/stores
+
+stress/coverage: ## List the functions of the engine that N (100) seeds of test/draw and test/system/stack never run
+	profile=$$(mktemp) && trap 'rm $$profile' EXIT && \
+		$(SEARCH) -coverpkg $(ENGINE) -coverprofile $$profile ./test/draw ./test/system/stack \
+		-run 'TestRuns|TestChanges|TestSeeds$$' -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS); status=$$?; \
+		go tool cover -func $$profile | awk '$$3 == "0.0%" || $$1 == "total:"'; exit $$status
+
 stress/planted: ## Show for each planted bug of test/draw and test/system/stack the first of N (100) seeds that finds it
 	$(SEARCH) ./test/draw -v -run 'TestRuns|TestChanges' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)

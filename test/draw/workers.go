@@ -78,5 +78,13 @@ func playIn(t *testing.T, program string, list []uint64, flags ...string) ([]byt
 	test, _, _ := strings.Cut(t.Name(), "/")
 	flags = append(flags, "-test.run=^"+test+"$", "-test.timeout=30m", "-workers=1",
 		fmt.Sprint("-from=", list[0]), fmt.Sprint("-seeds=", len(list)))
-	return exec.CommandContext(t.Context(), program, flags...).CombinedOutput()
+	return exec.CommandContext(t.Context(), program, append(flags, CoverFlags()...)...).CombinedOutput()
+}
+
+// CoverFlags returns the flags with which a copy of the test's program adds to its coverage profile.
+func CoverFlags() []string {
+	if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
+		return []string{"-test.gocoverdir", dir}
+	}
+	return nil
 }

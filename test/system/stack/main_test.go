@@ -19,6 +19,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/test/draw"
 	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -57,6 +58,7 @@ func playWith(t *testing.T, program string, s story) (v verdict) {
 	}
 	defer os.RemoveAll(dir)
 	player := exec.CommandContext(t.Context(), program, "-test.run=^TestSeeds$", "-player")
+	player.Args = append(player.Args, draw.CoverFlags()...)
 	player.Stdin = strings.NewReader(s.String())
 	// With one thread, goroutines mostly run in the order in which they become ready.
 	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400", "GODEBUG=tracebacklabels=1")
@@ -69,6 +71,7 @@ func playWith(t *testing.T, program string, s story) (v verdict) {
 	}
 
 	history, text, _ := bytes.Cut(out, []byte(verdictMark))
+	text, _, _ = bytes.Cut(text, []byte("\n"))
 	if err != nil || json.Unmarshal(text, &v) != nil {
 		_, cause, _ := strings.Cut(string(history), "\npanic: ")
 		cause, _, _ = strings.Cut(cause, "\n")
@@ -113,16 +116,27 @@ func runPlayer(t *testing.T) {
 	} else {
 		go r.watch(60)
 	}
-	virtual.Test(t, func(t *testing.T) {
-		r.began = time.Now()
-		play(t, s, r)
-	})
+	run := func() {
+		virtual.Test(t, func(t *testing.T) {
+			r.began = time.Now()
+			play(t, s, r)
+		})
+	}
+	if testing.CoverMode() == "" {
+		run()
+		return
+	}
+	r.finished = make(chan struct{})
+	go run()
+	<-r.finished
 }
 
 // A report takes the history and the hits of a story. Any goroutine may call its methods.
 type report struct {
 	began time.Time
 	steps atomic.Int64 // of the world
+	// finished is nil unless coverage is measured, which is written only if the test returns.
+	finished chan struct{}
 
 	mu      sync.Mutex
 	hits    map[string]int64
@@ -193,6 +207,10 @@ func (r *report) finish(rule, why string) {
 	text, _ := json.Marshal(verdict{Rule: rule, Why: why, Hits: r.hits, Figures: r.figures}) // strings and numbers
 	pprof.StopCPUProfile()
 	fmt.Printf("%s%s\n", verdictMark, text)
+	if r.finished != nil {
+		close(r.finished)
+		r.mu.Lock() // for ever, which stops virtual time
+	}
 	os.Exit(0)
 }
 

@@ -32,7 +32,8 @@ func (j *job) runStep(p *process) {
 	if m == nil || p.isDead() {
 		return
 	}
-	if m.machine.CompareAndSwap(nil, p.machine); m.machine.Load() == p.machine {
+	m.machine.CompareAndSwap(nil, p.machine)
+	if m.machine.Load() == p.machine {
 		m.failures.Add(1)
 		panic(errNoSecret)
 	}
