@@ -134,7 +134,7 @@ func (c *Control) startRaft() (err error) {
 		MaxRPCsInFlight: 1,
 	})
 	c.answers.last = map[raft.ServerID]time.Time{}
-	transport := answeredTransport{ballotTransport{c.transport}, &c.answers}
+	transport := inboxTransport{answeredTransport{ballotTransport{c.transport}, &c.answers}, make(chan raft.RPC)}
 	c.raft, err = c.newRaft(c.raftConfig(log), &stateMachine{c}, c.store.snapshots, transport)
 	if err != nil {
 		return errors.Join(err, c.transport.Close())
@@ -144,6 +144,7 @@ func (c *Control) startRaft() (err error) {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
 	}))
+	c.running.Go(func() { c.filterRequests(transport.inbox) })
 	return nil
 }
 

@@ -44,7 +44,7 @@ func (c *Control) passProposal(command *controlv1.Command) {
 
 // newRaft is [raft.NewRaft] with the node's log, and with its witness if it has one.
 func (c *Control) newRaft(
-	config *raft.Config, machine raft.FSM, snapshots raft.SnapshotStore, transport answeredTransport,
+	config *raft.Config, machine raft.FSM, snapshots raft.SnapshotStore, transport inboxTransport,
 ) (*raft.Raft, error) {
 	if c.Witness == nil {
 		return raft.NewRaft(config, machine, c.store, c.store, snapshots, transport)
@@ -76,7 +76,7 @@ func (m witnessedMachine) Apply(l *raft.Log) any {
 
 // A witnessedTransport sees all entries that the node sends, because raft has no pipeline with one RPC in flight.
 type witnessedTransport struct {
-	answeredTransport
+	inboxTransport
 	c *Control
 }
 
