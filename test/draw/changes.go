@@ -22,6 +22,7 @@ func needsQuiet(kind string) bool { return kind == "reset" || kind == "AsOf" }
 
 var (
 	deployOptions = [][]string{{"", "stopped"}, mayRescale}
+	fillGroups    = []string{"groups=4", "groups=12", "groups=12", "groups=24"} // each task has several to send
 	fillOptions   = [][]string{{"", "fill=900", "fill=1800", "fill=1800", "fill=2400"}}
 	duringFill    = []string{
 		"", "deploy", "deploy", "refuse", "kill", "kill", "kill", "kill", "stop", "stop", "lose", "lose", "rescale",
@@ -54,6 +55,7 @@ func DrawChanges(seed uint64) *Script {
 	}
 	e.drawSettings()
 	e.Settings = append(e.Settings, e.choose(fillOptions)...)
+	e.Settings = append(without(e.Settings, "groups"), pick(e.r, fillGroups))
 	e.Settings = without(e.Settings, "behind") // a sink could be ahead of the flow
 	e.Events = []Occurrence{{8 * time.Second, Line{"savepoint", nil}}}
 	for phase, isQuiet := 1, true; phase <= phases; phase++ {

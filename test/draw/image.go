@@ -22,7 +22,7 @@ import (
 // A wrong checkpoint shows only if a flow resumes from it, and the next checkpoint often repairs it. So a run does not
 // rely on a kill at the right moment. It keeps images of some checkpoints, and resumes from each of them at its end.
 
-// The kinds of images. A run keeps one of each of the first two, and all of the others.
+// The kinds of images. A run keeps one of the first kind, maxBackfills of the second, and all of the others.
 const (
 	ofCheckpoint = "checkpoint"
 	ofBackfill   = "checkpoint in a backfill"
@@ -30,6 +30,8 @@ const (
 	ofHealed     = "checkpoint after damage"
 	ofLatest     = "latest checkpoint"
 )
+
+const maxBackfills = 3
 
 // An image is what a crash would leave right after a checkpoint was committed.
 type image struct {
@@ -45,10 +47,11 @@ type image struct {
 
 // An album has the images of a run.
 type album struct {
-	r       *rand.Rand
-	images  []*image
-	weights map[string]int64 // the sums over all candidates, by kind
-	rare    int64            // how often keyed state had taken a rare path by the previous checkpoint
+	r         *rand.Rand
+	images    []*image
+	weights   map[string]int64 // the sums over all candidates, by kind
+	backfills int              // images of that kind
+	rare      int64            // how often keyed state had taken a rare path by the previous checkpoint
 }
 
 func newAlbum(s *Script) *album {
@@ -91,6 +94,11 @@ func (r *run) sample(c stats.CheckpointRun) error {
 	}
 	if c.Savepoint { // its files are copied at the end, because they must last until then
 		r.album.images = append(r.album.images, r.newImage(ofSavepoint, c.ID))
+	}
+	if kind == ofBackfill && r.album.backfills < maxBackfills {
+		r.album.backfills++
+		_, err := r.keepImage(kind)
+		return err
 	}
 	if r.isDamaged || kind == ofCheckpoint && c.Entries == 0 || !r.album.wants(kind) {
 		return nil
