@@ -156,7 +156,8 @@ func (d *drawing) drawNode(want shape, steps int, isLast bool) string {
 	var candidates []*verb
 	for i, v := range verbs {
 		if (v.gives == aStream) == (want == aStream) && (want != aConstantTable || len(v.takes) == 0) {
-			candidates = append(candidates, slices.Repeat([]*verb{&verbs[i]}, cmp.Or(d.weights[v.name], v.weight, 1))...)
+			weight := cmp.Or(d.weights[v.name], v.weight, 1)
+			candidates = append(candidates, slices.Repeat([]*verb{&verbs[i]}, weight)...)
 		}
 	}
 	for range 4 {

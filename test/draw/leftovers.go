@@ -171,7 +171,8 @@ func checkGoroutines() error {
 	buf := make([]byte, 256<<10)
 	stacks := strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n")
 	for _, stack := range stacks[1:] {
-		if bubbleOf.FindString(stack) == bubbleOf.FindString(stacks[0]) && !strings.Contains(stack, "testing/synctest.") {
+		isHere := bubbleOf.FindString(stack) == bubbleOf.FindString(stacks[0])
+		if isHere && !strings.Contains(stack, "testing/synctest.") {
 			return fmt.Errorf("a goroutine is left:\n%s", stack)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 const batchSize = 50
 
 var (
-	workers   = flag.Int("workers", runtime.GOMAXPROCS(0), "processes that share the -seeds; with 1, this one plays all")
+	workers   = flag.Int("workers", runtime.GOMAXPROCS(0), "processes that share the -seeds; 1 for only this one")
 	tallyFile = flag.String("draw.tally", "", "the file to which a worker writes its counts")
 )
 
