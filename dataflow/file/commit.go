@@ -243,12 +243,14 @@ func (t token) verify(path string) error {
 	return t.verifyContent(f)
 }
 
+var errChanged = errors.New("the file has changed since it was written")
+
 func (t token) verifyContent(r io.Reader) error {
 	sum := crc32.New(castagnoli)
 	n, err := io.Copy(sum, r)
 	if err == nil && (n != t.Size || sum.Sum32() != t.CRC) {
-		err = fmt.Errorf("the file has changed since it was written: %d bytes with checksum %08x, "+
-			"want %d with %08x; restore it, or start over with another state directory",
+		err = fmt.Errorf("%w: %d bytes with checksum %08x, "+
+			"want %d with %08x; restore it, or start over with another state directory", errChanged,
 			n, sum.Sum32(), t.Size, t.CRC)
 	}
 	return err

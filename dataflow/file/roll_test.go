@@ -434,6 +434,22 @@ func TestRollRefusesDamage(t *testing.T) {
 	}, Roll(1<<20, time.Hour))
 }
 
+// TestRollGoesOnAfterLoss empties an open file, and follows the remedy that gives up its records.
+func TestRollGoesOnAfterLoss(t *testing.T) {
+	eachRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.write(0, 3)
+		r.complete(operator.Barrier{})
+		noError(t, os.Truncate(filepath.Join(r.dir, r.pending()[0]), 0))
+		_, quoted, _ := strings.Cut(r.wantRefusal("has changed").Error(), "create the empty file ")
+		put(t, strings.Trim(quoted, `"`), "")
+		r.start()
+		if left := r.pending(); len(left) > 0 {
+			t.Errorf("the files %q are left", left)
+		}
+	}, Roll(1<<20, time.Hour))
+}
+
 func TestRollMistakes(t *testing.T) {
 	for path, o := range map[string]WriteOption{
 		"no size": Roll(0, time.Hour), "no age": Roll(1, 0), "large": Roll(3<<30, time.Hour), "-": Roll(1, time.Hour),

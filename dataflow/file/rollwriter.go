@@ -135,7 +135,7 @@ func (t *rollTransaction) Persist(context.Context) ([]byte, error) {
 		if err != nil {
 			return nil, s.pathError("write", path, err)
 		}
-		t.failure = s.pathError("write", path, errors.Join(f.Sync(), f.Close()))
+		t.failure = s.pathError("write", path, errors.Join(k.checkSize(f), f.Sync(), f.Close()))
 	}
 	if t.failure != nil {
 		return nil, t.failure

@@ -84,7 +84,8 @@ func (s *sink) checkOpen(open []token, restored uint64) error {
 		return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
 			"its hidden path %q; put it back, or restore the path of the sink. If a later checkpoint has finished "+
 			"it, resume from a savepoint or the latest checkpoint, or move the subtask's next file in that "+
-			"directory to %s", s.finalPath(t), restored, path, advice))
+			"directory to %s. To go on without its records, create an empty file at the first path",
+			s.finalPath(t), restored, path, advice))
 	}
 	return nil
 }
@@ -101,7 +102,7 @@ func (s *sink) finishOpen(ctx context.Context, open []token) error {
 		there, err := os.Lstat(s.finalPath(t))
 		if err != nil {
 			err = s.finishCopy(t)
-		} else if !there.Mode().IsRegular() || !t.IsLog && there.Size() != t.Size+int64(len(t.Trailer)) {
+		} else if !there.Mode().IsRegular() || !t.mayBeFinishedAs(there.Size()) {
 			err = s.pathError("commit", s.finalPath(t), errNameTaken)
 		}
 		if err != nil {
@@ -109,6 +110,21 @@ func (s *sink) finishOpen(ctx context.Context, open []token) error {
 		}
 	}
 	return s.syncFinalNames(open)
+}
+
+// mayBeFinishedAs reports whether a visible file of some size stands for an open one. With an empty file, the user
+// accepts the loss of its records.
+func (t token) mayBeFinishedAs(size int64) bool {
+	return t.IsLog || size == 0 || size == t.Size+int64(len(t.Trailer))
+}
+
+// checkSize returns an error if a file has lost bytes that its token names, so that no checkpoint builds on it.
+func (t token) checkSize(f *os.File) error {
+	info, err := f.Stat()
+	if err == nil && info.Size() < t.Size {
+		err = fmt.Errorf("the file has been truncated to %d of %d bytes", info.Size(), t.Size)
+	}
+	return err
 }
 
 // finishCopy makes a copy of an open file visible.
@@ -125,6 +141,9 @@ func (s *sink) finishCopy(t token) (err error) {
 	} else {
 		p.compression = Plain // the bytes are compressed already
 		err = p.fill(func(w io.Writer) error { return s.copyLines(w, t) })
+	}
+	if errors.Is(err, errChanged) {
+		return fmt.Errorf("%w. To go on without its records, create the empty file %q", err, s.finalPath(t))
 	}
 	if err != nil {
 		return err
