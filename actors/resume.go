@@ -211,6 +211,9 @@ func (j *Job) findRestorable(ctx context.Context, from uint64) (*snapshot.Manife
 	if j.cfg.Epoch != nil && errors.Is(err, snapshot.ErrDamaged) { // its remedy names a directory that may be whole
 		return nil, fmt.Errorf("%w: %w", errDamagedPart, damage[0])
 	}
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return nil, operator.Permanent(err)
+	}
 	if latest := j.latestDurable(); err == nil && from == 0 && latest > 0 && (m == nil || m.ID < latest) {
 		err = fmt.Errorf("resume from checkpoint %d: host %q: %w", latest, j.host.Name, errBehind)
 	}

@@ -25,7 +25,11 @@ func (h *Host) scrub(ctx context.Context, m message.Scrub) message.Damaged {
 	if err != nil {
 		h.Log.Info("the stored state is only partly verified before the final checkpoint", "err", err)
 	}
-	return h.damage()
+	found := h.damage()
+	if lost := found.Health.Savepoints; lost != nil {
+		h.Log.Error("savepoints are damaged in this directory; take a new one", "savepoints", lost)
+	}
+	return found
 }
 
 // publish saves the manifest of a new checkpoint.

@@ -33,7 +33,8 @@ func Owner(dir string) (Identity, error) { return readIdentity(volume.Disk{}, di
 func readIdentity(d volume.Disk, dir string) (i Identity, err error) {
 	err = readRecord(d, filepath.Join(dir, identityName), &i)
 	if errors.Is(err, volume.ErrChecksum) {
-		err = fmt.Errorf("%s: %w; restore it from a copy, or move the directory away to start over", identityName, err)
+		err = fmt.Errorf("%s: %w; restore it from a copy, or move the directory away to start over or to resume from "+
+			"a bucket", identityName, err)
 	}
 	return i, err
 }
@@ -105,9 +106,9 @@ func checkFresh(dir string) error {
 		switch name := e.Name(); {
 		case name == lockName || name == identityName+volume.PartSuffix || name == "lost+found":
 		case name == HistoryDir:
-		case strings.HasPrefix(name, volumePrefix):
+		case name == catalogueName || strings.HasPrefix(name, volumePrefix):
 			return fmt.Errorf("it has %s and no file %s; restore that from a copy, or move the "+
-				"directory away to start over", name, identityName)
+				"directory away to start over or to resume from a bucket", name, identityName)
 		default:
 			return fmt.Errorf("it holds %s, which is not Flyball's; name an empty directory", name)
 		}

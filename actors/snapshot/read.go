@@ -131,6 +131,7 @@ func (s *Store) findSegments(m *Manifest) (found []*segment, err error) {
 		case g == nil && err == nil:
 			errs := []error{errors.New("the segment is missing")}
 			for _, d := range s.index.unreadable { // the segment may have been in one of these volumes
+				d.Path = s.originalPath(d.Path)
 				errs = append(errs, d)
 			}
 			err = s.segmentDamage(m.ID, *r, s.cfg.Dir, errors.Join(errs...))

@@ -58,8 +58,7 @@ func TestDamageDoesNotSpread(t *testing.T) {
 		sealed + "MANIFEST", sealed + "SEAL", active, active + "000001.vlog", active + "writing/00001.mem",
 	} {
 		for how, damage := range damages {
-			isDir, isMapped := strings.HasSuffix(name, "/"), strings.HasPrefix(name, active)
-			if isDir && how != "removed" || isMapped && how == "truncated" {
+			if strings.HasSuffix(name, "/") && how != "removed" {
 				continue
 			}
 			t.Run(how+"/"+name, func(t *testing.T) {

@@ -46,7 +46,7 @@ func (v *Volume) observe(err error) error {
 // sealedFiles are the files of a sealed volume besides its value log. The seal comes last.
 var sealedFiles = []string{tableName, badger.ManifestFilename, sealName}
 
-// CheckFiles quarantines the volume if one of its files is missing or its value log is truncated. It reads no bytes.
+// CheckFiles quarantines the volume if one of its files is missing or truncated. It reads no bytes.
 func (v *Volume) CheckFiles() {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -56,21 +56,33 @@ func (v *Volume) CheckFiles() {
 }
 
 func (v *Volume) checkFiles() {
-	path := filepath.Join(v.dir, valueLog)
-	fi, err := os.Stat(path)
-	if err == nil && fi.Size() < v.valueBytes {
-		err = fmt.Errorf("%s has %d of %d bytes: %w", path, fi.Size(), v.valueBytes, ErrChecksum)
-	}
-	names := sealedFiles
 	if !v.sealed {
-		names = []string{filepath.Join(workDir, keyLogName)}
+		v.checkMapped(valueLog, v.capacity)
+		v.checkMapped(filepath.Join(workDir, keyLogName), 2*v.memtable)
+		return
 	}
-	for _, name := range names {
-		if err == nil {
-			_, err = os.Stat(filepath.Join(v.dir, name))
-		}
+	_ = v.checkFile(valueLog, v.valueBytes)
+	for _, name := range sealedFiles {
+		_ = v.checkFile(name, 1)
 	}
-	_ = v.observe(err) // other errors say nothing about the files
+}
+
+// checkFile quarantines the volume if a file is missing or too short. Other errors say nothing about the file.
+func (v *Volume) checkFile(name string, least int64) error {
+	path := filepath.Join(v.dir, name)
+	fi, err := os.Stat(path)
+	if err == nil && fi.Size() < least {
+		err = fmt.Errorf("%s is truncated to %d bytes: %w", path, fi.Size(), ErrChecksum)
+	}
+	return v.observe(err)
+}
+
+// checkMapped is checkFile for a file that Badger has mapped. It gives a truncated file its length back, because an
+// access beyond the end raises SIGBUS.
+func (v *Volume) checkMapped(name string, size int64) {
+	if errors.Is(v.checkFile(name, size), ErrChecksum) {
+		_ = os.Truncate(filepath.Join(v.dir, name), size) // otherwise reads fail with EIO
+	}
 }
 
 // A Filter reports whether the record of a key is still needed. Only such records are verified, because a crash may
@@ -107,6 +119,7 @@ func (v *Volume) openValues(isLive Filter) (*fileBody, error) {
 		return nil, nil
 	}
 
+	v.checkFiles()
 	var spans []span
 	if v.sealed {
 		files, err := v.disk.readSealed(v.dir)

@@ -254,6 +254,7 @@ func (v *Volume) sendLogsTo(r Replica, log ownLog) error {
 func (v *Volume) CopyTo(r Replica, isLive Filter) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.checkFiles()
 	if err := v.Damage(); err != nil {
 		return err
 	}
@@ -281,10 +282,6 @@ func (v *Volume) copySealedTo(r Replica, isLive Filter) error {
 	}
 	spans, err := v.spansOfTable(files[0], isLive)
 	if err != nil {
-		return err
-	}
-	v.checkFiles()
-	if err := v.Damage(); err != nil {
 		return err
 	}
 

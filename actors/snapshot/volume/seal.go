@@ -63,6 +63,9 @@ func Open(d Disk, dir string, log *slog.Logger) (*Volume, error) {
 // sealAfterCrash seals a volume from its logs and frees the unused space of the value log.
 func (d Disk) sealAfterCrash(dir string) error {
 	entries, valuesEnd, err := d.readKeyLog(dir, math.MaxInt64)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("it has neither a file %s nor a log of keys: %w", sealName, fs.ErrNotExist)
+	}
 	if err != nil {
 		return err
 	}

@@ -143,6 +143,7 @@ func (v *Volume) reserveSpace() error {
 func (v *Volume) Fits(recs []Record) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
+	v.checkFiles() // a write to a truncated file would end the process
 	values, memtable := SpaceFor(recs)
 	return !v.sealed && v.failed == nil && v.Damage() == nil &&
 		v.used+values <= v.capacity && v.memtableUsed+memtable <= v.memtable*3/4
