@@ -45,7 +45,8 @@
 //   - With one useless node, all jobs commit again within 30 seconds, or later with -network.
 //   - Sources and sinks hear only of checkpoints that are confirmed and, with a bucket, uploaded. An idle job has
 //     acknowledged all its input.
-//   - Without a fault each request is answered. A single request to idle jobs succeeds.
+//   - Without a fault each request is answered, and each stop takes its final checkpoint. A single request to idle
+//     jobs succeeds.
 //   - Damage of one copy of the state reaches no other machine, and each segment keeps a good copy.
 //   - A job leaves a node on which its step fails, and says why. A copy of a running node is refused, and harms nothing.
 //

@@ -19,7 +19,7 @@ var unreached = map[string]string{
 	"control.damaged-while-running": "bits of the log flip only between two processes; see TestDamageWhileRunning",
 	"crash.rebooted":                "all nodes have the boot of one machine, so a power cut counts as a silent death",
 	"control.unknown-candidate":     "few seeds lose a leader just after a vote has moved; see testdata/ballot.txt",
-	"node.state-damaged":            "few flips hit the latest checkpoint; see TestDamagedState",
+	"actors.skip-damaged":           "replicas mostly repair damage before a restore meets it; see package actors",
 	"replica.timeout":               "a node whose disk hangs ends before that; see TestSlowReceiver",
 	"replica.torn-write":            "the power must go within one write of a replica; see TestTorn",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
@@ -58,7 +58,7 @@ var usualHits = map[string]string{
 	"job downloads": "fault download", "rule uploaded output": "job bucket", "restored bucket": "job bucket",
 	taskFill: "fault deploy", "checkpoint in a backfill": "fault deploy",
 	// Idle jobs.
-	"idle fault": "", "rule answers": "", "rule idle request": "savepoint idle",
+	"idle fault": "", "rule answers": "", "rule clean stop": "", "rule idle request": "savepoint idle",
 	// Promises other than right output.
 	"restored checkpoint": "", "restored savepoint": "fault savepoint", "rule replicas": "", "rule voters": "",
 	"rule nothing left": "", "rule no spread": "fault rot", "rule good copy": "fault rot",

@@ -171,6 +171,9 @@ func (j *judge) checkChange(name string, before, now *controlv1.Job) {
 	}
 	j.demand(is.State != nodev1.Job_STATE_FAILED || is.Failure.GetStopping() || isKiller(name), "no failure",
 		"job %s has failed: %s", name, is.Reason)
+	if ran && is.State != was.State && is.State != nodev1.Job_STATE_CANCELED && !j.hasFault() {
+		j.demand(!is.Failure.GetStopping(), "clean stop", "job %s has no final checkpoint: %s", name, is.Reason)
+	}
 	if !ran || is.Run == was.Run {
 		return
 	}
