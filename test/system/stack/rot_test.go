@@ -131,7 +131,7 @@ func (w *world) checkSpread() {
 		return
 	}
 	for _, j := range w.jobs {
-		if w.judge.job(j.name) == nil {
+		if latestCheckpoint(w.judge.job(j.name)) == nil { // its state may be on the way from its bucket
 			continue
 		}
 		c, _ := w.takeCensus(j) // the damage may be in a manifest
