@@ -57,7 +57,7 @@ func (j *job) checkDamage(s *snapshot.Store, cfg actors.Config) error {
 		return nil
 	}
 	damagedStatePoint.Hit()
-	if repairStore(j.node, cfg.Epoch.Job, s) == nil && !s.Health().IsDamaged(latest) {
+	if repairStore(j.node, cfg.Epoch.Job, s, latest) {
 		j.damage.Store(nil)
 		return nil
 	}
@@ -66,12 +66,14 @@ func (j *job) checkDamage(s *snapshot.Store, cfg actors.Config) error {
 }
 
 // repairStore scrubs and repairs a job's state directory, in less time than its leader waits for the node.
-func repairStore(n *Node, job string, s *snapshot.Store) error {
+// It reports whether a checkpoint is whole then.
+func repairStore(n *Node, job string, s *snapshot.Store, checkpoint uint64) bool {
 	ctx, cancel := context.WithTimeout(n.ctx, n.timeouts.Patience/2)
 	defer cancel()
 	s.SetSource(ctx, n.stores.Source(job, s.ID()))
-	if err := s.Scrub(ctx, snapshot.FullSpeed); err != nil {
-		return err
+	if s.Scrub(ctx, snapshot.FullSpeed) != nil || s.CheckFiles() != nil {
+		return false
 	}
-	return s.Repair(ctx)
+	_ = s.Repair(ctx) // the store goes on trying for other checkpoints, and logs its errors
+	return !s.Health().IsDamaged(checkpoint)
 }

@@ -53,7 +53,9 @@ func (s source) Manifest(ctx context.Context, id uint64) (*snapshot.Manifest, er
 // Segments implements [snapshot.Source]. It also asks outdated replicas, because old segments are the usual victims.
 func (s source) Segments(ctx context.Context, m *snapshot.Manifest) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		encoded, err := m.MarshalBinary()
+		wanted := *m
+		wanted.Flow = s.m.job(s.job).GetJob().GetFlow() // an excerpt names another
+		encoded, err := wanted.MarshalBinary()
 		if err != nil {
 			yield(nil, err)
 			return
