@@ -145,8 +145,8 @@ func (w *world) checkNoGoroutines() error {
 
 func (w *world) checkNoBallast() error {
 	// In virtual time a stopped timer keeps its function until it would have fired, or another is set to fire earlier.
-	time.AfterFunc(time.Hour, func() {}).Reset(1)
-	time.Sleep(2)
+	time.AfterFunc(time.Hour, func() {}).Reset(time.Nanosecond)
+	time.Sleep(2 * time.Nanosecond)
 	runtime.GC()
 	w.mu.Lock()
 	defer w.mu.Unlock()
