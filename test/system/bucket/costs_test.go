@@ -47,6 +47,8 @@ func TestRequestsAndSpace(t *testing.T) {
 // TestNothingIsUploadedAgain resumes from the bucket and from the disk. Neither uploads a segment that the bucket has.
 func TestNothingIsUploadedAgain(t *testing.T) {
 	simulate(t, func(w *world) {
+		// Smaller key groups would be rewritten, and compaction would then copy the rest of their packs.
+		w.total, w.rate = 40_000, 2000
 		w.keys, w.config.CheckpointInterval = w.total, time.Hour
 		p := w.start("")
 		<-time.After(10 * time.Second)
