@@ -254,7 +254,7 @@ func (r *Receiver) replicaDir(job, store string) (string, error) {
 // the current sender and waits until that session has ended. The caller unlocks the lock.
 //
 // The function update returns the new fence of the replica, given the current one, or an error that refuses the
-// caller.
+// caller. It is nil if the caller deletes the replica.
 func (r *Receiver) lock(job, store string, conn net.Conn, update func(fence) (fence, error)) (
 	dir string, lock *replicaLock, err error,
 ) {
@@ -265,7 +265,11 @@ func (r *Receiver) lock(job, store string, conn net.Conn, update func(fence) (fe
 	defer r.mu.Unlock()
 
 	// A replica whose fence is damaged counts as none, like any other that is damaged. A sender makes a new one.
-	isReplaced := func(err error) bool { return conn != nil && errors.Is(err, volume.ErrChecksum) }
+	deletes := update == nil
+	if deletes {
+		update = closeEpoch
+	}
+	isReplaced := func(err error) bool { return (conn != nil || deletes) && errors.Is(err, volume.ErrChecksum) }
 	current, err := readFence(dir)
 	if err != nil && !isReplaced(err) {
 		return "", nil, err
@@ -419,23 +423,28 @@ func changeState(dir string, f func(dir string) error) error {
 
 // Remove disconnects the sender of a replica and deletes the replica.
 func (r *Receiver) Remove(job, store string) error {
-	return r.withLock("remove", job, store, closeEpoch, func(dir string) error {
+	return r.withLock("remove", job, store, nil, func(dir string) error {
 		err := os.RemoveAll(dir)
 		_ = os.Remove(filepath.Dir(dir)) // fails if the job has other replicas
 		return err
 	})
 }
 
+// RemoveAll deletes all replicas of a job, including any that [Receiver.Replicas] omits for a damaged fence.
+func (r *Receiver) RemoveAll(job string) (err error) {
+	for _, store := range listNames(filepath.Join(r.dir, url.PathEscape(job))) {
+		err = errors.Join(err, r.Remove(job, store))
+	}
+	return err
+}
+
 // Forget deletes all replicas of a job. For a while it refuses senders of epochs up to the given one, because some
 // nodes may not know yet that the job is gone.
-func (r *Receiver) Forget(job string, epoch uint64) (err error) {
+func (r *Receiver) Forget(job string, epoch uint64) error {
 	r.mu.Lock()
 	now := time.Now()
 	maps.DeleteFunc(r.forgotten, func(_ string, t tombstone) bool { return now.After(t.expires) })
 	r.forgotten[job] = tombstone{max(r.forgotten[job].epoch, epoch), now.Add(tombstoneTime)}
 	r.mu.Unlock()
-	for _, c := range r.Replicas(job) {
-		err = errors.Join(err, r.Remove(job, c.Store))
-	}
-	return err
+	return r.RemoveAll(job)
 }

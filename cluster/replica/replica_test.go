@@ -160,6 +160,19 @@ func TestDamagedFence(t *testing.T) {
 	}
 }
 
+// TestForgetEmptyFence forgets a replica that was begun on a full disk.
+func TestForgetEmptyFence(t *testing.T) {
+	t.Parallel()
+	n := receive(t, t.TempDir())
+	dir, _ := n.replicaDir(testJob, "store")
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, fenceName), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Forget(testJob, 1); err != nil || len(n.Jobs()) > 0 {
+		t.Errorf("got error %v and the jobs %v, want none", err, n.Jobs())
+	}
+}
+
 // TestEpoch connects senders of several epochs. A higher epoch must replace a lower one, and after the replica was
 // opened, its last epoch must be refused.
 func TestEpoch(t *testing.T) {

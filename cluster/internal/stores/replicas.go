@@ -179,12 +179,7 @@ func (m *Manager) Forget(name string) (err error) {
 func (m *Manager) Identities() []string { return m.local.Jobs() }
 
 // RemoveReplicas deletes the replicas on this node's own disk of a job that the cluster has forgotten.
-func (m *Manager) RemoveReplicas(identity string) (err error) {
-	for _, r := range m.local.Replicas(identity) {
-		err = errors.Join(err, m.local.Remove(identity, r.Store))
-	}
-	return err
-}
+func (m *Manager) RemoveReplicas(identity string) error { return m.local.RemoveAll(identity) }
 
 // sharedDirMark returns the file that a node leaves in the shared directory. Others see by it that they share it.
 func (m *Manager) sharedDirMark(name string) string {
