@@ -45,7 +45,7 @@ func (r *run) checkOutputs(hasHadTime bool) error {
 	if err := r.checkCounters(); err != nil {
 		return err
 	}
-	if hasHadTime && r.process.unanswered.Load() > 0 {
+	if hasHadTime && r.process.unanswered.Load() > 0 && !r.process.isMoving() {
 		return errors.New("a request has no answer")
 	}
 	models, err := r.evaluate(sinceStart())

@@ -45,6 +45,8 @@ type process struct {
 	commits                      chan stats.CheckpointRun // those that the run has yet to sample
 	isIdle                       atomic.Bool              // the latest checkpoint was unchanged, and skipped
 	unanswered                   atomic.Int32             // requests
+	groupsLeft                   atomic.Int64             // of a move, at the latest commit
+	movedAt                      atomic.Int64             // when groupsLeft last changed, since the start
 }
 
 // graph builds the flow.
@@ -130,6 +132,7 @@ func (p *process) events() actors.Events {
 				return
 			}
 			p.committed.Store(c.ID)
+			p.noteMove()
 			select {
 			case p.commits <- c:
 			default:
@@ -142,6 +145,19 @@ func (p *process) events() actors.Events {
 		},
 	}
 }
+
+// noteMove records the progress of a move.
+func (p *process) noteMove() {
+	if p.unanswered.Load() == 0 {
+		return
+	}
+	if left := int64(p.Stats().Moving); p.groupsLeft.Swap(left) != left {
+		p.movedAt.Store(int64(sinceStart()))
+	}
+}
+
+// isMoving reports whether key groups have just moved. With a low threshold, each of them takes a checkpoint.
+func (p *process) isMoving() bool { return sinceStart()-time.Duration(p.movedAt.Load()) < 2*interval }
 
 // pass is called at each fault point.
 func (p *process) pass(point string) {

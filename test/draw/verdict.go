@@ -109,6 +109,9 @@ func (r *run) mayHave(f stats.Finding, now time.Duration) bool {
 	case stats.AllDropped:
 		// In a short period, nearly all records may by chance be rare.
 		return f.Name == "failed" && f.Count >= f.Total-1 && f.Count <= r.countRare(stepOf(f.Step), now)
+	case stats.StateAtRisk: // one process has no second copy of a savepoint
+		isDamaged := func(id uint64) bool { return len(r.process.Store().Verify(id)) > 0 }
+		return r.hasEvent("damage") && slices.ContainsFunc(r.savepointList(), isDamaged)
 	case stats.RecurringRestarts:
 		return r.hasEvent("fail")
 	}
