@@ -114,10 +114,13 @@ func readListed(d volume.Disk, dir string) (all []*Manifest, err error) {
 // readCatalogueIn reads the catalogue of a directory. It returns an empty one if a flow has not begun there yet.
 func readCatalogueIn(d volume.Disk, dir string) (c catalogue, err error) {
 	err = readRecord(d, filepath.Join(dir, catalogueName), &c)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
+	if !errors.Is(err, fs.ErrNotExist) {
+		return c, err
 	}
-	return c, err
+	if manifests, _ := fs.Glob(os.DirFS(dir), manifestPrefix+"*"); len(manifests) > 0 { // the pattern is valid
+		return c, Damage{Path: filepath.Join(dir, catalogueName), Err: errors.New("the file is missing")}
+	}
+	return c, nil
 }
 
 // originalPath returns the path that users know. In a view, it leads to the viewed directory instead of the links.
