@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/gofrs/flock"
@@ -37,6 +38,20 @@ func readIdentity(d volume.Disk, dir string) (i Identity, err error) {
 			"a bucket", identityName, err)
 	}
 	return i, err
+}
+
+// HasLostIdentity reports whether the identity file of a state directory is damaged or missing, so that [Open] fails.
+func HasLostIdentity(dir string) bool {
+	_, err := Owner(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		files, _ := os.ReadDir(dir) // Open reports this error
+		return slices.ContainsFunc(files, func(e fs.DirEntry) bool { return isStateFile(e.Name()) })
+	}
+	return errors.Is(err, volume.ErrChecksum)
+}
+
+func isStateFile(name string) bool {
+	return name == catalogueName || strings.HasPrefix(name, volumePrefix)
 }
 
 // LockDir creates a directory if it does not exist, and locks it against other processes and against other stores in
@@ -106,7 +121,7 @@ func checkFresh(dir string) error {
 		switch name := e.Name(); {
 		case name == lockName || name == identityName+volume.PartSuffix || name == "lost+found":
 		case name == HistoryDir:
-		case name == catalogueName || strings.HasPrefix(name, volumePrefix):
+		case isStateFile(name):
 			return fmt.Errorf("it has %s and no file %s; restore that from a copy, or move the "+
 				"directory away to start over or to resume from a bucket", name, identityName)
 		default:

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/rot"
 )
 
 // padding makes segments so long that they are in the value log, which nothing reads before a restore.
@@ -141,6 +142,31 @@ func TestDamagedIdleState(t *testing.T) {
 				tc.awaitLog("b", "repaired a checkpoint from a replica", 1)
 			})
 		})
+	}
+}
+
+// TestDamagedDirectory damages the files that describe a closed state directory, on the next leader and on a member.
+func TestDamagedDirectory(t *testing.T) {
+	for how, damage := range map[string]func(t *testing.T, dir string){
+		"changed identity":  func(t *testing.T, dir string) { rot.Flip(t, dir+"/FLYBALL", 20) },
+		"missing identity":  func(t *testing.T, dir string) { rot.Remove(t, dir+"/FLYBALL") },
+		"changed catalogue": func(t *testing.T, dir string) { rot.Flip(t, dir+"/CATALOGUE", 20) },
+		"missing catalogue": func(t *testing.T, dir string) { rot.Remove(t, dir+"/CATALOGUE") },
+	} {
+		for _, victim := range []string{"a", "b"} {
+			t.Run(how+"/"+victim, func(t *testing.T) {
+				long.Sample(t, 3)
+				simulateOnly(t, func(t *testing.T) {
+					tc := stopPadded(t, 1)
+					dirs, _ := filepath.Glob(filepath.Join(tc.dir, victim, "jobs/x/state-*"))
+					damage(t, dirs[0])
+					tc.start("b", withCopies(1))
+					tc.runPadded()
+					tc.awaitNodes("a", "a", "b", "c")
+					tc.finish("a", "x")
+				})
+			})
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 //	jobs/NAME/state-IDENTITY/    this node's part of a job's state
 //	jobs/NAME/history-IDENTITY/  what this node has recorded of the job, and copies from other nodes
 //	jobs/NAME/log-IDENTITY       the log entries of a job that does not run
-//	jobs/NAME/damaged-STORE/     state that an earlier release has given up
+//	jobs/NAME/damaged-ID/        quarantined state
 //	copies/                      replicas of other nodes' state
 //	control/                     the Raft log and its snapshots
 //	crash/                       how processes have died; see package crash

@@ -209,6 +209,7 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 // withCluster adds everything that concerns the cluster to the configuration of an epoch's flow.
 func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	n.stores.StopIdle(r.Name) // the state directory is about to be opened
+	n.stores.Quarantine(r.Name)
 	from, j := cfg.From, n.control.State().GetJobs()[r.Name]
 	cfg.Name, cfg.Dir = n.Link.Name, n.stateDir(r.Name, j.GetIdentity())
 	cfg.Exchange, cfg.Job, cfg.Since = n.exchange, hostID(r.Name, r.Run), r.Since

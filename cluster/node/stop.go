@@ -270,7 +270,7 @@ func (n *Node) deleteForgottenState() {
 	known := map[string]bool{}
 	for name, j := range n.control.State().GetJobs() {
 		known[j.Identity] = true
-		own := filepath.Base(n.jobDir(name)) + "/damaged-" // such a name has the identity of a store, not of the job
+		own := filepath.Base(n.jobDir(name)) + "/damaged-" // such a name lacks the job's identity
 		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return strings.HasPrefix(dir, own) })
 	}
 	for _, dir := range dirs {

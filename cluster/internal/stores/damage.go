@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/oklog/ulid/v2"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -175,4 +179,26 @@ func (m *Manager) repairIdle(s *sentState, j *controlv1.Job, absent []string) er
 	s.lost, s.awaited = left.All, nil
 	s.damage.Store(nil)
 	return nil
+}
+
+// Quarantine moves a job's closed state directory aside if it has lost its identity. The node then uses the replicas,
+// as after the loss of its disk. The files stay until the job is forgotten. The caller holds the job's lock.
+func (m *Manager) Quarantine(job string) {
+	j := m.job(job)
+	if j == nil || m.config.Replicas == 0 && m.shared == nil || !snapshot.HasLostIdentity(m.dir(j)) {
+		return
+	}
+	m.StopIdle(job)
+	dir := m.dir(j)
+	aside := filepath.Join(filepath.Dir(dir), "damaged-"+ulid.Make().String())
+	lock, err := snapshot.LockDir(dir) // an open store repairs its identity itself
+	if err == nil {
+		err = errors.Join(lock.Unlock(), os.Rename(dir, aside), volume.Disk{}.SyncDir(filepath.Dir(dir)))
+	}
+	if err != nil {
+		m.config.Log.Warn("cannot quarantine a damaged state directory", "job", job, "err", err)
+		return
+	}
+	m.config.Log.Error("stored state is damaged, and its replicas take its place; check the disk",
+		"job", job, "moved", aside)
 }

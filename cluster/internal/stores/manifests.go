@@ -87,6 +87,7 @@ func (m *Manager) FetchManifests(ctx context.Context, job string) error {
 	if latest == 0 {
 		return nil
 	}
+	m.Quarantine(job)
 	dir := m.dir(j)
 	of, own, err := snapshot.ReadManifests(dir)
 	hasLatest := err == nil && slices.Contains(checkpointIDs(own), latest)
