@@ -133,8 +133,9 @@ func runPlayer(t *testing.T) {
 
 // A report takes the history and the hits of a story. Any goroutine may call its methods.
 type report struct {
-	began time.Time
-	steps atomic.Int64 // of the world
+	began     time.Time
+	steps     atomic.Int64 // of the world
+	hasSynced atomic.Bool
 	// finished is nil unless coverage is measured, which is written only if the test returns.
 	finished chan struct{}
 
@@ -215,10 +216,16 @@ func (r *report) finish(rule, why string) {
 }
 
 // watch fails the story if virtual time stands still. It runs in real time, and counts that in parts, so that a machine
-// that has been suspended fails nothing.
+// that has been suspended fails nothing. A second with syncs counts a tenth, because the simulated disk copies the
+// whole file for each.
 func (r *report) watch(seconds int) {
-	for idle, last := 0, int64(-1); idle < seconds; idle++ {
+	for idle, last := 0.0, int64(-1); idle < float64(seconds); {
 		time.Sleep(time.Second)
+		if r.hasSynced.Swap(false) {
+			idle += 0.1
+		} else {
+			idle++
+		}
 		if steps := r.steps.Load(); steps != last {
 			idle, last = 0, steps
 		}

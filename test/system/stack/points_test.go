@@ -116,6 +116,7 @@ func (w *world) processAt(where string) *process {
 func (w *world) pass(p *process, point, path string) error {
 	w.springTrap(p, point) // before a sync counts, so that a crash there finds the disk at work
 	if point == logSynced || point == volumeSynced {
+		w.hasSynced.Store(true)
 		if err := p.disk.synced(path); err != nil {
 			w.fail("simulator", "keep what is durable: %v", err)
 		}
