@@ -147,7 +147,7 @@ func (x *Exchange) setReachable(peer string, cause error) {
 	x.changed = make(chan struct{})
 }
 
-// Forget deletes what the exchange knows of a peer, unless that can be reached.
+// Forget deletes the state of a peer, unless the peer is reachable.
 func (x *Exchange) Forget(peer string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

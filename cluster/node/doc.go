@@ -32,7 +32,7 @@
 //   - check.go refuses a start before it changes anything, trial.go and rollout.go try a new program, and retry.go
 //     tries a failed job under another one.
 //   - escape.go moves a job away from a node on which it fails, and clone.go refuses copies of directories.
-//   - sweep.go frees what is left of jobs and nodes that are gone.
+//   - sweep.go frees the resources of jobs and nodes that are gone.
 //   - stores.go shows the node to package stores, which keeps state on several nodes and finds it again.
 //
 // # Guarantees

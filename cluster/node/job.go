@@ -161,7 +161,7 @@ func (j *job) ledEpoch() *epoch {
 	return j.epoch
 }
 
-// An outline is what a node remembers of a flow. The graph belongs to the epoch, because its functions may hold any
+// An outline is a node's summary of a flow. The graph belongs to the epoch, because its functions may hold any
 // amount of memory.
 type outline struct {
 	epoch  uint64   // in which the node has run the flow, 0 for none

@@ -10,7 +10,7 @@ import (
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 )
 
-// A sweeper frees what a node has for jobs and nodes that are gone. A job that does not run is only a record and files,
+// A sweeper frees the resources of jobs and nodes that are gone. A job that does not run is only a record and files,
 // and one that was forgotten or refused is nothing. Only the goroutine of followCluster uses a sweeper.
 type sweeper struct{ node *Node }
 
@@ -87,7 +87,7 @@ func (s sweeper) rest(j *job, committed *controlv1.Job) {
 }
 
 // isGone reports whether a peer has been away for so long that membership no longer looks for it, and nothing waits for
-// it. Nodes whose names change with each start would otherwise be dialed for ever.
+// it. Nodes whose names change with each start would otherwise be dialed forever.
 func (s sweeper) isGone(p link.State, state *controlv1.State) bool {
 	n := s.node
 	if p.Away < member.SearchTime {
@@ -107,7 +107,7 @@ func (s sweeper) isGone(p link.State, state *controlv1.State) bool {
 	return !slices.Contains(n.Cluster.Join, p.Address) && !n.control.HasVote(p.Name)
 }
 
-// forgetNode deletes what this node keeps by the name of another. If that comes back, it is met as a new one.
+// forgetNode deletes this node's records of a peer. A peer that comes back counts as new.
 func (s sweeper) forgetNode(name string) {
 	n := s.node
 	n.network.Forget(name)

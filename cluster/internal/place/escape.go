@@ -19,7 +19,7 @@ import (
 // bad nodes may keep each other's.
 //
 // Invariant: each escape bars another node or drops a barred one, and a third of the nodes stay without a bar. So an
-// error that follows the job, such as that of a poison record, fails it after a bounded number of epochs, and does not
+// error that follows the job, such as a poison record's, fails it after a bounded number of epochs, and does not
 // pile the state of a large cluster on one node.
 
 // A Fault is a failure of a job on one of its nodes.

@@ -180,7 +180,7 @@ func (m *Manager) sendIdleJobs(state *controlv1.State, nodes []place.Node) (abse
 	return absent, err
 }
 
-// unsettledJobs divides the idle jobs into those that need a comparison and the others. Processes is the result of
+// unsettledJobs partitions the idle jobs by whether they need a comparison. Processes is the result of
 // nodesKey.
 func (m *Manager) unsettledJobs(
 	state *controlv1.State, processes string,
@@ -202,7 +202,7 @@ func (m *Manager) unsettledJobs(
 	return due, settled
 }
 
-// sendIdleJob makes this node send the wanted directories of a job, and no others. Current has those that it sends so
+// sendIdleJob makes this node send the wanted directories of a job, and no others. Current has the senders so
 // far, and complete is the result of completeTargets from before the comparison.
 func (m *Manager) sendIdleJob(
 	j *controlv1.Job, c comparison, wanted []string, current []*sentState, complete map[*sentState][]string,
