@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/parquet
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270101152921-daa32d7dc2ff
+	github.com/flyball-stream/flyball v0.0.0-20270101191317-50bc63dd6537
 	github.com/google/flatbuffers v26.12.11+incompatible
 	github.com/klauspost/compress v1.21.0
 	github.com/parquet-go/parquet-go v0.34.0
