@@ -286,7 +286,8 @@ stress/coverage: ## List the functions of the engine that N (100) seeds of test/
 
 stress/planted: ## Show for each planted bug of test/draw and test/system/stack the first of N (100) seeds that finds it
 	$(SEARCH) ./test/draw -v -run 'TestRuns|TestChanges' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
-	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) \
+		-replays=$(or $(REPLAYS),10) $(FLAGS)
 
 stress/switches: ## Move key groups, splits and tasks through all kinds of steps and faults, with N (500) seeds
 	$(SEARCH) ./actors -run 'TestMovesKeepResults|TestMovesWithFaults' -move-seeds=$(MANY) $(FLAGS)

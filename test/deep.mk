@@ -183,10 +183,11 @@ deep/long-system:
 	$(call all_cases,$(filter-out %/console %/manual %/memory %/stack,$(call long,./test/system/...)))
 
 PARTS += planted
-about.planted := Check that the simulator finds each planted bug
-paths.planted := test/system/stack/*.go test/system/stack/testdata/planted test/kit/simnet
+about.planted := Check that the drawn runs and the simulator find each planted bug
+paths.planted := test/system/stack/*.go test/system/stack/testdata/planted test/kit/simnet test/kit/planted \
+	test/draw/*.go test/draw/testdata/planted
 deep/planted:
-	$(MAKE) stress/planted N=100 SEED=1 FLAGS=-replays=0
+	$(MAKE) stress/planted N=100 SEED=1 FLAGS= REPLAYS=0
 
 # NEW_SEED depends on the day, so that weekly runs play other seeds. The commands print it.
 NEW_SEED = $(shell date -u +%y%j)000
