@@ -217,3 +217,30 @@ func TestSubmitRepairs(t *testing.T) {
 		tc.finish("a", "x")
 	})
 }
+
+// TestDamagedLastIdentity damages the identity of a directory whose replica is gone, too. The job must not go on
+// without that state, and the files must stay for a rescue.
+func TestDamagedLastIdentity(t *testing.T) {
+	long.Gate(t)
+	simulateOnly(t, func(t *testing.T) {
+		tc := stopPadded(t, 1)
+		tc.stop("a")
+		tc.stop("c")
+		dirs, _ := filepath.Glob(filepath.Join(tc.dir, "b/jobs/x/state-*"))
+		rot.Flip(t, dirs[0]+"/FLYBALL", 20)
+		rot.Remove(t, filepath.Join(tc.dir, "[ac]/copies/*"))
+		for _, name := range tc.names {
+			tc.start(name, withCopies(1))
+		}
+
+		tc.await("the loss is reported", func() (bool, any) {
+			return strings.Contains(tc.logOf("a")+tc.logOf("b")+tc.logOf("c"), "no node has all of its state"), nil
+		})
+		if _, err := tc.trySubmit("a", "x", "padded", -1); err == nil {
+			t.Error("the job resumes without a part of its state")
+		}
+		if kept, _ := filepath.Glob(filepath.Join(tc.dir, "b/jobs/x/*/volume-*")); len(kept) == 0 {
+			t.Error("the volumes are gone")
+		}
+	})
+}
