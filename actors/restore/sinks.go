@@ -71,7 +71,7 @@ func (r *Restored) eachSink(
 		if !x.recovers(s) {
 			continue
 		}
-		of.Step = s.Name
+		of.Step, of.Tokens = s.Name, r.tokens(s, x)
 		if err := operator.Call(func() error { return f(s.Sink, of) }); err != nil {
 			return &message.TaskError{
 				Flow: g.Flow, Step: s.Name, Kind: message.KindOf(err, message.Sink),
@@ -82,14 +82,36 @@ func (r *Restored) eachSink(
 	return nil
 }
 
-// commit commits the output that tasks have prepared for the checkpoint. Some of it may be committed already.
-func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) error {
+// toCommit returns the manifest with the transactions that are committed again, or nil if there is no checkpoint.
+func (r *Restored) toCommit() *snapshot.Manifest {
 	m := r.Manifest
+	if m != nil && m.CommittedOn != "" && m.CommittedOn != r.Store.ID() {
+		return m.Committed() // only on that store, sinks know their commits and can check them
+	}
+	return m
+}
+
+// tokens returns the transactions of a step that the host commits again.
+func (r *Restored) tokens(s *plan.Step, x SinkRecovery) (tokens [][]byte) {
+	m := r.toCommit()
 	if m == nil {
 		return nil
 	}
-	if m.CommittedOn != "" && m.CommittedOn != r.Store.ID() { // there, sinks know their commits and can check them
-		m = m.Committed()
+	for _, t := range m.Tasks {
+		for _, c := range t.Commits {
+			if c.Step == s.Name && x.commits(s, &c) {
+				tokens = append(tokens, c.Token)
+			}
+		}
+	}
+	return tokens
+}
+
+// commit commits the output that tasks have prepared for the checkpoint. Some of it may be committed already.
+func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) error {
+	m := r.toCommit()
+	if m == nil {
+		return nil
 	}
 	for _, t := range m.Tasks {
 		x.Fault(env.BeforeRecommit)

@@ -237,7 +237,9 @@ func (s *sinkTest[T]) resume(from checkpoint) (err error) {
 }
 
 func (s *sinkTest[T]) recovery(from checkpoint) operator.Recovery {
-	r := operator.Recovery{Flow: "test", State: s.state, Step: s.step, Restored: from.id, Kept: s.kept()}
+	r := operator.Recovery{
+		Flow: "test", State: s.state, Step: s.step, Restored: from.id, Kept: s.kept(), Tokens: from.tokens,
+	}
 	if s.mayOverlap {
 		r.Generation = s.generation
 	}

@@ -41,6 +41,9 @@ type Recovery struct {
 	// running a later attempt, otherwise 0. The sink must not remove output of a
 	// higher generation.
 	Generation uint64
+	// Tokens holds the transactions that this host passes to Commit between Claim
+	// and Recover, in that order. The sink must not change them.
+	Tokens [][]byte
 }
 
 // Delivery is the guarantee that a sink can give.
