@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 )
 
 // A token identifies a file that is durable but not yet visible. The token of a transaction is a
@@ -32,6 +33,8 @@ type token struct {
 	Trailer []byte `json:",omitempty"` // ends the open file if it is compressed
 	IsLog   bool   `json:",omitempty"` // the open file has pieces of a format; see [rollPacker]
 	Joined  string `json:",omitempty"` // the name of the log that Pending replaces
+
+	Prefix container.Prefix `json:",omitzero"` // the records of a log, as its joined file will begin
 }
 
 // noFiles is the token of a transaction that has turned out to be empty.

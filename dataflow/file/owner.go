@@ -75,7 +75,7 @@ func (s *sink) readOwnerFile(path string) (*owner, error) {
 
 // Claim returns an error if the sink's directory has files of another flow or state directory, or
 // of checkpoints after the restored one. It changes nothing.
-func (s *sink) Claim(_ context.Context, r operator.Recovery) error {
+func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	if s.stdout != nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (s *sink) Claim(_ context.Context, r operator.Recovery) error {
 	if err != nil {
 		return err
 	}
-	return s.checkFiles(of, r)
+	return cmp.Or(s.checkOpenTokens(ctx, r), s.checkFiles(of, r))
 }
 
 // Check returns the error of Claim, or says that the process may not write to the directory.
@@ -99,10 +99,8 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 	isLatest := !t.GoesBack && !goesBack(r)
 	if isLatest && !t.IsOwner && of != nil && of.State == t.State {
 		r.Restored = math.MaxUint64 // later files are those of the process that still runs
-	} else if !s.cfg.local {
-		if err := s.checkTrialOpen(ctx, t); err != nil {
-			return err
-		}
+	} else if err := s.checkOpenTokens(ctx, r); err != nil {
+		return err
 	}
 	return cmp.Or(s.checkFiles(of, r), s.pathError("write to", s.dir, paths.CheckWritable(s.dir)),
 		s.pathError("write to", s.workDir(), paths.CheckWritable(s.workDir())), s.format.Check(ctx, t))

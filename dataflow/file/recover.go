@@ -17,7 +17,7 @@ func (s *sink) Recover(ctx context.Context, r operator.Recovery) error {
 		return nil
 	}
 	open := s.unfinished.take()
-	if err := s.checkOpen(open, r.Restored); err != nil {
+	if err := s.checkOpen(open, r.Restored, false); err != nil {
 		return err
 	}
 	of, err := s.takeOver(r)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -77,6 +78,8 @@ type rolledFile struct {
 	pieces int   // of a file with a format
 	part   *part // has the records; it is the writer's to set
 
+	prefix container.Prefix // of the pieces in part
+
 	hasGrown   bool   // since the latest barrier
 	checkpoint uint64 // of its last record before the latest barrier, or 0
 	index      int    // among the files of that checkpoint and directory
@@ -141,6 +144,9 @@ func (r *roller) roll(b operator.Barrier, now time.Time) (actions []action) {
 func (r *roller) isDue(f *rolledFile, b operator.Barrier, now time.Time) bool {
 	return b.Last || b.Savepoint || f.size >= r.size || now.Sub(f.since) >= r.age || f.pieces >= maxPieces.Get()
 }
+
+// indexesPerSubtask follows from the four digits of the index in a name.
+const indexesPerSubtask = 10_000
 
 // rolledName returns the final name of a file if it gets no more records. No hyphen precedes the index,
 // because earlier releases would then overlook the file when they check whether they would repeat output.

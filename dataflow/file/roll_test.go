@@ -392,30 +392,6 @@ func TestRollLimitsOpenFiles(t *testing.T) {
 	}, Roll(1<<20, time.Hour))
 }
 
-// TestRollGoesBack resumes from a checkpoint at which a file was open that has got later records since.
-func TestRollGoesBack(t *testing.T) {
-	eachRig(t, func(t *testing.T, r *rig) {
-		r.start()
-		r.write(0, 3)
-		r.complete(operator.Barrier{})
-		older, hidden := r.durable, filepath.Join(r.dir, r.pending()[0])
-		r.write(0, 3)
-		r.complete(operator.Barrier{Last: true})
-		r.durable = older
-		if err := r.wantRefusal(hidden); strings.Contains(err.Error(), "are repeated") != r.hasFormat {
-			t.Errorf("wrong remedy: %v", err)
-		}
-		if next := filepath.Join(r.dir, "out-0001-00000002-0000000.csv.gz"); r.hasFormat {
-			move(t, next, filepath.Join(r.dir, "out-0001-00000001-0000000.csv.gz"))
-			r.start()
-			r.want(6)
-		} else {
-			move(t, next, hidden)
-			r.failOver()
-		}
-	}, Roll(1<<20, time.Hour), Compress(Gzip))
-}
-
 func TestRollRefusesDamage(t *testing.T) {
 	eachRig(t, func(t *testing.T, r *rig) {
 		r.start()

@@ -140,11 +140,17 @@ func (k *rollPacker) extend(f *rolledFile, pieces []*io.SectionReader, final str
 		f.part = k.writer.newPart(f.dir)
 		f.part.compression = Plain
 	}
+	s := k.writer.sink
+	for _, piece := range pieces {
+		if f.prefix, err = s.format.Cutter.Extend(f.prefix, piece); err != nil {
+			return token{}, s.pathError("write", f.part.path(), err)
+		}
+	}
 	if len(pieces) > 0 {
 		err = f.part.fill(func(w io.Writer) error { return appendLog(w, pieces) })
 	}
 	t = f.part.openToken(final)
-	t.IsLog = true
+	t.IsLog, t.Prefix = true, f.prefix
 	return t, err
 }
 

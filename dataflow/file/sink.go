@@ -219,6 +219,7 @@ type fileName struct {
 	path       string
 	generation uint64
 	number     uint64 // of the writer's transaction while the file is pending, and then of the checkpoint
+	part       uint64 // the subtask, followed by the digits of the index with [Roll]
 	isPending  bool
 	isDir      bool // it is a directory
 }
@@ -274,8 +275,7 @@ func (s *sink) parseNumbers(n *fileName, name, base string) bool {
 		ok = ok && err == nil && len(digits) >= least
 		return v
 	}
-	n.generation, n.number = parse(generation, 4), parse(number, 8)
-	parse(subtask, 3)
+	n.generation, n.number, n.part = parse(generation, 4), parse(number, 8), parse(subtask, 3)
 	return ok
 }
 

@@ -58,38 +58,6 @@ func (u *unfinished) take() []token {
 	return slices.SortedFunc(maps.Values(u.byName), func(a, b token) int { return strings.Compare(a.Open, b.Open) })
 }
 
-// checkTrialOpen is [sink.checkOpen] for the tokens of a trial.
-func (s *sink) checkTrialOpen(ctx context.Context, t operator.Trial) error {
-	var u unfinished
-	for _, b := range t.Tokens {
-		tokens, _ := s.parseTokens(b) // CheckToken reports the error
-		if err := u.update(ctx, tokens); err != nil {
-			return err
-		}
-	}
-	return s.checkOpen(u.take(), t.Restored)
-}
-
-// checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished.
-func (s *sink) checkOpen(open []token, restored uint64) error {
-	for _, t := range open {
-		path := s.pendingPath(t.Open)
-		if !isMissing(path) || !isMissing(s.finalPath(t)) {
-			continue
-		}
-		advice := "the hidden path"
-		if t.IsLog { // joined pieces cannot be told apart
-			advice = "the first path, and accept that its later records are repeated"
-		}
-		return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
-			"its hidden path %q; put it back, or restore the path of the sink. If a later checkpoint has finished "+
-			"it, resume from a savepoint or the latest checkpoint, or move the subtask's next file in that "+
-			"directory to %s. To go on without its records, create an empty file at the first path",
-			s.finalPath(t), restored, path, advice))
-	}
-	return nil
-}
-
 // finishOpen makes open files visible with the records that their tokens name, unless an attempt has done so.
 func (s *sink) finishOpen(ctx context.Context, open []token) error {
 	if len(open) == 0 {
@@ -137,7 +105,7 @@ func (s *sink) finishCopy(t token) (err error) {
 
 	if t.IsLog {
 		p.compression = compressionOf(t.Final)
-		err = p.fill(func(w io.Writer) error { return s.joinLog(w, t, nil) })
+		err = p.fill(func(w io.Writer) error { return s.finishLog(w, t) })
 	} else {
 		p.compression = Plain // the bytes are compressed already
 		err = p.fill(func(w io.Writer) error { return s.copyLines(w, t) })

@@ -39,7 +39,7 @@ func (e *encoder) join(out io.Writer, pieces []*io.SectionReader) (err error) {
 				w.copyGroup(f, g)
 				continue
 			}
-			merged.addGroup(w.leaves, f.RowGroups()[i], i)
+			merged.addRows(w.leaves, f.RowGroups()[i], i, g.NumRows)
 			if merged.Size() >= mergedGroup {
 				w.addGroup(merged)
 			}
@@ -49,17 +49,21 @@ func (e *encoder) join(out io.Writer, pieces []*io.SectionReader) (err error) {
 	return w.close()
 }
 
-// addGroup adds the rows of the row group with an index in a file of the same layout.
-func (b *buffer) addGroup(leaves []*node, group pq.RowGroup, index int) {
+// addRows adds the first rows of the row group with an index in a file of the same layout.
+func (b *buffer) addRows(leaves []*node, group pq.RowGroup, index int, rows int64) {
 	var c cursor
 	defer c.close()
 	for i, n := range leaves {
 		c.node = n
-		for c.open(group, index); c.hasMore(); c.next++ {
-			b.vectors[i].addValue(c.peek())
+		c.open(group, index)
+		for range rows {
+			for more := true; more; more = c.continues(1) {
+				b.vectors[i].addValue(c.peek())
+				c.next++
+			}
 		}
 	}
-	b.rows += int(group.NumRows())
+	b.rows += int(rows)
 }
 
 func (v *vector) addValue(value *pq.Value) {

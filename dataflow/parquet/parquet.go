@@ -90,6 +90,7 @@ func newFormat(record reflect.Type, opts []Option) *container.Format {
 		e, f.CannotWrite = newEncoder(written, codecs[o.compression])
 		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.fields) }
 		f.Join, f.WriteBytes = e.join, writeBytes
+		f.Cutter = cutter{codecs[o.compression]}
 		for _, field := range written.fields {
 			f.Columns = append(f.Columns, field.name)
 		}

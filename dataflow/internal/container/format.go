@@ -36,6 +36,8 @@ type Format struct {
 	// Join writes the records of one or more pieces, in order. The result is a file, and also a piece. The pieces
 	// have the same type of records, which may be that of an earlier version of the flow.
 	Join func(w io.Writer, pieces []*io.SectionReader) error
+	// Cutter undoes the end of a join.
+	Cutter Cutter
 	// WriteBytes is the memory that writing or joining a piece needs besides the records.
 	WriteBytes int64
 

@@ -58,7 +58,7 @@ func (c *Codec) format(add func([]byte, unsafe.Pointer) ([]byte, error)) *contai
 		Extension: c.Extension, Start: c.Start, Checker: c.Checker,
 		CannotWrite: c.CannotWrite, CannotRead: c.CannotRead,
 		NewBuffer: func() container.Buffer { return &buffer{header: c.Header, add: add} },
-		Join:      c.join, ReadBytes: text.ReadBytes + gzipBytes, Columns: c.Columns,
+		Join:      c.join, Cutter: cutter{c}, ReadBytes: text.ReadBytes + gzipBytes, Columns: c.Columns,
 	}
 }
 
@@ -109,16 +109,22 @@ func (c *Codec) join(w io.Writer, pieces []*io.SectionReader) error {
 	r := bufio.NewReaderSize(nil, 32<<10)
 	for i, piece := range pieces {
 		r.Reset(io.NewSectionReader(piece, 0, piece.Size()))
-		if i > 0 && c.Header != nil {
-			if _, err := r.ReadBytes('\n'); err != nil {
-				return fmt.Errorf("read the header of a piece: %w", err)
-			}
-		}
-		if _, err := r.WriteTo(w); err != nil {
+		if err := c.copyPiece(w, r, i == 0); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// copyPiece writes the bytes that a piece adds to a file.
+func (c *Codec) copyPiece(w io.Writer, piece *bufio.Reader, isFirst bool) error {
+	if !isFirst && c.Header != nil {
+		if _, err := piece.ReadBytes('\n'); err != nil {
+			return fmt.Errorf("read the header of a piece: %w", err)
+		}
+	}
+	_, err := piece.WriteTo(w)
+	return err
 }
 
 // openText returns the decompressed content of a file from an offset in it.

@@ -1,0 +1,107 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// A run that goes back may find that a file was open at its checkpoint, and has been finished with later records since.
+// A sink never changes visible files, so it asks the user to copy that successor to the open file's hidden path. The
+// next start verifies the beginning of the copy against the token, and publishes only that.
+
+// checkOpenTokens is [sink.checkOpen] before the tokens are committed. Its error must precede that of
+// [sink.checkFiles], whose remedy would take the successors away.
+func (s *sink) checkOpenTokens(ctx context.Context, r operator.Recovery) error {
+	var u unfinished
+	for _, b := range r.Tokens {
+		tokens, _ := s.parseTokens(b) // CheckToken reports the error
+		if err := u.update(ctx, tokens); err != nil {
+			return err
+		}
+	}
+	return s.checkOpen(u.take(), r.Restored, s.cfg.local)
+}
+
+// maxCommands limits the commands in one error. The next start names further ones.
+const maxCommands = 100
+
+// checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished. If
+// some of the files may be on other machines, it ignores those of which it finds no trace.
+func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) error {
+	var commands []string
+	for _, t := range open {
+		hidden := s.pendingPath(t.Open)
+		if len(commands) == maxCommands || !isMissing(hidden) || !isMissing(s.finalPath(t)) {
+			continue
+		}
+		successor, err := s.findSuccessor(t, restored)
+		if err != nil {
+			return err
+		}
+		if successor == "" && mayBeElsewhere {
+			continue
+		}
+		if successor == "" {
+			return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
+				"its hidden path %q; put it back, or restore the path of the sink. If you have moved away the files "+
+				"of later checkpoints, copy the subtask's first one to the hidden path. To go on without its "+
+				"records, create an empty file at the first path", s.finalPath(t), restored, hidden))
+		}
+		commands = append(commands, fmt.Sprintf("cp -- %s %s", shellQuote(successor), shellQuote(hidden)))
+	}
+	if len(commands) == 0 {
+		return nil
+	}
+	return operator.Permanent(fmt.Errorf("files that were open at checkpoint %d have been finished with later "+
+		"records; resume from a savepoint or the latest checkpoint, or run these commands and start again, so that "+
+		"the sink can recover their earlier records:\n  %s", restored, strings.Join(commands, "\n  ")))
+}
+
+// findSuccessor returns the path of the first file after a checkpoint that has the directory and writer of an open
+// file, or "" if there is none.
+func (s *sink) findSuccessor(t token, restored uint64) (string, error) {
+	open, _ := s.parseName(t.Final)
+	var first fileName
+	err := s.eachFile(filepath.Dir(s.finalPath(t)), false, func(n fileName) {
+		if n.number <= restored || first.path != "" && n.number > first.number {
+			return
+		}
+		// The oldest file of a checkpoint has the index 0.
+		if !n.isPending && n.generation == open.generation && n.part == open.part-open.part%indexesPerSubtask {
+			first = n
+		}
+	})
+	return first.path, err
+}
+
+// finishLog writes a file with the records that the token of a log names. A successor may have taken the log's place.
+func (s *sink) finishLog(w io.Writer, t token) error {
+	notLog := s.joinLog(w, t, nil) // verifies the log before it writes
+	if !errors.Is(notLog, errChanged) || t.Prefix.Length == 0 {
+		return notLog
+	}
+	f, err := os.Open(s.pendingPath(t.Open))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+
+	err = s.format.Cutter.Cut(w, io.NewSectionReader(f, 0, info.Size()), text.Format(compressionOf(t.Final)), t.Prefix)
+	if _, isIO := errors.AsType[*fs.PathError](err); err != nil && !isIO {
+		return notLog
+	}
+	return err
+}
