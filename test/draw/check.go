@@ -72,7 +72,8 @@ func (r *run) compare(models map[string]*model, due func(*model) int64) error {
 		if err != nil {
 			return fmt.Errorf("read the output of %s: %w", o.From, err)
 		}
-		before, repeats := due(m), r.hasLostLag || d.AtLeastOnce || r.hasGoneBack && d.mirror == nil
+		// A directory loses the files that a lagging bucket would repeat.
+		before, repeats := due(m), r.hasLostLag && d.directory == nil || d.AtLeastOnce || r.hasGoneBack && d.mirror == nil
 		if d.mirror != nil {
 			if isWhole, err := r.checkMirror(o, d.mirror.look()); err != nil {
 				return fmt.Errorf("the output of %s %w", o.From, err)

@@ -71,10 +71,6 @@ func Draw(seed uint64, sinks []Sink) *Script {
 	d.drawSettings()
 	d.drawOutputs(pick(d.r, sinks))
 	d.drawEvents()
-	// TODO: a file sink that rolls then asks its user to rename a file, which Directory.moveAway cannot do yet.
-	if o := &d.Outputs[len(d.Outputs)-1]; o.Name == files.Name && d.Settings.Has("behind") && d.hasEvent("lose") {
-		o.Words = without(o.Words, "Roll", "bytes")
-	}
 	return d.Script
 }
 

@@ -9,8 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -109,7 +107,7 @@ type Directory struct {
 // Destination returns the destination of a sink that writes to the directory.
 func (d *Directory) Destination(write func(s dataflow.Stream[Event], name string)) *Destination {
 	d.seen = map[string]bool{}
-	return &Destination{Write: write, Read: d.read, Remedy: d.moveAway, directory: d}
+	return &Destination{Write: write, Read: d.read, Remedy: d.followRemedy, directory: d}
 }
 
 func (d *Directory) read() ([]Event, error) {
@@ -129,27 +127,4 @@ func (d *Directory) read() ([]Event, error) {
 		return err
 	})
 	return d.events, err
-}
-
-var (
-	repeatedFiles = regexp.MustCompile(`move away all files of checkpoints after (\d+)|remove that output`)
-	checkpointOf  = regexp.MustCompile(`-(\d{8})-`)
-)
-
-// moveAway removes the files that an error asks for.
-func (d *Directory) moveAway(refusal error) bool {
-	found := repeatedFiles.FindStringSubmatch(refusal.Error())
-	if _, err := d.read(); err != nil || found == nil {
-		return false
-	}
-	after, _ := strconv.Atoi(found[1])
-	for path := range d.seen {
-		if n, _ := strconv.Atoi(checkpointOf.FindStringSubmatch(filepath.Base(path))[1]); n > after {
-			delete(d.seen, path)
-			if os.Remove(path) != nil {
-				return false
-			}
-		}
-	}
-	return true
 }

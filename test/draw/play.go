@@ -255,7 +255,7 @@ func (r *run) play() error {
 // waitUntil lets time pass. If a start is refused because of repeats, it follows the remedy.
 func (r *run) waitUntil(at time.Duration) error {
 	for remedies := 0; r.process.await(at - sinceStart()); remedies++ {
-		if err := r.process.err; remedies > len(r.Outputs) || !r.remedy(err) {
+		if err := r.process.err; remedies > 2*len(r.Outputs) || !r.remedy(err) {
 			return fmt.Errorf("the flow has ended: %v", err)
 		}
 		if err := r.start(); err != nil {

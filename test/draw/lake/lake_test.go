@@ -42,16 +42,21 @@ func TestRuns(t *testing.T) {
 func TestKept(t *testing.T) { draw.PlayFiles(t, "testdata/*.txt", sinks) }
 
 var inFiles = draw.Sink{
-	Name: "parquet", Options: [][]string{{"", "Partition"}},
+	Name: "parquet", Options: [][]string{{"", "Partition"}, {"", "Roll=5"}},
 	Open: func(t *testing.T, w draw.Words, _ *draw.Gate) *draw.Destination {
 		d := &draw.Directory{Path: t.TempDir(), Decode: decode}
 		var opts []file.WriteOption
 		if w.Has("Partition") {
 			opts = append(opts, file.Partition(draw.PartitionOf))
 		}
-		return d.Destination(func(s dataflow.Stream[draw.Event], name string) {
+		if w.Has("Roll") {
+			opts = append(opts, file.Roll(1<<20, w.Seconds("Roll")))
+		}
+		to := d.Destination(func(s dataflow.Stream[draw.Event], name string) {
 			parquet.Write(s, name, filepath.Join(d.Path, "out"), opts...)
 		})
+		to.Delay = w.Seconds("Roll")
+		return to
 	},
 }
 
