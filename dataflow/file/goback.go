@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
@@ -18,21 +19,33 @@ import (
 // A sink never changes visible files, so it asks the user to copy that successor to the open file's hidden path. The
 // next start verifies the beginning of the copy against the token, and publishes only that.
 
-// checkOpenTokens is [sink.checkOpen] before the tokens are committed. Its error must precede that of
-// [sink.checkFiles], whose remedy would take the successors away.
-func (s *sink) checkOpenTokens(ctx context.Context, r operator.Recovery) error {
+// checkRolled calls [sink.checkForks] and [sink.checkOpen] before the tokens are committed. Its error must precede that
+// of [sink.checkFiles], whose remedy would take the successors away.
+func (s *sink) checkRolled(ctx context.Context, r operator.Recovery) error {
 	var u unfinished
+	var finished []token
 	for _, b := range r.Tokens {
 		tokens, _ := s.parseTokens(b) // CheckToken reports the error
 		if err := u.update(ctx, tokens); err != nil {
 			return err
 		}
+		finished = append(finished, slices.DeleteFunc(tokens, token.isOpen)...)
 	}
-	return s.checkOpen(u.take(), r.Restored, s.cfg.local)
+	open := u.take()
+	if err := s.checkForks(r.Restored, append(finished, open...)); err != nil {
+		return err
+	}
+	return s.checkOpen(open, r.Restored, s.cfg.local)
 }
 
-// maxCommands limits the commands in one error. The next start names further ones.
-const maxCommands = 100
+// listLines formats the files or commands at the end of an error.
+func listLines(lines []string) string {
+	const most = 100
+	if more := len(lines) - most; more > 0 {
+		lines = append(lines[:most:most], fmt.Sprintf("# and %d more, which the next start lists", more))
+	}
+	return "\n  " + strings.Join(lines, "\n  ")
+}
 
 // checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished. If
 // some of the files may be on other machines, it ignores those of which it finds no trace.
@@ -40,7 +53,7 @@ func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) err
 	var commands []string
 	for _, t := range open {
 		hidden := s.pendingPath(t.Open)
-		if len(commands) == maxCommands || !isMissing(hidden) || !isMissing(s.finalPath(t)) {
+		if !isMissing(hidden) || !isMissing(s.finalPath(t)) {
 			continue
 		}
 		successor, err := s.findSuccessor(t, restored)
@@ -53,8 +66,8 @@ func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) err
 		if successor == "" {
 			return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
 				"its hidden path %q; put it back, or restore the path of the sink. If you have moved away the files "+
-				"of later checkpoints, copy the subtask's first one to the hidden path. To go on without its "+
-				"records, create an empty file at the first path", s.finalPath(t), restored, hidden))
+				"of later checkpoints, put those back, because one has its records. %s",
+				s.finalPath(t), restored, hidden, s.lossRemedy(t)))
 		}
 		commands = append(commands, fmt.Sprintf("cp -- %s %s", shellQuote(successor), shellQuote(hidden)))
 	}
@@ -63,7 +76,7 @@ func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) err
 	}
 	return operator.Permanent(fmt.Errorf("files that were open at checkpoint %d have been finished with later "+
 		"records; resume from a savepoint or the latest checkpoint, or run these commands and start again, so that "+
-		"the sink can recover their earlier records:\n  %s", restored, strings.Join(commands, "\n  ")))
+		"the sink can recover their earlier records:%s", restored, listLines(commands)))
 }
 
 // findSuccessor returns the path of the first file after a checkpoint that has the directory and writer of an open

@@ -12,7 +12,7 @@ import (
 )
 
 // passCheckpoint finishes files that were open at a checkpoint, writes further ones, and goes back to the checkpoint.
-func (r *rig) passCheckpoint() {
+func (r *rig) passCheckpoint() (latest rigCheckpoint) {
 	r.start()
 	var older rigCheckpoint
 	for i := range 5 {
@@ -23,7 +23,9 @@ func (r *rig) passCheckpoint() {
 			older = r.durable
 		}
 	}
-	r.durable = older
+	latest = r.durable
+	r.durable, r.kept = older, []uint64{older.id, latest.id}
+	return latest
 }
 
 // runRemedy runs the commands that follow some words in the refusal of a start.
@@ -79,5 +81,52 @@ func TestRollRefusesWrongSuccessor(t *testing.T) {
 			t.Errorf("got %v, want a refusal", err)
 		}
 		r.want(0)
+	}, Roll(1<<20, time.Hour))
+}
+
+// TestRollUndoesGoingBack returns to the checkpoint that it has abandoned, and puts the later files back.
+func TestRollUndoesGoingBack(t *testing.T) {
+	eachRig(t, func(t *testing.T, r *rig) {
+		r.partitions = 3
+		latest := r.passCheckpoint()
+		original := tree(t, r.dir)
+		r.followRemedies()
+		r.start()
+		r.start() // publishes nothing, and must keep the fork
+
+		for name, content := range original {
+			if name[0] != '.' {
+				put(t, filepath.Join(r.dir, name), content)
+			}
+		}
+		r.durable = latest
+		_, list, _ := strings.Cut(r.wantRefusal("go back to checkpoint 2 again").Error(), "these:\n")
+		for line := range strings.Lines(list) {
+			noError(t, os.Remove(strings.TrimSpace(line)))
+		}
+		r.failOver()
+
+		r.complete(operator.Barrier{})
+		r.kept = []uint64{r.durable.id}
+		r.start()
+		if w, err := r.sink.readWork(); err != nil || len(w.forks) > 0 {
+			t.Errorf("got the forks %v and the error %v, want none", w.forks, err)
+		}
+	}, Roll(1<<20, time.Hour))
+}
+
+// TestRollKeepsUnchangedFile undoes going back while a file is open with the same records at both checkpoints.
+func TestRollKeepsUnchangedFile(t *testing.T) {
+	eachRig(t, func(_ *testing.T, r *rig) {
+		r.start()
+		r.write(0, 3)
+		r.complete(operator.Barrier{})
+		older := r.durable
+		r.complete(operator.Barrier{})
+		r.kept = []uint64{1, 2}
+		for _, r.durable = range []rigCheckpoint{older, r.durable} {
+			r.start()
+			r.want(3)
+		}
 	}, Roll(1<<20, time.Hour))
 }

@@ -83,7 +83,7 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(s.checkOpenTokens(ctx, r), s.checkFiles(of, r))
+	return cmp.Or(s.checkRolled(ctx, r), s.checkFiles(of, r))
 }
 
 // Check returns the error of Claim, or says that the process may not write to the directory.
@@ -99,7 +99,7 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 	isLatest := !t.GoesBack && !goesBack(r)
 	if isLatest && !t.IsOwner && of != nil && of.State == t.State {
 		r.Restored = math.MaxUint64 // later files are those of the process that still runs
-	} else if err := s.checkOpenTokens(ctx, r); err != nil {
+	} else if err := s.checkRolled(ctx, r); err != nil {
 		return err
 	}
 	return cmp.Or(s.checkFiles(of, r), s.pathError("write to", s.dir, paths.CheckWritable(s.dir)),

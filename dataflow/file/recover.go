@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"os"
@@ -38,6 +39,9 @@ func (s *sink) Recover(ctx context.Context, r operator.Recovery) error {
 		return err
 	}
 	if err := s.resetMarks(r, w); err != nil {
+		return err
+	}
+	if err := cmp.Or(s.removeForks(r, w), s.writeFork(r, open)); err != nil {
 		return err
 	}
 	if err := s.finishOpen(ctx, open); err != nil {

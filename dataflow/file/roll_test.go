@@ -57,6 +57,7 @@ type rig struct {
 	prepared               []operator.Prepared // since the durable checkpoint
 	tokens                 [][]byte            // of the first of these
 	durable                rigCheckpoint
+	kept                   []uint64 // only set to go back
 }
 
 type rigCheckpoint struct {
@@ -98,7 +99,7 @@ func (r *rig) tryStart() error {
 	s, ctx := r.sink, r.t.Context()
 	trial := operator.Trial{
 		Flow: "flow", State: "state", Step: "out", IsOwner: true, Generation: r.generation, Restored: r.durable.id,
-		Tokens: r.durable.tokens,
+		Tokens: r.durable.tokens, Kept: r.kept,
 	}
 	for _, step := range []func() error{
 		func() error { return r.eachToken(s.CheckToken) },
@@ -418,7 +419,11 @@ func TestRollGoesOnAfterLoss(t *testing.T) {
 		r.complete(operator.Barrier{})
 		noError(t, os.Truncate(filepath.Join(r.dir, r.pending()[0]), 0))
 		_, quoted, _ := strings.Cut(r.wantRefusal("has changed").Error(), "create the empty file ")
-		put(t, strings.Trim(quoted, `"`), "")
+		empty := strings.Split(quoted, `"`)[1]
+		put(t, empty, "")
+		r.start()
+		r.complete(operator.Barrier{})
+		noError(t, os.Remove(empty))
 		r.start()
 		if left := r.pending(); len(left) > 0 {
 			t.Errorf("the files %q are left", left)

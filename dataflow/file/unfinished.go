@@ -86,6 +86,12 @@ func (t token) mayBeFinishedAs(size int64) bool {
 	return t.IsLog || size == 0 || size == t.Size+int64(len(t.Trailer))
 }
 
+// lossRemedy says how to give up an open file. Readers of Parquet fail on an empty file, so it should not stay.
+func (s *sink) lossRemedy(t token) string {
+	return fmt.Sprintf("To go on without its records, create the empty file %q, and delete it after the next "+
+		"checkpoint", s.finalPath(t))
+}
+
 // checkSize returns an error if a file has lost bytes that its token names, so that no checkpoint builds on it.
 func (t token) checkSize(f *os.File) error {
 	info, err := f.Stat()
@@ -111,7 +117,7 @@ func (s *sink) finishCopy(t token) (err error) {
 		err = p.fill(func(w io.Writer) error { return s.copyLines(w, t) })
 	}
 	if errors.Is(err, errChanged) {
-		return fmt.Errorf("%w. To go on without its records, create the empty file %q", err, s.finalPath(t))
+		return fmt.Errorf("%w. %s", err, s.lossRemedy(t))
 	}
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 //
 //	.out.txt.work/.out-GENERATION-NUMBER-SUBTASK.txt.pending   a file that is not visible yet
 //	.out.txt.work/.committed-CHECKPOINT                        an empty file, the high-water mark
+//	.out.txt.work/.fork-CHECKPOINT-CHECKPOINT-CHECKSUM         see [fork]
 //
 // Invariant: no visible file is of a later checkpoint than the highest mark, unless it still has its pending name, too.
 // A commit raises the mark, links the final name, syncs that, and only then removes the pending name. It does not sync
@@ -118,6 +119,7 @@ func (s *sink) hasFinalName(path string) bool {
 type work struct {
 	pending  []fileName
 	marks    []uint64
+	forks    []fork
 	hasMoved bool // a former work directory still has a mark
 }
 
@@ -131,6 +133,8 @@ func (s *sink) readWork() (w work, err error) {
 				w.marks = append(w.marks, mark)
 			} else if ok {
 				w.hasMoved = true
+			} else if f, ok := parseFork(dir, e.Name()); ok {
+				w.forks = append(w.forks, f)
 			}
 			return nil
 		})
