@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
@@ -53,5 +55,17 @@ func TestCutRefusesOtherRows(t *testing.T) {
 		if !errors.Is(err, container.ErrPrefix) {
 			t.Errorf("%s: got %v, want %v", name, err, container.ErrPrefix)
 		}
+	}
+}
+
+// TestPrefixIsStable spells out the checksum, because checkpoints contain it.
+func TestPrefixIsStable(t *testing.T) {
+	type row struct{ A, B int32 }
+	const rowAndLevels = "\x07\x00\x00\x00\x00\x00\x00\x00" + "\x00\x00"
+	want := container.Prefix{Length: 8, Sum: xxhash.Sum64String("\x00\x00\x00\x00"+rowAndLevels+"\x05\x00\x00\x00") +
+		xxhash.Sum64String("\x01\x00\x00\x00"+rowAndLevels+"\x06\x00\x00\x00")}
+	got, err := formatOf[row]().Cutter.Extend(container.Prefix{Length: 7}, section(encode(t, row{5, 6})))
+	if err != nil || got != want {
+		t.Errorf("got %v and the error %v, want %v", got, err, want)
 	}
 }
