@@ -68,7 +68,9 @@ func (s Status) Difference(t Turn) error {
 		why = "may have rows from before the sink"
 	case t.Fill.ID == 0 && s.Target.Phase != Filled && (s.Target.Phase != Sweeping || s.Committed < t.Checkpoint):
 		why = "lacks the end of a fill"
-	case t.Fill.ID != 0 && !isKnown && (t.Sweeps || s.Committed == t.Checkpoint):
+	case t.Fill.ID != 0 && !isKnown && (t.Sweeps && !t.Fill.IsLast || s.Committed == t.Checkpoint):
+		// A last checkpoint passes. The ledger has all earlier output, and none of it was of this fill, so the turn has
+		// every row. Another fill would commit them without their sweep, beside the old rows.
 		why = "lacks the beginning of its fill"
 	case t.Fill.ID != 0 && isKnown && t.Sweeps && s.Target.Phase == Filling:
 		why = "was filled in part without a list of its keys"
