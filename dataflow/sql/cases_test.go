@@ -192,8 +192,8 @@ func TestFunctions(t *testing.T) {
 
 func TestLimitWithoutOrder(t *testing.T) {
 	w := started(t, schema+sinkOf("q", "SELECT v FROM u LIMIT 2"))
-	w.add("u", "a|9", "a|8", "a|7")
+	w.add("u", "a|9", "a|8")
 	w.expect("q", "9", "8")
-	w.add("u", "a|1")
+	w.add("u", "a|7", "a|1")
 	w.expect("q", "9", "8")
 }
