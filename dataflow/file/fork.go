@@ -53,7 +53,7 @@ func (s *sink) writeFork(r operator.Recovery, open []token) error {
 	return s.syncDirectory("recover", s.workDir())
 }
 
-// checkForks returns an error if a fork has abandoned the restored checkpoint, and its files are visible. Those that
+// checkForks returns an error if a fork has abandoned the restored checkpoint, and its files are visible. Files that
 // the checkpoint's tokens name may stay: they have got no records in between.
 func (s *sink) checkForks(restored uint64, tokens []token) error {
 	w, err := s.readWork()

@@ -48,7 +48,7 @@ func listLines(lines []string) string {
 }
 
 // checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished. If
-// some of the files may be on other machines, it ignores those of which it finds no trace.
+// some of the files may be on other machines, it ignores a missing file that has no successor.
 func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) error {
 	var commands []string
 	for _, t := range open {

@@ -15,7 +15,7 @@ var (
 	checkpointOf  = regexp.MustCompile(`-(\d{8})-`)
 )
 
-// followRemedy does what a refused start asks for, and reports whether it could.
+// followRemedy follows the remedy in the error of a refused start, and reports whether it could.
 func (d *Directory) followRemedy(refusal error) bool {
 	if _, err := d.read(); err != nil || !strings.Contains(refusal.Error(), d.Path) {
 		return false

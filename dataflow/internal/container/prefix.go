@@ -19,7 +19,7 @@ var ErrPrefix = errors.New("the file begins with other records")
 
 // A Cutter gets the records of the first pieces back from a joined file.
 type Cutter interface {
-	// Extend returns the prefix that has the records of p, and then those of a piece.
+	// Extend returns p with the records of a piece appended.
 	Extend(p Prefix, piece *io.SectionReader) (Prefix, error)
 	// Cut writes a file with only the prefix of another, which may be compressed as a whole. The result is not
 	// compressed in that way. After an error, the caller must discard it.

@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 )
 
-// A cutter is the [container.Cutter] of a codec. Its prefixes count bytes, including those of the header.
+// A cutter is the [container.Cutter] of a codec. Its prefixes count bytes, including the header.
 type cutter struct{ codec *Codec }
 
 func (c cutter) Extend(p container.Prefix, piece *io.SectionReader) (container.Prefix, error) {

@@ -70,7 +70,7 @@ func (s Status) Difference(t Turn) error {
 		why = "lacks the end of a fill"
 	case t.Fill.ID != 0 && !isKnown && (t.Sweeps && !t.Fill.IsLast || s.Committed == t.Checkpoint):
 		// A last checkpoint passes. The ledger has all earlier output, and none of it was of this fill, so the turn has
-		// every row. Another fill would commit them without their sweep, beside the old rows.
+		// every row. Another fill would commit these rows without deleting the old ones.
 		why = "lacks the beginning of its fill"
 	case t.Fill.ID != 0 && isKnown && t.Sweeps && s.Target.Phase == Filling:
 		why = "was filled in part without a list of its keys"
