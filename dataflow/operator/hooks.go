@@ -74,6 +74,7 @@ var hooks = []hook{
 	{reflect.TypeFor[originReader](), RoleReader},
 
 	{reflect.TypeFor[Claimer](), RoleSink},
+	{reflect.TypeFor[CommitCoster](), RoleSink},
 	{reflect.TypeFor[Expirer](), RoleSink},
 	{reflect.TypeFor[GroupCommitter](), RoleSink},
 	{reflect.TypeFor[GroupMember](), RoleSink},

@@ -174,6 +174,8 @@ type Barrier struct {
 	Last bool
 	// Savepoint says that the checkpoint is kept for long, so its tokens must not rely on data that later ones remove.
 	Savepoint bool
+	// Interim says that this is a commit between checkpoints; see [CommitCost].
+	Interim bool
 }
 
 // A BarrierPreparer is a [Writer] that keeps output open across checkpoints, or acts on event time.

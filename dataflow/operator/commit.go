@@ -1,0 +1,25 @@
+package operator
+
+// A CommitCost says how a sink takes commits between checkpoints, of which there may be hundreds in a second.
+//
+// To a connector, such a commit is a checkpoint: it has a number from the same ascending sequence, it is durable before
+// [Sink.Commit] is called, and an attempt may resume from it.
+type CommitCost int
+
+const (
+	// Costly sinks commit only at checkpoints, and so does each flow that has one. This is the default.
+	Costly CommitCost = iota
+	// KeptOpen sinks publish only at checkpoints, but let other sinks of the flow commit in between. Their writers
+	// are [BarrierPreparer]s, which make their output durable and leave it open if [Barrier.Interim] is set.
+	KeptOpen
+	// Cheap sinks commit within milliseconds, and a commit leaves nothing behind, such as a file. Output that waits
+	// in such a sink starts a commit.
+	Cheap
+)
+
+// A CommitCoster is a sink that states the cost of its commits. A flow commits between checkpoints only if none of its
+// sinks is [Costly].
+type CommitCoster interface {
+	// CommitCost must not do I/O, and must return the same in each call.
+	CommitCost() CommitCost
+}
