@@ -56,20 +56,23 @@ type Config struct {
 
 // A Backend has the tables of one subtask of one step. Only the subtask's task uses it.
 type Backend struct {
-	cfg          Config
-	tables       []*Table
-	scratch      []*Table          // see OpenScratch
-	groups       map[string]string // TableSpec.Group by the name of the table
-	epoch        uint32            // current epoch, which began with the last capture; see meta
-	captures     uint32            // number of captures that have begun
-	copiedBefore int64             // entries that were copied on write before the latest capture
-	sink         Sink              // nil if no capture is in progress
-	err          error             // first error of encoding an entry; Encode returns it
-	copies       stopwatch         // counts and times entries that were encoded because they were about to change
-	sliced       int64             // entries encoded by Encode
-	isWalking    bool              // Encode is at work, and not copy-on-write
-	hasPointers  bool              // result of Keeps
-	storers      []func()          // see BeforeCapture
+	cfg       Config
+	tables    []*Table
+	scratch   []*Table          // see OpenScratch
+	groups    map[string]string // TableSpec.Group by the name of the table
+	epoch     uint32            // current epoch, which began with the last capture or commit; see meta
+	captured  uint32            // the epoch that the last capture has ended
+	isAborted bool              // that capture has failed
+	commitBuffers
+	captures     uint32    // number of captures that have begun
+	copiedBefore int64     // entries that were copied on write before the latest capture
+	sink         Sink      // nil if no capture is in progress
+	err          error     // first error of encoding an entry; Encode returns it
+	copies       stopwatch // counts and times entries that were encoded because they were about to change
+	sliced       int64     // entries encoded by Encode
+	isWalking    bool      // Encode is at work, and not copy-on-write
+	hasPointers  bool      // result of Keeps
+	storers      []func()  // see BeforeCapture
 	derivations  []Derivation
 	spill        spill
 	openBlocks
@@ -82,7 +85,8 @@ func NewBackend(cfg Config) *Backend {
 		cfg.Owned = AllGroups(DefaultGroups)
 	}
 	return &Backend{
-		cfg: cfg, epoch: epochFirst, copies: newStopwatch(cfg.Now), groups: map[string]string{},
+		cfg: cfg, epoch: epochFirst, captured: epochRestored,
+		copies: newStopwatch(cfg.Now), groups: map[string]string{},
 	}
 }
 

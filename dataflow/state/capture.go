@@ -44,7 +44,7 @@ import (
 // written after it has begun.
 //
 // Abort. The blocks of a failed checkpoint are lost, but the changes in them are no longer on the dirty list,
-// and the next delta would lack them. So abort gives the entries and deletions of the captured epoch the current one.
+// and the next delta would lack them. So abort gives the entries and deletions of the capture the current epoch.
 // Marks need no undoing, because they name their capture. Epochs on the disk cannot be rewritten: a group that has
 // evicted entries is behind instead, and its next plan reaches back to the last completed capture. Only complete
 // changes a group's list of runs, so a plan never builds on the run of a failed checkpoint.
@@ -134,8 +134,9 @@ var copyOnWritePoint = failpoint.New("state.copy-on-write") // counts captures, 
 
 var errBusy = errors.New("capture state: the last capture has not ended")
 
-// BeforeCapture makes each capture begin with a call of store. A step can then keep short-lived entries outside its
-// tables, and store only those that a capture finds. The task waits for store, so the step must limit their number.
+// BeforeCapture makes each capture and each commit begin with a call of store. A step can then keep short-lived
+// entries outside its tables, and store only those that a barrier finds. The task waits for store, so the step must
+// limit their number.
 func (b *Backend) BeforeCapture(store func()) { b.storers = append(b.storers, store) }
 
 // Capture freezes the tables as they are. [Backend.Encode] then writes the changes since the last completed capture to
@@ -161,6 +162,7 @@ func (b *Backend) Capture(sink Sink, full bool) (err error) {
 		}
 		t.capture(full)
 	}
+	b.captured = b.epoch
 	b.epoch++
 	return nil
 }
@@ -183,12 +185,12 @@ func (b *Backend) Encode(budget int) (done bool, err error) {
 }
 
 // Complete ends a capture whose checkpoint is durable.
-func (b *Backend) Complete() { b.endCapture((*Table).complete) }
+func (b *Backend) Complete() { b.endCapture((*Table).complete, false) }
 
 // Abort ends a capture whose checkpoint has failed. The changes that it would have saved count as new changes.
-func (b *Backend) Abort() { b.endCapture((*Table).abort) }
+func (b *Backend) Abort() { b.endCapture((*Table).abort, true) }
 
-func (b *Backend) endCapture(end func(*Table)) {
+func (b *Backend) endCapture(end func(*Table), isAborted bool) {
 	if b.sink == nil {
 		return
 	}
@@ -201,5 +203,5 @@ func (b *Backend) endCapture(end func(*Table)) {
 	if b.copies.count > b.copiedBefore {
 		copyOnWritePoint.Hit()
 	}
-	b.sink, b.openBlocks = nil, openBlocks{}
+	b.sink, b.openBlocks, b.isAborted = nil, openBlocks{}, isAborted
 }

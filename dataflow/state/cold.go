@@ -19,9 +19,11 @@ type cold struct {
 	bookkeeping      int   // bytes of memory for the extents
 	fragments        int   // see extent.isFragment
 
-	changed  int // entries that have changed in the current epoch
+	changed  int // entries that have changed since the last capture
 	captured int // the same for the epochs since the last completed capture
 	cursor   int // number of the next extent in the walk of a capture
+
+	newest uint32 // no entry has changed in a later epoch
 
 	entryMemory meanSize // that the entries took before they were evicted
 	nextOrder   uint64   // above the Due.Order of all entries
@@ -69,7 +71,7 @@ func (t *Table) drop(g *group, e *coldEntry) {
 	x.dead[e.number/64] |= 1 << (e.number % 64)
 	x.live, x.liveBytes = x.live-1, x.liveBytes-uint32(e.size)
 	c.liveBytes -= int64(e.size)
-	if e.changed == t.b.epoch {
+	if e.changed > t.b.captured {
 		c.changed--
 	}
 	if x.live == 0 {
@@ -127,12 +129,12 @@ func (t *Table) readBack(g *group, key unsafe.Pointer, lowHash uint32) int {
 	t.live--
 	pos := t.insert(g, t.coldKey, lowHash)
 	p := g.meta(pos)
-	*p = meta{e.changed, (t.b.epoch - 1) | flagLive} // a capture in progress needs it no more
+	*p = meta{e.changed, t.b.captured | flagLive} // a capture in progress needs it no more
 	if t.isStored(&e) {
 		p.saved |= flagStored
 	}
-	if e.changed == t.b.epoch {
-		g.markDirty(pos, t.b.epoch)
+	if e.changed > t.b.captured {
+		g.markDirty(pos, t.b.captured)
 	}
 
 	// The entry must be live by now: storing its value may compact the arena, which moves only live keys.

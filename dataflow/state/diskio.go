@@ -117,7 +117,7 @@ func (t *Table) write(w *extentWriter) *extent {
 		return nil
 	}
 	t.counts.Written += int64(len(w.data))
-	x.place, x.walked = place, t.b.epoch-1
+	x.place, x.walked = place, t.b.captured
 	return x
 }
 
@@ -147,9 +147,10 @@ func (t *Table) writeEntries(g *group, m move) {
 			if i == done {
 				first = due
 			}
-			if e.changed == t.b.epoch {
+			if e.changed > t.b.captured {
 				changed++
 			}
+			c.newest = max(c.newest, e.changed)
 			c.nextOrder = max(c.nextOrder, due.Order+1)
 		}
 

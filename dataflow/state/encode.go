@@ -29,11 +29,12 @@ func (t *Table) capture(full bool) {
 	t.log.freeze()
 	for i, g := range t.owned {
 		g.plan = t.planOf(i, t.b.captures, full)
-		g.frozen = full || g.hasChanges(t.b.epoch)
+		g.frozen = full || g.hasChanges(t.b.captured)
 		g.captured, g.dirty = g.dirty, g.captured[:0]
+		g.committed, g.again = 0, nil
 		g.cursor, g.run, g.runBegun = 0, run{}, false
 		// If most entries have changed, a walk through all is faster, because it goes in the order of memory.
-		isDelta := g.plan.since == g.plan.upto-1 && g.plan.replaces == 0
+		isDelta := g.plan.since == t.b.captured && g.plan.replaces == 0
 		g.walksChanged = isDelta && len(g.captured) <= g.len()/2
 		g.blockBytes = blockBytes.Get()
 		if t.encodedBytes(g) > 16*LargeBlockBytes {
@@ -50,11 +51,13 @@ func (t *Table) capture(full bool) {
 // turns evenly, because a subtask does not have all groups.
 func (t *Table) planOf(index int, seq uint32, full bool) plan {
 	g := t.owned[index]
+	p := plan{since: t.b.captured, upto: t.b.epoch, previous: t.b.captured, first: seq}
 	if g.leaves && !full && len(g.runs) > 0 {
-		return plan{since: g.deltaSince(t.b.epoch), upto: t.b.epoch}
+		p.since = g.deltaSince(p.previous)
+		return p
 	}
-	p := choosePlan(g.runs, t.b.epoch, (uint32(index)+seq)%uint32(fanIn.Get()) == 0, t.encodedBytes(g))
-	p.since = min(p.since, g.deltaSince(t.b.epoch))
+	p = choosePlan(g.runs, p, (uint32(index)+seq)%uint32(fanIn.Get()) == 0, t.encodedBytes(g))
+	p.since = min(p.since, g.deltaSince(p.previous))
 	// Only a base lets the group forget its deletions, and shows that it has become empty.
 	deletions := g.deleted.len() + g.deleted.onDisk
 	if full || deletions > g.count()+maxDeletions.Get() || deletions > 0 && g.count() == 0 && g.young == 0 {
@@ -68,13 +71,13 @@ func (t *Table) encodedBytes(g *group) int {
 	return int(float64(g.count()) * t.putSize.mean(guessedPut))
 }
 
-// deltaSince returns the epoch after which the changes have happened that no completed run has. Epoch is the one that
-// the next run ends.
-func (g *group) deltaSince(epoch uint32) uint32 {
+// deltaSince returns the epoch after which the changes have happened that no completed run has. Captured is the epoch
+// of the last capture.
+func (g *group) deltaSince(captured uint32) uint32 {
 	if g.isBehind {
 		return max(g.storedEpoch, epochRestored)
 	}
-	return epoch - 1
+	return captured
 }
 
 // capturedEntries returns about how many entries have changed between the last completed capture and the one in
@@ -86,11 +89,11 @@ func (g *group) capturedEntries() int {
 	return len(g.captured) + g.cold.captured
 }
 
-// hasChanges reports whether the group has changed since the last capture, or has entries that no run has yet. Epoch is
-// the current epoch.
-func (g *group) hasChanges(epoch uint32) bool {
+// hasChanges reports whether the group has changed since the last capture, or has entries that no run has yet. Captured
+// is the epoch of that capture.
+func (g *group) hasChanges(captured uint32) bool {
 	return g.attached || g.isBehind || len(g.dirty) > 0 || g.young > 0 || g.cold != nil && g.cold.changed > 0 ||
-		g.deleted.countAfter(epoch-1) > 0
+		g.deleted.countAfter(captured) > 0
 }
 
 // isPending reports whether the capture in progress must still encode the entry at pos.
@@ -373,12 +376,12 @@ func (t *Table) abort() {
 	for _, g := range t.owned {
 		for _, pos := range g.captured {
 			p := g.meta(int(pos))
-			if p.live() && p.changed == g.plan.upto {
+			if p.live() && p.changed > g.plan.previous && p.changed <= g.plan.upto {
 				p.changed = t.b.epoch
 				g.dirty = append(g.dirty, pos)
 			}
 		}
-		for j := g.deleted.after(g.plan.upto - 1); j < g.deleted.len(); j++ {
+		for j := g.deleted.after(g.plan.previous); j < g.deleted.len(); j++ {
 			g.deleted.epochs[j] = t.b.epoch
 		}
 		g.isBehind = g.cold != nil

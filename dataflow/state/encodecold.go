@@ -83,5 +83,5 @@ func (c *cold) forgetEpochs() {
 			x.isForeign, x.newest, x.walked = true, epochRestored, 0
 		}
 	}
-	c.changed, c.captured = 0, 0
+	c.changed, c.captured, c.newest = 0, 0, epochRestored
 }

@@ -222,7 +222,7 @@ func (t *Table) rebuild(g *group, entries int) {
 		t.retireRows(&g.rows)
 	}
 	g.rows, g.cursor = r, 0
-	g.dirty, g.captured = remap(g.dirty, moved), remap(g.captured, moved)
+	g.remapLists(moved)
 	t.moves++
 }
 

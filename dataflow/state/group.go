@@ -20,8 +20,11 @@ type group struct {
 	sinceTick int
 	outside   struct{ entries, bytes int } // memory behind the pointers of the entries that have been measured
 
-	dirty   []uint32 // positions of entries that have changed in the current epoch; may repeat a position
-	deleted deletions
+	dirty []uint32 // positions of entries that have changed since the last capture; may repeat a position
+	// The entries of the current epoch are among dirty[committed:] and again; see commit.go.
+	committed int
+	again     []uint32
+	deleted   deletions
 
 	// These fields are for the capture in progress.
 	frozen       bool     // the capture has not yet written all entries of its run
@@ -51,7 +54,7 @@ type group struct {
 	leaves bool
 }
 
-// A meta says in which epochs an entry was last changed and saved. An epoch is the time between two captures, and a
+// A meta says in which epochs an entry was last changed and saved. Each capture and each commit ends an epoch, and a
 // capture has the number of the epoch that it ends.
 type meta struct {
 	changed uint32 // epoch of the last change
@@ -73,18 +76,25 @@ func (p *meta) markSaved(at uint32) { p.saved = p.saved&^epochMask | at | flagSt
 
 // markDirty adds pos to the list of changed positions. Short-lived entries, such as short windows, reuse positions,
 // which the list then has more than once. So that it does not grow without limit, it is rebuilt from the entries when
-// it has about twice as many positions as the group.
-func (g *group) markDirty(pos int, epoch uint32) {
+// it has about twice as many positions as the group. Captured is the epoch of the last capture.
+func (g *group) markDirty(pos int, captured uint32) {
 	if len(g.dirty) < 2*g.len()+64 {
 		g.dirty = append(g.dirty, uint32(pos))
 		return
 	}
-	g.dirty = g.dirty[:0]
+	g.dirty, g.committed = g.dirty[:0], 0
 	for i := range g.len() {
-		if p := g.meta(i); p.live() && p.changed == epoch {
+		if p := g.meta(i); p.live() && p.changed > captured {
 			g.dirty = append(g.dirty, uint32(i))
 		}
 	}
+}
+
+// remapLists applies remap to all lists of the group.
+func (g *group) remapLists(moved []uint32) {
+	earlier, later := remap(g.dirty[:g.committed], moved), remap(g.dirty[g.committed:], moved)
+	g.dirty, g.committed = append(earlier, later...), len(earlier)
+	g.captured, g.again = remap(g.captured, moved), remap(g.again, moved)
 }
 
 // remap converts a list of positions after a group was rebuilt, and drops the positions of deleted entries. For each

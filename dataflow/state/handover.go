@@ -80,7 +80,7 @@ func (t *Table) appendChanged(block []byte, g *group, since uint32) (_ []byte, e
 // encodeChanges returns a block with the deletions and changes since the last completed capture.
 func (t *Table) encodeChanges(g *group) (block []byte, err error) {
 	block = t.newBlock(g.capturedEntries())
-	since := g.deltaSince(g.plan.upto)
+	since := g.deltaSince(g.plan.previous)
 	t.eachDeletion(g, since, math.MaxUint32, func(key []byte) { block = append(append(block, kindDelete), key...) })
 	if g.cold != nil {
 		return t.appendChanged(block, g, since)

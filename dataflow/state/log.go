@@ -293,6 +293,13 @@ func (l *Log) drain() {
 	l.chunks, l.spare, l.contents = nil, nil, arena{}
 }
 
+// ageAll lets all entries age, and keeps the memory for the next ones. L may be nil.
+func (l *Log) ageAll() {
+	for l != nil && len(l.chunks) > 0 {
+		l.ageChunk()
+	}
+}
+
 // drainLogs drains the logs of all tables, and reports whether they had memory.
 func (b *Backend) drainLogs() (had bool) {
 	for _, t := range b.tables {

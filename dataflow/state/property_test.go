@@ -166,6 +166,12 @@ type trial[V any] struct {
 	frozen map[uint16]V // expected entries of the capture in progress; nil if there is none
 	into   *tray
 	stats  map[string]int
+
+	mayCommit  bool
+	isBlocking bool         // no commit overlaps the capture in progress
+	log        [][]byte     // the changes since the latest checkpoint in store
+	cut        int          // how many of them precede the capture in progress
+	committed  map[uint16]V // expected entries after all of them
 }
 
 func newTrial[V any](t *testing.T, seed uint64, v mutable[V], spills bool) *trial[V] {
@@ -235,7 +241,50 @@ func (x *trial[V]) sweep() {
 	})
 }
 
+// commit logs the changes, unless only a checkpoint may follow.
+func (x *trial[V]) commit() {
+	if !x.mayCommit {
+		return
+	}
+	limit := 1 << 20
+	if x.r.IntN(30) == 0 {
+		limit = x.r.IntN(200)
+	}
+	all, ok, err := x.b.Commit(limit)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	if x.mayCommit = ok; !ok {
+		x.stats["declined"]++
+		return
+	}
+	for _, c := range all {
+		x.log = append(x.log, c.Data)
+	}
+	x.committed = x.copyOf(x.want)
+	x.stats[fmt.Sprint("commit, capturing ", x.frozen != nil)]++
+}
+
+// fold makes a checkpoint of the log.
+func (x *trial[V]) fold() {
+	var r Replay
+	for _, data := range x.log {
+		if err := r.Add(data); err != nil {
+			x.t.Fatal(err)
+		}
+	}
+	if len(x.log) > 0 {
+		x.store.publish(slices.Collect(r.Blocks()))
+		x.saved = x.committed
+		x.stats["fold"]++
+	}
+	x.log, x.mayCommit = nil, false
+}
+
 func (x *trial[V]) capture() {
+	x.mayCommit = x.mayCommit && x.r.IntN(3) > 0
+	x.commit()
+	x.cut, x.isBlocking = len(x.log), !x.mayCommit
 	full := x.r.IntN(20) == 0
 	x.into = &tray{}
 	var sink Sink = x.into
@@ -271,6 +320,7 @@ func (x *trial[V]) complete() {
 	x.store.schema = x.b.Schemas()[0]
 	x.b.Complete()
 	x.saved, x.frozen = x.frozen, nil
+	x.log, x.mayCommit = x.log[x.cut:], x.mayCommit || x.isBlocking
 	x.account()
 }
 
@@ -351,6 +401,7 @@ func (x *trial[V]) restore() {
 	if x.store.schema.State == "" {
 		return
 	}
+	x.fold()
 	x.b.Release()
 	x.b, x.table = x.open(AllGroups(x.groups), &x.store)
 	x.want, x.frozen = x.copyOf(x.saved), nil
@@ -437,6 +488,10 @@ func (x *trial[V]) mutate() {
 
 func (x *trial[V]) step() {
 	x.mutate()
+	if x.r.IntN(3) == 0 {
+		x.commit()
+		x.mutate()
+	}
 	switch n := x.r.IntN(100); {
 	case x.frozen == nil && n < 50:
 		x.capture()
@@ -462,7 +517,10 @@ func runTrials[V any](t *testing.T, seeds, steps int, v mutable[V], spills bool)
 			t.Logf("the last seed was %d", seed)
 		}
 	}()
-	kinds := []string{"replaces -1", "replaces 0", "replaces 1", "abort", "restore", "move"}
+	kinds := []string{
+		"replaces -1", "replaces 0", "replaces 1", "abort", "restore", "move",
+		"declined", "fold", "commit, capturing true", "commit, capturing false",
+	}
 	isRare := func(k string) bool { return stats[k] < 5 }
 	// The order of maps changes the course of a seed, so a few seeds may not be enough for each kind.
 	for ; seed < uint64(seeds) || seed < 5*uint64(seeds) && slices.ContainsFunc(kinds, isRare); seed++ {

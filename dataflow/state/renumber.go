@@ -6,7 +6,7 @@ import (
 )
 
 // lastEpoch is the epoch at which a backend starts to count again. An entry has 30 bits for it, which last twelve days
-// at a thousand captures a second.
+// at a thousand commits a second.
 var lastEpoch = failpoint.NewThreshold("state.last-epoch", epochMask)
 
 var renumberPoint = failpoint.New("state.renumber")
@@ -23,5 +23,5 @@ func (b *Backend) renumber() {
 			t.forgetPast(g, false)
 		}
 	}
-	b.epoch = epochFirst
+	b.epoch, b.captured = epochFirst, epochRestored
 }

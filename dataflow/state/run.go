@@ -8,16 +8,19 @@ import (
 // before the capture. The first run of a group is its base, which has all entries. A restore reads the runs in order.
 type run struct {
 	since    uint32
+	first    uint32 // number of the first capture whose changes it has
 	bytes    int
 	puts     int // entries, without deletions
 	outdated int // puts whose keys have changed or were deleted later
-	tier     int // 0 for the changes of one epoch; see fanIn
+	tier     int // 0 for the changes of one capture; see fanIn
 }
 
 // A plan describes the run that a capture writes for a group.
 type plan struct {
 	since    uint32 // the run has the entries that changed after this epoch
 	upto     uint32 // and not after this epoch, which the capture ends
+	previous uint32 // the epoch that the capture before has ended
+	first    uint32 // as in run
 	replaces int    // how many of the latest runs the new run replaces, or All
 	tier     int
 }
@@ -45,7 +48,7 @@ var minBase = failpoint.NewThreshold("state.min-base", 16<<10)
 // listedRunBytes is about what a run adds to each manifest.
 var listedRunBytes = failpoint.NewThreshold("state.listed-run-bytes", 64)
 
-// choosePlan decides which entries a capture writes for a group:
+// choosePlan decides which entries a capture writes for a group, given the plan p of a plain delta:
 //
 //   - all of them, as a new base, if more than half of the stored bytes are out of date, or if the group is small
 //     and manifests have spent more bytes on listing its runs than a base takes;
@@ -57,8 +60,7 @@ var listedRunBytes = failpoint.NewThreshold("state.listed-run-bytes", 64)
 //
 // IsTurn is true for one group in fanIn, and for another one at each capture. The other groups wait longer before they
 // write a base or merge runs, so that this work is spread over captures.
-func choosePlan(runs []run, epoch uint32, isTurn bool, live int) plan {
-	p := plan{since: epoch - 1, upto: epoch}
+func choosePlan(runs []run, p plan, isTurn bool, live int) plan {
 	if len(runs) == 0 {
 		p.since, p.replaces = 0, All
 		return p
@@ -69,7 +71,7 @@ func choosePlan(runs []run, epoch uint32, isTurn bool, live int) plan {
 		stored += r.bytes
 	}
 	live = max(live, runs[0].bytes)
-	isDearToList := live < minBase.Get() && listingCost(runs, epoch) > int64(live)
+	isDearToList := live < minBase.Get() && listingCost(runs, p.first) > int64(live)
 	live = max(live, minBase.Get())
 	heavy := stored > 2*live || len(runs) > maxTiers*fanIn.Get()+stored/BlockBytes
 	if isDearToList || heavy && (isTurn || stored > 3*live) {
@@ -86,16 +88,17 @@ func choosePlan(runs []run, epoch uint32, isTurn bool, live int) plan {
 			return p
 		}
 		p.replaces += same
-		p.since = runs[len(runs)-p.replaces].since
+		oldest := runs[len(runs)-p.replaces]
+		p.since, p.first = oldest.since, oldest.first
 		p.tier++
 	}
 }
 
-// listingCost estimates the bytes that the manifests up to an epoch have spent on the runs after the base. Writing a
+// listingCost estimates the bytes that the manifests up to a capture have spent on the runs after the base. Writing a
 // base once these exceed its size is the ski rental rule: it costs at most twice as much as the best choice.
-func listingCost(runs []run, epoch uint32) (bytes int64) {
+func listingCost(runs []run, capture uint32) (bytes int64) {
 	for _, r := range runs[1:] {
-		bytes += int64(epoch-r.since) * int64(listedRunBytes.Get())
+		bytes += int64(capture+1-r.first) * int64(listedRunBytes.Get())
 	}
 	return bytes
 }
@@ -117,10 +120,9 @@ func worthMerging(runs []run, tier int) int {
 	return worth
 }
 
-// next returns the list of a group's runs after run r, which follows the plan, is complete. It sets since and tier of
-// r.
+// next returns the list of a group's runs after run r, which follows the plan, is complete.
 func (p plan) next(runs []run, r run) []run {
-	r.since, r.tier = p.since, p.tier
+	r.since, r.first, r.tier = p.since, p.first, p.tier
 	if p.replaces == All {
 		return append(runs[:0], r)
 	}

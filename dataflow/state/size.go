@@ -44,7 +44,7 @@ func (t *Table) sizes() (next, all int64) {
 	size := t.putSize.mean(guessedPut)
 	puts, deletions := 0, 0
 	for i, g := range t.owned {
-		if !t.schemaChanged && !g.hasChanges(t.b.epoch) {
+		if !t.schemaChanged && !g.hasChanges(t.b.captured) {
 			continue
 		}
 		p := t.planOf(i, t.b.captures+1, t.schemaChanged)
@@ -191,7 +191,7 @@ func (t *Table) entryMemory() (bytes int64) {
 
 // groupMemory is entryMemory for one group.
 func (t *Table) groupMemory(g *group) int64 {
-	n := g.rows.memory() + g.index.memory() + 4*(cap(g.dirty)+cap(g.captured))
+	n := g.rows.memory() + g.index.memory() + 4*(cap(g.dirty)+cap(g.again)+cap(g.captured))
 	mean := t.outside.mean.mean(0)
 	outside := float64(g.live) * mean
 	if m := g.outside; t.spills && m.entries > 0 { // entries may have grown since, which the samples show

@@ -219,7 +219,7 @@ func (t *Table) group(hash uint64) *group {
 // markAdded records that the entry at pos is new.
 func (t *Table) markAdded(g *group, pos int) {
 	*g.meta(pos) = meta{t.b.epoch, (t.b.epoch - 1) | flagLive} // saved may be any earlier epoch
-	g.markDirty(pos, t.b.epoch)
+	g.markDirty(pos, t.b.captured)
 }
 
 // markChanged records that the entry at pos is about to change. If a capture still needs the entry, it is encoded
@@ -233,8 +233,13 @@ func (t *Table) markChanged(g *group, pos int) {
 	}
 	p := g.meta(pos)
 	g.outdate(p.changed)
+	isListed := p.changed > t.b.captured && !t.isScratch // no commit empties the lists of a scratch table
 	p.changed = t.b.epoch
-	g.markDirty(pos, t.b.epoch)
+	if isListed {
+		g.again = append(g.again, uint32(pos))
+	} else {
+		g.markDirty(pos, t.b.captured)
+	}
 }
 
 // prepareRead is called before a step gets a value to read. It encodes the entry if a capture still needs it and a copy
