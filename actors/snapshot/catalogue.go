@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
@@ -22,9 +23,35 @@ const numberGap = 1 << 20
 // catalogue lists the checkpoints in the directory and the highest numbers ever taken. It is stored, so its fields
 // keep their names. Its entries are never changed in place, so copies of a catalogue may share them.
 type catalogue struct {
-	generation Generation
-	checkpoint uint64 // highest number ever taken
-	entries    []Info // oldest first
+	generation  Generation
+	checkpoint  uint64           // highest number ever taken
+	entries     []Info           // oldest first
+	logs        []commitlog.Base // the commit logs that are not cut, oldest first
+	hasLocalLog bool             // [Log.IsLocal] of the last one
+}
+
+// catalogueWithCommitLog is the stored form of a catalogue with logs. A release that does not know them would repeat
+// their output. It cannot convert this field to its own of the same name, and so refuses the directory.
+type catalogueWithCommitLog struct{ entries catalogue }
+
+func (c *catalogue) write(d volume.Disk, dir string) error {
+	path := filepath.Join(dir, catalogueName)
+	if len(c.logs) > 0 {
+		return writeRecord(d, path, &catalogueWithCommitLog{*c})
+	}
+	return writeRecord(d, path, c)
+}
+
+func (c *catalogue) read(d volume.Disk, dir string) error {
+	b, err := d.ReadFile(filepath.Join(dir, catalogueName))
+	if err != nil {
+		return err
+	}
+	var with catalogueWithCommitLog
+	if err = DecodeRecord(b, c); errors.Is(err, ErrFormat) && DecodeRecord(b, &with) == nil {
+		*c, err = with.entries, nil
+	}
+	return err
 }
 
 // find returns the index of a checkpoint in entries, or -1.
@@ -60,7 +87,7 @@ func (s *Store) saveCatalogue(next catalogue, m *Manifest) error {
 			return err
 		}
 	}
-	if err := writeRecord(s.cfg.disk, filepath.Join(s.cfg.Dir, catalogueName), &next); err != nil {
+	if err := next.write(s.cfg.disk, s.cfg.Dir); err != nil {
 		return err
 	}
 	if err := s.cfg.disk.SyncDir(s.cfg.Dir); err != nil {
@@ -101,10 +128,10 @@ func (s *Store) checkDir() error {
 }
 
 // readCatalogue reads the catalogue into the index. If the catalogue is damaged, it makes a new one from the manifests
-// with the given numbers.
-func (s *Store) readCatalogue(manifests []uint64) error {
+// and logs with the given numbers.
+func (s *Store) readCatalogue(manifests, logs []uint64) error {
 	path, x := filepath.Join(s.cfg.Dir, catalogueName), &s.index
-	err := readRecord(s.cfg.disk, path, &x.catalogue)
+	err := x.catalogue.read(s.cfg.disk, s.cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) && len(manifests)+len(x.volumes)+len(x.unreadable) == 0 {
 		return nil // a fresh directory
 	}
@@ -125,6 +152,9 @@ func (s *Store) readCatalogue(manifests []uint64) error {
 		x.catalogue.entries = append(x.catalogue.entries, m.Info)
 		x.catalogue.generation = max(x.catalogue.generation, m.Generation)
 		x.catalogue.checkpoint = id
+		if m.Log != nil && slices.Contains(logs, id) {
+			x.catalogue.logs, x.catalogue.hasLocalLog = append(x.catalogue.logs, m.LogBase()), m.Log.IsLocal
+		}
 	}
 	x.catalogue.generation += numberGap
 	x.catalogue.checkpoint += numberGap
@@ -168,6 +198,7 @@ func (s *Store) begin(ctx context.Context, g Generation, mayRepeat bool) (began 
 	}
 
 	s.owner = next.generation
+	s.log.Close()
 	s.index.Lock()
 	defer s.index.Unlock()
 	s.index.isGuessed = false

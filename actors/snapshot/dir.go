@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
@@ -46,6 +47,14 @@ func ReplicateDir(dir string, to Replica) (err error) {
 	defer wrap(&err, "copy state directory %s", dir)
 	d := volume.Disk{Replicas: &volume.Replicas{Root: dir}}
 	names, err := d.List(dir)
+	if err != nil {
+		return err
+	}
+
+	c, err := readCatalogueIn(d, dir)
+	if err == nil {
+		err = commitlog.Send(d, dir, c.logs, to)
+	}
 	if err != nil {
 		return err
 	}

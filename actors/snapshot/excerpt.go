@@ -112,7 +112,9 @@ func (m *Manifest) Excerpts(hosts map[string]string, preferred []string) map[str
 		if own := segments[store]; own != nil {
 			task.States = own.Tasks[0].States
 		}
-		all[host] = &Manifest{Info: m.Info, Flow: excerptPrefix + m.Flow, Tasks: []TaskSnapshot{task}, Excerpt: x}
+		all[host] = &Manifest{
+			Info: m.Info, Flow: excerptPrefix + m.Flow, Tasks: []TaskSnapshot{task}, Excerpt: x, Log: m.Log,
+		}
 	}
 	return all
 }

@@ -45,7 +45,9 @@ func (s *Store) Export(ctx context.Context, id uint64, to io.Writer) (err error)
 // WriteArchive writes the archive of a checkpoint whose segments may be in several stores. It calls read for each, in
 // the order of the manifest. The directory that [Import] makes of the archive has the identity state.
 func WriteArchive(ctx context.Context, to io.Writer, state string, m *Manifest, read func(Ref) ([]byte, error)) error {
-	b, err := EncodeRecord(&exported{Identity{m.Flow, state}, plain(*m)})
+	first := exported{Identity{m.Flow, state}, plain(*m)}
+	first.Manifest.Log = nil
+	b, err := EncodeRecord(&first)
 	if err == nil {
 		_, err = to.Write(append(binary.BigEndian.AppendUint64(nil, uint64(len(b))), b...))
 	}

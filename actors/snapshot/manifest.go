@@ -179,6 +179,8 @@ type Manifest struct {
 	LoweredTo string
 	// Excerpt is nil unless the manifest has only the part of one host; see excerpt.go.
 	Excerpt *Excerpt
+	// Log is nil unless commits may follow the checkpoint; see log.go.
+	Log *Log
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

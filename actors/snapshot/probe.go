@@ -14,7 +14,7 @@ func (s *Store) Probe(g Generation, checkpoint uint64) error {
 	if err := s.checkOwner(g); err != nil {
 		return err
 	}
-	if s.Health().IsDamaged(checkpoint) {
+	if s.Health().IsDamaged(checkpoint) || s.logDamaged.Load() != nil {
 		return ErrDamagedSegment
 	}
 	if _, err := os.Stat(s.manifestPath(checkpoint)); err != nil {

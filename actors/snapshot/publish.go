@@ -38,7 +38,11 @@ func (s *Store) Publish(m *Manifest) (err error) {
 
 	stored := *m
 	stored.Release = thisRelease
-	if err := s.saveManifest(&stored); err != nil {
+	next := s.catalogue()
+	if err := s.startLog(m, &next); err != nil {
+		return err
+	}
+	if err := s.saveManifest(next, &stored); err != nil {
 		return err
 	}
 
@@ -63,7 +67,7 @@ func (s *Store) Replace(g Generation, m *Manifest) (err error) {
 	if err := s.checkOwner(g); err != nil {
 		return err
 	}
-	return s.saveManifest(m)
+	return s.saveManifest(s.catalogue(), m)
 }
 
 // MakeSavepoint turns a retained checkpoint into a savepoint, which stays until it is deleted.
@@ -80,13 +84,12 @@ func (s *Store) MakeSavepoint(id uint64, label string) (err error) {
 		return err
 	}
 	m.Kind, m.Label = Savepoint, label
-	return s.saveManifest(m)
+	return s.saveManifest(s.catalogue(), m)
 }
 
-// saveManifest stores a manifest and lists it in the catalogue. It replaces the manifest that the checkpoint may have
-// already. The caller holds mu.
-func (s *Store) saveManifest(m *Manifest) error {
-	next := s.catalogue()
+// saveManifest stores a manifest and lists it in the next catalogue. It replaces the manifest that the checkpoint may
+// have already. The caller holds mu.
+func (s *Store) saveManifest(next catalogue, m *Manifest) error {
 	next.entries = slices.Clone(next.entries)
 	byID := func(e Info, id uint64) int { return cmp.Compare(e.ID, id) }
 	i, listed := slices.BinarySearchFunc(next.entries, m.ID, byID)

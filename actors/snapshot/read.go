@@ -28,6 +28,9 @@ func (s *Store) Latest(checkOthers func(*Manifest) error) (*Manifest, []Damage, 
 	s.index.Lock()
 	entries, damage := s.index.catalogue.entries, slices.Clone(s.index.catalogueDamage)
 	s.index.Unlock()
+	if d := s.logDamaged.Load(); d != nil {
+		damage = append(damage, *d)
+	}
 
 	for _, e := range slices.Backward(entries) {
 		m, err := s.refuseExcerpt(s.loadWhole(e.ID))

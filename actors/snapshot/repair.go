@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
@@ -37,6 +38,8 @@ type Source interface {
 	Manifest(ctx context.Context, id uint64) (*Manifest, error)
 	// Segments yields the segments of m in their order, and ends after an error.
 	Segments(ctx context.Context, m *Manifest) iter.Seq2[[]byte, error]
+	// Log returns an intact copy of a file of a commit log.
+	Log(ctx context.Context, base commitlog.Base) (*commitlog.File, error)
 }
 
 // ErrNoCopy is the error of a [Source] whose replicas have all answered that they lack something.
@@ -98,7 +101,7 @@ func (s *Store) Maintain(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("could not repair the stored state; trying again", "err", err)
 		}
-		if err != nil || s.Health().IsGrave() { // a node with a replica may come back
+		if err != nil || s.Health().IsGrave() || s.logDamaged.Load() != nil { // a node with a replica may come back
 			retry = time.After(pause)
 		}
 	}
@@ -123,6 +126,9 @@ func (s *Store) Repair(ctx context.Context) (err error) {
 	}
 	found := s.repairs.found.Load()
 	if from := s.repairs.source.Load(); from != nil {
+		if why := s.repairLogs(ctx, from); !errors.Is(why, ErrNoCopy) {
+			err = why
+		}
 		for _, id := range slices.Backward(s.Health().All) {
 			if why := s.refetch(ctx, from, id); !errors.Is(why, ErrNoCopy) && s.isRetained(id) {
 				err = errors.Join(err, why)

@@ -27,10 +27,10 @@ type Replica = volume.Replica
 // Another call with the same replica compares the copy with the directory and repairs it.
 func (s *Store) AddReplica(r Replica) (err error) {
 	defer wrap(&err, "copy state directory %s", s.cfg.Dir)
-	s.replicas.Remove(r)
+	s.RemoveReplica(r)
 	defer func() {
 		if err != nil {
-			s.replicas.Remove(r)
+			s.RemoveReplica(r)
 			err = cmp.Or(s.checkRepaired(), err)
 		}
 	}()
@@ -42,15 +42,26 @@ func (s *Store) AddReplica(r Replica) (err error) {
 		return err
 	}
 
+	if err := s.addToLog(r); err != nil {
+		return err
+	}
+
 	// Changes that became durable here before Require were acknowledged without the replica. The second Sync waits
 	// for them. It is short, because the first one has waited for the bulk of the data.
 	s.replicas.Require(r)
 	return r.Sync()
 }
 
+// addToLog sends the commit logs to a replica. Each commit waits for it from then on.
+func (s *Store) addToLog(r Replica) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.log.AddReplica(r, s.catalogue().logs)
+}
+
 // checkRepaired returns a [Damage] if a new replica would lack something that the store may yet get back.
 func (s *Store) checkRepaired() error {
-	if !s.repairs.isDue() && s.Health().Latest == 0 && len(s.unevacuated()) == 0 {
+	if !s.repairs.isDue() && s.Health().Latest == 0 && len(s.unevacuated()) == 0 && s.logDamaged.Load() == nil {
 		return nil
 	}
 	return Damage{Path: s.cfg.Dir, Err: errors.New("it is damaged, and not repaired yet")}
@@ -58,7 +69,10 @@ func (s *Store) checkRepaired() error {
 
 // RemoveReplica stops sending changes to a replica. It returns when no call waits for the replica, which the caller may
 // then close. It does nothing if the store does not use the replica.
-func (s *Store) RemoveReplica(r Replica) { s.replicas.Remove(r) }
+func (s *Store) RemoveReplica(r Replica) {
+	s.log.RemoveReplica(r)
+	s.replicas.Remove(r)
+}
 
 // syncReplicas returns when everything that is durable here is durable in all replicas, too.
 func (s *Store) syncReplicas() (err error) {
@@ -77,7 +91,7 @@ func (s *Store) copyTo(r Replica) error {
 	if err := s.repairRecords(); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.verifyManifests(), s.checkRepaired()); err != nil {
+	if err := cmp.Or(s.verifyManifests(), s.verifyLogs(), s.checkRepaired()); err != nil {
 		return err
 	}
 	s.replicas.Add(r)

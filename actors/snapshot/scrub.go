@@ -42,7 +42,11 @@ func (r Rate) Pause(ctx context.Context, bytes int64) error {
 func (s *Store) Scrub(ctx context.Context, rate Rate) (err error) {
 	defer wrap(&err, "verify state directory %s", s.origin)
 	s.mu.Lock()
-	err = s.repairRecords()
+	if err = s.repairRecords(); err == nil {
+		if why := s.verifyLogs(); volume.FailedIO(why) {
+			err = why
+		}
+	}
 	s.mu.Unlock()
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
@@ -175,6 +179,9 @@ func (s *Store) firstDamage() error {
 	defer x.Unlock()
 	if len(x.catalogueDamage) > 0 {
 		return x.catalogueDamage[0]
+	}
+	if d := s.logDamaged.Load(); d != nil {
+		return *d
 	}
 	for _, e := range slices.Backward(x.catalogue.entries) {
 		if err := x.damaged[e.ID]; err != nil {

@@ -9,7 +9,7 @@ const staged = fetching - 1
 // refs. The copies are forgotten at the next Begin, Join or Publish, unless [Store.Replace] has saved a manifest that
 // names them.
 func (s *Store) Stage(g Generation, refs []Ref, data [][]byte) ([]Ref, error) {
-	w := Writer{store: s, generation: g, checkpoint: staged, positions: map[*trackedVolume]int64{}}
+	w := s.newStager(g)
 	refs = slices.Clone(refs)
 	for i := range refs {
 		r := &refs[i]
@@ -19,4 +19,9 @@ func (s *Store) Stage(g Generation, refs []Ref, data [][]byte) ([]Ref, error) {
 		}
 	}
 	return refs, w.Flush()
+}
+
+// newStager returns a writer of staged segments.
+func (s *Store) newStager(g Generation) *Writer {
+	return &Writer{store: s, generation: g, checkpoint: staged, positions: map[*trackedVolume]int64{}}
 }

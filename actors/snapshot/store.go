@@ -16,6 +16,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
@@ -69,7 +70,7 @@ const (
 
 // A Store holds the checkpoints of one flow in one directory. Its methods may be called by any goroutine.
 //
-// Locks are taken in the order collecting, mu, index.
+// Locks are taken in the order collecting, mu, the log, index.
 type Store struct {
 	cfg          Config
 	lock         *flock.Flock
@@ -81,6 +82,9 @@ type Store struct {
 	sealing      sync.WaitGroup // the previous active volume is being sealed
 	replicas     volume.Replicas
 	repairs      repairs
+	log          *commitlog.Log
+	pending      pendingChanges
+	logDamaged   atomic.Pointer[Damage] // nil unless a log is known to be damaged
 
 	collecting slowMutex // held while space is freed
 
@@ -112,9 +116,16 @@ func (s *Store) checkOwner(g Generation) error {
 	return nil
 }
 
+// IsOwner reports whether a generation has begun since the store was opened, and no later one.
+func (s *Store) IsOwner(g Generation) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.checkOwner(g) == nil
+}
+
 // Open opens a state directory and creates it if it does not exist. It repairs the volumes that a crash
-// left unsealed. Data that cannot be read is reported later, by [Store.Latest]. Open fails if the directory is
-// locked, belongs to another flow or holds files of other software.
+// left unsealed, and folds a local commit log. Data that cannot be read is reported later, by [Store.Latest]. Open
+// fails if the directory is locked, belongs to another flow or holds files of other software.
 func Open(cfg Config) (s *Store, err error) {
 	defer wrap(&err, "open state directory %s", cfg.Dir)
 	return open(cfg.withDefaults(), cfg.Dir)
@@ -132,8 +143,12 @@ func open(cfg Config, origin string) (*Store, error) {
 	s.repairs.wake, s.repairs.running = make(chan struct{}, 1), newSlowMutex()
 	s.cfg.disk.Replicas, s.cfg.disk.Damaged = &s.replicas, s.reportDamage
 
+	s.log = commitlog.New(s.cfg.disk, cfg.Dir)
 	if err := s.scan(); err != nil {
 		return nil, errors.Join(err, s.closeVolumes(), lock.Unlock())
+	}
+	if err := s.FoldLocalLog(); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
@@ -153,6 +168,7 @@ func (s *Store) Close() (err error) {
 	}
 
 	s.closed = true
+	s.log.Close()
 	s.sealing.Wait()
 	err = errors.Join(err, s.closeVolumes(), s.lock.Unlock())
 	if s.origin != s.cfg.Dir {
@@ -233,10 +249,10 @@ func (s *Store) scan() error {
 		return err
 	}
 
-	if err := s.readCatalogue(numbers(names, manifestPrefix)); err != nil {
+	if err := s.readCatalogue(numbers(names, manifestPrefix), numbers(names, commitlog.Prefix)); err != nil {
 		return err
 	}
-	return errors.Join(s.indexCheckpoints(), s.removeUnlistedManifests())
+	return errors.Join(s.indexCheckpoints(), s.removeUnlistedManifests(), s.removeUnlistedLogs())
 }
 
 // numbers returns, in ascending order, the numbers that follow prefix in names.

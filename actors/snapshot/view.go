@@ -113,7 +113,7 @@ func readListed(d volume.Disk, dir string) (all []*Manifest, err error) {
 
 // readCatalogueIn reads the catalogue of a directory. It returns an empty one if a flow has not begun there yet.
 func readCatalogueIn(d volume.Disk, dir string) (c catalogue, err error) {
-	err = readRecord(d, filepath.Join(dir, catalogueName), &c)
+	err = c.read(d, dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return c, err
 	}

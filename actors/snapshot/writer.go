@@ -98,14 +98,17 @@ func (w *Writer) wrap(err error) error {
 
 // Put stores a segment, which is durable after the next Flush. The writer owns data until it passes it to the release
 // function, or until Flush returns.
-func (w *Writer) Put(g Segment, data []byte) (Ref, error) {
+func (w *Writer) Put(g Segment, data []byte) (Ref, error) { return w.put(g, w.checkpoint, data) }
+
+// put is Put for a segment that belongs to the run of some checkpoint.
+func (w *Writer) put(g Segment, checkpoint uint64, data []byte) (Ref, error) {
 	if len(data) > MaxSegmentBytes {
 		return Ref{}, w.wrap(fmt.Errorf("step %q, state %q, key group %d: a segment of %d bytes is "+
 			"over the limit of %d", g.Step, g.State, g.KeyGroup, len(data), MaxSegmentBytes))
 	}
 
 	r := Ref{
-		Segment: g, Store: w.store.ID(), Generation: uint64(w.generation), Checkpoint: w.checkpoint,
+		Segment: g, Store: w.store.ID(), Generation: uint64(w.generation), Checkpoint: checkpoint,
 		Sequence: w.store.sequence.Add(1), Bytes: uint32(len(data)),
 		CRC: crc32.Checksum(data, castagnoli),
 	}

@@ -26,8 +26,7 @@ type Courier struct {
 	Store *snapshot.Store
 	Read  func(snapshot.Ref) ([]byte, error) // from the store or from a replica
 
-	seen  atomic.Value  // name of the owner object that the bucket has shown since the last failure
-	begun atomic.Uint64 // generation of the last download
+	seen atomic.Value // name of the owner object that the bucket has shown since the last failure
 }
 
 // Handle carries out a [message.PutPack], [message.BeginDownload] or [message.GetRange].
@@ -44,15 +43,11 @@ func (c *Courier) Handle(ctx context.Context, request any) (answer any, err erro
 	return nil, fmt.Errorf("%T is not a request to a courier", request)
 }
 
-// HasBegun reports whether a download has made a generation the owner of the store.
-func (c *Courier) HasBegun(g snapshot.Generation) bool { return c.begun.Load() == uint64(g) }
-
 // begin also frees the space of a download that was interrupted.
 func (c *Courier) begin(ctx context.Context, m message.BeginDownload) error {
 	if _, err := c.Store.Begin(ctx, m.Generation); err != nil {
 		return err
 	}
-	c.begun.Store(uint64(m.Generation))
 	for _, info := range c.Store.List() {
 		if slices.Contains(m.Kept, info.ID) {
 			continue

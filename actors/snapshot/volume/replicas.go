@@ -23,6 +23,9 @@ type Replica interface {
 	Sync() error
 }
 
+// ErrRetired is in the error of a replica that has failed while its successor is being made. [Replicas.Sync] ignores it.
+var ErrRetired = errors.New("the replica is being replaced")
+
 // Op is the operation of a change.
 type Op uint8
 
@@ -45,6 +48,11 @@ type Change struct {
 	Offset int64
 	Length int64 // of Body
 	Body   Body  // of Replace and Append; the replica closes it
+}
+
+// NewChange returns a change whose body is in memory. Several replicas may get it.
+func NewChange(op Op, path string, offset int64, body []byte) Change {
+	return Change{Op: op, Path: path, Offset: offset, Length: int64(len(body)), Body: memoryBody{bytes.NewReader(body)}}
 }
 
 // Body has the new bytes of a change. They can be read until Close, even if the file was changed or removed meanwhile.
@@ -118,7 +126,9 @@ func (s *Replicas) list() []Replica {
 // Sync returns when all changes so far are durable in all required replicas.
 func (s *Replicas) Sync() (err error) {
 	for _, result := range s.startSyncs() {
-		err = errors.Join(err, <-result)
+		if why := <-result; !errors.Is(why, ErrRetired) {
+			err = errors.Join(err, why)
+		}
 	}
 	return err
 }

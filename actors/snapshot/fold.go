@@ -1,0 +1,279 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/dataflow/state"
+)
+
+// To fold a log is to make an ordinary checkpoint of it, which has the number of its last commit. All other code reads
+// only checkpoints.
+
+var foldPoint = failpoint.New("snapshot.fold")
+
+// A LogEnd has the numbers of the last two records in a copy of a log. The base stands for missing ones.
+type LogEnd struct{ Previous, Last uint64 }
+
+// A Fold is the result of folding the log of one store, or of several.
+type Fold struct {
+	ID       uint64 // of the last commit; 0 if there is only a marker
+	Commit   Commit // that one, without changes, and with the Stores of all commits
+	Segments []FoldedSegment
+}
+
+// A FoldedSegment has changes of a subtask.
+type FoldedSegment struct {
+	Ref     Ref
+	Subtask int
+}
+
+// Add adds the fold of another store, up to the same commit.
+func (f *Fold) Add(other Fold) {
+	if len(f.Commit.Tasks) == 0 {
+		f.ID, f.Commit = other.ID, other.Commit
+	}
+	f.Segments = append(f.Segments, other.Segments...)
+}
+
+// readLog returns the files of a log. The error is a [Damage], unless the system has failed.
+func (s *Store) readLog(base commitlog.Base) ([]*commitlog.File, error) {
+	files, err := commitlog.Read(s.cfg.disk, s.cfg.Dir, base)
+	if err != nil && !volume.FailedIO(err) {
+		err = Damage{Path: s.origin, Err: fmt.Errorf("the commits after checkpoint %d: %w", base.Checkpoint, err)}
+	}
+	return files, err
+}
+
+// LogEnd returns the end of a log. A later generation must have begun, unless the store is a view.
+func (s *Store) LogEnd(base commitlog.Base) (LogEnd, error) {
+	files, err := s.readLog(base)
+	if s.noteLogDamage(err) {
+		s.AwaitRepair()
+		files, err = s.readLog(base)
+	}
+	return endOf(base, files), err
+}
+
+func endOf(base commitlog.Base, files []*commitlog.File) LogEnd {
+	end := LogEnd{base.Checkpoint, base.Checkpoint}
+	for _, f := range files {
+		for _, r := range f.Records {
+			end = LogEnd{end.Last, r.ID}
+		}
+	}
+	return end
+}
+
+// replay calls add with the changes of the commits up to a number. It returns their fold without segments.
+func replay(files []*commitlog.File, upto uint64, add func(Changes) error) (fold Fold, _ error) {
+	for _, f := range files {
+		if len(f.Records) == 0 {
+			break
+		}
+		d, err := decoderFor[Commit](f.Records[0].Data)
+		if err != nil {
+			return fold, fmt.Errorf("%w in the commit log; run the release that wrote it: %w", ErrFormat, err)
+		}
+		for _, r := range f.Records[1:] {
+			if r.ID > upto {
+				break
+			}
+			var c Commit
+			_, err := d.Decode(r.Data, &c)
+			for _, changes := range c.Changes {
+				err = cmp.Or(err, add(changes))
+			}
+			if err != nil {
+				return fold, fmt.Errorf("commit %d: %w", r.ID, err)
+			}
+			c.Changes, c.Stores = nil, append(c.Stores, fold.Commit.Stores...)
+			slices.Sort(c.Stores)
+			c.Stores = slices.Compact(c.Stores)
+			fold = Fold{ID: r.ID, Commit: c}
+		}
+	}
+	return fold, nil
+}
+
+// FoldLog stores the changes in the log of a store, which may be this one, up to a commit. The segments last as long as
+// the ones of [Store.Stage].
+func (s *Store) FoldLog(g Generation, from *Store, base commitlog.Base, upto uint64) (Fold, error) {
+	files, err := from.readLog(base)
+	if err != nil {
+		return Fold{}, err
+	}
+	if last := endOf(base, files).Last; last < upto {
+		return Fold{}, Damage{Path: from.origin, Err: fmt.Errorf("its commit log ends at %d, before %d", last, upto)}
+	}
+	return s.foldFiles(g, files, upto)
+}
+
+func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_ Fold, err error) {
+	defer wrap(&err, "fold the commit log up to number %d", upto)
+	type owner struct {
+		step, state string
+		subtask     int
+	}
+	var owners []owner
+	replays := map[owner]*state.Replay{}
+	fold, err := replay(files, upto, func(c Changes) error {
+		o := owner{c.Step, c.State, c.Subtask}
+		if replays[o] == nil {
+			replays[o], owners = &state.Replay{}, append(owners, o)
+		}
+		return replays[o].Add(c.Data)
+	})
+	if err != nil {
+		return fold, err
+	}
+
+	foldPoint.Hit()
+	w := s.newStager(g)
+	for _, o := range owners {
+		for b := range replays[o].Blocks() {
+			segment := Segment{Step: o.step, State: o.state, KeyGroup: uint16(b.Group), Kind: Delta, Entries: uint32(b.Entries)}
+			ref, err := w.put(segment, upto, b.Data)
+			if err != nil {
+				return fold, err
+			}
+			fold.Segments = append(fold.Segments, FoldedSegment{ref, o.subtask})
+		}
+		delete(replays, o)
+	}
+	return fold, w.Flush()
+}
+
+// Folded returns the checkpoint that a generation makes of m and the fold of its log up to a number.
+func (m *Manifest) Folded(g Generation, f Fold, upto uint64) (*Manifest, error) {
+	next := *m
+	next.Tasks, next.Log, next.CommittedOn = slices.Clone(m.Tasks), nil, ""
+	next.Generation, next.Kind, next.Label = g, Checkpoint, ""
+	if c := f.Commit; f.ID != 0 {
+		if len(c.Tasks) != len(m.Tasks) {
+			return nil, fmt.Errorf("commit %d has %d tasks, and checkpoint %d has %d", f.ID, len(c.Tasks), m.ID, len(m.Tasks))
+		}
+		next.ID, next.Created, next.Tasks = f.ID, c.Created, slices.Clone(c.Tasks)
+		next.Steps, next.PreviousOutputs = c.Steps, c.PreviousOutputs
+	}
+
+	type owner struct {
+		stateKey
+		subtask int
+	}
+	added := map[owner][]Ref{}
+	for _, s := range f.Segments {
+		o := owner{stateKey{s.Ref.Step, s.Ref.State}, s.Subtask}
+		added[o] = append(added[o], s.Ref)
+	}
+	for i := range next.Tasks {
+		t := &next.Tasks[i]
+		t.States = slices.Clone(m.Tasks[i].States)
+		for j := range t.States {
+			s := &t.States[j]
+			o := owner{stateKey{s.Step, s.State}, t.Subtask}
+			s.Segments = slices.Concat(s.Segments, added[o])
+			slices.SortStableFunc(s.Segments, func(a, b Ref) int { return cmp.Compare(a.KeyGroup, b.KeyGroup) })
+			delete(added, o)
+		}
+	}
+	for o := range added {
+		return nil, fmt.Errorf("commit %d changes state %q of step %q, which checkpoint %d lacks", f.ID, o.state, o.step, m.ID)
+	}
+
+	if next.ID < upto { // a marker follows, which says that sinks have committed
+		next = *next.Committed()
+		next.ID = upto
+	}
+	return &next, nil
+}
+
+// FoldLocalLog closes the log of a directory that needs no other one, and folds it. It leaves a damaged log as it is,
+// and [Store.Latest] reports that. No writer may use the store meanwhile.
+func (s *Store) FoldLocalLog() error {
+	c := s.catalogue()
+	if len(c.logs) == 0 || len(c.entries) == 0 || !c.hasLocalLog {
+		return nil
+	}
+	s.log.Close()
+	newest := c.entries[len(c.entries)-1]
+	if slices.Contains(c.logs, newest.LogBase()) {
+		err := s.foldAfter(newest)
+		if errors.As(err, new(Damage)) && !volume.FailedIO(err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.dropLogs(func(commitlog.Base) bool { return true })
+}
+
+// foldAfter publishes the fold of a local log, if that has a commit.
+func (s *Store) foldAfter(base Info) error {
+	m, err := s.loadManifest(base.ID)
+	if err != nil {
+		return err
+	}
+	files, err := s.readLog(base.LogBase())
+	if err != nil {
+		s.noteLogDamage(err)
+		return err
+	}
+	upto := uint64(0)
+	for _, f := range files {
+		if len(f.Records) > 1 {
+			upto = f.Last()
+		}
+	}
+	if upto == 0 {
+		return nil
+	}
+
+	g, err := s.Begin(context.Background(), 0)
+	if err != nil {
+		return err
+	}
+	fold, err := s.foldFiles(g, files, upto)
+	if err == nil {
+		m, err = m.Folded(m.Generation, fold, upto)
+	}
+	if err != nil {
+		return err
+	}
+	return s.Replace(g, m)
+}
+
+// LastCommit returns the manifest that the last commit after checkpoint m would have, or m if there is none. It opens
+// and locks nothing, so a flow may write to the directory meanwhile. The segments of the commits cannot be read.
+func LastCommit(dir string, m *Manifest) (*Manifest, error) {
+	if m.Log == nil {
+		return m, nil
+	}
+	files, err := commitlog.Read(volume.Disk{}, dir, m.LogBase())
+	if err != nil {
+		return m, err
+	}
+	var segments []FoldedSegment
+	fold, err := replay(files, math.MaxUint64, func(c Changes) error {
+		s := FoldedSegment{Ref{Segment: Segment{Step: c.Step, State: c.State, Kind: Delta, Entries: 1}}, c.Subtask}
+		if !slices.Contains(segments, s) {
+			segments = append(segments, s)
+		}
+		return nil
+	})
+	if err != nil || len(fold.Commit.Tasks) == 0 {
+		return m, err
+	}
+	fold.Segments = segments
+	return m.Folded(m.Generation, fold, fold.ID)
+}
