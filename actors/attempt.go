@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
+	"github.com/flyball-stream/flyball/actors/internal/commits"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
@@ -55,7 +56,7 @@ func newAttempt(j *Job, order message.Deploy, p *plan.Plan) *attempt {
 	a.current.Store(&order.Hosts)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.restarting, a.requestRestart = context.WithCancel(context.Background())
-	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1)}
+	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1), log: commits.NewWriter(j.host.AskEach)}
 	a.checkpoints.uploads = j.bucket.NewUploader(bucket.Attempt{
 		Ctx: a.ctx, Generation: order.Generation, Began: a.began, Go: a.goroutines.Go,
 		NotifySources: a.checkpoints.notifySources,
@@ -136,7 +137,7 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 		}
 	})
 
-	answers, err := a.askEach(ctx, a.order.Hosts, func(name string) any { return restore.OrderFor(name, a.order, a.plan) })
+	answers, err := a.job.host.AskEach(ctx, a.order.Hosts, func(name string) any { return restore.OrderFor(name, a.order, a.plan) })
 	if err != nil {
 		return start, 0, err
 	}
@@ -152,6 +153,9 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 		next = max(next, d.Next)
 	}
 
+	if m := a.order.Restored; hasSharedLog(m) { // a store that is away may have its marker
+		next = max(next, m.ID+2)
+	}
 	a.checkpoints.ownStores = maps.Clone(start.Stores)
 	for store, name := range a.job.located.hosts {
 		if _, ok := start.Stores[store]; !ok { // only a replica has this part of the state
@@ -169,7 +173,7 @@ func (a *attempt) lead(stop context.Context, start message.Start, next uint64) l
 		return lead.Outcome{Err: fmt.Errorf("lead flow %q: %w", a.job.graph.Flow, err)}
 	}
 	startOf := func(name string) any { return a.job.located.startOf(name, slices.Index(a.order.Hosts, name), start) }
-	if _, err := a.askEach(a.ctx, a.order.Hosts, startOf); err != nil {
+	if _, err := a.job.host.AskEach(a.ctx, a.order.Hosts, startOf); err != nil {
 		return lead.Outcome{Err: err, Kind: message.KindOf(err, message.Network), Retriable: true}
 	}
 	close(a.started)
@@ -189,7 +193,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end, Stopping: a.checkpoints.uploads.Stop,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
-		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub,
+		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub, Commits: a.commitConfig(),
 	}
 	switch {
 	case cfg.Adaptive:
@@ -285,26 +289,12 @@ func (a *attempt) savepoint(ctx context.Context, label string) (uint64, error) {
 // askHosts sends a request to hosts at the same time and returns their answers in order. It returns at the first
 // error.
 func (a *attempt) askHosts(ctx context.Context, hosts []string, request any) ([]any, error) {
-	return a.askEach(ctx, hosts, func(string) any { return request })
-}
-
-// askEach is askHosts with a request of its own for each host.
-func (a *attempt) askEach(ctx context.Context, hosts []string, request func(host string) any) ([]any, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	answers := make([]any, len(hosts))
-	env.ForEach(hosts, func(i int, name string) {
-		var err error
-		if answers[i], err = a.job.host.Ask(ctx, name, request(name)); err != nil {
-			cancel(message.OnHost(err, name))
-		}
-	})
-	return answers, context.Cause(ctx)
+	return a.job.host.AskEach(ctx, hosts, func(string) any { return request })
 }
 
 // askAll sends a request to all hosts of the attempt and waits for their answers.
 func (a *attempt) askAll(ctx context.Context, request any) error {
-	_, err := a.askEach(ctx, a.currentHosts(), func(name string) any {
+	_, err := a.job.host.AskEach(ctx, a.currentHosts(), func(name string) any {
 		if load, ok := request.(message.LoadState); ok {
 			return load.For(slices.Index(a.hosts(), name))
 		}

@@ -169,7 +169,7 @@ func (j *Job) checkUnclaimed(stop context.Context, order *message.Deploy, l *lay
 	if err == nil {
 		p, err = foresee(store, b, j.from())
 	}
-	if err != nil && epoch != nil { // other hosts may make up for it
+	if err != nil && epoch != nil || hasSharedLog(p.manifest) { // other hosts may make up for it, or have later commits
 		return nil
 	} else if err != nil {
 		j.reportDamage(p.damage)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
+	"github.com/flyball-stream/flyball/actors/internal/commits"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -22,6 +23,8 @@ type checkpoints struct {
 	ownStores map[string]string // the hosts by the identities of their own state directories
 	uploads   *bucket.Uploader  // nil without a bucket
 	saved     setting           // of the latest save
+	log       *commits.Writer
+	isLogCut  bool // no host has a commit log
 
 	savepointsShared bool     // all hosts have the manifests of the savepoints
 	scattered        []uint64 // savepoints of which only replicas have a part
@@ -51,6 +54,9 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
 		return err
 	}
+	if err := c.prepareLog(m); err != nil {
+		return err
+	}
 	if err := c.saveOnOthers(m); err != nil {
 		return err
 	}
@@ -61,6 +67,7 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.job.confirmDurable(c.ctx, m.ID, c.currentHosts()); err != nil {
 		return err
 	}
+	c.cutLog(m)
 	return c.uploads.Publish(m)
 }
 

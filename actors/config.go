@@ -31,6 +31,9 @@ type Config struct {
 	// CheckpointInterval is the time from the start of one checkpoint to the start of the next. Default 10 s; below
 	// zero there is only the final checkpoint.
 	CheckpointInterval time.Duration
+	// CommitGap is the least time between two commits, if the flow's sinks allow commits between checkpoints; see
+	// [CommitsOf]. By default there are none.
+	CommitGap time.Duration
 	// CheckpointTimeout is the time after which a checkpoint is aborted. Default 10 min.
 	CheckpointTimeout time.Duration
 	// TolerateFailures is the number of checkpoints that may fail in a row before the attempt fails. Default 2;
@@ -268,5 +271,8 @@ func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.S
 	}
 	s := c.taskSettings()
 	s.Bound, s.Buffers = b, memory.ConnectorBuffers(p, c.Goals.Memory, c.processes())
+	if CommitsOf(g, c).Least > 0 {
+		s.Goals, s.LogBytes = s.Goals.BeforeCommit(), c.logBytes()
+	}
 	return p, s, nil
 }

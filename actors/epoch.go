@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/internal/commits"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
@@ -30,6 +31,9 @@ type Epoch struct {
 	ConfirmFill func(ctx context.Context, checkpoint uint64) error
 	// Defers reports whether periodic checkpoints outside a fill must wait, if it is not nil. It must not block.
 	Defers func() bool
+	// CommitObstacle returns why the job must not commit between checkpoints for now, or "". It must not block, and
+	// may be nil.
+	CommitObstacle func() string
 	// ChangeLeader lets another host lead the next epoch, or this one again if there is no other. The job calls it
 	// every two seconds while it cannot restore the latest checkpoint. The error says why no host can.
 	ChangeLeader func() error
@@ -47,6 +51,11 @@ type Epoch struct {
 	DiskFailed func(error)
 	// Patience is how long another host that is not lost may take to answer a small request; default 10 s.
 	Patience time.Duration
+}
+
+// generation returns the generation of an attempt.
+func (e *Epoch) generation(attempt int) snapshot.Generation {
+	return snapshot.Generation(e.Number)<<32 + snapshot.Generation(attempt)
 }
 
 // job returns Job, or "" for a job without a cluster.
@@ -118,7 +127,7 @@ func (j *Job) deleteUnconfirmed() error {
 // confirmRestored lets the cluster confirm the checkpoint to restore. An attempt of this epoch may have ended after
 // all hosts had saved the checkpoint and before the cluster confirmed it. The job will commit its output now, so no
 // later epoch may start before it.
-func (j *Job) confirmRestored(ctx context.Context, m *snapshot.Manifest) error {
+func (j *Job) confirmRestored(ctx context.Context, m *snapshot.Manifest, holders []string) error {
 	if m == nil {
 		return nil
 	}
@@ -127,7 +136,7 @@ func (j *Job) confirmRestored(ctx context.Context, m *snapshot.Manifest) error {
 	}
 	ctx, cancel := j.awaitingHosts(ctx)
 	defer cancel()
-	if err := j.confirmDurable(ctx, m.ID, []string{j.host.Name}); err != nil {
+	if err := j.confirmDurable(ctx, m.ID, holders); err != nil {
 		return fmt.Errorf("resume from checkpoint %d: %w: %w", m.ID, errUnconfirmed, err)
 	}
 	return nil
@@ -146,7 +155,7 @@ func (j *Job) awaitCluster(ctx context.Context, err error) bool {
 	}
 	is := func(target error) bool { return errors.Is(err, target) }
 	if !is(snapshot.ErrDamaged) && !is(errDamagedPart) && !is(errBehind) && !is(errScattered) &&
-		!is(snapshot.ErrExcerpt) {
+		!is(snapshot.ErrExcerpt) && !is(commits.ErrMissing) {
 		return false
 	}
 

@@ -27,7 +27,7 @@ func (c *checkpoints) saveOnOthers(m *snapshot.Manifest) error {
 		excerpts = m.Excerpts(c.ownStores, append([]string{c.order.Leader}, others[:manifestKeepers]...))
 	}
 	c.keepers.Store(&keepers{m.ID, slices.DeleteFunc(c.otherHosts(), func(h string) bool { return excerpts[h] != nil })})
-	answers, err := c.askEach(c.ctx, others, func(host string) any {
+	answers, err := c.job.host.AskEach(c.ctx, others, func(host string) any {
 		return message.SaveManifest{Manifest: cmp.Or(excerpts[host], m)}
 	})
 	return cmp.Or(err, refusalAmong(answers))

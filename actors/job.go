@@ -111,7 +111,7 @@ func (j *Job) compile(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	j.cfg = cfg
+	j.cfg, j.stats.job.Commits = cfg, CommitsOf(j.graph, cfg)
 	j.layout.Store(&layout{
 		hosts: append([]string{cfg.Name}, cfg.Others...), parallelism: cfg.Parallelism, plan: p, bound: bound,
 		shares: cfg.processes(),

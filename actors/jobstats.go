@@ -198,6 +198,13 @@ func (j *jobStats) Scheduled(p governor.Proposal) {
 	j.job.Schedule = p
 }
 
+// updateCommits implements [lead.CommitConfig.Report].
+func (j *jobStats) updateCommits(update func(*stats.Commits)) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	update(&j.job.Commits)
+}
+
 func (j *jobStats) setMoving(groups int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -235,6 +242,7 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s := j.job
+	s.Commits.Latency.Counts = slices.Clone(s.Commits.Latency.Counts)
 	if s.Checkpoints.InProgress != 0 {
 		s.Checkpoints.Pending = now.Sub(j.pendingSince)
 	}

@@ -137,6 +137,11 @@ func stateInUse(g *plan.Graph, cfg Config) (p prospect, err error) {
 	if m := p.manifest; m != nil && m.Excerpt != nil {
 		return p, snapshot.Damage{Checkpoint: m.ID, Path: cfg.Dir, Err: snapshot.ErrExcerpt}
 	}
+	if p.manifest != nil && cfg.From == 0 {
+		if last, err := snapshot.LastCommit(cfg.Dir, p.manifest); err == nil && last != p.manifest { // it may just be cut
+			p.manifest, p.kept = last, append(p.kept, last.ID)
+		}
+	}
 	p.goesBack = cfg.From != 0 && cfg.From < newestOf(p.kept)
 	return p, nil
 }

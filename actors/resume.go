@@ -72,14 +72,14 @@ func (j *Job) prepareAttempt(
 		return order, false, err
 	}
 	from := j.from()
-	m, err := j.findRestorable(ctx, from)
+	m, err := logRecovery{j, order.Generation}.findRestorable(ctx, from)
 	if err != nil {
 		return order, false, err
 	}
 	order.Kept = numbersOf(store)
 	v, err := j.check(stop, &order, l, prospect{
 		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,
-		goesBack: from != 0 && (skipped || from < newestOf(order.Kept)), isOwned: true,
+		goesBack: from != 0 && (skipped || from < newestOf(order.Kept) || hasSharedLog(m)), isOwned: true,
 	})
 	if err != nil {
 		return order, false, err
@@ -89,7 +89,7 @@ func (j *Job) prepareAttempt(
 	j.followState(l, r.Manifest)
 	order.Restored, order.Declared, order.Assignment = r.Manifest, r.Declared, l.assignment
 
-	if err := j.confirmRestored(ctx, m); err != nil {
+	if err := j.confirmRestored(ctx, m, []string{j.host.Name}); err != nil {
 		return order, false, err
 	}
 	if err := j.bucket.PublishLatest(stop, m, skipped); err != nil {
@@ -123,11 +123,14 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	// store numbers the attempts.
 	store, epoch, g := j.host.Store, j.cfg.Epoch, snapshot.Generation(0)
 	if epoch != nil {
-		g = snapshot.Generation(epoch.Number)<<32 + snapshot.Generation(order.Attempt)
+		g = epoch.generation(order.Attempt)
 	}
 	from := j.cfg.From
 	if j.started {
 		from = 0
+	}
+	if err := store.FoldLocalLog(); err != nil { // of the attempt before
+		return false, err
 	}
 	if order.Generation, err = j.bucket.Survey(stop, g, from); err != nil {
 		return false, err

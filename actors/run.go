@@ -21,7 +21,7 @@ import (
 // Run returns nil if the flow has ended in one of these ways and all its output is committed. If the keyed state
 // outgrows the goals for memory and disk, the run ends as if ctx had ended, with an error. If the state is half above
 // its limit in memory, the run fails without a final checkpoint.
-func (j *Job) Run(ctx context.Context) error {
+func (j *Job) Run(ctx context.Context) (err error) {
 	defer close(j.ended)
 	defer j.stats.setEnded()
 	defer j.forgetTemporary()
@@ -38,10 +38,12 @@ func (j *Job) Run(ctx context.Context) error {
 	if j.taken != nil {
 		first = j.taken.Order.Attempt
 	}
-	isSaved := true
+	isSaved, last := true, first
+	defer func() { foldAtEnd(j, last, err) }()
 	for number := first; ; number++ {
 		o := j.runAttempt(ctx, number, isSaved)
 		isSaved = o.IsSaved
+		last = number
 		if o.Reassigns && ctx.Err() == nil {
 			continue
 		}

@@ -52,7 +52,7 @@ func (h *Host) deploy(ctx context.Context, order message.Deploy) (any, error) {
 
 // prepareStore makes an attempt the owner of the host's store, and deletes the checkpoints that the leader lacks.
 func (h *Host) prepareStore(ctx context.Context, order *message.Deploy) (err error) {
-	if order.Joins || h.courier.HasBegun(order.Generation) {
+	if order.Joins || h.Store.IsOwner(order.Generation) {
 		err = h.Store.Join(ctx, order.Generation)
 	} else {
 		_, err = h.Store.Begin(ctx, order.Generation)

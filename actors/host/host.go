@@ -207,6 +207,21 @@ func (h *Host) Ask(ctx context.Context, host string, request any) (answer any, e
 	return h.handle(ctx, request)
 }
 
+// AskEach sends a request to each of some hosts at the same time, and returns their answers in order. It returns at the
+// first error.
+func (h *Host) AskEach(ctx context.Context, hosts []string, request func(host string) any) ([]any, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	answers := make([]any, len(hosts))
+	env.ForEach(hosts, func(i int, name string) {
+		var err error
+		if answers[i], err = h.Ask(ctx, name, request(name)); err != nil {
+			cancel(message.OnHost(err, name))
+		}
+	})
+	return answers, context.Cause(ctx)
+}
+
 // handle carries out a request.
 func (h *Host) handle(ctx context.Context, request any) (answer any, err error) {
 	switch m := request.(type) {
@@ -256,6 +271,17 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 			return message.Done{}, d.notifySources(ctx, m.Checkpoint)
 		}
 		return message.Done{}, nil
+	case message.AppendLog:
+		return message.Done{}, h.Store.Append(m.Entry)
+	case message.CutLog:
+		return message.Done{}, h.Store.CutLog(m.Checkpoint)
+	case message.SealLog:
+		return h.sealLog(ctx, m)
+	case message.FoldLog:
+		return h.foldLog(m)
+	case message.AdoptSegments:
+		return h.adoptSegments(ctx, m)
+
 	case message.PutPack, message.BeginDownload, message.GetRange:
 		return h.courier.Handle(ctx, m)
 	case message.Reread:
@@ -310,6 +336,9 @@ func (h *Host) Close() error {
 		h.requests.end()
 		_, _ = h.halt(LastHalt) // a task that does not return keeps the store from closing
 		h.system.Shutdown()
+		if err := h.Store.FoldLocalLog(); err != nil { // after a failure, an earlier release may run next
+			h.Log.Warn("the commit log stays until the next start", "err", err)
+		}
 		err := h.Store.Close()
 		for _, s := range h.replicas {
 			err = errors.Join(err, s.Close())

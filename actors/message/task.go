@@ -68,6 +68,9 @@ type Barrier struct {
 	EndsFill     bool // it follows all rows of the attempt's fill
 	// IsConfirmed says that each task sends [Committed], because groups of sinks commit even without tokens.
 	IsConfirmed bool
+	// Logged says that the barrier is a commit in the log. It is a checkpoint as well, unless it is Interim.
+	Logged, Interim bool
+	LastLogged      uint64 // the latest durable commit in the log
 }
 
 // Extent says how much of the state a checkpoint captures.
@@ -131,6 +134,11 @@ type (
 		IsAwaited    bool // one of these readers cannot wait for a bucket that is behind
 		HasRead      bool // the task has read input before the barrier, and moved past it
 		HasNewInput  bool // it has emitted records since the barrier before, or owes a reader an acknowledgement
+
+		IsOverlapped bool          // the part has only the state of a checkpoint whose barrier is a commit
+		Changed      int           // bytes of changes that the task has left with its host, for a commit
+		Work         time.Duration // that the task has spent on a commit
+		Waits        []Wait
 	}
 	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
 	Unsent struct {
@@ -141,10 +149,11 @@ type (
 	RowsSent struct{ Task TaskID }
 	// Declined says that a task's part of a checkpoint cannot be made durable.
 	Declined struct {
-		Task       TaskID
-		Checkpoint uint64
-		Host       string // of the task
-		Err        error  `flyball:"-"` // travels as text
+		Task         TaskID
+		Checkpoint   uint64
+		IsOverlapped bool   // as in Acked
+		Host         string // of the task
+		Err          error  `flyball:"-"` // travels as text
 	}
 	// Committed says that the sinks of a task have committed a checkpoint.
 	Committed struct {
@@ -155,8 +164,6 @@ type (
 	// Filled asks for a checkpoint, because a writer of the task is full. Captured is the latest checkpoint whose
 	// barrier has passed the task.
 	Filled struct{ Captured uint64 }
-	// Urged is like Filled, for a reader whose senders wait. It holds no source back.
-	Urged struct{ Captured uint64 }
 	// BatchRead says that a source has read its part of a micro-batch.
 	BatchRead struct {
 		Batch   uint64

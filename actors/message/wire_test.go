@@ -47,9 +47,9 @@ func messages() []any {
 			{Split: operator.Split{ID: "b"}, Offset: []byte{}, Watermark: 4},
 			{Split: operator.Split{ID: "c"}, Offset: []byte{0}, Done: true},
 		}},
-		Limit{operator.MaxTimestamp}, Inject{Barrier{1 << 63, 4, Changed, 2, true, false, Complete, false, false}},
-		Inject{Barrier{2, 0, All, 1 << 63, false, true, Flawed, true, false}},
-		Inject{Barrier{3, 1, Nothing, 0, true, false, Loading, false, true}},
+		Limit{operator.MaxTimestamp}, Inject{Barrier{1 << 63, 4, Changed, 2, true, false, Complete, false, false, true, true, 5}},
+		Inject{Barrier{2, 0, All, 1 << 63, false, true, Flawed, true, false, true, false, 0}},
+		Inject{Barrier{3, 1, Nothing, 0, true, false, Loading, false, true, false, false, 0}},
 		Vote{3, true}, Loaded{4}, Publishing{},
 		Drain{Loading}, Durable{4, 3}, Aborted{5}, Release{6, -7, true},
 		Summarize{}, Summary{[]byte{1}}, Propose{7, 1, []workload.Request{{Task: 2, Mean: 0.5}}},
@@ -58,7 +58,8 @@ func messages() []any {
 		AskWatermark{}, Follow{7, []operator.Timestamp{8}}, WatermarkReached{task, 2, 9, true},
 		SplitsRequested{TaskID{}, 2}, EventTimeReached{task, 3, operator.MinTimestamp, true}, Ended{}, Ended{task},
 		Acked{Task: task, Checkpoint: 5, Part: part, Dirty: 7, State: 8, Alignment: 9, Disk: took},
-		Filled{4},
+		Filled{4}, Waiting{4, true}, Lagging{task, time.Second}, Settled{5, true},
+		AppendLog{snapshot.LogEntry{ID: 7, Commit: &snapshot.Commit{Tasks: []snapshot.TaskSnapshot{part}}}},
 		Committed{task, 2, took}, BatchRead{1, 2}, BatchPassed{3}, StateOverLimit{"b", 1 << 50, 7, "full"},
 		SplitsGone{"in", "b", []string{"a", "c"}},
 		SplitsFound{"in", "b", []Split{{Split: operator.Split{ID: "a"}, Host: "b"}}, 5},
@@ -186,7 +187,7 @@ func TestErrorsTravel(t *testing.T) {
 		if text := got.Err.Error(); c.err.Error()[:3] != got.Err.Err.Error()[:3] || text == "" {
 			t.Errorf("got %q, want %q", text, want.Err)
 		}
-		b, _ = Encode(Letter{Body: Declined{TaskID{}, 2, "a", c.err}})
+		b, _ = Encode(Letter{Body: Declined{TaskID{}, 2, false, "a", c.err}})
 		if l, _ = Decode(b); l.Body.(Declined).Err.Error() != got.Err.Err.Error() {
 			t.Errorf("declined with %v, want %v", l.Body.(Declined).Err, got.Err.Err)
 		}

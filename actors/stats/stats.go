@@ -45,6 +45,7 @@ type Job struct {
 	Moving      int // key groups that are still to move to other tasks
 	Balance     Balance
 	Checkpoints Checkpoints
+	Commits     Commits
 	// Schedule tells when the next checkpoint begins and why. It is set if the time depends on a recovery goal, on
 	// the cost of checkpoints, or on the rule that records get at least half of the time.
 	Schedule governor.Proposal

@@ -55,6 +55,13 @@ func (i *invocation) config() actors.Config {
 		Mode: tune.Mode(s.Tune), Processors: s.TuneProcessors, MaxParallelism: s.TuneMaxParallelism,
 	}
 
+	setsInterval := slices.ContainsFunc(i.settingFlags, func(p *param) bool {
+		return p.name == "interval" && len(p.given) > 0
+	})
+	if !setsInterval || s.Latency > 0 {
+		cfg.CommitGap = cfg.Goals.CommitGap()
+	}
+
 	unused := "batch-checkpoint" // of the two flags for the time between checkpoints
 	if s.Batch > 0 {
 		unused = "interval"

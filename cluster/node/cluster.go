@@ -123,6 +123,7 @@ func (n *Node) describeMember() member.Node {
 		ID: me.ID, Name: me.Name, Address: me.Address, Zone: n.Cluster.Zone, Build: n.build, Cluster: me.Cluster,
 		Server: me.Server, Expect: me.Expect, Started: n.started.UnixNano(), Full: n.follow.disk.Full,
 		Unreachable: strings.Join(n.unreachablePeers(), "\n"), Draining: n.draining.Load(), Format: control.MaxFormat,
+		Logs:    true,
 		Stalled: n.disk.writes.stall() != nil, Deaths: n.inquest.hasNews,
 	}
 }

@@ -233,9 +233,10 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 			now := n.control.State().GetJobs()[r.Name]
 			return leader != "" && now.GetJob().GetRun() == r.Run && !isOver(now.Job) && place.IsSaved(now)
 		},
-		ChangeLeader: func() error { return n.changeLeader(r, from) },
-		DiskFailed:   n.disk.observe,
-		Patience:     n.timeouts.Patience,
+		CommitObstacle: commitObstacle(n, r),
+		ChangeLeader:   func() error { return n.changeLeader(r, from) },
+		DiskFailed:     n.disk.observe,
+		Patience:       n.timeouts.Patience,
 	}
 	return cfg
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/rot"
 )
@@ -107,4 +109,8 @@ func testDamage(t *testing.T, damage func(dir string)) {
 	if got := fresh.checkReplica(t, o.ID()); !slices.Contains(got, last) {
 		t.Errorf("the new replica has the checkpoints %d, want %d", got, last)
 	}
+}
+
+func (d dirSource) Log(_ context.Context, base commitlog.Base) (*commitlog.File, error) {
+	return commitlog.ReadFile(volume.Disk{}, string(d), base.Checkpoint)
 }

@@ -24,13 +24,11 @@ func (r *run) judgeAcknowledgement(in *input, split, offset int) {
 }
 
 // survivor returns the latest checkpoint that survives the worst crash, or nil. With a bucket, the directory is lost.
-func (r *run) survivor() (_ *snapshot.Manifest, err error) {
-	var all []*snapshot.Manifest
-	if hasBucket(r.Settings) {
-		all, err = r.uploaded()
-	} else {
-		_, all, err = snapshot.ReadManifests(r.dir)
+func (r *run) survivor() (*snapshot.Manifest, error) {
+	if !hasBucket(r.Settings) {
+		return r.lastDurable()
 	}
+	all, err := r.uploaded()
 	if len(all) == 0 {
 		return nil, err
 	}

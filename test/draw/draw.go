@@ -77,6 +77,7 @@ func Draw(seed uint64, sinks []Sink) *Script {
 // drawSettings draws the settings, the thresholds and the end. Some runs keep the thresholds that users have.
 func (d *drawing) drawSettings() {
 	d.Settings, d.End = d.choose(slices.Concat(settingOptions, workOptions)), d.choose(endOptions)
+	d.drawCommits()
 	d.Thresholds = threshold.Values{}
 	if d.r.IntN(6) > 0 {
 		d.Thresholds = threshold.Draw(d.r)

@@ -22,10 +22,11 @@ import (
 // A wrong checkpoint shows only if a flow resumes from it, and the next checkpoint often repairs it. So a run does not
 // rely on a kill at the right moment. It keeps images of some checkpoints, and resumes from each of them at its end.
 
-// The kinds of images. A run keeps one of the first kind, maxBackfills of the second, and all of the others.
+// The kinds of images. A run keeps one checkpoint, one commit, maxBackfills in backfills, and all of the others.
 const (
 	ofCheckpoint = "checkpoint"
 	ofBackfill   = "checkpoint in a backfill"
+	ofCommit     = "commit"
 	ofSavepoint  = "savepoint"
 	ofHealed     = "checkpoint after damage"
 	ofLatest     = "latest checkpoint"
@@ -84,6 +85,12 @@ func countRarePaths() int64 {
 // sample may keep an image of a checkpoint that has just been committed.
 func (r *run) sample(c stats.CheckpointRun) error {
 	kind := ofCheckpoint
+	if c.ID == 0 {
+		if r.isDamaged || !r.album.wants(ofCommit) || !r.isAtRest() || r.process.lastCommitted() == r.process.committed.Load() {
+			return nil
+		}
+		return r.replaceImage(ofCommit)
+	}
 	if !r.isAtRest() || r.process.committed.Load() != c.ID {
 		return nil
 	}
@@ -103,6 +110,11 @@ func (r *run) sample(c stats.CheckpointRun) error {
 	if r.isDamaged || kind == ofCheckpoint && c.Entries == 0 || !r.album.wants(kind) {
 		return nil
 	}
+	return r.replaceImage(kind)
+}
+
+// replaceImage keeps an image in place of the first one of its kind.
+func (r *run) replaceImage(kind string) error {
 	if i := slices.IndexFunc(r.album.images, func(x *image) bool { return x.kind == kind }); i >= 0 {
 		if err := os.RemoveAll(r.album.images[i].dir); err != nil {
 			return err
@@ -121,7 +133,12 @@ func (r *run) isAtRest() bool {
 		return false
 	}
 	all := r.process.Store().List()
-	return len(all) > 0 && all[len(all)-1].ID == r.process.committed.Load()
+	isCommitted := len(all) > 0 && all[len(all)-1].ID == r.process.committed.Load()
+	if !isCommitted || !r.Settings.Has("commits") {
+		return isCommitted
+	}
+	m, err := r.lastDurable()
+	return err == nil && m.ID == r.process.lastCommitted()
 }
 
 // awaitRest lets time pass until the flow is at rest.
@@ -151,7 +168,7 @@ func (r *run) keepImage(kind string) (*image, error) {
 	if err := r.awaitRest(); err != nil {
 		return nil, err
 	}
-	x := r.newImage(kind, r.process.committed.Load())
+	x := r.newImage(kind, r.process.lastCommitted())
 	r.album.images = append(r.album.images, x)
 	return x, r.copyState(x)
 }

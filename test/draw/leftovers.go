@@ -30,7 +30,7 @@ func (r *run) checkGarbage() (garbage error) {
 		if err := r.awaitRest(); err != nil {
 			return err
 		}
-		if garbage = cmp.Or(r.checkManifests(), r.checkVolumes(), r.checkObjects()); garbage == nil {
+		if garbage = cmp.Or(r.checkManifests(), r.checkLogs(1), r.checkVolumes(), r.checkObjects()); garbage == nil {
 			break
 		}
 		if err := r.waitUntil(sinceStart() + interval*3/10); err != nil {

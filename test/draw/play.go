@@ -416,6 +416,9 @@ func (r *run) stop(ask func()) error {
 	} else if err != nil {
 		return fmt.Errorf("the flow has not ended well: %w", err)
 	}
+	if err := r.checkLogs(0); err != nil && r.process.hasWorked() {
+		return err
+	}
 	for _, d := range r.destinations {
 		// Hosts in one process share a sink, and mix up the files in which it notes its commits.
 		if d.Take != nil && r.process.hasWorked() && !r.Settings.Has("hosts") {

@@ -95,7 +95,7 @@ func (r *run) config(p *process) actors.Config {
 		Dir: r.dir, Parallelism: r.parallelism, CheckpointInterval: interval, ControlPeriod: interval / 2,
 		StoreBytes: 16 << 20, Hosts: r.Settings.Int("hosts"), Fabric: fabric.Connect, Logger: r.log,
 		From: r.from.Load(), DropState: r.dropsState.Load(), SkipUnchanged: true,
-		Retain: retained, Events: p.events(), Faults: p.pass,
+		CommitGap: r.Settings.millis("commits"), Retain: retained, Events: p.events(), Faults: p.pass,
 	}
 	if r.Settings.Has("paced") && !r.Settings.Has("micro-batches") {
 		cfg.Policy = newPacedPolicy
@@ -133,16 +133,21 @@ func (p *process) events() actors.Events {
 			}
 			p.committed.Store(c.ID)
 			p.noteMove()
-			select {
-			case p.commits <- c:
-			default:
-			}
+			p.offer(c)
 		},
 		Damaged: func(err error) {
 			if d, ok := errors.AsType[snapshot.Damage](err); !ok || d.Checkpoint != 0 || !r.hasEvent("damage") {
 				r.report(fmt.Errorf("a start has skipped damage: %w", err))
 			}
 		},
+	}
+}
+
+// offer lets the run sample a checkpoint or, for the zero value, a commit.
+func (p *process) offer(c stats.CheckpointRun) {
+	select {
+	case p.commits <- c:
+	default:
 	}
 }
 
@@ -163,6 +168,9 @@ func (p *process) isMoving() bool { return sinceStart()-time.Duration(p.movedAt.
 func (p *process) pass(point string) {
 	if point == env.BeforeInject {
 		p.timing.injectedAt.Store(int64(sinceStart()))
+	}
+	if point == env.AfterCommit && len(p.commits) == 0 && p.run.Settings.Has("commits") {
+		p.offer(stats.CheckpointRun{})
 	}
 	if p.killAt.Load() == point {
 		p.kill()

@@ -68,7 +68,9 @@ func (r *run) finish(x *image) error {
 		return err
 	}
 	// A bucket does not get a checkpoint that equals the one before.
-	if got := r.process.restored.Load(); got != x.checkpoint && x.bucket == nil {
+	got := r.process.restored.Load()
+	isMarker := got == x.checkpoint+1 && r.Settings.Has("commits") && r.Settings.Has("hosts")
+	if got != x.checkpoint && x.bucket == nil && !isMarker {
 		return fmt.Errorf("the flow has restored checkpoint %d", got)
 	}
 	if x.state != nil {

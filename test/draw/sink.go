@@ -76,7 +76,7 @@ var Sinks = []Sink{Memory, files, files, requests}
 var Memory = Sink{Name: "memory", Open: func(*testing.T, Words, *Gate) *Destination {
 	c := dataflowtest.NewCollected[Event]()
 	return &Destination{
-		Write: func(s events, name string) { dataflow.Write(s, name, c.Sink()) },
+		Write: func(s events, name string) { dataflow.Write(s, name, cheapSink{c.Sink()}) },
 		Read:  func() ([]Event, error) { return c.Values(), nil },
 
 		memory: c.Sink(),

@@ -99,7 +99,7 @@ func (s *sender) send(kind wire.Kind, body []byte, bytes int, starved bool) {
 }
 
 // markBytes is the length of an encoded mark.
-const markBytes = 58
+const markBytes = 67
 
 // The flags of a barrier share a byte with its extent and its completeness, which take two bits each.
 const (
@@ -107,6 +107,12 @@ const (
 	savepointFlag = 1 << 6
 	endsFillFlag  = 1 << 5
 	confirmedFlag = 1 << 4
+)
+
+// The flags of a commit are in the last byte.
+const (
+	loggedFlag = 1 << iota
+	interimFlag
 )
 
 func (m *Mark) append(dst []byte) []byte {
@@ -123,6 +129,13 @@ func (m *Mark) append(dst []byte) []byte {
 	if m.Barrier.Savepoint {
 		extent |= savepointFlag
 	}
+	var commit byte
+	if m.Barrier.Logged {
+		commit |= loggedFlag
+	}
+	if m.Barrier.Interim {
+		commit |= interimFlag
+	}
 	dst = append(dst, byte(m.Kind), extent)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.At))
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Checkpoint)
@@ -130,12 +143,13 @@ func (m *Mark) append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, m.Barrier.Assignment)
 	dst = binary.LittleEndian.AppendUint64(dst, m.Batch)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Own))
-	return binary.LittleEndian.AppendUint64(dst, uint64(m.Arrival))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Arrival))
+	return append(binary.LittleEndian.AppendUint64(dst, m.Barrier.LastLogged), commit)
 }
 
 func parseMark(b []byte) (Mark, error) {
 	if len(b) != markBytes || MarkKind(b[0]) == NoMark || MarkKind(b[0]) > ReplayMark ||
-		completenessOf(b[1]) > message.Loading {
+		completenessOf(b[1]) > message.Loading || b[66] > loggedFlag|interimFlag {
 		return Mark{}, fmt.Errorf("invalid mark % x", b)
 	}
 	return Mark{
@@ -145,6 +159,7 @@ func parseMark(b []byte) (Mark, error) {
 			Durable: binary.LittleEndian.Uint64(b[18:]), Assignment: binary.LittleEndian.Uint64(b[26:]),
 			Final: b[1]&finalFlag != 0, Savepoint: b[1]&savepointFlag != 0, Completeness: completenessOf(b[1]),
 			EndsFill: b[1]&endsFillFlag != 0, IsConfirmed: b[1]&confirmedFlag != 0,
+			LastLogged: binary.LittleEndian.Uint64(b[58:]), Logged: b[66]&loggedFlag != 0, Interim: b[66]&interimFlag != 0,
 		},
 		Batch: binary.LittleEndian.Uint64(b[34:]), Own: operator.Timestamp(binary.LittleEndian.Uint64(b[42:])),
 		Arrival: operator.Timestamp(binary.LittleEndian.Uint64(b[50:])),

@@ -22,6 +22,7 @@ type Config struct {
 	CaptureAll bool
 
 	Checkpoints CheckpointConfig
+	Commits     CommitConfig
 	// Defers reports whether periodic checkpoints must wait. Those of a fill do not. It may be nil.
 	Defers func() bool
 	// Schedule adapts the checkpoint interval; nil keeps the configured one.

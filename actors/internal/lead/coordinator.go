@@ -22,6 +22,8 @@ type CheckpointConfig struct {
 // One checkpoint is under way at a time. Barriers are injected at the sources. When every task has made its part
 // durable, the Leader saves the manifest, and the checkpoint is durable. Then the sinks commit the output that
 // they prepared for it, and the checkpoint is committed.
+//
+// A commit between checkpoints takes the same stages, and counts as the checkpoint under way; see logstate.go.
 type coordinator struct {
 	cfg   CheckpointConfig
 	tasks []message.TaskID
@@ -29,8 +31,8 @@ type coordinator struct {
 	now   time.Time
 
 	stage          stage
-	id             uint64 // the latest checkpoint
-	final          bool
+	id             uint64                  // the latest checkpoint
+	barrier        inject                  // of the latest checkpoint
 	started        time.Time               // of the latest checkpoint; before the first one, start of the interval
 	advanced       time.Time               // from which its timeout counts
 	unacknowledged map[message.TaskID]bool // tasks whose part of the latest checkpoint is not durable yet
@@ -41,10 +43,11 @@ type coordinator struct {
 	isScrubbing bool        // the final checkpoint waits
 	isDeferred  bool        // no periodic checkpoint starts
 	holdsFrom   uint64      // a hold begins when this checkpoint or a later one is committed; 0 for none
-	isSwitch    bool        // the latest checkpoint puts another assignment in force
 	requested   bool        // a micro-batch or a full sink needs a checkpoint
-	isUrged     bool        // the senders of a source wait for one
+	isUrged     bool        // one is due at once
 	savepoints  []Savepoint // that are requested and have not started, in order
+
+	log logState
 }
 
 // life says which checkpoints an attempt still takes. It only advances.
@@ -73,10 +76,13 @@ type command interface{ command() }
 type (
 	// inject sends the barriers of a checkpoint into all sources.
 	inject struct {
-		Checkpoint uint64
-		Final      bool       // sources read no more behind the barrier
-		Savepoint  *Savepoint // the request, if the checkpoint is a savepoint
-		Switch     bool       // the barriers put the next assignment in force
+		Checkpoint      uint64
+		Final           bool       // sources read no more behind the barrier
+		Savepoint       *Savepoint // the request, if the checkpoint is a savepoint
+		Switch          bool       // the barriers put the next assignment in force
+		Logged, Interim bool       // see [message.Barrier]
+		IsEarly         bool       // it is a checkpoint in the place of a commit
+		IsUrgent        bool       // senders wait for it
 	}
 	// save makes a checkpoint durable by saving its manifest.
 	save struct{ Checkpoint uint64 }
@@ -87,18 +93,21 @@ type (
 		Checkpoint uint64
 		Err        error
 	}
+	// fallBack tells all tasks that a commit is given up.
+	fallBack abort
 	// finish ends the attempt: its final checkpoint is committed.
 	finish struct{}
 	// fail ends the attempt with an error.
 	fail struct{ Err error }
 )
 
-func (inject) command() {}
-func (save) command()   {}
-func (commit) command() {}
-func (abort) command()  {}
-func (finish) command() {}
-func (fail) command()   {}
+func (inject) command()   {}
+func (save) command()     {}
+func (commit) command()   {}
+func (abort) command()    {}
+func (fallBack) command() {}
+func (finish) command()   {}
+func (fail) command()     {}
 
 func newCoordinator(cfg CheckpointConfig, tasks []message.TaskID) *coordinator {
 	return &coordinator{
@@ -152,10 +161,14 @@ func (c *coordinator) tick(now time.Time) []command {
 	}
 
 	if c.stage == capturing && c.cfg.Timeout > 0 && now.Sub(c.advanced) >= c.cfg.Timeout {
-		return c.abort(fmt.Errorf("not all tasks acknowledged within %v; raise -timeout, "+
-			"or find the slow step with the command why", c.cfg.Timeout))
+		return c.abort(timeoutError(c.cfg.Timeout))
 	}
 	return c.start()
+}
+
+func timeoutError(timeout time.Duration) error {
+	return fmt.Errorf("not all tasks acknowledged within %v; raise -timeout, or find the slow step with the command why",
+		timeout)
 }
 
 // setInterval changes the time between checkpoints.
@@ -224,7 +237,7 @@ func (c *coordinator) release(tasks []message.TaskID) []command {
 // assignments.
 func (c *coordinator) switchAssignment(tasks []message.TaskID) []command {
 	c.tasks = tasks
-	return c.begin(inject{Checkpoint: c.cfg.Next, Switch: true})
+	return c.begin(inject{Switch: true})
 }
 
 // handlePublishing restarts the timeout, because the checkpoint under way waits for results that are flowing.
@@ -236,25 +249,37 @@ func (c *coordinator) start() []command {
 		return nil
 	}
 
-	// The final checkpoint is due at once: then life is finishing, and not running.
-	due := c.isUrged || !c.isDeferred && c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval
-	if len(c.savepoints) == 0 && c.life == running && !c.requested && c.holdsFrom == 0 && !due {
-		return nil
+	if c.log.storing != 0 {
+		return c.startOverlapping()
 	}
 
-	in := inject{Checkpoint: c.cfg.Next, Final: c.life == finishing}
-	if len(c.savepoints) > 0 {
+	in := inject{Final: c.life == finishing}
+	switch {
+	case len(c.savepoints) > 0:
 		in.Savepoint = &c.savepoints[0]
 		c.savepoints = c.savepoints[1:]
+	case in.Final || c.requested || c.holdsFrom != 0 || c.isUrged:
+	case c.log.isLong || !c.isDeferred && c.cfg.Interval > 0 && c.now.Sub(c.started) >= c.cfg.Interval:
+		in.Logged = c.log.isOpen && c.log.hasCommits // an idle job or a backfill would encode its changes twice in vain
+	case !c.log.isWanted:
+		return nil
+	case c.log.isOpen:
+		in.Logged, in.Interim = true, true
+	default:
+		in.IsEarly = !c.log.isUrgent
 	}
 	return c.begin(in)
 }
 
 // begin starts a checkpoint.
 func (c *coordinator) begin(in inject) []command {
-	c.cfg.Next++
-	c.requested, c.isUrged, c.advanced = false, false, c.now
-	c.stage, c.id, c.final, c.started, c.isSwitch = capturing, in.Checkpoint, in.Final, c.now, in.Switch
+	c.takeNumber(&in)
+	in.IsUrgent = in.Logged && c.log.isUrgent
+	c.log.isWanted, c.log.isUrgent, c.log.hasCommits = false, false, in.Interim
+	c.stage, c.id, c.barrier, c.requested, c.advanced = capturing, in.Checkpoint, in, false, c.now
+	if !in.Interim {
+		c.isUrged, c.started = false, c.now
+	}
 	for _, t := range c.tasks {
 		c.unacknowledged[t] = true
 	}
@@ -284,6 +309,9 @@ func (c *coordinator) handleDeclined(checkpoint uint64, err error) []command {
 	if c.stage != capturing || checkpoint != c.id {
 		return nil
 	}
+	if c.barrier.Logged {
+		return c.fallBack(err)
+	}
 	return c.abort(err)
 }
 
@@ -292,10 +320,15 @@ func (c *coordinator) handleSaved(checkpoint uint64, err error) []command {
 	if c.stage != saving || checkpoint != c.id {
 		return nil
 	}
-	if err != nil {
+	switch {
+	case err != nil && c.barrier.Logged:
+		return c.fallBack(err)
+	case err != nil:
 		return c.abort(err)
+	case !c.barrier.Logged:
+		c.failures = 0
 	}
-	c.stage, c.failures = committing, 0
+	c.stage = committing
 	cmds := []command{commit{c.id}}
 	return append(cmds, c.complete()...)
 }
@@ -329,11 +362,11 @@ func (c *coordinator) complete() []command {
 		return nil
 	}
 	c.stage = idle
-	if c.final {
+	if c.barrier.Final {
 		c.life = finished
 		return []command{finish{}}
 	}
-	if c.holdsFrom != 0 && c.id >= c.holdsFrom && c.mayHold() {
+	if c.holdsFrom != 0 && c.id >= c.holdsFrom && !c.barrier.Logged && c.mayHold() {
 		c.holdsFrom = 0
 		c.hold()
 	}
@@ -348,13 +381,22 @@ func (c *coordinator) mayHold() bool { return c.life == running && len(c.savepoi
 // the old owners of key groups must be committed before the new owners' output.
 func (c *coordinator) abort(err error) []command {
 	c.failures++
-	c.stage = idle
-	clear(c.unacknowledged)
+	c.giveUp()
 
 	cmds := []command{abort{c.id, err}}
-	if c.final || c.isSwitch || c.failures > c.cfg.Tolerate {
+	if c.barrier.Final || c.barrier.Switch || c.failures > c.cfg.Tolerate {
 		c.life = finished
 		return append(cmds, fail{fmt.Errorf("checkpoint %d: %w", c.id, err)})
 	}
 	return append(cmds, c.start()...)
+}
+
+// giveUp ends the checkpoint under way without success. No commit may follow, because the log lacks its changes.
+func (c *coordinator) giveUp() {
+	c.stage = idle
+	clear(c.unacknowledged)
+	c.closeLog()
+	if c.log.storing == c.id {
+		c.log.storing = 0
+	}
 }

@@ -96,13 +96,3 @@ func (l *Leader) handleFilled(m message.Filled) {
 	l.startMove() // there may be no moment without a checkpoint, in which it would start otherwise
 	l.carryOut(c.requestCheckpoint())
 }
-
-// handleUrged takes the checkpoint that an [operator.Urger] asks for, unless its barrier is on the way already.
-func (l *Leader) handleUrged(m message.Urged) {
-	c := l.coordinator
-	if l.batcher != nil || c.life != running || c.id > m.Captured {
-		return
-	}
-	l.startMove() // as in handleFilled
-	l.carryOut(c.urge())
-}

@@ -150,6 +150,7 @@ func Continue(cfg Config, state message.LeaderState) *Leader {
 	cfg.Checkpoints.Next, cfg.Checkpoints.Interval = state.Next, state.Interval
 	l := New(cfg)
 	l.durable = state.Durable
+	l.pace.isWaiting = true // a task asks only once, and may have asked the Leader before
 	l.planner.restoreTime, l.planner.restoredBytes = state.RestoreTime, state.RestoredBytes
 	clear(l.active)
 	for _, t := range state.Active {

@@ -5,12 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -45,6 +43,9 @@ type Leader struct {
 
 	mustRewrite bool // see damage.go
 	baseline    baseline
+	log         commitLog
+	pace        pace
+	overlapped  *overlapped // nil for none
 	groups      groupCommits
 	filling     filling
 	publication publication
@@ -63,53 +64,6 @@ const (
 	ended                // the outcome has been reported
 )
 
-// A checkpoint collects the parts of the checkpoint under way.
-type checkpoint struct {
-	inject
-	started    time.Time
-	parts      map[message.TaskID]snapshot.TaskSnapshot
-	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
-	outcome    restore.Outcome
-	badRows    []stats.Hold
-	manifest   *snapshot.Manifest // nil until it has all parts
-	runs       snapshot.Runs      // the state with this checkpoint's changes, once it has all parts
-	alignment  time.Duration      // the longest of a task
-	paused     time.Duration      // the same
-	disk       stats.PartTime     // the longest wait
-	reply      chan<- Saved       // for a savepoint, until it is answered
-
-	isFull      bool   // it contains all state
-	isPreloaded bool   // its barriers follow all that the preloaded sources had at first
-	isConfirmed bool   // see [message.Barrier]
-	isAwaited   bool   // see [message.Acked]
-	hasRead     bool   // the same
-	uncopied    uint64 // see [message.Durable]
-
-	isChanged bool // see unchanged.go
-	outline   outline
-	timeline  timeline
-}
-
-// answer answers the request for the savepoint, if the checkpoint is one.
-func (c *checkpoint) answer(err error) {
-	if c.reply != nil {
-		c.reply <- Saved{c.Checkpoint, err}
-		c.reply = nil
-	}
-}
-
-// Messages of the Leader to itself.
-type (
-	// saved says that a checkpoint is durable, or why it cannot be.
-	saved struct {
-		checkpoint stats.Checkpoint
-		uncopied   uint64
-		err        error
-	}
-	// notified says that a notification of the sources has ended.
-	notified struct{}
-)
-
 // New returns the Leader of an attempt.
 func New(cfg Config) *Leader {
 	l := &Leader{
@@ -118,6 +72,7 @@ func New(cfg Config) *Leader {
 		planner: planner{schedule: cfg.Schedule, interval: cfg.Checkpoints.Interval, period: cfg.ControlPeriod},
 	}
 	l.countBackground()
+	l.pace.Least, l.pace.lags = cfg.Commits.Least, map[message.TaskID]time.Duration{}
 	l.groups.previous = restore.OutputsUpTo(cfg.Plan.Graph, cfg.Deploy.Restored)
 	l.splits = NewSplits(l.sendTask)
 	for _, t := range l.tasks {
@@ -200,8 +155,7 @@ func (l *Leader) Receive(msg any) {
 	case message.Acked:
 		l.handleAcked(m)
 	case message.Declined:
-		l.noteDeclined(m)
-		l.carryOut(l.coordinator.handleDeclined(m.Checkpoint, message.OnHost(m.Err, m.Host)))
+		l.handleDeclined(m)
 	case saved:
 		l.handleSaved(m)
 	case verified:
@@ -216,14 +170,20 @@ func (l *Leader) Receive(msg any) {
 		l.handleGroupCommitted(m)
 	case message.Filled:
 		l.handleFilled(m)
-	case message.Urged:
-		l.handleUrged(m)
 	case message.Loaded:
 		l.handleLoadEnded(m)
 	case message.Publishing:
 		l.coordinator.handlePublishing()
 
-	// of a move
+		// of a commit
+	case message.Waiting:
+		l.handleWaiting(m)
+	case message.Lagging:
+		l.pace.lags[m.Task] = m.Lag
+	case logged:
+		l.handleLogged(m)
+
+		// of a move
 	case Move:
 		l.handleMove(m)
 	case CheckMove:
@@ -256,6 +216,7 @@ func (l *Leader) Receive(msg any) {
 	l.continueLoads()
 	l.continuePreload()
 	l.continueHold()
+	l.continuePace()
 	if l.phase == closing && (l.notifying == 0 || l.cfg.Clock.Mono() >= l.notifyDeadline) {
 		l.end(Outcome{})
 	}
@@ -296,6 +257,8 @@ func (l *Leader) tick(now time.Time) {
 		l.release(l.batcher.tick(l.mono(), load.dirty, load.state))
 	}
 	l.coordinator.isDeferred = l.cfg.Defers != nil && !l.cfg.Deploy.Restored.IsFilling() && l.cfg.Defers()
+	l.checkObstacle()
+	l.checkOverlapped(now)
 	l.carryOut(l.coordinator.tick(now))
 }
 
@@ -339,19 +302,23 @@ func (l *Leader) carryOut(cmds []command) {
 			l.injectBarriers(c)
 		case save:
 			l.pending.manifest = l.manifest()
-			l.noteSizes(l.pending.manifest)
-			l.saveOrSkip()
+			if l.pending.Logged {
+				l.appendCommit()
+			} else {
+				l.listSegments(l.pending)
+				l.saveOrSkip()
+			}
 		case commit:
-			l.slowestCommit = stats.PartTime{}
+			l.slowestCommit, l.pending.isDurable = stats.PartTime{}, true
 			l.commitGroups(l.pending.manifest, l.pending.uncopied)
 			l.sendTasks(message.Durable{Checkpoint: c.Checkpoint, Uncopied: l.pending.uncopied})
 		case abort:
-			l.cfg.Log.Warn("checkpoint failed", "checkpoint", c.Checkpoint, "err", c.Err)
-			l.cfg.Observer.Failed(c.Checkpoint, c.Err)
-			l.reportCourse(c.Err)
-			l.pending.answer(c.Err)
-			l.baseline = baseline{}
-			l.sendTasks(message.Aborted{Checkpoint: c.Checkpoint})
+			l.reportFailure(l.pending, c.Err)
+			l.abortBarrier()
+		case fallBack:
+			fallbackPoint.Hit()
+			l.cfg.Log.Info("a checkpoint takes the place of a commit", "commit", c.Checkpoint, "why", c.Err)
+			l.abortBarrier()
 		case finish:
 			l.phase, l.notifyDeadline = closing, l.cfg.Clock.Mono()+int64(NotifyTimeout)
 		case fail:
@@ -360,17 +327,13 @@ func (l *Leader) carryOut(cmds []command) {
 	}
 
 	if l.pending != nil && l.coordinator.current() == 0 {
-		l.reportCourse(nil)
+		l.endBarrier()
 		l.pending = nil
 		if l.batcher != nil {
 			l.release(l.batcher.handleCheckpointed(l.mono()))
 		}
 	}
-	var started time.Time
-	if l.pending != nil {
-		started = l.pending.started
-	}
-	l.cfg.Observer.Pending(l.coordinator.current(), started, l.coordinator.missing())
+	l.reportPending()
 	l.sendSchedule()
 	if l.phase == leading && l.coordinator.stage == idle {
 		l.continueMove()
@@ -391,7 +354,7 @@ func (l *Leader) sendSchedule() {
 		Injected: l.schedule.Injected, Interval: max(0, l.planner.interval), Next: l.coordinator.nextDue(),
 		Knobs: l.knobs, Haste: l.urgency(),
 	}
-	if l.pending != nil {
+	if l.pending != nil && !l.pending.Interim {
 		s.Injected = l.pending.Checkpoint
 	}
 	// If a sink is full, sources and fills wait for the next barrier.
@@ -406,210 +369,6 @@ func (l *Leader) sendSchedule() {
 		for _, host := range l.cfg.Deploy.CurrentHosts() {
 			l.cfg.Messenger.SendHost(host, s)
 		}
-	}
-}
-
-// injectBarriers starts a checkpoint.
-func (l *Leader) injectBarriers(c inject) {
-	l.reportCourse(nil) // of the checkpoint before, if this one follows it at once
-	l.cfg.Fault(env.BeforeInject)
-	l.pending = &checkpoint{
-		inject: c, started: l.cfg.Clock.Wall(), parts: map[message.TaskID]snapshot.TaskSnapshot{},
-		unassigned: l.splits.unassigned(), isPreloaded: l.splits.haveCaughtUp(), isConfirmed: l.publication.owesRows(),
-		outcome: restore.Outcome{Unsent: map[string][]int{}, EndsFill: c.Final && l.filling.isDone},
-	}
-	extent := message.Changed
-	switch {
-	case c.Savepoint != nil:
-		l.pending.reply = c.Savepoint.Reply
-		extent = message.All
-	case l.mustRewrite && (!c.Final || len(l.active) > 0):
-		extent = message.All
-	case l.cfg.CaptureAll && l.durable == 0: // the first of the attempt, so no key group has moved
-		extent = message.Fetched
-	case l.cfg.CaptureAll:
-		extent = message.All
-	case c.Final && len(l.active) == 0:
-		extent = message.Nothing
-	}
-	l.pending.isFull = extent == message.All
-
-	l.sendSchedule()                          // first, so that sources stop emitting until the barrier arrives
-	l.cfg.Observer.Committed(l.slowestCommit) // the checkpoint before is committed, or this one could not start
-	for _, t := range l.readers {
-		l.sendTask(t, message.Inject{
-			Barrier: message.Barrier{
-				Checkpoint: c.Checkpoint, Durable: l.durable, Extent: extent, Assignment: l.mover.version(),
-				Final: c.Final, Savepoint: c.Savepoint != nil, Completeness: l.splits.completenessOf(t),
-				EndsFill: l.pending.outcome.EndsFill, IsConfirmed: l.pending.isConfirmed,
-			},
-		})
-	}
-}
-
-// handleAcked records a task's part of a checkpoint.
-func (l *Leader) handleAcked(m message.Acked) {
-	if l.failTrial(&m) {
-		return
-	}
-	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
-		// This needs no common clock: the task tells how long ago the barriers had reached it.
-		p.timeline.last, p.timeline.align = m.Task, max(0, l.cfg.Clock.Wall().Sub(p.started)-m.Persist)
-		p.parts[m.Task], p.isAwaited = m.Part, p.isAwaited || m.IsAwaited
-		p.disk, p.hasRead = stats.Slower(p.disk, m.Disk), p.hasRead || m.HasRead
-		p.isChanged = p.isChanged || hasChanges(&m)
-		for _, u := range m.Unsent {
-			p.outcome.Unsent[u.Step] = append(p.outcome.Unsent[u.Step], u.Groups...)
-		}
-		p.addPublication(m.Publication)
-		p.alignment, p.paused = max(p.alignment, m.Alignment), max(p.paused, m.Paused)
-		if l.batcher != nil {
-			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
-		}
-	}
-	l.carryOut(l.coordinator.handleAcked(m.Task, m.Checkpoint, len(m.Part.Commits) > 0 || m.Acknowledges))
-}
-
-// manifest puts the parts of the checkpoint under way together.
-func (l *Leader) manifest() *snapshot.Manifest {
-	p, g := l.pending, l.cfg.Plan.Graph
-	l.splits.addUnassigned(p.parts, p.unassigned)
-	m := &snapshot.Manifest{
-		Info: snapshot.Info{
-			ID: p.Checkpoint, Generation: l.cfg.Deploy.Generation, Created: l.cfg.Clock.Wall(),
-			Final: p.Final && len(l.active) == 0,
-		},
-		Flow: g.Flow, Fingerprint: l.cfg.Plan.Fingerprint, Attempt: l.cfg.Deploy.Attempt, KeyGroups: g.Groups,
-		PreviousOutputs: l.groups.previous, Steps: restore.NextSteps(g, l.publication.steps, p.outcome),
-	}
-	if p.Savepoint != nil {
-		m.Kind, m.Label = snapshot.Savepoint, p.Savepoint.Label
-	}
-	for _, t := range l.tasks {
-		m.Tasks = append(m.Tasks, p.parts[t])
-	}
-	if p.isPreloaded {
-		markPreloaded(m, g)
-	}
-	markReserved(m, g)
-	l.listSegments(m)
-	return m
-}
-
-// listSegments lists in each part of a manifest all segments of its state. The tasks have reported only the segments
-// that they have written for this checkpoint.
-func (l *Leader) listSegments(m *snapshot.Manifest) {
-	var written []snapshot.Ref
-	for _, part := range m.Tasks {
-		for _, s := range part.States {
-			written = append(written, s.Segments...)
-		}
-	}
-	l.pending.runs = l.runs.With(written)
-
-	for i, t := range l.tasks {
-		part := &m.Tasks[i]
-		members := &l.cfg.Deploy.Assignment.Vertices[t.Vertex]
-		index := members.Index(t.Number)
-		owned := func(group int) bool { return members.Owns(index, group) }
-		for j := range part.States {
-			s := &part.States[j]
-			s.Segments = nil
-			_ = l.pending.runs.Each(s.Step, s.State, owned, func(ref snapshot.Ref, _ int) error {
-				s.Segments = append(s.Segments, ref)
-				return nil
-			})
-		}
-	}
-}
-
-// save makes a checkpoint durable. It runs in its own goroutine, because it waits for disks and for other hosts.
-func (l *Leader) save(m *snapshot.Manifest, isAwaited bool) {
-	began := l.cfg.Clock.Mono()
-	l.cfg.Fault(env.BeforePublish)
-	uncopied, err := l.cfg.Store.Save(m, isAwaited)
-	l.cfg.Fault(env.AfterPublish)
-
-	c := stats.Checkpoint{ID: m.ID, Disk: stats.PartTime{Took: time.Duration(l.cfg.Clock.Mono() - began)}}
-	for ref := range m.Refs() {
-		if ref.Checkpoint == m.ID {
-			c.Bytes += int64(ref.Bytes)
-			c.Entries += int64(ref.Entries)
-		}
-	}
-	l.cfg.Messenger.SendLeader(&l.cfg.Deploy, saved{c, uncopied, err})
-}
-
-// handleSaved lets the sinks commit a durable checkpoint, and notifies the sources of it.
-func (l *Leader) handleSaved(m saved) {
-	if l.retryDamaged(m.err) {
-		return
-	}
-	if m.err == nil {
-		p, c := l.pending, m.checkpoint
-		l.durable, l.runs, l.cfg.CaptureAll = c.ID, p.runs, false
-		l.mustRewrite = l.mustRewrite && !p.isFull
-		l.mover.loader.recordMemory(p.parts)
-		c.At, c.Alignment, c.Disk = l.cfg.Clock.Wall(), p.alignment, stats.Slower(p.disk, c.Disk)
-		c.Duration, c.IsProgress = c.At.Sub(p.started), l.isProgress(p)
-		l.setPublication(p.manifest.Steps, p.badRows)
-		l.cfg.Observer.Durable(c)
-		p.timeline.durable, p.uncopied = c, m.uncopied
-		l.baseline = baseline{c, p.outline, !p.isChanged && m.uncopied == 0}
-		if p.Savepoint == nil { // a savepoint takes longer than the checkpoints to come
-			// To save the manifest is to wait for the other hosts, the bucket and the quorum.
-			l.planner.recordCheckpoint(c.Duration, p.paused+m.checkpoint.Disk.Took)
-			l.adaptInterval(c.At, loadOf(l.reports))
-		}
-		p.answer(nil)
-		if p.isPreloaded && l.splits.isPreloading {
-			l.cfg.Log.Info("preloaded; the other sources start", "checkpoint", c.ID)
-			l.splits.endPreloading()
-		}
-		l.logFill(p.manifest)
-		l.notifySources(c.ID)
-		l.cfg.Go(l.collect)
-	}
-	l.carryOut(l.coordinator.handleSaved(m.checkpoint.ID, m.err))
-}
-
-// healthyTime is how long an attempt without input must run to count as healthy.
-const healthyTime = 10 * time.Minute
-
-// isProgress reports whether a checkpoint shows that the attempt gets on. An offset that moves without records does
-// not: it also does while the same read fails again and again.
-func (l *Leader) isProgress(p *checkpoint) bool {
-	return p.hasRead || p.manifest.Unsent() < l.cfg.Deploy.Restored.Unsent() ||
-		p.started.Sub(l.cfg.Began) >= healthyTime
-}
-
-// notifySources tells the sources that a checkpoint is durable. The attempt does not end before they know of the
-// final one.
-func (l *Leader) notifySources(checkpoint uint64) {
-	listening := slices.ContainsFunc(l.readers, func(t message.TaskID) bool {
-		_, ok := operator.As[operator.Committer](l.step(t).Source.Source)
-		return ok
-	})
-	if !listening {
-		return
-	}
-	l.notifying++
-	l.cfg.Go(func() {
-		err := l.cfg.Store.NotifySources(l.cfg.Context, checkpoint)
-		if err != nil && l.cfg.Context.Err() == nil {
-			l.cfg.Log.Warn("sources do not hear of a complete checkpoint; the next one covers it",
-				"checkpoint", checkpoint, "err", err)
-		}
-		l.cfg.Messenger.SendLeader(&l.cfg.Deploy, notified{})
-	})
-}
-
-// collect frees the disk space of old checkpoints. A failure costs only space, and the next checkpoint tries again.
-func (l *Leader) collect() {
-	l.cfg.Fault(env.BeforeCollect)
-	defer l.cfg.Fault(env.AfterCollect)
-	if err := l.cfg.Store.Collect(l.cfg.Context); err != nil && l.cfg.Context.Err() == nil {
-		l.cfg.Log.Warn("collect old checkpoints", "err", err)
 	}
 }
 
@@ -671,7 +430,11 @@ func (l *Leader) end(o Outcome) {
 	if l.pending != nil {
 		l.pending.answer(err)
 	}
+	l.pace.stop()
 	l.reportCourse(err)
+	if l.overlapped != nil {
+		l.reportCourseOf(l.overlapped.checkpoint, err)
+	}
 	for _, s := range l.coordinator.savepoints {
 		s.Reply <- Saved{Err: err}
 	}

@@ -56,8 +56,10 @@ func (l *Leader) continueLoads() {
 func (l *Leader) handleLoadEnded(m message.Loaded) {
 	grows := slices.ContainsFunc(l.splits.sources, func(src *source) bool { return src.step.Source.Source.Grows() })
 	waits := slices.ContainsFunc(l.cfg.Plan.Graph.Steps, mayHoldResults)
-	if l.phase == leading && l.coordinator.cfg.Interval > 0 && waits && (grows || l.coordinator.isDeferred) {
-		l.handleUrged(message.Urged(m))
+	if l.phase == leading && l.coordinator.cfg.Interval > 0 && waits && (grows || l.coordinator.isDeferred) &&
+		l.needsBarrier(m.Captured) {
+		l.startMove() // as in handleFilled
+		l.carryOut(l.coordinator.urge())
 	}
 }
 

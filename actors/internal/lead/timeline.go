@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/message"
-	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 )
 
@@ -25,20 +24,21 @@ func (l *Leader) noteDeclined(m message.Declined) {
 	}
 }
 
-func (l *Leader) noteSizes(m *snapshot.Manifest) {
+func (l *Leader) noteSizes(p *checkpoint) {
 	if l.cfg.Ran == nil {
 		return
 	}
 	sizes := map[string]int64{}
-	for ref := range m.Refs() {
+	for ref := range p.manifest.Refs() {
 		sizes[ref.Step] += int64(ref.Bytes)
 	}
-	l.pending.timeline.sizes = sizes
+	p.timeline.sizes = sizes
 }
 
 // reportCourse reports that the checkpoint under way is over, unless there is none or that has been reported.
-func (l *Leader) reportCourse(err error) {
-	p := l.pending
+func (l *Leader) reportCourse(err error) { l.reportCourseOf(l.pending, err) }
+
+func (l *Leader) reportCourseOf(p *checkpoint, err error) {
 	if l.cfg.Ran == nil || p == nil || p.timeline.isReported {
 		return
 	}
@@ -46,15 +46,15 @@ func (l *Leader) reportCourse(err error) {
 	r := stats.CheckpointRun{ID: p.Checkpoint, Started: p.started, Savepoint: p.Savepoint != nil, Err: err}
 	took := l.cfg.Clock.Wall().Sub(p.started)
 	if p.timeline.durable.ID == 0 {
-		l.describeFailed(&r, took)
+		l.describeFailed(p, &r, took)
 	} else {
-		l.describeDurable(&r, took)
+		l.describeDurable(p, &r, took)
 	}
 	l.cfg.Ran(r)
 }
 
-func (l *Leader) describeDurable(r *stats.CheckpointRun, took time.Duration) {
-	c := &l.pending.timeline
+func (l *Leader) describeDurable(p *checkpoint, r *stats.CheckpointRun, took time.Duration) {
+	c := &p.timeline
 	r.Durable, r.Bytes, r.Entries, r.Sizes = true, c.durable.Bytes, c.durable.Entries, c.sizes
 	r.Align, r.Persist, r.Commit = c.align, c.durable.Duration-c.align, took-c.durable.Duration
 	if l.coordinator.stage == idle { // all sinks have committed, whatever ends the attempt now
@@ -72,12 +72,8 @@ func (l *Leader) describeDurable(r *stats.CheckpointRun, took time.Duration) {
 
 // describeFailed blames the task that has declined, or else the first one without a part, or else the manifest. The
 // time of a task that has not answered counts as alignment, because the Leader does not know how far it is.
-func (l *Leader) describeFailed(r *stats.CheckpointRun, took time.Duration) {
-	p := l.pending
-	missing := slices.IndexFunc(l.tasks, func(t message.TaskID) bool {
-		_, ok := p.parts[t]
-		return !ok
-	})
+func (l *Leader) describeFailed(p *checkpoint, r *stats.CheckpointRun, took time.Duration) {
+	missing := slices.IndexFunc(l.tasks, func(t message.TaskID) bool { return !p.hasPart(t) })
 	r.Align, r.Persist, r.Phase = p.timeline.align, took-p.timeline.align, "persist"
 	switch {
 	case p.timeline.decliner != nil:

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -119,7 +120,7 @@ func (b background) wait(ready <-chan struct{}) (isReady bool, err error) {
 		defer t.Meter.Calls.Swap(outer)
 	}
 	var early <-chan *persisted
-	if p := t.checkpoints.part; p != nil {
+	if p := cmp.Or(t.checkpoints.logged, t.checkpoints.part); p != nil {
 		early = p.early
 	}
 	t.Meter.Awaiting.Begin(began)

@@ -77,6 +77,9 @@ func (s *stage) processCall(port int, b operator.Batch) (err error) {
 		return err
 	}
 	s.measureLatency(size)
+	if s.awaitsCommit {
+		s.noteWaiting(size)
+	}
 	return s.announceWatermark()
 }
 

@@ -160,6 +160,7 @@ type stage struct {
 	fill    stageFill
 	stageCompleteness
 	stageServer
+	stageWaiting
 	backend
 	probes
 

@@ -13,7 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/governor/estimate"
 )
@@ -28,16 +27,23 @@ var encodeSlice = failpoint.NewThreshold("task.encode-slice", 512)
 type checkpoints struct {
 	task         *Task
 	part         *part          // of the checkpoint under way, or nil
+	logged       *part          // of the commit under way, or nil; see commit.go
 	transactions []*transaction // not committed yet
 	persisterEnd chan struct{}  // closed when the latest persister has ended
 	withheld     withheld
 
-	captured uint64 // latest checkpoint whose barrier has passed
-	durable  uint64 // latest durable checkpoint, as far as the task knows
-	aborted  uint64 // this and all earlier checkpoints have ended without success, or are durable
-	records  int64  // that a source had emitted at the latest barrier
-	isFilled bool   // a writer has asked for a checkpoint since the latest barrier
-	isUrgent bool   // a reader has
+	captured     uint64 // latest checkpoint or commit whose barrier has passed
+	checkpointed uint64 // the same without commits
+	settled      uint64 // latest overlapped checkpoint that has ended
+	durable      uint64 // latest durable checkpoint, as far as the task knows
+	aborted      uint64 // this and all earlier checkpoints have ended without success, or are durable
+	records      int64  // that a source had emitted at the latest barrier
+	isFilled     bool   // a writer has asked for a checkpoint since the latest barrier
+	isUrgent     bool   // a reader has
+	isWaiting    bool   // output has
+
+	// These have the records that wait for any barrier, for the one of a checkpoint, and for the end of the latest.
+	forCommit, forCheckpoint, prepared waitSample
 
 	alignBegan int64 // monotonic
 	alignTime  int64 // nanoseconds from the first barrier to the last
@@ -51,20 +57,24 @@ type checkpoints struct {
 
 // A part is the task's part of one checkpoint.
 type part struct {
-	id          uint64
-	queue       *blockQueue // to the persister
-	isEncoded   bool
-	isStateless bool // the checkpoint contains no state
-	splits      []snapshot.SplitOffset
-	unsent      []message.Unsent
-	publication message.Publication
-	isConfirmed bool // see [message.Barrier]
-	readers     []acknowledgement
-	watermarks  []int64              // of the steps
-	groups      []snapshot.GroupTime // key groups ahead of the watermark
-	stepGroups  [][]snapshot.GroupTime
-	memory      int64      // bytes that the tables would take without a disk
-	result      *persisted // nil until the part is durable
+	id           uint64
+	queue        *blockQueue // to the persister
+	isEncoded    bool
+	isStateless  bool          // the checkpoint contains no state
+	isLogged     bool          // it is a commit
+	isOverlapped bool          // it has only the state of a checkpoint, and a commit has the rest
+	changed      int           // see [message.Acked]
+	work         time.Duration // the same
+	splits       []snapshot.SplitOffset
+	unsent       []message.Unsent
+	publication  message.Publication
+	isConfirmed  bool // see [message.Barrier]
+	readers      []acknowledgement
+	watermarks   []int64              // of the steps
+	groups       []snapshot.GroupTime // key groups ahead of the watermark
+	stepGroups   [][]snapshot.GroupTime
+	memory       int64      // bytes that the tables would take without a disk
+	result       *persisted // nil until the part is durable
 	// early gets the persister's answer besides the mailbox, where it would wait behind records for a slow service. It
 	// is nil once the task has the answer.
 	early       chan *persisted
@@ -89,19 +99,28 @@ type transaction struct {
 // emit the records that they hold back until a barrier. They do so even if the checkpoint has been aborted,
 // because other tasks may have done so before they learned of it.
 func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) error {
-	if err := c.endPrevious(b.Durable); err != nil {
+	if err := c.endPrevious(b); err != nil {
 		return err
 	}
-	chain := &c.task.chain
+	chain, began := &c.task.chain, c.task.env.Clock.Mono()
+	c.isWaiting = true // what the steps emit now needs no further barrier
 	for _, s := range chain.stages {
 		if err := s.passBarrier(); err != nil {
 			return err
 		}
 	}
 
-	c.captured, c.isFilled, c.isUrgent = b.Checkpoint, false, false
+	c.captured, c.isFilled, c.isUrgent, c.isWaiting = b.Checkpoint, false, false, false
 	c.task.fill.isOver = c.task.fill.isOver || b.Final
-	if b.Checkpoint > c.aborted {
+	if b.Logged && b.Checkpoint > c.aborted {
+		if err := c.beginCommit(b, splits, began); err != nil {
+			return err
+		}
+	}
+	if !b.Interim {
+		c.checkpointed = b.Checkpoint
+	}
+	if !b.Interim && b.Checkpoint > max(c.aborted, c.settled) {
 		if err := c.begin(b, splits); err != nil {
 			return err
 		}
@@ -109,34 +128,42 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 	return chain.sendMark(channel.Mark{Kind: channel.BarrierMark, Barrier: b})
 }
 
-// endPrevious ends the part under way if the barrier has overtaken the message about its checkpoint. The
-// barrier names the latest durable checkpoint.
-func (c *checkpoints) endPrevious(durable uint64) error {
-	if c.part == nil {
-		return nil
+// endPrevious ends the parts under way if the barrier has overtaken the messages about them. The barrier names the
+// latest durable checkpoint and commit.
+func (c *checkpoints) endPrevious(b message.Barrier) error {
+	if p := c.part; p != nil && p.isOverlapped && !b.Interim {
+		c.settle(message.Settled{Checkpoint: p.id, IsDurable: p.id == b.Durable})
 	}
-	if c.part.id == durable {
-		return c.commit(durable, 0) // it has no readers, or the leader would have waited for the task
+	switch p := c.output(); {
+	case p == nil:
+	case p.id == b.Durable || p.id == b.LastLogged:
+		return c.commit(p.id, 0) // it has no readers, or the leader would have waited for the task
+	default:
+		c.abort(p.id)
 	}
-	c.abort(c.part.id)
 	return nil
+}
+
+// newPart returns a part with the positions and the times of the task.
+func (c *checkpoints) newPart(b message.Barrier, splits []snapshot.SplitOffset) *part {
+	t := c.task
+	p := &part{
+		id: b.Checkpoint, splits: splits, capturedAt: t.env.Clock.Mono(), memory: t.withoutDisk,
+		early: make(chan *persisted, 1), cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
+		groups: t.groupTimes(), stepGroups: t.stepGroupTimes(), hasRead: t.source != nil && t.source.hasRead,
+	}
+	for _, s := range t.chain.stages {
+		p.watermarks = append(p.watermarks, int64(s.watermark))
+	}
+	return p
 }
 
 // begin captures the state of all steps and starts a persister.
 func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) error {
-	t := c.task
-	began := t.env.Clock.Mono()
+	t, p := c.task, c.newPart(b, splits)
 	t.recordState()
-	p := &part{
-		id: b.Checkpoint, queue: newBlockQueue(), splits: splits, isStateless: b.Extent == message.Nothing,
-		capturedAt: began, memory: t.withoutDisk, copyTime: t.chain.copyTime(), early: make(chan *persisted, 1),
-		cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
-	}
-	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
-	p.publication, p.isConfirmed = t.chain.publication(), b.IsConfirmed
-	p.hasRead = t.source != nil && t.source.hasRead
-	p.hasNewInput = t.source != nil && update(&c.records, t.Meter.RecordsIn.Load()) > 0 ||
-		slices.ContainsFunc(p.readers, acknowledgement.isOwed)
+	p.queue, p.memory, p.copyTime = newBlockQueue(), t.withoutDisk, t.chain.copyTime()
+	p.isStateless, p.isOverlapped = b.Extent == message.Nothing, b.Logged
 	p.cost.Dirty, p.cost.State = t.chain.stateBytes()
 	if slices.ContainsFunc(t.chain.stages, func(s *stage) bool { return s.capturesAll(b) }) {
 		p.cost.Dirty = p.cost.State
@@ -147,7 +174,7 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	t.regulator.revise(&p.cost)
 	c.part, c.encodeDebt = p, 0
 	defer func() {
-		p.cost.Capture = time.Duration(t.env.Clock.Mono() - began)
+		p.cost.Capture = time.Duration(t.env.Clock.Mono() - p.capturedAt)
 		t.Meter.Capture.Add(int64(p.cost.Capture))
 	}()
 
@@ -170,16 +197,33 @@ func (c *checkpoints) begin(b message.Barrier, splits []snapshot.SplitOffset) er
 	return nil
 }
 
-// captureSteps captures the state and the transaction of each step.
+// captureSteps captures the state of each step, and the output unless a commit has it.
 func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
-	p.groups, p.stepGroups = c.task.groupTimes(), c.task.stepGroupTimes()
 	for _, s := range c.task.chain.stages {
-		p.watermarks = append(p.watermarks, int64(s.watermark))
 		if s.state != nil && !p.isStateless {
 			if err := s.state.Capture(c.blockSink(s.step.Name), s.capturesAll(b)); err != nil {
 				return message.AtStep(err, s.step.Name, message.State)
 			}
 		}
+	}
+	if p.isOverlapped {
+		return nil
+	}
+	return c.prepareOutput(p, b)
+}
+
+// prepareOutput adds all that shows outside the flow when a part is committed.
+func (c *checkpoints) prepareOutput(p *part, b message.Barrier) error {
+	t := c.task
+	p.readers, p.unsent = t.source.acknowledgements(), t.unsentGroups()
+	p.publication, p.isConfirmed = t.chain.publication(), b.IsConfirmed
+	p.hasNewInput = t.source != nil && update(&c.records, t.Meter.RecordsIn.Load()) > 0 ||
+		slices.ContainsFunc(p.readers, acknowledgement.isOwed)
+	c.prepared.take(&c.forCommit)
+	if !b.Interim {
+		c.prepared.take(&c.forCheckpoint)
+	}
+	for _, s := range t.chain.stages {
 		if err := c.prepareSink(s, b); err != nil {
 			return message.AtStep(err, s.step.Name, s.kind)
 		}
@@ -190,44 +234,6 @@ func (c *checkpoints) captureSteps(p *part, b message.Barrier) error {
 // capturesAll reports whether the step captures its unchanged state, too, at a barrier.
 func (s *stage) capturesAll(b message.Barrier) bool {
 	return b.Extent == message.All || b.Extent == message.Fetched && s.env.Restored.IsElsewhere(s.step.Name, s.task.groups)
-}
-
-// groupTimes lists key groups of the task with their watermarks, for a restore that assigns the groups to other tasks.
-// Unless told otherwise, the restore assumes that each subtask had an even range of the groups, all at the watermark of
-// the first step. So a task with its even range lists only the groups that are ahead of that watermark. A task with
-// other groups lists them all, and so do all tasks once groups have moved.
-func (t *Task) groupTimes() []snapshot.GroupTime {
-	even := plan.Members{Owners: plan.EvenOwners(t.parallelism(), t.env.KeyGroups)}
-	scattered := t.assignment.Version > 1 || len(t.groups) > 0 && !slices.Equal(t.groups, even.Groups(t.subtask))
-	return t.chain.head().listTimes(t.groups, scattered)
-}
-
-// stepGroupTimes lists the watermarks of all key groups in each step, if some are ahead of their step. Behind a step
-// that holds records back, these need not be the groups that are ahead in the first step.
-func (t *Task) stepGroupTimes() (times [][]snapshot.GroupTime) {
-	if !slices.ContainsFunc(t.chain.stages, func(s *stage) bool { return s.groups != nil }) {
-		return nil
-	}
-	for _, s := range t.chain.stages {
-		times = append(times, s.listTimes(t.groups, true))
-	}
-	return times
-}
-
-// listTimes lists the watermarks of the key groups. Unless all is set, it lists only groups that are ahead of the step.
-func (s *stage) listTimes(groups []int, all bool) (times []snapshot.GroupTime) {
-	for _, g := range groups {
-		at := int64(s.groups.GroupWatermark(g, s.watermark))
-		if !all && at == int64(s.watermark) {
-			continue
-		}
-		if n := len(times); n > 0 && times[n-1].To == g && times[n-1].Watermark == at {
-			times[n-1].To++
-			continue
-		}
-		times = append(times, snapshot.GroupTime{From: g, To: g + 1, Watermark: at})
-	}
-	return times
 }
 
 // prepareSink ends the transaction of a sink at the barrier.
@@ -250,32 +256,35 @@ func (c *checkpoints) newPersister(p *part) *persister {
 	t := c.task
 	w := &persister{
 		env: t.env, subtask: t.subtask, mailbox: t.mailbox, meter: t.Meter, taskName: t.String(), checkpoint: p.id,
-		queue: p.queue, buffers: &c.buffers, transactions: slices.Clone(c.transactions),
-		previous: c.persisterEnd, end: make(chan struct{}), early: p.early,
+		part: p, queue: p.queue, buffers: &c.buffers, end: make(chan struct{}), early: p.early,
 		bytesPerSecond: c.pace.BytesPerSecond, pacedUntil: p.capturedAt + int64(c.pace.Within),
 	}
-	c.persisterEnd = w.end
+	if !p.isOverlapped {
+		w.transactions, w.previous, c.persisterEnd = slices.Clone(c.transactions), c.persisterEnd, w.end
+	}
 	return w
 }
 
 // acknowledge tells the leader that the persister has made the part durable, or has failed.
 func (c *checkpoints) acknowledge(result *persisted) {
-	p, t := c.part, c.task
-	if p == nil || p.id != result.checkpoint || p.early == nil {
+	p, t := result.part, c.task
+	if p != c.part && p != c.logged || p.early == nil {
 		return
 	}
 	p.early = nil
 	if result.err != nil {
-		t.env.SendToLeader(message.Declined{Task: t.ID, Checkpoint: p.id, Err: result.err})
+		t.env.SendToLeader(message.Declined{Task: t.ID, Checkpoint: p.id, IsOverlapped: p.isOverlapped, Err: result.err})
 		return
 	}
 
 	p.result = result
 	p.cost.Persist = time.Duration(result.endedAt - p.capturedAt)
-	p.cost.Encode += time.Duration(t.chain.copyTime() - p.copyTime)
-	work := p.cost
-	work.Persist -= result.sinkTime
-	t.regulator.recordCheckpoint(p.id, work)
+	if !p.isLogged {
+		p.cost.Encode += time.Duration(t.chain.copyTime() - p.copyTime)
+		work := p.cost
+		work.Persist -= result.sinkTime
+		t.regulator.recordCheckpoint(p.id, work)
+	}
 
 	disk := stats.Slower(stats.PartTime{Took: time.Duration(result.storeTime)}, result.slowestSink)
 	disk.Vertex, disk.Subtask = t.Vertex.Name, t.subtask
@@ -284,7 +293,8 @@ func (c *checkpoints) acknowledge(result *persisted) {
 		Alignment: p.cost.Align, Persist: p.cost.Persist, Paused: result.paused + result.sinkTime,
 		Disk: disk, HasRead: p.hasRead, HasNewInput: p.hasNewInput,
 		Acknowledges: len(p.readers) > 0 || p.isConfirmed, Unsent: p.unsent, Publication: p.publication,
-		IsAwaited: slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
+		IsAwaited:    slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
+		IsOverlapped: p.isOverlapped, Changed: p.changed, Work: p.work, Waits: c.prepared.ages(t.env.Clock.Now()),
 	})
 }
 
@@ -320,7 +330,7 @@ func (c *checkpoints) describe(p *part) snapshot.TaskSnapshot {
 // commit ends a checkpoint that is durable on all hosts, and commits the transactions of the sinks. Uncopied is as
 // in [message.Durable].
 func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
-	p, t := c.part, c.task
+	p, t := c.output(), c.task
 	t.serveCheckpoint(checkpoint) // also in a task that has joined at its barrier
 	if checkpoint <= c.durable {
 		return nil
@@ -328,13 +338,10 @@ func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
 	if p == nil || p.id != checkpoint || p.result == nil {
 		return fmt.Errorf("checkpoint %d was published without this task's part", checkpoint)
 	}
-	c.part, c.durable = nil, checkpoint
-	for _, s := range t.chain.stages {
-		if s.state != nil && !p.isStateless {
-			s.state.Complete()
-		}
+	c.logged, c.durable, c.prepared = nil, checkpoint, waitSample{}
+	if !p.isLogged {
+		c.completeState()
 	}
-	t.recordState()
 
 	transactions := c.transactions
 	c.transactions = nil
@@ -346,6 +353,17 @@ func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
 		})
 	}
 	return nil
+}
+
+// completeState ends the capture of a durable checkpoint.
+func (c *checkpoints) completeState() {
+	for _, s := range c.task.chain.stages {
+		if s.state != nil && !c.part.isStateless {
+			s.state.Complete()
+		}
+	}
+	c.part = nil
+	c.task.recordState()
 }
 
 // commitTransactions runs in its own goroutine. The leader begins no other checkpoint before it has the
@@ -381,9 +399,17 @@ func (t *Task) commitTransactions(checkpoint uint64, transactions []*transaction
 // prepared for it, because their records are not processed again.
 func (c *checkpoints) abort(checkpoint uint64) {
 	c.aborted = max(c.aborted, checkpoint)
-	if c.part == nil || c.part.id > checkpoint {
-		return
+	switch p := c.output(); {
+	case p == nil || p.id > checkpoint:
+	case p.isLogged:
+		c.logged = nil
+	default:
+		c.abortState()
 	}
+}
+
+// abortState ends the capture of a checkpoint that is not durable.
+func (c *checkpoints) abortState() {
 	p := c.part
 	c.part = nil
 	p.queue.abort()

@@ -25,8 +25,9 @@ type persister struct {
 	early      chan<- *persisted // see part.early
 	meter      *meter.Meter
 	taskName   string // name of the task in the store
+	part       *part  // only to name it in the answer
 	checkpoint uint64
-	queue      *blockQueue
+	queue      *blockQueue // nil for a commit
 	buffers    *buffers
 	writer     *snapshot.Writer // nil while the part is empty
 
@@ -45,7 +46,7 @@ type encode struct{ checkpoint uint64 }
 
 // persisted tells a task that its persister has ended.
 type persisted struct {
-	checkpoint  uint64
+	part        *part
 	err         error
 	endedAt     int64 // monotonic
 	segments    []snapshot.Ref
@@ -61,11 +62,13 @@ var errAborted = errors.New("the checkpoint was aborted")
 
 func (p *persister) run() {
 	defer close(p.end)
-	defer p.queue.abort() // after an error the task may still add blocks
+	if p.queue != nil {
+		defer p.queue.abort() // after an error the task may still add blocks
+	}
 	if p.previous != nil {
 		<-p.previous
 	}
-	r := &persisted{checkpoint: p.checkpoint}
+	r := &persisted{part: p.part}
 	r.err = p.persist(r)
 	r.endedAt = p.env.Clock.Mono()
 	p.early <- r
@@ -73,16 +76,7 @@ func (p *persister) run() {
 }
 
 func (p *persister) persist(r *persisted) (err error) {
-	if err := p.flushForSuccessors(r); err != nil {
-		return err
-	}
-
-	if len(p.transactions) > 0 { // their output may be named after the checkpoint, so its number must be taken
-		if err := p.openWriter(r); err != nil {
-			return err
-		}
-	}
-	if err := p.writeBlocks(r); err != nil {
+	if err := p.persistState(r); err != nil {
 		return err
 	}
 	if err := p.persistTransactions(r); err != nil {
@@ -96,6 +90,9 @@ func (p *persister) persist(r *persisted) (err error) {
 		r.commits = append(r.commits, c)
 	}
 
+	if p.queue == nil {
+		return nil
+	}
 	began := p.beginStore()
 	defer func() { r.storeTime += p.endStore(began) }()
 	p.env.Fault(env.BeforeFlush)
@@ -104,6 +101,23 @@ func (p *persister) persist(r *persisted) (err error) {
 	}
 	p.env.Fault(env.AfterFlush)
 	return err
+}
+
+// persistState writes the blocks. It first takes the number of the checkpoint if there are transactions, because their
+// output may be named after it.
+func (p *persister) persistState(r *persisted) error {
+	if p.queue == nil {
+		return p.env.Store.Reserve(p.env.Generation, p.checkpoint)
+	}
+	if err := p.flushForSuccessors(r); err != nil {
+		return err
+	}
+	if len(p.transactions) > 0 {
+		if err := p.openWriter(r); err != nil {
+			return err
+		}
+	}
+	return p.writeBlocks(r)
 }
 
 // openWriter opens the writer, unless it is open. That takes a sync, which an empty part does without.
@@ -251,14 +265,6 @@ func (c *checkpoints) reportFilled(step string, writer operator.Filler) {
 	}
 }
 
-// reportUrgent asks the leader for a checkpoint for an [operator.Urger], once between two barriers.
-func (c *checkpoints) reportUrgent() {
-	if !c.isUrgent {
-		c.isUrgent = true
-		c.task.env.SendToLeader(message.Urged{Captured: c.captured})
-	}
-}
-
 // prepareWriter ends the transaction of a sink's writer at a barrier.
 func (t *Task) prepareWriter(s *stage, b message.Barrier) (_ operator.Prepared, err error) {
 	defer operator.Recover(&err)
@@ -268,6 +274,7 @@ func (t *Task) prepareWriter(s *stage, b message.Barrier) (_ operator.Prepared, 
 	}
 	return w.PrepareAt(operator.Barrier{
 		Checkpoint: b.Checkpoint, Watermark: s.watermark, Last: b.Final || t.leavesAt(b), Savepoint: b.Savepoint,
+		Interim: b.Interim,
 	})
 }
 

@@ -71,6 +71,7 @@ type fetched struct {
 	err        error              // io.EOF at the end of the split
 	maxRecords int                // of the next batch
 	arrived    operator.Timestamp // processing time at the end of the read
+	took       time.Duration      // of the read
 
 	openCost, reopenCost int64 // as in the reader
 
@@ -191,7 +192,7 @@ func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f 
 	polls := s.spec.Advance != nil && s.grows()
 	for isLoading := r.isLoading; ; {
 		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now, Loading: isLoading, Polling: polls}
-		s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
+		f.took = s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
 		f.reopenCost, f.arrived = reopenCost(in), now()
 		f.describeEnd(continuer, advancer, urger)
 		if ctx.Err() != nil {
@@ -233,7 +234,7 @@ func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer, u opera
 }
 
 // measureReader calls read and measures its time. For a sample of the calls it also measures the CPU time.
-func (s *source) measureReader(r *reader, read func()) {
+func (s *source) measureReader(r *reader, read func()) time.Duration {
 	began := s.env.Clock.Mono()
 	r.reading.Begin(began)
 	r.sample.Weight = 0
@@ -250,6 +251,7 @@ func (s *source) measureReader(r *reader, read func()) {
 		s.meter.Readers.End(&r.sample, took)
 	}
 	r.reading.End()
+	return time.Duration(took)
 }
 
 // stallTime is the silence after which other splits no longer wait for a split. It is unknown when it will

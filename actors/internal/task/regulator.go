@@ -155,7 +155,7 @@ func (r *regulator) observeCheckpoint(now int64) governor.Checkpoint {
 	c, conditions := &r.task.checkpoints, r.task.env.Conditions
 	o := governor.Checkpoint{
 		Due: -1, Interval: time.Duration(conditions.Interval.Load()),
-		Pending: conditions.Injected.Load() > c.captured, Captured: c.captured,
+		Pending: conditions.Injected.Load() > c.captured, Captured: c.checkpointed,
 		Writing: c.part != nil && c.part.result == nil,
 		LastID:  r.lastID, Last: r.lastCost,
 	}

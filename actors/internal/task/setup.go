@@ -107,6 +107,7 @@ func (t *Task) newStage(step *plan.Step) *stage {
 	default:
 		s.newOperator()
 	}
+	s.stageWaiting = t.waitingOf(s)
 	return s
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/governor"
 )
 
 // A source reads the splits that the leader assigns to a task, and emits their records into the task's chain.
@@ -59,6 +60,7 @@ type source struct {
 	microBatch microBatch
 	slice      timeSlice
 	emitted    emitted
+	lag        governor.LagMeter
 	captured   uint64 // latest checkpoint whose barrier the source has sent
 	hasRead    bool   // it has emitted input that a restart from its offsets would not read again
 
@@ -339,6 +341,7 @@ func (s *source) emit(split *openSplit) error {
 	s.countFull(f)
 	s.chain.task.isDrained = f.isShort()
 	s.chain.task.arrival = s.arrivalOf(f)
+	s.measureLag(f)
 	defer timeStay(s.env, s.meter, int64(b.Len()), f.arrived)
 	hasCaughtUp := f.Loading && (isLast || f.CaughtUp)
 	if !isLast {
@@ -581,6 +584,7 @@ func (s *source) tick() error {
 	if err := s.proceed(); err != nil {
 		return err
 	}
+	s.reportLag()
 	s.reportProgress(true)
 	return nil
 }

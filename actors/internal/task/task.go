@@ -251,6 +251,8 @@ func (t *Task) handle(msg any) error {
 		return t.checkpoints.commit(m.Checkpoint, m.Uncopied)
 	case message.Aborted:
 		t.checkpoints.abort(m.Checkpoint)
+	case message.Settled:
+		t.checkpoints.settle(m)
 	case message.Assign:
 		return t.source.assign(m)
 	case message.SplitsGone:

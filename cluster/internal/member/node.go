@@ -24,6 +24,7 @@ type Node struct {
 	Draining bool   `json:",omitempty"` // the node hands its work to others
 	Format   uint32 `json:",omitempty"` // latest version of the rules for log entries that it knows; 0 if below 4
 	Deaths   bool   `json:",omitempty"` // it has known of processes that died when it started
+	Logs     bool   `json:",omitempty"` // its release reads commit logs
 	Started  int64  // start of the process, in nanoseconds since 1970
 
 	// Unreachable has the names of the nodes that this node cannot reach, one per line. The last ones are left out if

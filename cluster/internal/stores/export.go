@@ -26,6 +26,11 @@ func (m *Manager) Export(ctx context.Context, j *controlv1.Job, id uint64, to io
 		return err
 	}
 
+	if manifest.Log != nil && IsIdle(j) && id == control.LatestCheckpoint(j).GetId() {
+		return errors.New("the job has ended without a final checkpoint, and later commits may be in its log; submit " +
+			"and stop it, and export the checkpoint of that stop")
+	}
+
 	parts := map[string]*segmentReader{}
 	for store, own := range manifest.ByStore() {
 		encoded, err := own.MarshalBinary()

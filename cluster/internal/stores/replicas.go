@@ -124,7 +124,7 @@ func (m *Manager) deleteUnreferenced(j *controlv1.Job, s *snapshot.Store) error 
 	}
 	needed := map[string]bool{}
 	for _, manifest := range manifests {
-		for _, store := range manifest.Stores() {
+		for _, store := range manifest.NeededStores() {
 			needed[store] = true
 		}
 	}

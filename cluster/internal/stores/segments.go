@@ -105,6 +105,10 @@ func (m *Manager) askSegments(
 func (m *Manager) openSegments(
 	q *storesv1.ReadSegmentsRequest, except string,
 ) (next func() ([]byte, error), end func() error, _ error) {
+	if q.Log != 0 {
+		next, err := m.openLog(q, except)
+		return next, func() error { return nil }, err
+	}
 	j, manifest := m.job(q.Job), &snapshot.Manifest{}
 	if err := manifest.UnmarshalBinary(q.Manifest); err != nil || j == nil {
 		return nil, nil, errors.Join(fmt.Errorf("it does not know this checkpoint of job %q", q.Job), err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/replica"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -267,7 +268,7 @@ func (r *replicaSender) Sync() error {
 	case <-r.replaced:
 		if err != nil && !errors.Is(err, replica.ErrClosed) {
 			r.lost(err)
-			return nil
+			return fmt.Errorf("%w: %w", volume.ErrRetired, err)
 		}
 	default:
 	}

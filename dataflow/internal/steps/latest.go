@@ -90,6 +90,9 @@ func (l *latest[K, T]) Process(_ int, b operator.Batch, _ operator.Outbox) error
 // Holds returns a lower bound of the event times of the held records.
 func (l *latest[K, T]) Holds() operator.Timestamp { return l.keys.earliest }
 
+// HoldsUntilBarrier reports whether Barrier emits records.
+func (l *latest[K, T]) HoldsUntilBarrier() bool { return l.atBarrier }
+
 // Barrier emits the held records if the operator waits for barriers.
 func (l *latest[K, T]) Barrier(out operator.Outbox) error {
 	if !l.atBarrier {

@@ -28,7 +28,9 @@ type ReadSegmentsRequest struct {
 	Store    string `protobuf:"bytes,2,opt,name=store,proto3" json:"store,omitempty"`
 	Manifest []byte `protobuf:"bytes,3,opt,name=manifest,proto3" json:"manifest,omitempty"`
 	// Number of segments that the caller has already.
-	Skip          uint64 `protobuf:"varint,4,opt,name=skip,proto3" json:"skip,omitempty"`
+	Skip uint64 `protobuf:"varint,4,opt,name=skip,proto3" json:"skip,omitempty"`
+	// If this is not 0, the one segment is the file of the commit log that follows this checkpoint.
+	Log           uint64 `protobuf:"varint,5,opt,name=log,proto3" json:"log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -91,6 +93,13 @@ func (x *ReadSegmentsRequest) GetSkip() uint64 {
 	return 0
 }
 
+func (x *ReadSegmentsRequest) GetLog() uint64 {
+	if x != nil {
+		return x.Log
+	}
+	return 0
+}
+
 type ReadSegmentsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Segment       []byte                 `protobuf:"bytes,1,opt,name=segment,proto3" json:"segment,omitempty"`
@@ -139,12 +148,13 @@ var File_stores_v1_segments_proto protoreflect.FileDescriptor
 
 const file_stores_v1_segments_proto_rawDesc = "" +
 	"\n" +
-	"\x18stores/v1/segments.proto\x12\tstores.v1\"m\n" +
+	"\x18stores/v1/segments.proto\x12\tstores.v1\"\x7f\n" +
 	"\x13ReadSegmentsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05store\x18\x02 \x01(\tR\x05store\x12\x1a\n" +
 	"\bmanifest\x18\x03 \x01(\fR\bmanifest\x12\x12\n" +
-	"\x04skip\x18\x04 \x01(\x04R\x04skip\"0\n" +
+	"\x04skip\x18\x04 \x01(\x04R\x04skip\x12\x10\n" +
+	"\x03log\x18\x05 \x01(\x04R\x03log\"0\n" +
 	"\x14ReadSegmentsResponse\x12\x18\n" +
 	"\asegment\x18\x01 \x01(\fR\asegment2c\n" +
 	"\x0eSegmentService\x12Q\n" +

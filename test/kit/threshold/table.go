@@ -32,6 +32,8 @@ var table = map[string][]int64{
 	"lead.max-skip-time": {usual, usual, 7 * second},
 	"lead.moved-entries": {usual, 1, 4},
 
+	"actors.log-bytes":     {usual, usual, 2 << 10, 16 << 10},
+	"commits.kept-bytes":   {usual, 1},
 	"actors.excerpt-bytes": {usual, 1, 1},
 
 	"snapshot.bulky-tokens":   {usual, 1},

@@ -57,6 +57,9 @@ var usualHits = map[string]string{
 	// Buckets and backfills.
 	"job downloads": "fault download", "rule uploaded output": "job bucket", "restored bucket": "job bucket",
 	taskFill: "fault deploy", "checkpoint in a backfill": "fault deploy",
+	// Commits between checkpoints.
+	"lead.commit": "", "lead.overlap": "", "snapshot.fold": "", "rule found commit": "", "rule deposed commit": "",
+
 	// Idle jobs.
 	"idle fault": "", "rule answers": "", "rule clean stop": "", "rule idle request": "savepoint idle",
 	// Promises other than right output.

@@ -40,8 +40,9 @@ type job struct {
 	isFilling   atomic.Bool  // its latest checkpoint is in the middle of a backfill
 	misfit      atomic.Pointer[misfit]
 
-	ledger ledger
-	broker broker
+	ledger    ledger
+	broker    broker
+	published *published
 }
 
 // jobOf returns the job that the word job names.
@@ -72,7 +73,7 @@ func (w *world) newJob(lines jobLines) *job {
 		w.fail("simulator", "job %s: %v", lines.name, err)
 	}
 	flow.Feed(w.portions)
-	j := &job{jobLines: lines, flow: flow, bucket: blobtest.NewMemory()}
+	j := &job{jobLines: lines, flow: flow, bucket: blobtest.NewMemory(), published: newPublished()}
 	j.ledger.confirmed = map[uint64]*confirmation{}
 	j.broker.readers, j.broker.committed = map[*reader]bool{}, map[split]int{}
 	j.bucket.Before(func(context.Context, blobtest.Op, string) error {
@@ -94,7 +95,7 @@ func (j *job) check(w *world) {
 	j.checked = commits
 	err := j.flow.Check(false)
 	w.judge.demand(err == nil, "right output", "job %s: %v", j.name, err)
-	if n, latest := j.flow.LatestFile(), j.durable(); n > 0 {
+	if n, latest := j.flow.LatestFile(), j.durable(); n > 0 && !j.has("commits") {
 		w.judge.demand(n <= latest, "confirmed files",
 			"job %s shows a file of checkpoint %d, and %d is durable", j.name, n, latest)
 	}
@@ -131,7 +132,7 @@ const storeBytes = 16 << 20
 func (w *world) configure(j *job, p *process) actors.Config {
 	cfg := actors.Config{
 		CheckpointInterval: cmp.Or(j.duration("interval"), time.Second), ControlPeriod: 500 * time.Millisecond,
-		Linger: 50 * time.Millisecond, StoreBytes: storeBytes,
+		Linger: 50 * time.Millisecond, StoreBytes: storeBytes, CommitGap: j.duration("commits"),
 		Restart: actors.RestartPolicy{Attempts: 1000}, // however long a disk is full
 		Events: actors.Events{Restarting: func(_ int, _ time.Duration, err error) {
 			if !p.isDead() {
@@ -220,6 +221,9 @@ func (s sink) Recover(ctx context.Context, r operator.Recovery) error {
 		return errDead
 	}
 	s.judge.checkAttempt(s.p, attempt{s.job.name, r.Generation})
+	if s.job.has("commits") {
+		s.checkRecovered(r)
+	}
 	return s.Sink.Recover(ctx, r)
 }
 
@@ -232,8 +236,12 @@ func (s sink) Commit(ctx context.Context, token []byte) error {
 	if s.p.isDead() {
 		return errDead
 	}
-	checkpoint := binary.BigEndian.Uint64(token[8:])
-	s.judge.checkCommit(attempt{s.job.name, binary.BigEndian.Uint64(token)}, checkpoint)
+	generation, checkpoint := binary.BigEndian.Uint64(token), binary.BigEndian.Uint64(token[8:])
+	if s.job.has("commits") {
+		s.checkPublished(generation, checkpoint)
+	} else {
+		s.judge.checkCommit(attempt{s.job.name, generation}, checkpoint)
+	}
 	if durable := s.job.durable(); s.job.has("bucket") {
 		s.judge.demand(checkpoint <= durable, "uploaded output", "job %s commits checkpoint %d, and its bucket has %d",
 			s.job.name, checkpoint, durable)
@@ -258,6 +266,11 @@ func (w writer) Write(ctx context.Context, b *operator.Records[draw.Event]) erro
 }
 
 func (w writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
+	if s := w.sink; s.job.has("commits") && !s.p.isDead() {
+		if err := s.job.noteBarrier(w.at.Generation, checkpoint); err != nil {
+			return nil, err
+		}
+	}
 	p, err := w.Writer.Prepare(checkpoint)
 	if p == nil {
 		return nil, err

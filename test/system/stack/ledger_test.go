@@ -28,9 +28,9 @@ type ledger struct {
 
 // A confirmation describes a checkpoint that Raft has confirmed.
 type confirmation struct {
-	id      uint64
-	release int
-	offsets map[split]int // nil if the manifest was lost before the judge could read it
+	id, generation uint64
+	release        int
+	offsets        map[split]int // nil if the manifest was lost before the judge could read it
 	// output is what sinks showed when the next checkpoint was confirmed. They had then committed this one and no more.
 	output *draw.Mark
 }
@@ -40,7 +40,7 @@ func (w *world) noteCheckpoint(record *controlv1.Job) {
 	j := w.jobNamed(record.Job.Name)
 	c := &confirmation{id: latestCheckpoint(record).Id, release: releaseOf(record.Job)}
 	if m := w.readManifest(record, c.id); m != nil {
-		c.offsets = map[split]int{}
+		c.offsets, c.generation = map[split]int{}, uint64(m.Generation)
 		for _, s := range m.Splits() {
 			c.offsets[newSplit(s.Step, s.ID)] = positionOf(s.Offset)
 		}

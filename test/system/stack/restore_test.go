@@ -98,7 +98,7 @@ func (w *world) checkArchive(a archive) {
 		w.judge.demand(err == nil, "export", "checkpoint %d of job %s: %v", a.id, a.job.name, err)
 		w.count("restored " + m.Kind.String())
 	}
-	err := resume(a.job.flow, a.job.ledger.find(a.id), cfg)
+	err := resume(a.job.flow, a.job.confirmation(a.id), cfg)
 	w.judge.demand(err == nil, "right restore", "job %s, resumed from checkpoint %d: %v", a.job.name, a.id, err)
 }
 

@@ -115,7 +115,11 @@ func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
 	if r.source.p.isDead() {
 		return errDead
 	}
-	r.source.checkDurable(r.split, positionOf(offset))
+	if j := r.source.job; j.has("commits") {
+		j.published.acknowledge(r.split, positionOf(offset))
+	} else {
+		r.source.checkDurable(r.split, positionOf(offset))
+	}
 	r.source.job.broker.change(func() { r.acknowledged = positionOf(offset) })
 	return nil
 }

@@ -199,7 +199,7 @@ func drawStory(seed uint64) story {
 	for i := range pick(r, []int{1, 1, 1, 1, 1, 1, 1, 2, 2, 3}) {
 		r := newStream(seed, jobStream+i)
 		flow := pick(r, []func(uint64) *draw.Script{draw.DrawFlow, draw.DrawFlow, draw.DrawReleases})(r.Uint64())
-		s.jobs = append(s.jobs, jobLines{string(rune('x' + i)), r.choose(jobChoices), flow})
+		s.jobs = append(s.jobs, jobLines{string(rune('x' + i)), drawCommits(r, r.choose(jobChoices)), flow})
 	}
 	for i := range 3 + r.IntN(4) {
 		f := s.drawFault(newStream(seed, faultStream+i))

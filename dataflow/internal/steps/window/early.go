@@ -270,6 +270,8 @@ func (r *reviser) Watermark(at operator.Timestamp, out operator.Outbox) error {
 	return r.flush(out)
 }
 
+func (r *reviser) HoldsUntilBarrier() bool { return r.delay == AtBarrier }
+
 func (r *reviser) Barrier(out operator.Outbox) error {
 	if r.delay != AtBarrier {
 		return nil

@@ -1,0 +1,166 @@
+package actors
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/internal/commits"
+	"github.com/flyball-stream/flyball/actors/internal/lead"
+	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+)
+
+// CommitsOf says whether a run of the graph would commit between checkpoints. It sets Least and Obstacle.
+func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
+	switch costly := g.CostlySinks(); {
+	case !slices.ContainsFunc(g.Steps, (*plan.Step).AwaitsCommit):
+	case len(costly) > 0:
+		c.Obstacle = fmt.Sprintf("sink %q does not have cheap commits", costly[0])
+	case !slices.ContainsFunc(g.Steps, (*plan.Step).StartsCommits):
+		sink := g.Steps[slices.IndexFunc(g.Steps, (*plan.Step).AwaitsCommit)]
+		c.Obstacle = fmt.Sprintf("sink %q does not have cheap commits", sink.Name)
+	case cfg.MicroBatch != nil:
+		c.Obstacle = "it works in micro-batches (-batch)"
+	case cfg.CheckpointInterval < 0:
+		c.Obstacle = "periodic checkpoints are off (-interval)"
+	case cfg.Bucket != nil:
+		c.Obstacle = "its checkpoints go to a bucket (-copies-url)"
+	case cfg.CommitGap <= 0:
+		c.Obstacle = "-interval is set, and -latency is not"
+	default:
+		c.Least = cfg.CommitGap
+	}
+	return c
+}
+
+// logBytes returns the length of a host's commit log at which a checkpoint is due. A fold holds the log in memory.
+func (c Config) logBytes() int { return min(maxLogBytes.Get(), int(c.StoreBytes/4)) }
+
+var maxLogBytes = failpoint.NewThreshold("actors.log-bytes", 16<<20)
+
+// commitConfig returns the part of the leader's configuration for commits.
+func (a *attempt) commitConfig() lead.CommitConfig {
+	j := a.job
+	c := lead.CommitConfig{
+		Least: CommitsOf(j.graph, j.cfg).Least, LogBytes: j.cfg.logBytes(), Append: a.checkpoints.log.Append,
+		Report: j.stats.updateCommits,
+	}
+	if j.cfg.Epoch != nil {
+		c.Obstacle = j.cfg.Epoch.CommitObstacle
+	}
+	return c
+}
+
+// prepareLog is called before a checkpoint is saved.
+func (c *checkpoints) prepareLog(m *snapshot.Manifest) error {
+	if m.Log == nil {
+		return nil
+	}
+	m.Log.IsLocal = c.job.cfg.Epoch == nil && len(c.ownStores) == 1
+	c.isLogCut = false
+	return c.log.Prepare(c.ctx, m, c.ownStores)
+}
+
+// cutLog removes the logs before a durable checkpoint. After a failure the next checkpoint does so.
+func (c *checkpoints) cutLog(m *snapshot.Manifest) {
+	if c.isLogCut {
+		return
+	}
+	err := c.askAll(c.ctx, message.CutLog{Checkpoint: m.Info})
+	if err != nil && c.ctx.Err() == nil {
+		c.job.cfg.Logger.Warn("cut the commit log", "checkpoint", m.ID, "err", err)
+	}
+	c.isLogCut = err == nil && m.Log == nil
+}
+
+// A logRecovery makes a checkpoint of the commits that a job has in several stores, or in a cluster.
+type logRecovery struct {
+	job        *Job
+	generation snapshot.Generation // which owns the job's own store
+}
+
+// findRestorable is [Job.findRestorable] for the last commit.
+func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot.Manifest, error) {
+	j := r.job
+	base, err := j.findRestorable(ctx, from)
+	if err != nil || from != 0 || !hasSharedLog(base) || j.cfg.Epoch == nil && base.ID < newestOf(numbersOf(j.host.Store)) {
+		return base, err
+	}
+	recovery := commits.Recovery{
+		Ask: j.host.AskEach, Hosts: j.Hosts(), Generation: r.generation, Base: base, Replicated: map[string]string{},
+	}
+	for store, names := range j.located.replicas {
+		recovery.Replicated[store] = names[0]
+	}
+	m, err := recovery.Fold(ctx)
+	if err != nil || m == nil {
+		return base, err
+	}
+	if err := r.save(ctx, m); err != nil {
+		return nil, fmt.Errorf("save the commits after checkpoint %d: %w", base.ID, err)
+	}
+	return j.findRestorable(ctx, m.ID)
+}
+
+// save makes a fold durable, in the order of any checkpoint.
+func (r logRecovery) save(ctx context.Context, m *snapshot.Manifest) error {
+	j := r.job
+	save := func(string) any { return message.SaveManifest{Manifest: m, Replace: r.generation} }
+	if _, err := j.host.AskEach(ctx, j.otherHosts(), save); err != nil {
+		return err
+	}
+	if err := j.host.Store.Replace(r.generation, m); err != nil {
+		return err
+	}
+	if err := j.confirmRestored(ctx, m, j.Hosts()); err != nil {
+		return err
+	}
+	_, err := j.host.AskEach(ctx, j.Hosts(), func(string) any { return message.CutLog{Checkpoint: m.Info} })
+	return err
+}
+
+// foldAtEnd folds the log of a job in a cluster whose last attempt has failed or was canceled. Exports and earlier
+// releases, which read only checkpoints, then see all commits.
+func foldAtEnd(j *Job, lastAttempt int, failure error) {
+	e := j.cfg.Epoch
+	if failure == nil || errors.Is(failure, ErrHandedOver) || e == nil || e.IsCurrent == nil || !e.IsCurrent() ||
+		!j.host.Store.HasLog() || j.from() != 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), foldTimeout)
+	defer cancel()
+	err, hasEnded := env.Within(foldTimeout, func() error {
+		g, err := j.host.Store.Begin(ctx, e.generation(lastAttempt+1))
+		if err == nil {
+			err = logRecovery{j, g}.end(ctx)
+		}
+		return err
+	})
+	if err != nil || !hasEnded {
+		j.cfg.Logger.Info("the commit log stays until the next start", "err", cmp.Or(err, ctx.Err()))
+	}
+}
+
+// foldTimeout is the time for foldAtEnd.
+const foldTimeout = 5 * time.Second
+
+// end leaves the job without a log. If that is empty, the checkpoint is saved again without it.
+func (r logRecovery) end(ctx context.Context) error {
+	m, err := r.findRestorable(ctx, 0)
+	if err != nil || !hasSharedLog(m) {
+		return err
+	}
+	m.Log, m.Generation = nil, r.generation
+	return r.save(ctx, m)
+}
+
+// hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store does not fold by itself.
+func hasSharedLog(m *snapshot.Manifest) bool { return m != nil && m.Log != nil && !m.Log.IsLocal }

@@ -1,0 +1,55 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"connectrpc.com/connect"
+
+	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/internal/place"
+	storesv1 "github.com/flyball-stream/flyball/proto/stores/v1"
+)
+
+// Log implements [snapshot.Source].
+func (s source) Log(ctx context.Context, base commitlog.Base) (*commitlog.File, error) {
+	copies, failure := s.copies(ctx)
+	q := &storesv1.ReadSegmentsRequest{Job: s.job, Store: s.store, Log: base.Checkpoint}
+	for _, d := range copies {
+		r := &segmentReader{m: s.m, except: s.dir, next: q}
+		r.open(ctx, d.Node)
+		b, err := r.segment()
+		r.close()
+		if err != nil && connect.CodeOf(err) != connect.CodeDataLoss {
+			failure = err
+		}
+		if f, err := commitlog.Parse(b, base.Checkpoint); err == nil && f.Base == base {
+			return f, nil
+		}
+	}
+	return nil, failure
+}
+
+// openLog is openSegments for a file of a commit log, which counts as one segment.
+func (m *Manager) openLog(q *storesv1.ReadSegmentsRequest, except string) (next func() ([]byte, error), _ error) {
+	var found *commitlog.File
+	if j := m.job(q.Job); j != nil {
+		m.eachStateDir(j, func(d place.StateDir, dir string) {
+			if d.Store == q.Store && dir != except && found == nil {
+				found, _ = commitlog.ReadFile(volume.Disk{}, dir, q.Log) // another directory may have it
+			}
+		})
+	}
+	if found == nil {
+		return nil, connect.NewError(connect.CodeDataLoss, errors.New("it has no intact copy of the commit log"))
+	}
+	return func() (b []byte, _ error) {
+		if found == nil {
+			return nil, io.EOF
+		}
+		b, found = found.Bytes, nil
+		return b, nil
+	}, nil
+}

@@ -1,0 +1,70 @@
+package draw
+
+import (
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"path/filepath"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// With the setting commits=20, a flow commits between its checkpoints, at least 20 ms apart, if its sinks allow that.
+
+var allCommit = flag.Bool("commits", false, "draw only jobs that commit between checkpoints")
+
+// AllCommit reports whether the flag -commits is set.
+func AllCommit() bool { return *allCommit }
+
+// drawCommits draws that setting. It takes no number from the drawing, so a seed has the same run with and without it.
+func (d *drawing) drawCommits() {
+	choices := []string{"commits=2", "commits=20", "commits=50", "commits=150", "", ""}
+	if AllCommit() {
+		d.Settings, choices = without(d.Settings, "bucket", "behind", "micro-batches"), choices[:4]
+	}
+	r := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(d.String()))), 8))
+	if word := pick(r, choices); word != "" && !hasBucket(d.Settings) && !d.Settings.Has("micro-batches") {
+		d.Settings = append(d.Settings, word)
+	}
+}
+
+// A cheapSink takes commits between checkpoints.
+type cheapSink struct{ dataflow.Sink[Event] }
+
+func (cheapSink) CommitCost() operator.CommitCost { return operator.Cheap }
+func (*mirror) CommitCost() operator.CommitCost   { return operator.Cheap }
+
+// lastCommitted returns the number of the latest checkpoint or commit that sinks have committed.
+func (p *process) lastCommitted() uint64 {
+	if !p.run.Settings.Has("commits") {
+		return p.committed.Load()
+	}
+	return max(p.committed.Load(), p.Stats().Commits.Last)
+}
+
+// lastDurable returns the latest checkpoint or commit in the state directory, or nil.
+func (r *run) lastDurable() (m *snapshot.Manifest, err error) {
+	for range 3 { // a checkpoint may cut the log meanwhile
+		var all []*snapshot.Manifest
+		if _, all, err = snapshot.ReadManifests(r.dir); len(all) == 0 {
+			return nil, err
+		}
+		if m, err = snapshot.LastCommit(r.dir, all[len(all)-1]); err == nil {
+			break
+		}
+	}
+	return m, err
+}
+
+// checkLogs checks that each host has at most some files of commit logs.
+func (r *run) checkLogs(most int) error {
+	for _, host := range []string{"", "host-2"} {
+		if paths, _ := filepath.Glob(filepath.Join(r.dir, host, "log-*")); len(paths) > most {
+			return fmt.Errorf("the commit logs %v are left, want at most %d", paths, most)
+		}
+	}
+	return nil
+}
