@@ -10,9 +10,10 @@ type agenda struct {
 	isUrgent bool    // the job has just fallen behind
 	scaleUps int     // ways left to give a job more room; see scaleUp
 	retry    backoff // until a job that stays behind gets all scale-ups again
-	recall   bool    // try the settings that were learnt at this rate
-	size     bool    // choose the parallelism by true rates
-	rounds   int     // of the search that may gain nothing before it ends
+	surplus  surplus
+	recall   bool // try the settings that were learnt at this rate
+	size     bool // choose the parallelism by true rates
+	rounds   int  // of the search that may gain nothing before it ends
 	// neighbors has the changes of the parallelism that are still to be tried, in fifths of it.
 	neighbors []float64
 
@@ -55,6 +56,9 @@ func (t *Tuner) decide() {
 	a := &t.agenda
 	wasUrgent := a.isUrgent
 	a.isUrgent = wasUrgent && t.baseline.Behind
+	if !t.baseline.Behind {
+		a.surplus = surplus{}
+	}
 	if !t.baseline.needsScaleUp() {
 		a.scaleUps, a.retry, a.widened = scaleUps, backoff{}, [Knobs]bool{}
 	}

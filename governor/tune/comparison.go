@@ -8,7 +8,7 @@ import (
 
 // A comparison decides whether a candidate replaces the accepted settings.
 //
-// The invariant: no candidate is accepted on one measurement, or for a gain that the noise of measurements explains.
+// The invariant: no gain is believed after one measurement, or if the noise of measurements explains it.
 // That noise is not independent from window to window. Other programs slow a machine down for seconds or minutes, so
 // a longer window does not average it out, and a candidate that happens to follow a slow spell looks good for as long
 // as it is measured. Therefore accepted settings (A) and candidate (B) take turns, A B A B ..., and each B is compared
@@ -16,7 +16,7 @@ import (
 // of the same settings. These give the [spread] against which the gain is judged.
 //
 // Most candidates are worse, and take only A B. A job that is behind loses time with each return to A, so A B B is
-// enough for a scale-up that makes it much faster.
+// enough for a scale-up that makes it much faster. It never returns to fewer tasks; see backlog.go.
 type comparison struct {
 	candidate Settings
 	why       Reason
@@ -53,10 +53,13 @@ func (c *comparison) turnLimits() (least, most float64) {
 }
 
 // try compares a candidate with the baseline, accepts it if it is better, and decides again. It reports false if the
-// candidate is no change, or would lead in a circle. Done gets the verdict.
+// candidate is no change, would lead in a circle, or lacks tasks that the job needs. Done gets the verdict.
 func (t *Tuner) try(candidate Settings, why Reason, done func(verdict)) bool {
 	candidate = t.possible(candidate)
 	if candidate == t.memory.Accepted || why != ByBacklog && t.trail.bars(candidate, t.memory.Accepted, t.now.At) {
+		return false
+	}
+	if t.removesTasks(candidate) && !t.mayShrink() {
 		return false
 	}
 	t.takeTurn(&comparison{candidate, why, done, []result{t.baseline}}, candidate)
@@ -103,6 +106,15 @@ func (c *comparison) baseline() (latest result) {
 		}
 	}
 	return latest
+}
+
+// latestTrials returns the results of the candidate that follow the last one of the accepted settings.
+func (c *comparison) latestTrials() []result {
+	i := len(c.results)
+	for i > 0 && c.isTrial(c.results[i-1]) {
+		i--
+	}
+	return c.results[i:]
 }
 
 // turns returns the numbers of results of the accepted settings and of the candidate.
@@ -187,12 +199,22 @@ func (c *comparison) isSeparated() bool {
 
 // judge ends a comparison, or starts its next turn.
 func (t *Tuner) judge(c *comparison) {
-	last, before := c.last(), c.baseline()
-	if last.isAborted() {
+	switch last := c.last(); {
+	case last.isAborted():
 		t.conclude(c, verdict{gain: math.Inf(-1)})
-		return
+	case t.addsTasks(last.settings) && (last.Behind || !t.mayShrink()):
+		t.judgeAddedTasks(c)
+	case t.removesTasks(c.candidate) && !c.isTrial(last) && !t.mayShrink():
+		t.reject(c.candidate, Discarded, fallenBehind)
+		t.observe()
+	default:
+		t.judgeTurns(c)
 	}
+}
 
+// judgeTurns is like judge for a comparison in which either side may have the next turn.
+func (t *Tuner) judgeTurns(c *comparison) {
+	last, before := c.last(), c.baseline()
 	gains := c.gains()
 	gain, catchesUp := mean(gains), c.alwaysCatchesUp()
 	accepted, trials := c.turns()
@@ -253,7 +275,12 @@ func (t *Tuner) acceptUnlessTailSuffers(c *comparison, gain float64) {
 			latencyText(after.P99)))
 		return
 	}
+	t.accept(c, before, gain)
+}
 
+// accept accepts a candidate for its gain over a result of the accepted settings.
+func (t *Tuner) accept(c *comparison, before result, gain float64) {
+	after := c.last()
 	step := Step{
 		At: t.now.At, Reason: c.why, From: before.settings, To: after.settings,
 		Before: before.Measurement, After: after.Measurement, Gain: max(0, 1-math.Exp(-gain)),

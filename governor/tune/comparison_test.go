@@ -112,7 +112,7 @@ func TestReliefIsTriedAgain(t *testing.T) {
 		tasks, rate := tuner.Settings()[Parallelism], 1000.0
 		if at > time.Hour {
 			rate *= max(1, tasks/2) // twice the tasks are still no gain
-		} else if tuner.Accepted() != start || tuner.Counts().Trials > 40 {
+		} else if tasks > 2*maxSurplus || tuner.Counts().Trials > 40 {
 			t.Fatalf("at %v: %+v, steps %v", at, tuner.Counts(), tuner.memory.Steps)
 		}
 		tuner.Step(Sample{

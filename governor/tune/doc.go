@@ -43,6 +43,10 @@
 // scale-up undoes a recent step at the same rate. Knobs stay in their ranges. The same configuration and samples give
 // the same settings.
 //
+// While input waits, the tuner never measures fewer tasks. Added tasks then stay unless they break a goal, or the job
+// is clearly slower in three measurements. Without a proven gain, the parallelism rises to four times its value, and
+// doubles about once an hour after that. This limit ends when the job catches up or its speed changes.
+//
 // # Trials
 //
 // The cost is the latency, times the work for a record, times 1 + interval/1m. Work is the time that tasks are busy,

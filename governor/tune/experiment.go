@@ -87,11 +87,13 @@ func (t *Tuner) measure(s *Sample) {
 		t.keepTasks()
 	case !t.isTrial() && (t.fallsBehind() || t.isCongested()) && !t.agenda.isUrgent:
 		t.agenda.isUrgent = true
-		t.discard("the job has fallen behind its input with the accepted settings")
+		t.discard(fallenBehind)
 	case e.window.add(s):
 		t.complete(t.measurement())
 	}
 }
+
+const fallenBehind = "the job has fallen behind its input with the accepted settings"
 
 // fallsBehind reports whether the job has kept up with its input, and no longer does.
 func (t *Tuner) fallsBehind() bool { return !t.baseline.Behind && t.behindFor >= t.cfg.Window/8 }
@@ -142,6 +144,10 @@ const maxRateShift = 0.14
 // complete takes the measurement of a setting, and goes on to the next setting or to the decision.
 func (t *Tuner) complete(m Measurement) {
 	e := &t.experiment
+	if m.Rate == 0 && t.addsTasks(e.settings()) && t.hasBacklog() {
+		t.openWindow()
+		return
+	}
 	if m.Rate == 0 {
 		t.baseline, t.agenda.isUrgent = result{}, false
 		t.discard("no records have arrived")
@@ -151,7 +157,7 @@ func (t *Tuner) complete(m Measurement) {
 	m.Interval = e.settings()[Interval] // the job's own may be longer, or not the tuner's business
 	r := result{m, e.settings(), e.window.peak, e.window.lag(), m.score(t.cfg.Goals), e.window.isUrgent}
 	t.note(r)
-	if t.hasInputMoved(r) {
+	if t.hasInputMoved(r) && !t.needsTrialTasks() {
 		t.discard("the rate of the input has changed")
 		return
 	}

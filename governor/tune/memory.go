@@ -123,7 +123,7 @@ func (s Step) Outcome() (text string) {
 	case before.Behind:
 		text = "the job keeps up with its input again"
 	case after.Behind:
-		text = "kept, because the input rose during the trial"
+		text = "kept, because input began to wait during the trial"
 	default:
 		text = fmt.Sprintf("cost -%.0f%%, latency %s → %s, work %.2f → %.2f s/s", 100*s.Gain,
 			latencyText(before.Latency), latencyText(after.Latency), before.Work, after.Work)

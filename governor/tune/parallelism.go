@@ -80,7 +80,7 @@ func (t *Tuner) tryParallelism(tasks float64, why Reason, done func(verdict)) bo
 	}
 	isRisky := t.baseline.Load*now/tasks > limit && !(perTask < targetLoad*a.fullRate) ||
 		a.overload > 0 && perTask > 0.9*a.overload
-	if tasks > now && !t.mayGrow() || tasks < now && isRisky && !t.baseline.Behind {
+	if tasks > now && !t.mayGrow() || tasks < now && isRisky {
 		return false
 	}
 

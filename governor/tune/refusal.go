@@ -82,6 +82,9 @@ func (t *Tuner) cancel(n, current int, why string) {
 func (t *Tuner) possible(s Settings) Settings {
 	s = t.allowed(s)
 	r, accepted := &t.refusals, t.memory.Accepted[Parallelism]
+	if limit := t.agenda.surplus.limit; limit > 0 {
+		s[Parallelism] = min(s[Parallelism], max(accepted, limit))
+	}
 	if r.ceiling.lasts(t.now.At) && s[Parallelism] >= r.tooMany && s[Parallelism] > accepted {
 		s[Parallelism] = max(accepted, math.Floor((accepted+r.tooMany)/2))
 	}

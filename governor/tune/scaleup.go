@@ -43,6 +43,9 @@ func (t *Tuner) scaleUp() bool {
 	if b.Behind && a.scaleUps == 0 && !a.retry.lasts(t.now.At) {
 		a.scaleUps, a.widened = scaleUps, [Knobs]bool{}
 	}
+	if b.Behind && a.scaleUps == scaleUps {
+		t.reviewSurplus()
+	}
 	for ; b.needsScaleUp() && a.scaleUps > 0; t.dropScaleUp() {
 		if t.try(t.nextScaleUp(), ByBacklog, done) {
 			return true
@@ -108,7 +111,7 @@ func (t *Tuner) chosenLinger() float64 {
 func (t *Tuner) isOverrun() bool {
 	const minRise = 1.25
 	read := t.experiment.read
-	return t.Settings()[Parallelism] > t.memory.Accepted[Parallelism] && !t.baseline.Behind && t.now.Behind &&
+	return t.addsTasks(t.Settings()) && !t.baseline.Behind && t.now.Behind &&
 		read.time >= t.cfg.Window.Seconds()/2 && read.records > minRise*t.baseline.Rate*read.time
 }
 

@@ -154,6 +154,9 @@ func (t *Tuner) Step(s Sample) {
 	switch {
 	case t.memory.Mode == Off || s.Period <= 0:
 		return
+	case s.Disturbed && t.needsTrialTasks():
+		t.openWindow()
+		return
 	case s.Disturbed:
 		t.behindFor, t.congestion = 0, congestion{}
 		t.discard("the job has restarted or stalled, or something else has changed it")
