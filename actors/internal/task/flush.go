@@ -37,7 +37,7 @@ func (f *fetched) isShort() bool {
 func (t *Task) sendsAtOnce() bool {
 	e := t.env
 	return t.isDrained && e.SendsWhenIdle && t.isRunning() && t.chain.hasUnsent() && !t.hasWaitingRecords() &&
-		!e.Conditions.Knobs.AreSet() && math.Float64frombits(e.Conditions.CPUShare.Load()) <= spareCPUShare
+		math.Float64frombits(e.Conditions.CPUShare.Load()) <= spareCPUShare
 }
 
 // flushIdle sends the records and watermarks that wait for idle receivers. It does not wait for credit.

@@ -308,3 +308,20 @@ func TestMicroBatchesAreTuned(t *testing.T) {
 		}
 	})
 }
+
+// In virtual time only the service takes any, so a further latency is a wait for the linger time.
+func TestTunedJobSendsWhenIdle(t *testing.T) {
+	latency := map[tune.Mode]float64{}
+	for _, mode := range []tune.Mode{tune.Off, tune.On} {
+		virtual.Test(t, func(t *testing.T) {
+			f := start(time.Hour, 0.001)
+			f.Tick = 71 * time.Millisecond
+			launch(t, f, actors.Config{Parallelism: 2, Tune: actors.Tuning{Mode: mode, Fixed: []tune.Knob{tune.Parallelism}}})
+			measure(t, f, 2)
+			latency[mode] = measure(t, f, 20).Latency
+		})
+	}
+	if math.Abs(latency[tune.On]-latency[tune.Off]) > 0.0005 {
+		t.Errorf("latencies in seconds: %v", latency)
+	}
+}
