@@ -93,7 +93,7 @@ func (c *comparison) add(r result, g Goals) {
 		c.results = c.results[len(c.results)-1:]
 	case !wasBehind && r.Behind:
 		r.Behind, r.Rate = false, c.baseline().Rate
-		r.score = math.Log(r.Cost(g))
+		r.score = math.Log(r.committed().Cost(g))
 	}
 	c.results = append(c.results, r)
 }
@@ -269,7 +269,9 @@ func mean(values []float64) (sum float64) {
 // acceptUnlessTailSuffers accepts a candidate, unless most records gain at the expense of the slowest in each turn.
 func (t *Tuner) acceptUnlessTailSuffers(c *comparison, gain float64) {
 	before, after := c.baseline(), c.last()
-	losses := c.pairs(func(a, b result) float64 { return math.Log(b.tailCost(t.cfg.Goals) / a.tailCost(t.cfg.Goals)) })
+	losses := c.pairs(func(a, b result) float64 {
+		return math.Log(b.committed().tailCost(t.cfg.Goals) / a.committed().tailCost(t.cfg.Goals))
+	})
 	if !before.Behind && slices.Min(losses) > maxTailLoss && after.P99 > t.cfg.Goals.Latency.Seconds() {
 		t.takeBack(c, gain, fmt.Sprintf("the p99 latency rises from %s to %s", latencyText(before.P99),
 			latencyText(after.P99)))

@@ -51,7 +51,8 @@
 //
 // The cost is the latency, times the work for a record, times 1 + interval/1m. Work is the time that tasks are busy,
 // and a tenth of a task for each that exists; steps show it in seconds for each second (s/s). A gain must exceed 2 %
-// and about three standard errors. A measurement lasts at least four seconds and one checkpoint interval.
+// and about three standard errors. A measurement lasts at least four seconds and one checkpoint interval. If output
+// waits for a commit, the latency in the cost ends there. Steps and guards have the latency without that wait.
 //
 // A trial is rejected if it costs more, if its gain may be noise, or if it lowers the mean latency at the expense of
 // the p99. It is refused if the job could not change its parallelism, and aborted if a guard ends it.

@@ -29,12 +29,16 @@ const recoveryRounds = 5 // the most
 // A result is the outcome of one setting.
 type result struct {
 	Measurement
-	settings Settings
-	peak     peak
-	lag      float64 // share of the time in which input has waited
-	score    float64 // +Inf if a guard has ended the trial, NaN if it has ended one before
-	isUrgent bool    // see windowConfig
+	settings   Settings
+	peak       peak
+	lag        float64 // share of the time in which input has waited
+	commitWait float64 // mean seconds from the last result of a record to its commit
+	score      float64 // +Inf if a guard has ended the trial, NaN if it has ended one before
+	isUrgent   bool    // see windowConfig
 }
+
+// committed returns the measurement with latencies that end at the commit. All costs come from it.
+func (r *result) committed() Measurement { return r.delayed(r.commitWait) }
 
 func (r *result) isAborted() bool { return math.IsInf(r.score, 1) }
 
@@ -155,7 +159,12 @@ func (t *Tuner) complete(m Measurement) {
 	}
 
 	m.Interval = e.settings()[Interval] // the job's own may be longer, or not the tuner's business
-	r := result{m, e.settings(), e.window.peak, e.window.lag(), m.score(t.cfg.Goals), e.window.isUrgent}
+	w := &e.window
+	r := result{
+		Measurement: m, settings: e.settings(), peak: w.peak, lag: w.lag(), commitWait: w.commitWait / w.settledTime,
+		isUrgent: w.isUrgent,
+	}
+	r.score = r.committed().score(t.cfg.Goals)
 	t.note(r)
 	if t.hasInputMoved(r) && !t.needsTrialTasks() {
 		t.discard("the rate of the input has changed")
@@ -172,7 +181,8 @@ func (t *Tuner) complete(m Measurement) {
 
 // note keeps what a result tells, whatever becomes of its experiment.
 func (t *Tuner) note(r result) {
-	t.trace.add(Point{At: t.now.At, Rate: r.Rate, Latency: r.Latency, Cost: r.Cost(t.cfg.Goals), Trial: t.isTrial()})
+	cost := r.committed().Cost(t.cfg.Goals)
+	t.trace.add(Point{At: t.now.At, Rate: r.Rate, Latency: r.Latency, Cost: cost, Trial: t.isTrial()})
 	t.spread.add(r)
 	if r.showsInput() {
 		t.trail.follow(r.Rate)

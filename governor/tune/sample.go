@@ -12,8 +12,11 @@ type Sample struct {
 	Records float64       // read by the sources
 	Latency time.Duration // mean time from reading a record to its last result
 	P99     time.Duration // an estimate of the 99th percentile of that time
-	Work    time.Duration // of all tasks together, in operators and for checkpoints
-	Tasks   int
+	// Committed is the mean time from reading a record until its last result is committed. It is 0 if no output waits
+	// for a commit. The cost counts it instead of Latency; guards and the detection of queues do not.
+	Committed time.Duration
+	Work      time.Duration // of all tasks together, in operators and for checkpoints
+	Tasks     int
 	// Load is the mean share of their time that the subtasks of a vertex worked. Of the vertices that follow the knob
 	// Parallelism, it describes the busiest.
 	Load       float64
@@ -53,8 +56,8 @@ type Measurement struct {
 const (
 	// taskWork is the work that a task counts for by being there: its memory, channels and part of each checkpoint.
 	taskWork = 0.1
-	// intervalScale is the time between checkpoints that doubles the cost, in seconds. Output is committed that much
-	// later, and a failure loses that much work.
+	// intervalScale is the time between checkpoints that doubles the cost, in seconds. A recovery repeats the work
+	// of that time, or reads its commits.
 	intervalScale = 60
 	// minLatency is added to the latency, in seconds. Smaller differences are worth nothing.
 	minLatency = 0.001
@@ -66,6 +69,12 @@ const (
 func (m Measurement) Cost(g Goals) float64 {
 	latency := max(m.Latency+minLatency, g.Latency.Seconds()/2)
 	return latency * (m.Work + taskWork*m.Tasks) / m.Rate * (1 + m.Interval/intervalScale)
+}
+
+// delayed returns the measurement with latencies that are longer by some seconds.
+func (m Measurement) delayed(wait float64) Measurement {
+	m.Latency, m.P99 = m.Latency+wait, m.P99+wait
+	return m
 }
 
 // tailCost is like Cost, for the slowest records.

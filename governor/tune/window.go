@@ -17,6 +17,7 @@ type window struct {
 	age                          time.Duration
 	time, records, work, load    float64
 	settledTime, latency, behind float64 // without the first part, in which queues adapt to the setting
+	commitWait                   float64 // like latency, from the last result to its commit
 	early                        float64 // mean latency in the first half of settledTime
 	bursts                       bursts
 	last                         Sample
@@ -68,6 +69,7 @@ func (w *window) add(s *Sample) bool {
 	if isSettled {
 		w.settledTime += period
 		w.latency += s.Latency.Seconds() * period
+		w.commitWait += max(0, s.Committed-s.Latency).Seconds() * period
 		if s.Behind {
 			w.behind += period
 		}
