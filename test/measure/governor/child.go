@@ -30,7 +30,8 @@ type running struct {
 	sink   *probe
 	job    *actors.Job
 	heard  heard
-	shifts *shifts // nil if one policy sizes all batches
+	shifts *shifts     // nil if one policy sizes all batches
+	burst  *burstTimer // nil outside section bursts
 }
 
 // Try runs the trial in this process.
@@ -83,6 +84,10 @@ func (r *running) load() (err error) {
 	if err != nil {
 		return err
 	}
+	if r.Section == bursts {
+		pace = replay.Burst(r.Rate, r.Warm)
+		r.burst = newBurstTimer(pace, r.Warm)
+	}
 	// All records of a key are in one split, so they are in order.
 	copies := (r.op.Copies(data, r.State) + splits - 1) / splits * splits
 	r.player = &replay.Player{
@@ -105,7 +110,7 @@ func (r *running) watch(ctx context.Context) error {
 			return false
 		}
 		w.look()
-		if whole = at >= r.Warm+r.For && r.Section != soak; whole {
+		if whole = r.isOver(at); whole {
 			w.finish()
 		}
 		return whole
@@ -118,6 +123,14 @@ func (r *running) watch(ctx context.Context) error {
 		err = fmt.Errorf("the flow ended before its time: %v", r.trial)
 	}
 	return err
+}
+
+// isOver reports whether the trial has been measured for long enough.
+func (r *running) isOver(at time.Duration) bool {
+	if r.burst != nil {
+		return r.BurstSpeed > 0
+	}
+	return at >= r.Warm+r.For && r.Section != soak
 }
 
 // sumUp computes the result from the samples and the rows.

@@ -3,16 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/test/measure"
 )
 
-// inputs are those of section due. The load is the mean rate in percent of the capacity, so a burst has 150 %.
-var inputs = []struct {
-	shape string
-	load  int
-}{{"constant", 50}, {"constant", 70}, {"constant", 90}, {"bursty", 50}}
+// loads are those of section due, in percent of the capacity.
+var loads = []int{50, 70, 90}
 
 // hopRates are the rates of section hop, in records per second.
 var hopRates = []float64{1_000, 100_000}
@@ -26,13 +24,12 @@ func (s *survey) atLoads(ctx context.Context, home setting) error {
 			return err
 		}
 		s.aim(home, full)
-		for _, i := range []int{2, 1, 0, 3} { // the highest load directly after the capacity
-			in := inputs[i]
-			if s.quick && in.load != 70 {
+		for _, load := range slices.Backward(loads) { // the highest load directly after the capacity
+			if s.quick && load != 70 {
 				continue
 			}
 			at := home
-			at.Section, at.Shape, at.Load = due, in.shape, in.load
+			at.Section, at.Shape, at.Load = due, "constant", load
 			for turn := range laws {
 				t := s.trial(at, laws[(run+turn)%len(laws)], run, full.perSecond())
 				if _, err := s.measure(ctx, t); err != nil {
@@ -60,17 +57,14 @@ func (s *survey) atLowRates(ctx context.Context, home setting) error {
 	return nil
 }
 
-// dueTable writes the table of section due, with the mean of the ratios for each input.
+// dueTable writes the table of section due, with the mean of the ratios for each load.
 func dueTable(b *strings.Builder, results []result) {
 	text := ""
-	for _, in := range inputs {
-		name := fmt.Sprintf("%d %%", in.load)
-		if in.shape != "constant" {
-			name = "bursts"
-		}
+	for _, load := range loads {
+		name := fmt.Sprintf("%d %%", load)
 		var toFixed, toPID []float64
 		for _, r := range rows(results) {
-			if r.Section != due || r.Shape != in.shape || r.Load != in.load || r.policy != ourPolicy {
+			if r.Section != due || r.Shape != "constant" || r.Load != load || r.policy != ourPolicy {
 				continue
 			}
 			fixed, pid := having(results, r.setting, nonePolicy), having(results, r.setting, pidPolicy)

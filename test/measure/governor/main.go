@@ -85,7 +85,7 @@ func (s *survey) flags() {
 }
 
 var allSections = []section{
-	due, hop, saturated, batches, open, lengths, grid, goals, hosts, spilled, nodes, nodesSpilled,
+	due, bursts, hop, saturated, batches, open, lengths, grid, goals, hosts, spilled, nodes, nodesSpilled,
 }
 
 func findSection(name string) (section, error) {

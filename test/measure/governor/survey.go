@@ -80,12 +80,17 @@ func (s *survey) operator(ctx context.Context, op operators.Operator) error {
 			return err
 		}
 	}
+	if slices.Contains(s.sections, bursts) {
+		if err := s.inBursts(ctx, home); err != nil {
+			return err
+		}
+	}
 	if slices.Contains(s.sections, hop) && op.Name == "running" {
 		if err := s.atLowRates(ctx, home); err != nil {
 			return err
 		}
 	}
-	if !slices.ContainsFunc(s.sections, func(of section) bool { return of != due && of != hop }) {
+	if !slices.ContainsFunc(s.sections, func(of section) bool { return of != due && of != bursts && of != hop }) {
 		return nil
 	}
 	return s.atCapacity(ctx, home)

@@ -111,6 +111,7 @@ func intervalText(d time.Duration) string {
 func tables(results []result) string {
 	var b strings.Builder
 	dueTable(&b, results)
+	burstTable(&b, results)
 	all := rows(results)
 	metrics := slices.Concat(inside, steadiness, checkpoints, memories)
 	for _, t := range []struct {
@@ -143,7 +144,8 @@ func tables(results []result) string {
 			b.WriteByte('\n')
 		}
 	}
-	comparisons(&b, slices.DeleteFunc(compare(results), func(c comparison) bool { return c.Section == due }))
+	hasOwnTable := func(c comparison) bool { return c.Section == due || c.Section == bursts }
+	comparisons(&b, slices.DeleteFunc(compare(results), hasOwnTable))
 	return b.String()
 }
 

@@ -53,6 +53,9 @@ func (w *watch) look() {
 		return
 	}
 	taken := w.taken(&s)
+	if w.burst != nil {
+		w.BurstSpeed = w.burst.speed(w.player.Elapsed(), taken)
+	}
 	m := sample{
 		Seconds: time.Since(w.began).Seconds(), Records: taken - w.last, InFlight: s.InFlight,
 		RSS: measure.Resident(), Saving: s.Checkpoints.InProgress != 0, Windows: w.granted(&s),
