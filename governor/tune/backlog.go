@@ -36,6 +36,15 @@ func (t *Tuner) mayShrink() bool { return !t.baseline.Behind && !t.hasBacklog() 
 func (t *Tuner) addsTasks(s Settings) bool    { return s[Parallelism] > t.memory.Accepted[Parallelism] }
 func (t *Tuner) removesTasks(s Settings) bool { return s[Parallelism] < t.memory.Accepted[Parallelism] }
 
+// wasTooSlow reports whether the job has lately been behind with at least so many tasks, at a speed that would hardly
+// do for the present input. The trail does not tell: it ends when a job catches up and shows a new rate.
+func (t *Tuner) wasTooSlow(tasks float64) bool {
+	return slices.ContainsFunc(t.memory.Steps, func(s Step) bool {
+		return s.Before.Behind && tasks <= s.From[Parallelism] && s.From[Parallelism] < s.To[Parallelism] &&
+			t.baseline.Rate > 0.9*s.Before.Rate && t.now.At.Sub(s.At) < firstHold*t.cfg.Window
+	})
+}
+
 // needsTrialTasks reports whether the present trial has added tasks that must stay.
 func (t *Tuner) needsTrialTasks() bool { return t.addsTasks(t.Settings()) && !t.mayShrink() }
 

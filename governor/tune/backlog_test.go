@@ -143,3 +143,18 @@ func TestSurplusEndsWithBacklog(t *testing.T) {
 		t.Errorf("steps %v, want a return to one task", s.memory.Steps)
 	}
 }
+
+// With uneven tasks, the mean load of four suggests that two would do. The job has just been behind with two.
+func TestNoReturnAfterCatchingUp(t *testing.T) {
+	s := newShop(2, 2000, func(n float64) float64 { return 950 * min(n, 4) })
+	s.backlog = 50_000
+	s.edit = func(x *Sample) { x.Load /= 2 }
+	for s.run(3 * time.Second); s.at < 9*time.Minute; s.run(period) {
+		if s.tasks() <= 2 {
+			t.Fatalf("%v tasks at %v, after the steps %v", s.tasks(), s.at, s.memory.Steps)
+		}
+	}
+	if s.Accepted()[Parallelism] != 3 {
+		t.Errorf("steps %v, want 3 tasks", s.memory.Steps)
+	}
+}

@@ -59,7 +59,7 @@ func (t *Tuner) try(candidate Settings, why Reason, done func(verdict)) bool {
 	if candidate == t.memory.Accepted || why != ByBacklog && t.trail.bars(candidate, t.memory.Accepted, t.now.At) {
 		return false
 	}
-	if t.removesTasks(candidate) && !t.mayShrink() {
+	if t.removesTasks(candidate) && (!t.mayShrink() || t.wasTooSlow(candidate[Parallelism])) {
 		return false
 	}
 	t.takeTurn(&comparison{candidate, why, done, []result{t.baseline}}, candidate)
