@@ -43,11 +43,16 @@
 // scale-up undoes a recent step at the same rate. Knobs stay in their ranges. The same configuration and samples give
 // the same settings.
 //
+// While input waits, the tuner never measures fewer tasks. Added tasks then stay unless they break a goal, or the job
+// is clearly slower in three measurements. Without a proven gain, the parallelism rises to four times its value, and
+// doubles about once an hour after that. This limit ends when the job catches up or its speed changes.
+//
 // # Trials
 //
 // The cost is the latency, times the work for a record, times 1 + interval/1m. Work is the time that tasks are busy,
 // and a tenth of a task for each that exists; steps show it in seconds for each second (s/s). A gain must exceed 2 %
-// and about three standard errors. A measurement lasts at least four seconds and one checkpoint interval.
+// and about three standard errors. A measurement lasts at least four seconds and one checkpoint interval. If output
+// waits for a commit, the latency in the cost ends there. Steps and guards have the latency without that wait.
 //
 // A trial is rejected if it costs more, if its gain may be noise, or if it lowers the mean latency at the expense of
 // the p99. It is refused if the job could not change its parallelism, and aborted if a guard ends it.
