@@ -32,8 +32,6 @@ type Config struct {
 	Expiry      time.Duration // longest time between checkpoints that its sinks allow; 0 for any
 	Hosts       int
 	HostCPUs    int
-	// CommitsBetween says that the job commits between checkpoints, so that their interval does not delay its output.
-	CommitsBetween bool
 
 	Period time.Duration // the control period
 	Clock  env.Clock

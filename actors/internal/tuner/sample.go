@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/governor/tune"
@@ -162,20 +161,17 @@ func (p *sampler) addVertices(s *tune.Sample, linger time.Duration) {
 }
 
 // committedLatency returns [tune.Sample.Committed] for a mean latency. Batch is the length of a micro-batch, or 0.
-func (cfg *Config) committedLatency(o *Observation, latency, batch time.Duration) time.Duration {
-	switch c := &o.Stats.Checkpoints; {
-	case !slices.ContainsFunc(o.Plan.Graph.Steps, waitsForCommit):
+func committedLatency(o *Observation, latency, batch time.Duration) time.Duration {
+	switch c, between := &o.Stats.Checkpoints, &o.Stats.Commits; {
+	case !slices.ContainsFunc(o.Plan.Graph.Steps, (*plan.Step).AwaitsCommit):
 		return 0
-	case cfg.CommitsBetween || c.Interval <= 0:
+	case between.Least > 0 && between.Obstacle == "":
+		return latency + min(between.Gap, c.Interval)/2 + between.Duration
+	case c.Interval <= 0:
 		return latency
 	default: // the latency includes the wait for the end of a micro-batch
 		return latency + max(0, c.Interval-batch)/2 + c.Last.Duration + c.Commit.Took
 	}
-}
-
-// waitsForCommit reports whether the output of a step is visible only after a commit.
-func waitsForCommit(s *plan.Step) bool {
-	return s.Served != nil || s.Sink != nil && s.Sink.Delivery() == operator.Transactional
 }
 
 // followsParallelism reports whether a vertex has the parallelism of the job.

@@ -53,7 +53,7 @@ func TestCommittedLatency(t *testing.T) {
 		{"idempotent sink", &plan.Step{Sink: sink{delivery: operator.Idempotent}}, false, 2000 * ms, 0, 0},
 		{"transactional sink", transactional, false, 2000 * ms, 0, 1123 * ms},
 		{"served table", &plan.Step{Served: struct{ operator.RowText }{}}, false, 2000 * ms, 0, 1123 * ms},
-		{"commits between checkpoints", transactional, true, 2000 * ms, 0, 100 * ms},
+		{"commits between checkpoints", transactional, true, 2000 * ms, 0, 127 * ms},
 		{"no checkpoints", transactional, false, 0, 0, 100 * ms},
 		{"a checkpoint in each micro-batch", transactional, false, 150 * ms, 150 * ms, 123 * ms},
 	} {
@@ -61,8 +61,10 @@ func TestCommittedLatency(t *testing.T) {
 		o.Stats.Checkpoints = stats.Checkpoints{
 			Interval: c.interval, Last: stats.Checkpoint{Duration: 20 * ms}, Commit: stats.PartTime{Took: 3 * ms},
 		}
-		cfg := Config{CommitsBetween: c.between}
-		if got := cfg.committedLatency(&o, 100*ms, c.batch); got != c.want {
+		if c.between {
+			o.Stats.Commits = stats.Commits{Least: 5 * ms, Gap: 50 * ms, Duration: 2 * ms}
+		}
+		if got := committedLatency(&o, 100*ms, c.batch); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -232,7 +232,7 @@ func (t *Tuner) sample(o *Observation) (s tune.Sample, ok bool) {
 	} else if length > 0 {
 		s.Latency, s.P99 = s.Period, s.Period
 	}
-	s.Committed = t.cfg.committedLatency(o, s.Latency, length)
+	s.Committed = committedLatency(o, s.Latency, length)
 
 	if !s.Disturbed {
 		s.Disturbed = t.stalls.observe(&s, &o.Stats, 3*length)
