@@ -1,0 +1,237 @@
+package actors
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
+)
+
+const (
+	freshRecords, freshKeys = 400, 7
+	freshPause              = 10 * time.Millisecond
+	freshGap                = 25 * time.Millisecond
+)
+
+// A freshLedger is the cheap sink of a flow that counts a record after each freshPause.
+type freshLedger struct {
+	*ledger[operator.Entry[int, int64]]
+	cost operator.CommitCost
+}
+
+func newFreshLedger() freshLedger {
+	return freshLedger{newLedger[operator.Entry[int, int64]](), operator.Cheap}
+}
+
+func (l freshLedger) CommitCost() operator.CommitCost { return l.cost }
+
+func (l freshLedger) build(g *dataflow.Graph) {
+	var cues []cue
+	for i := range freshRecords {
+		cues = append(cues, cue{wait: freshPause, ev: ev{Key: i % freshKeys}})
+	}
+	in := dataflow.Read(g, "in", &scripted{splits: map[string][]cue{"a": cues}, order: []string{"a"}, endless: true})
+	byKey := dataflow.KeyBy(in, "key", func(e ev) int { return e.Key })
+	dataflow.Write(dataflow.Rolling(byKey, "count", agg.Count[ev]()), "out", l)
+}
+
+func (l freshLedger) graph(t *testing.T) *plan.Graph {
+	j := newJob(t, Config{}, l.build)
+	defer j.Close()
+	return j.graph
+}
+
+// check fails unless the output has the counts of the first n records or more, each once. It returns their number.
+func (l freshLedger) check(t *testing.T, n int) int {
+	t.Helper()
+	got := l.all()
+	for i := range max(n, len(got)) {
+		if !slices.Contains(got, operator.Entry[int, int64]{Key: i % freshKeys, Value: int64(i/freshKeys + 1)}) {
+			t.Fatalf("the %d results lack the one of record %d; want at least %d", len(got), i, n)
+		}
+	}
+	return len(got)
+}
+
+// follow checks for some time that the output is at most a gap behind the input.
+func (l freshLedger) follow(t *testing.T, began time.Time, d time.Duration) {
+	t.Helper()
+	for range d / (7 * time.Millisecond) {
+		time.Sleep(7 * time.Millisecond)
+		synctest.Wait()
+		l.check(t, min(freshRecords, int((time.Since(began)-freshGap-freshPause)/freshPause)))
+	}
+}
+
+func logsIn(dir string) []string {
+	paths, _ := filepath.Glob(filepath.Join(dir, "log-*"))
+	return paths
+}
+
+// crashImage returns a copy of the state of a job, and ends the job.
+func crashImage(t *testing.T, r *running) (dir string) {
+	synctest.Wait()
+	dir = t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(r.cfg.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	r.Cancel()
+	r.halt()
+	return dir
+}
+
+// It counts the syncs of the whole process, so it runs alone.
+func TestCommitTakesOneSync(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		out, began, dir := newFreshLedger(), time.Now(), t.TempDir()
+		r := runJob(t, Config{Dir: dir, CommitGap: freshGap, Parallelism: 2, SkipUnchanged: true}, out.build)
+		syncs := func() int64 { synctest.Wait(); return failpoint.Hits()["volume.sync"] }
+		time.Sleep(time.Second)
+		syncsBefore, before := syncs(), r.Stats().Commits.Completed
+		out.follow(t, began, 2*time.Second)
+		if got, n := syncs()-syncsBefore, r.Stats().Commits.Completed-before; got != n || n < 70 || n > 80 {
+			t.Errorf("got %d syncs for %d commits, want one each %v", got, n, freshGap)
+		}
+
+		time.Sleep(time.Minute)
+		out.check(t, freshRecords)
+		if n := riseIn(time.Minute, syncs); n != 0 {
+			t.Errorf("an idle job has synced %d times", n)
+		}
+		r.end(true)
+		if left := logsIn(dir); left != nil {
+			t.Errorf("a stop has left %v", left)
+		}
+	})
+}
+
+func TestCommitsPassSlowCheckpoint(t *testing.T) {
+	t.Parallel()
+	for _, hosts := range []int{1, 3} {
+		virtual.Test(t, func(t *testing.T) {
+			out, began := newFreshLedger(), time.Now()
+			cfg := Config{Dir: t.TempDir(), CommitGap: freshGap, CheckpointInterval: time.Second, Hosts: hosts, Parallelism: 3}
+			cfg.Faults = func(point string) {
+				if point == env.BeforeFlush && time.Since(began) > time.Second {
+					time.Sleep(900 * time.Millisecond)
+				}
+			}
+			r := runJob(t, cfg, out.build)
+			time.Sleep(500 * time.Millisecond)
+			out.follow(t, began, 2*time.Second)
+			if c := r.Stats().Checkpoints; c.Last.Duration < 900*time.Millisecond || c.Pending < 300*time.Millisecond {
+				t.Fatalf("got %+v, want a slow checkpoint behind another", c)
+			}
+
+			cfg.Dir, cfg.Faults, cfg.Parallelism = crashImage(t, r), nil, 2
+			r = runJob(t, cfg, out.build)
+			time.Sleep(3 * time.Second)
+			r.end(true)
+			out.check(t, freshRecords)
+		})
+	}
+}
+
+func TestReadersSeeLog(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap}
+		g, r := out.graph(t), runJob(t, cfg, out.build)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		last := r.Stats().Commits.Last
+		check := func(name, dir string) {
+			if got, err := Resume(g, Config{Dir: dir}); err != nil || got.Checkpoint != last || last == 0 {
+				t.Errorf("%s: got %+v, %v, want commit %d", name, got, err, last)
+			}
+		}
+		check("running", cfg.Dir)
+		killed := crashImage(t, r)
+		check("killed", killed)
+		check("canceled", cfg.Dir)
+		if len(logsIn(killed)) != 1 || logsIn(cfg.Dir) != nil {
+			t.Errorf("a view has left the logs %v, and the end of a run %v", logsIn(killed), logsIn(cfg.Dir))
+		}
+	})
+}
+
+func TestDamagedLogIsReported(t *testing.T) {
+	t.Parallel()
+	for _, damage := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 2000) }} {
+		virtual.Test(t, func(t *testing.T) {
+			out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap}
+			r := runJob(t, cfg, out.build)
+			time.Sleep(time.Second)
+			cfg.Dir = crashImage(t, r)
+			if err := damage(logsIn(cfg.Dir)[0]); err != nil {
+				t.Fatal(err)
+			}
+			var got error
+			cfg.Events.Damaged = func(err error) { got = err }
+			r = runJob(t, cfg, out.build)
+			time.Sleep(time.Second)
+			r.end(true)
+			if !strings.Contains(fmt.Sprint(got), "the commits after checkpoint 1") || logsIn(cfg.Dir) != nil {
+				t.Errorf("got the report %v, and the logs %v", got, logsIn(cfg.Dir))
+			}
+		})
+	}
+}
+
+func TestObstacleEndsLog(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		var obstacle atomic.Value
+		obstacle.Store("")
+		out, began, dir := newFreshLedger(), time.Now(), t.TempDir()
+		r := runJob(t, Config{Dir: dir, CommitGap: freshGap, SkipUnchanged: true, Epoch: &Epoch{
+			StateID: "job", Number: 1, IsCurrent: func() bool { return true },
+			ConfirmDurable: func(context.Context, uint64, []string) error { return nil },
+			CommitObstacle: func() string { return obstacle.Load().(string) },
+		}}, out.build)
+		defer r.end(true)
+
+		for _, wait := range []time.Duration{time.Second, time.Minute} { // with input, and idle
+			time.Sleep(wait)
+			had := logsIn(dir)
+			obstacle.Store("an older node")
+			time.Sleep(1100 * time.Millisecond)
+			if len(had) != 1 || logsIn(dir) != nil || r.Stats().Commits.Obstacle == "" {
+				t.Fatalf("the logs were %v, and are %v", had, logsIn(dir))
+			}
+			obstacle.Store("")
+			time.Sleep(200 * time.Millisecond)
+			out.follow(t, began, 200*time.Millisecond)
+		}
+	})
+}
+
+func TestCostlySinkKeepsInterval(t *testing.T) {
+	t.Parallel()
+	for _, cost := range []operator.CommitCost{operator.Costly, operator.KeptOpen} {
+		virtual.Test(t, func(t *testing.T) {
+			out := newFreshLedger()
+			out.cost = cost
+			r := runJob(t, Config{CommitGap: freshGap}, out.build)
+			defer r.end(true)
+			time.Sleep(9 * time.Second)
+			if s := r.Stats(); len(out.all()) > 0 || !strings.Contains(s.Commits.Obstacle, `sink "out"`) {
+				t.Errorf("got %d results before the first checkpoint, and %+v", len(out.all()), s.Commits)
+			}
+		})
+	}
+}
