@@ -8,7 +8,7 @@
 //     [ReadChanges] reads the changes of a database that Debezium writes. A [Change] is a record of
 //     such a topic.
 //   - [Write], [WriteJSON] and [WriteFunc] are sinks. They take the options [AtLeastOnce],
-//     [Timeout], [Heal], [Compression], [PartitionBy] and [ShareValues].
+//     [CommitAtCheckpoints], [Timeout], [Heal], [Compression], [PartitionBy] and [ShareValues].
 //   - A [Converter] changes records between a topic and the functions that decode or encode them, see
 //     [BeforeDecode] and [AfterEncode]. Package chunks sends files, and encrypts them so.
 //   - [ReadFormat] and [WriteFormat] are a source and a sink of values in any format, such as
@@ -40,8 +40,9 @@
 //
 // # Writing
 //
-// Each subtask writes a transaction between two checkpoints, and commits it when the checkpoint is
-// durable. Consumers of committed records see each record once, and the records of a key in order.
+// Each subtask writes one transaction for each commit of the flow, and ends it when that is durable.
+// Records that wait start a commit, unless a sink of the flow commits only at checkpoints.
+// Consumers of committed records see each record once, and the records of a key in order.
 // If a process crashes after a transaction was prepared, any process can commit the transaction,
 // even with another parallelism.
 //
@@ -90,7 +91,7 @@
 // # Details of sinks
 //
 // An empty key is a key; a nil key is none. A sink notices new partitions within 30 seconds, and each
-// subtask changes over at a checkpoint, or at once with [AtLeastOnce]. A sink may change to
+// subtask changes over at a commit, or at once with [AtLeastOnce]. A sink may change to
 // [AtLeastOnce] between two runs. If it has waited for brokers for longer than [Timeout], the flow
 // restarts from its last checkpoint.
 //

@@ -28,10 +28,13 @@ type trial struct {
 	t     *testing.T
 	w     writing
 	place operator.Place
+
+	isInterim bool // barriers are commits between checkpoints
 }
 
 func newTrial(t *testing.T, w writing) *trial {
-	return &trial{t, w, operator.Place{Flow: "test", State: rand.Text(), Step: "out", Parallelism: 1, Generation: 1}}
+	place := operator.Place{Flow: "test", State: rand.Text(), Step: "out", Parallelism: 1, Generation: 1}
+	return &trial{t: t, w: w, place: place}
 }
 
 func (x *trial) sink() *sink[string] { return newSink(x.w, encodeText).(*sink[string]) }
@@ -60,7 +63,7 @@ func (x *trial) write(w dataflow.Writer[string], values ...string) {
 func (x *trial) persist(w dataflow.Writer[string], checkpoint uint64, values ...string) []byte {
 	x.t.Helper()
 	x.write(w, values...)
-	p, err := w.Prepare(checkpoint)
+	p, err := w.(operator.BarrierPreparer).PrepareAt(operator.Barrier{Checkpoint: checkpoint, Interim: x.isInterim})
 	if err != nil {
 		x.t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,13 +17,29 @@ import (
 // A ledger is a file in the state directory in which a sink notes what it has written and committed
 // on this host. Brokers forget both after a week. The ledger only adds knowledge: if it is missing or
 // has gaps, the sink asks the brokers. The methods of a nil ledger know nothing.
+//
+// Checkpoints wait for the file. Of the commits between two checkpoints only the first does, which marks
+// its topic as active. These invariants hold through any crash:
+//
+//   - Before a checkpoint or commit with records is durable, the file has its number in Written, or its
+//     topic in Active. An attempt assumes that an active topic has records of all that it could restore.
+//     So a flow that goes back never repeats records unasked.
+//   - Before a checkpoint is durable, Written is exact up to it, and no earlier commit leaves a topic
+//     active. So the mark refuses only a checkpoint after which records were in fact written.
+//   - A transaction is noted as committed only after the brokers have confirmed it. No sync can close the
+//     gap between the two, so waiting for one protects nothing. While a topic is active, commits are
+//     noted in a [commitFile], which syncs in the background.
+//
+// Releases that know neither Active nor the commitFile read the ledger correctly. They restore only
+// checkpoints, and Written is above each checkpoint that records have followed.
 type ledger struct {
 	path     string
 	restored uint64
+	recent   commitFile
 
 	mu      sync.Mutex
 	entries ledgerEntries
-	changes int // number of changes of entries
+	changes int // number of changes of entries that the file must get
 
 	saving sync.Mutex
 	saved  int // number of changes in the file
@@ -36,6 +53,8 @@ type ledgerEntries struct {
 	// their topics. Written is complete for the checkpoints after Since.
 	Since   uint64            `json:"since"`
 	Written map[string]uint64 `json:"written"`
+	// Active has the topics that may have records of later commits than Written says.
+	Active map[string]bool `json:"active,omitempty"`
 	// Committed has the latest committed transaction of each writer, see token.writer. A writer's
 	// transactions are committed in order.
 	Committed map[string]commitEntry `json:"committed"`
@@ -70,6 +89,14 @@ func openLedger(at site, isComplete bool) (*ledger, error) {
 	if e.Written == nil || e.Committed == nil {
 		*e = ledgerEntries{Written: map[string]uint64{}, Committed: map[string]commitEntry{}}
 	}
+	for topic := range e.Active {
+		e.Written[topic] = max(e.Written[topic], latestOf(at.Kept))
+	}
+	e.Active = map[string]bool{}
+	l.recent.path = filepath.Join(dir, "commits")
+	if err := l.recent.mergeInto(e.Committed); err != nil {
+		return nil, err
+	}
 	if e.Generation == 0 || at.Generation != e.Generation && at.Generation != e.Generation+1 {
 		e.Since = max(e.Since, latestOf(at.Kept)) // attempts in between may have written anything
 	}
@@ -90,13 +117,40 @@ func latestOf(kept []uint64) uint64 {
 	return kept[len(kept)-1]
 }
 
-// noteWritten notes that a checkpoint has records for a topic. It must return before the checkpoint
-// is durable.
-func (l *ledger) noteWritten(topic string, checkpoint uint64) error {
+// noteWritten notes that a checkpoint, or a commit between checkpoints, has records for a topic. It must
+// return before that is durable.
+func (l *ledger) noteWritten(topic string, checkpoint uint64, isInterim bool) error {
 	return l.update(func(e *ledgerEntries) bool {
-		isNew := checkpoint > e.Written[topic]
+		isNew, wasActive := checkpoint > e.Written[topic], e.Active[topic]
 		e.Written[topic] = max(e.Written[topic], checkpoint)
-		return isNew
+		if isInterim {
+			e.Active[topic] = true
+			return !wasActive
+		}
+		delete(e.Active, topic)
+		return isNew || wasActive
+	})
+}
+
+// isActive reports whether a commit since the latest checkpoint has records.
+func (l *ledger) isActive() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.entries.Active) > 0
+}
+
+// A ledgerFlush is what a writer without records adds to a checkpoint while the ledger is active.
+type ledgerFlush struct{ ledger *ledger }
+
+// Persist stores the exact entries. It returns no token.
+func (f ledgerFlush) Persist(context.Context) ([]byte, error) {
+	return nil, f.ledger.update(func(e *ledgerEntries) bool {
+		wasActive := len(e.Active) > 0
+		clear(e.Active)
+		return wasActive
 	})
 }
 
@@ -119,13 +173,25 @@ func (l *ledger) isUntouched(topic string) bool {
 // noteCommitted notes that a transaction is committed. Once a later checkpoint than the restored one
 // is durable, the entries of the restored one are dropped.
 func (l *ledger) noteCommitted(k token, healed bool) error {
-	return l.update(func(e *ledgerEntries) bool {
+	isActive := false
+	err := l.update(func(e *ledgerEntries) bool {
 		if k.Checkpoint > l.restored {
 			maps.DeleteFunc(e.Committed, func(_ string, c commitEntry) bool { return c.Checkpoint <= l.restored })
 		}
 		e.Committed[k.writer()] = commitEntry{k.Checkpoint, healed}
-		return true
+		isActive = len(e.Active) > 0
+		return !isActive
 	})
+	if err != nil || !isActive {
+		return err
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.recent.write(l.entries.Committed); err != nil {
+		return fmt.Errorf("note the sink's commit in the state directory: %w", err)
+	}
+	return nil
 }
 
 // committed returns the entry that says that a transaction is committed.
@@ -139,8 +205,8 @@ func (l *ledger) committed(k token) (c commitEntry, ok bool) {
 	return c, ok && k.Checkpoint <= c.Checkpoint
 }
 
-// update calls change, which reports whether it has changed the entries, and returns when they are
-// durable. Writers that update at the same time share one write.
+// update calls change, which reports whether the file must get the change, and returns when all such
+// changes are durable. Writers that update at the same time share one write.
 func (l *ledger) update(change func(*ledgerEntries) bool) error {
 	if l == nil {
 		return nil

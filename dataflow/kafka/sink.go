@@ -35,6 +35,7 @@ var _ interface {
 	operator.Buffered
 	operator.Checker
 	operator.Claimer
+	operator.CommitCoster
 	operator.Expirer
 	operator.Starter
 	operator.TokenChecker
@@ -55,6 +56,18 @@ func (s *sink[T]) Delivery() operator.Delivery {
 		return operator.AtLeastOnce
 	}
 	return operator.Transactional
+}
+
+// CommitCost returns Cheap for transactions. Without them records are visible at once, so the sink needs
+// no commits between checkpoints, but allows them.
+func (w *writing) CommitCost() operator.CommitCost {
+	switch {
+	case w.atCheckpoints:
+		return operator.Costly
+	case w.atLeastOnce:
+		return operator.KeptOpen
+	}
+	return operator.Cheap
 }
 
 // Expires returns the time after which brokers abort a transaction; 0 without transactions.

@@ -31,6 +31,7 @@ type transaction struct {
 	partitioner  *partitioner    // of client; nil without transactions
 	attempt      context.Context // ends with the client
 	checkpoint   uint64
+	isInterim    bool               // checkpoint is a commit between checkpoints
 	release      func(*transaction) // returns the producer to its writer after the commit
 	lastPrepared uint64             // the writer's latest prepared checkpoint at the time of the commit
 
@@ -157,6 +158,9 @@ type preparedTransaction[T any] struct {
 	t    *transaction
 }
 
+// Remainder reports that the commit leaves nothing open.
+func (preparedTransaction[T]) Remainder() (open []byte, isEmpty bool) { return nil, false }
+
 // Persist returns the token when all records have reached the brokers.
 func (p preparedTransaction[T]) Persist(ctx context.Context) ([]byte, error) {
 	if err := p.t.flushing.wait(ctx); err != nil {
@@ -166,7 +170,7 @@ func (p preparedTransaction[T]) Persist(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, clusterError("write a transaction", p.sink.cluster, err)
 	}
-	if err := p.sink.currentLedger().noteWritten(p.sink.topic, p.t.checkpoint); err != nil {
+	if err := p.sink.currentLedger().noteWritten(p.sink.topic, p.t.checkpoint, p.t.isInterim); err != nil {
 		return nil, err
 	}
 	return token{

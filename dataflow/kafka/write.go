@@ -36,6 +36,8 @@ type writing struct {
 	compression kgo.CompressionCodec
 	partitioner kgo.Partitioner
 	shareValues bool
+
+	atCheckpoints bool // see [CommitAtCheckpoints]
 }
 
 // Write writes records to a topic without encoding them, each to the partition of its key. If the
@@ -104,10 +106,20 @@ func (w *writing) adjust(opts []WriteOption) (others []dataflow.Option, err erro
 }
 
 // AtLeastOnce makes records visible as soon as they are written. After a failure some may be
-// written again. The sink then needs no transactions, and consumers do not wait for checkpoints.
+// written again. The sink then needs no transactions, and consumers do not wait for commits.
 func AtLeastOnce() WriteOption {
 	return writeOption(func(w *writing) error {
 		w.atLeastOnce = true
+		return nil
+	})
+}
+
+// CommitAtCheckpoints makes the sink commit only at checkpoints, and with it the whole flow. By default
+// records that wait start a commit. Consumers then wait longer, and brokers get fewer transactions, each
+// of which adds a marker to its partitions.
+func CommitAtCheckpoints() WriteOption {
+	return writeOption(func(w *writing) error {
+		w.atCheckpoints = true
 		return nil
 	})
 }

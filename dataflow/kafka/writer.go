@@ -36,6 +36,11 @@ type writer[T any] struct {
 	checkpoint uint64         // the latest prepared one
 }
 
+var (
+	_ operator.BarrierPreparer = (*writer[any])(nil)
+	_ operator.Remainder       = preparedTransaction[any]{}
+)
+
 // bufferOptions returns the limits of a producer's memory. Write blocks when they are reached.
 func (w *writer[T]) bufferOptions() []kgo.Opt {
 	return []kgo.Opt{kgo.MaxBufferedBytes(w.bufferBytes()), kgo.MaxBufferedRecords(w.budget.records)}
@@ -216,10 +221,18 @@ func (w *writer[T]) warnExpired(r *kgo.Record, now time.Time) {
 		"topic", r.Topic, "time", r.Timestamp, "kept", millis(w.limits.retention))
 }
 
-// Prepare ends the transaction. The producer sends the remaining records while the task continues.
+// Prepare is PrepareAt for a checkpoint.
 func (w *writer[T]) Prepare(checkpoint uint64) (operator.Prepared, error) {
+	return w.PrepareAt(operator.Barrier{Checkpoint: checkpoint})
+}
+
+// PrepareAt ends the transaction. The producer sends the remaining records while the task continues.
+func (w *writer[T]) PrepareAt(b operator.Barrier) (operator.Prepared, error) {
 	t := w.current
 	if t == nil || t.records == 0 {
+		if notes := w.sink.currentLedger(); !b.Interim && notes.isActive() {
+			return ledgerFlush{notes}, nil
+		}
 		return nil, nil
 	}
 	if w.sink.atLeastOnce {
@@ -229,12 +242,12 @@ func (w *writer[T]) Prepare(checkpoint uint64) (operator.Prepared, error) {
 	}
 
 	w.current, w.previous = nil, t
-	t.checkpoint, t.release = checkpoint, w.reuse
+	t.checkpoint, t.isInterim, t.release = b.Checkpoint, b.Interim, w.reuse
 	t.flush(w.ctx)
 	w.sink.mu.Lock()
 	defer w.sink.mu.Unlock()
 
-	w.checkpoint = checkpoint
+	w.checkpoint = b.Checkpoint
 	w.sink.prepared[t.id] = t
 	return preparedTransaction[T]{w.sink, t}, nil
 }

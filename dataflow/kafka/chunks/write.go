@@ -10,6 +10,7 @@ import (
 
 // Write writes each chunk as a record. The chunks of a file go to one partition, in order. They are
 // not compressed, because most files of instruments are already; kafka.Compression changes this.
+// The flow commits only at checkpoints, see [kafka.CommitAtCheckpoints].
 //
 // The topic must not be compacted, because compaction deletes all chunks of a file except the last.
 // A chunk with its path must fit into a record, which brokers limit to 1 MiB by default.
@@ -36,5 +37,6 @@ func atCurrentTime(encode encoder) encoder {
 // withDefaults adds the defaults of this package to the caller's options. They come first, because
 // later options have precedence.
 func withDefaults(opts []kafka.WriteOption) []kafka.WriteOption {
-	return append([]kafka.WriteOption{kafka.Compression("none"), kafka.ShareValues()}, opts...)
+	defaults := []kafka.WriteOption{kafka.Compression("none"), kafka.ShareValues(), kafka.CommitAtCheckpoints()}
+	return append(defaults, opts...)
 }
