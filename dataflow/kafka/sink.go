@@ -175,6 +175,7 @@ func (s *sink[T]) client(ctx context.Context, more ...kgo.Opt) (*kgo.Client, err
 	client, err := s.cluster.Client(append([]kgo.Opt{
 		hooks,
 		kgo.MetadataMaxAge(metadataAge),
+		kgo.MetadataMinAge(newTopicPause), // a batch that a broker has put off waits for new metadata
 		kgo.RecordPartitioner(s.rule()),
 		kgo.ProducerBatchCompression(s.compression, kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytesFn(func(topic string) int32 { return s.knownLimits(topic).maxBatch + lengthBytes }),
