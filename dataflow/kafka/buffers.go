@@ -1,6 +1,10 @@
 package kafka
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
 
 // Limits of the memory of a source on one host, and of a sink for each subtask.
 const (
@@ -38,7 +42,22 @@ func (b fetchBudget) fetches() int { return max(2, int(b.unpolled>>20)) }
 // keeps. The least omits the latter, because the limit of Heal is often far above what transactions
 // take.
 func (w *writing) Buffers(subtasks int) (least, most int64) {
-	return int64(subtasks) * leastWriterBytes, int64(subtasks) * (mostWriterBytes + w.healBytes())
+	return int64(subtasks) * leastWriterBytes, int64(subtasks) * w.mostBytes()
+}
+
+// interimHeal is the limit of [Heal] for commits between checkpoints if the option is not given. Such commits
+// are so frequent that many crashes leave one durable and its transaction open, which the timeout would lose.
+const interimHeal = 256 << 10
+
+// healsByDefault reports whether interimHeal applies.
+func (w *writing) healsByDefault() bool { return w.heal == 0 && w.CommitCost() == operator.Cheap }
+
+// mostBytes returns the most memory that a writer can use.
+func (w *writing) mostBytes() int64 {
+	if w.healsByDefault() {
+		return mostWriterBytes + 3*interimHeal
+	}
+	return mostWriterBytes + w.healBytes()
 }
 
 // healBytes returns the most memory that a writer needs for Heal: an open transaction, a prepared one
@@ -55,16 +74,23 @@ func (w *writing) healBytes() int64 {
 // unacknowledged records at a time.
 type produceBudget struct {
 	bytes, records int
+	keepBytes      int64 // of the records of a transaction, to heal it
 	coversHeal     bool
 }
 
 // produceBudgetOf returns the budget of one of the writers that share the buffers of a site.
 func (w *writing) produceBudgetOf(buffers int64, writers int) produceBudget {
 	const structBytes = 256
-	share := mostWriterBytes + w.healBytes()
+	share := w.mostBytes()
 	if buffers > 0 {
 		share = buffers / int64(max(1, writers))
 	}
+	keep := w.heal
+	if w.healsByDefault() {
+		keep = min(interimHeal, max(0, share-leastWriterBytes)/3)
+		share -= 3 * keep
+	}
 	part := int(min(max(share-w.healBytes(), leastWriterBytes), mostWriterBytes) / 3)
-	return produceBudget{part, part / structBytes, w.healBytes() == 0 || share >= leastWriterBytes+w.healBytes()}
+	coversHeal := w.healBytes() == 0 || share >= leastWriterBytes+w.healBytes()
+	return produceBudget{part, part / structBytes, keep, coversHeal}
 }

@@ -92,6 +92,20 @@ func (h *history) abort(token []byte) {
 	must(h.t, h.s.fence(h.t.Context(), k.ID))
 }
 
+// TestHealByDefault lets transactions time out without the option Heal.
+func TestHealByDefault(t *testing.T) {
+	t.Parallel()
+	h := interimHistory(t)
+	must(t, h.resume(0))
+	h.abort(h.checkpoint("a", "b"))
+	must(t, h.resume(1))
+	h.sees("a", "b")
+
+	h.isInterim = false
+	h.abort(h.checkpoint("c"))
+	wantPermanent(t, h.resume(2), "1 records of checkpoint 2 are lost")
+}
+
 // lastEpoch is the highest epoch of a transaction. At its end, the broker assigns another producer ID.
 const lastEpoch = math.MaxInt16 - 1
 
@@ -139,7 +153,6 @@ func TestLastEpoch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := interimHistory(t)
-			h.w.heal = 1 << 20
 			h.exhaustEpochs()
 			must(t, h.resume(0))
 			token := h.checkpoint("last")

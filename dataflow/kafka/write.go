@@ -143,8 +143,10 @@ func Timeout(d time.Duration) WriteOption {
 // Heal writes the records of a transaction again if the broker has aborted it because the flow was
 // down for longer than [Timeout]. For that, checkpoints contain the records of each transaction up
 // to this number of bytes, and writers keep them in memory until the checkpoint has committed.
-// Without Heal, and for larger transactions, the flow stops with an error that says how many
-// records are lost.
+// For a larger transaction, the flow stops with an error that says how many records are lost.
+//
+// Without Heal, checkpoints contain no records. Commits between checkpoints contain up to 256 KiB for
+// each subtask, if the memory goal leaves room.
 func Heal(bytes int64) WriteOption {
 	return writeOption(func(w *writing) error {
 		if bytes <= 0 {

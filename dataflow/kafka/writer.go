@@ -93,7 +93,7 @@ func (w *writer[T]) begin(ctx context.Context) error {
 	if err := t.admission.wait(ctx); err != nil {
 		return clusterError("begin a transaction", w.sink.cluster, err)
 	}
-	if err := t.begin(w.sink.heal); err != nil {
+	if err := t.begin(w.budget.keepBytes); err != nil {
 		return clusterError("begin a transaction", w.sink.cluster, err)
 	}
 
@@ -241,6 +241,9 @@ func (w *writer[T]) PrepareAt(b operator.Barrier) (operator.Prepared, error) {
 		return flushedRecords[T]{w.sink, t}, nil
 	}
 
+	if !b.Interim && w.sink.healsByDefault() {
+		t.kept = nil
+	}
 	w.current, w.previous = nil, t
 	t.checkpoint, t.isInterim, t.release = b.Checkpoint, b.Interim, w.reuse
 	t.flush(w.ctx)
