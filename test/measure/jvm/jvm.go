@@ -1,4 +1,4 @@
-// Package jvm builds and starts Flink's side of a measurement, which is a project of Maven.
+// Package jvm builds and starts a rival's side of a measurement, which is a project of Maven.
 package jvm
 
 import (
@@ -11,22 +11,22 @@ import (
 	"strings"
 )
 
-// A Project builds and starts Flink's side.
+// A Project builds and starts a rival's side.
 type Project struct {
 	Source  string // directory of the Maven project
 	Options string // of the virtual machine
 	dir     string // compiled classes, and the file classpath that lists the libraries
 }
 
-// Build compiles the project into a new directory. Maven downloads Flink if it does not have it.
+// Build compiles the project into a new directory. Maven downloads the libraries that it lacks.
 func (p *Project) Build(ctx context.Context) error {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			const remedy = "install Java 17 and Maven, such as by apt-get install openjdk-17-jdk-headless maven"
-			return fmt.Errorf("build Flink's side: %w; %s", err, remedy)
+			return fmt.Errorf("build %s: %w; %s", p.Source, err, remedy)
 		}
 	}
-	dir, err := os.MkdirTemp("", "flyball-flink-")
+	dir, err := os.MkdirTemp("", "flyball-jvm-")
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (p *Project) Build(ctx context.Context) error {
 	mvn := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", filepath.Join(p.Source, "pom.xml"), "-Dtarget="+dir,
 		"compile", "dependency:build-classpath", "-Dmdep.outputFile="+p.classpathFile())
 	if out, err := mvn.CombinedOutput(); err != nil {
-		return fmt.Errorf("build Flink's side: %w\n%s", err, out)
+		return fmt.Errorf("build %s: %w\n%s", p.Source, err, out)
 	}
 	return nil
 }

@@ -24,13 +24,21 @@ type engine struct {
 	command func(place) ([]string, error)
 }
 
-var flyball = engine{"Flyball", func(p place) ([]string, error) {
-	self, err := os.Executable()
-	return []string{
-		self, runArgument, "-kafka-brokers", p.brokers, "-in", p.in, "-out", p.out, "-state", p.dir,
-		"-parallelism", "2", "-interval", "1s",
-	}, err
-}}
+// flyball returns the engine that runs a flow of this command with some flags.
+func flyball(name, flow string, flags ...string) engine {
+	return engine{name, func(p place) ([]string, error) {
+		self, err := os.Executable()
+		args := []string{self, flow, "-kafka-brokers", p.brokers, "-in", p.in, "-out", p.out, "-state", p.dir}
+		return append(args, flags...), err
+	}}
+}
+
+// runningInJava returns the engine that runs the class Running of a project.
+func runningInJava(name string, project *jvm.Project, settings ...string) engine {
+	return engine{name, func(p place) ([]string, error) {
+		return project.Command(append([]string{"sales.Running", p.brokers, p.in, p.out, p.dir}, settings...)...)
+	}}
+}
 
 func flink(project *jvm.Project) engine {
 	return engine{"Flink", func(p place) ([]string, error) {

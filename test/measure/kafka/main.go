@@ -14,10 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/test/measure/jvm"
 )
 
-// runArgument makes the command Flyball's process.
-const runArgument = "run"
-
-// A survey has the settings of all rounds.
+// A survey has the settings of the section windows.
 type survey struct {
 	brokers              string
 	engines              [2]engine // the rival first
@@ -26,7 +23,9 @@ type survey struct {
 }
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == runArgument {
+	if len(os.Args) > 1 && flows[os.Args[1]] != nil {
+		flow := flows[os.Args[1]]
+		os.Args[1] = "run"
 		cluster.Main(flow)
 		return
 	}
@@ -40,7 +39,10 @@ func main() {
 
 func compare(ctx context.Context) error {
 	var java jvm.Project
-	s := survey{engines: [2]engine{flink(&java), flyball}, log: os.Stderr}
+	ours := flyball("Flyball", "sales", "-parallelism", "2", "-interval", "1s")
+	s := survey{engines: [2]engine{flink(&java), ours}, log: os.Stderr}
+	fresh := freshFlags()
+	section := flag.String("section", "windows", "windows, or fresh for committed latency against load")
 	flag.StringVar(&s.brokers, "brokers", "", "addresses of Kafka")
 	flag.Int64Var(&s.warm, "warm", 100, "windows of 50,000 sales that warm an engine up")
 	flag.Int64Var(&s.backlog, "backlog", 60, "windows whose CPU time is measured")
@@ -52,14 +54,25 @@ func compare(ctx context.Context) error {
 	if s.brokers == "" || min(*n, s.warm, s.backlog, s.paced) < 1 {
 		return errors.New("give -brokers, and numbers of 1 or more")
 	}
+	if *section != "windows" && *section != "fresh" {
+		return fmt.Errorf("-section is %q; want windows or fresh", *section)
+	}
 
 	defer java.Remove()
 	if err := java.Build(ctx); err != nil {
 		return err
 	}
+	if *section == "fresh" {
+		return fresh.run(ctx, s.brokers, &java, int(*n))
+	}
+	return s.run(ctx, int(*n))
+}
+
+// run measures n rounds and prints their table.
+func (s *survey) run(ctx context.Context, n int) error {
 	var rounds [][2]result
-	for i := range int(*n) {
-		fmt.Fprintf(s.log, "round %d of %d\n", i+1, *n)
+	for i := range n {
+		fmt.Fprintf(s.log, "round %d of %d\n", i+1, n)
 		r, err := s.round(ctx, i%2)
 		if err != nil {
 			return err

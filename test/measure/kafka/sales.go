@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strconv"
+)
 
 // A sale is a record of the input. Times are in milliseconds since 1970.
 type sale struct {
@@ -19,6 +22,14 @@ type total struct {
 	Cents int64  `json:"cents"`
 }
 
+// A balance is a record of the output of the section fresh: the sums of a user up to a sale.
+type balance struct {
+	ID    int64  `json:"id"`
+	User  string `json:"user"`
+	Sales int64  `json:"sales"`
+	Cents int64  `json:"cents"`
+}
+
 type sums struct{ Sales, Cents int64 }
 
 const (
@@ -30,6 +41,9 @@ const (
 	// The user of sale i is i*stride modulo users, and stride*inverse is 1 modulo users.
 	stride, inverse = 2_919, 2_679
 )
+
+// userOf returns the user of sale i. All sales of a user are in one partition.
+func userOf(i int64) string { return "user-" + strconv.FormatInt(i*stride%users, 10) }
 
 func centsOf(i int64) int64 { return 100 + i*i%9_973 }
 

@@ -36,19 +36,15 @@ type result struct {
 	recovery                float64
 }
 
-// open creates the topics and starts the engine. The caller closes the side, also after an error.
-func (s *side) open(ctx context.Context) (err error) {
+// create creates the directory, the topics and the producer. The caller closes the side, also after an error.
+func (s *side) create(ctx context.Context) (err error) {
 	if s.dir, err = os.MkdirTemp("", "flyball-sales-"); err != nil {
 		return err
 	}
 	s.in, s.out = filepath.Base(s.dir)+"-in", filepath.Base(s.dir)+"-out"
 	s.begin = time.Now().Add(-time.Hour).Unix() * 1000 // brokers refuse totals from the future
-	s.written, s.committed = newTally(s.begin, true), newTally(s.begin, false)
 
 	if s.producer, err = s.connect(kgo.ProducerLinger(0)); err != nil {
-		return err
-	}
-	if s.bulk, err = s.connect(kgo.TransactionalID(s.in), kgo.TransactionTimeout(5*time.Minute)); err != nil {
 		return err
 	}
 	admin := kadm.NewClient(s.producer)
@@ -56,10 +52,22 @@ func (s *side) open(ctx context.Context) (err error) {
 	if err = errors.Join(err, created.Error()); err != nil {
 		return err
 	}
-	s.cleanups = append(s.cleanups, func() { _, _ = admin.DeleteTopics(context.Background(), s.in, s.out) })
+	changelog := s.out + "-sums-changelog" // of Kafka Streams
+	s.cleanups = append(s.cleanups, func() { _, _ = admin.DeleteTopics(context.Background(), s.in, s.out, changelog) })
+	return nil
+}
 
-	err = errors.Join(s.consume(ctx, kgo.ReadUncommitted(), s.written),
-		s.consume(ctx, kgo.ReadCommitted(), s.committed))
+// open creates the side for the section windows, and starts the engine.
+func (s *side) open(ctx context.Context) (err error) {
+	if err := s.create(ctx); err != nil {
+		return err
+	}
+	if s.bulk, err = s.connect(kgo.TransactionalID(s.in), kgo.TransactionTimeout(5*time.Minute)); err != nil {
+		return err
+	}
+	s.written, s.committed = newTally(s.begin, true), newTally(s.begin, false)
+	err = errors.Join(s.consume(ctx, kgo.ReadUncommitted(), s.written.add),
+		s.consume(ctx, kgo.ReadCommitted(), s.committed.add))
 	if err == nil {
 		err = s.send(ctx, s.producer, closing, 0) // the broker serves the topics when this returns
 	}
@@ -88,8 +96,8 @@ func (s *side) connect(opts ...kgo.Opt) (*kgo.Client, error) {
 	return c, err
 }
 
-// consume adds the output to a tally until the side is closed.
-func (s *side) consume(ctx context.Context, level kgo.IsolationLevel, to *tally) error {
+// consume passes the output to add until the side is closed.
+func (s *side) consume(ctx context.Context, level kgo.IsolationLevel, add func([]byte, time.Time) error) error {
 	c, err := s.connect(kgo.ConsumeTopics(s.out), kgo.FetchIsolationLevel(level))
 	if err != nil {
 		return err
@@ -100,7 +108,7 @@ func (s *side) consume(ctx context.Context, level kgo.IsolationLevel, to *tally)
 			fetches := c.PollFetches(ctx)
 			now, records := time.Now(), fetches.RecordIter()
 			for err = fetches.Err(); err == nil && !records.Done(); {
-				err = to.add(records.Next().Value, now)
+				err = add(records.Next().Value, now)
 			}
 		}
 		s.fail(err)
@@ -111,11 +119,7 @@ func (s *side) consume(ctx context.Context, level kgo.IsolationLevel, to *tally)
 // send produces the next n sales, at a rate unless that is 0.
 func (s *side) send(ctx context.Context, c *kgo.Client, n int64, rate float64) error {
 	began := time.Now()
-	done := func(_ *kgo.Record, err error) {
-		if err != nil {
-			s.fail(err)
-		}
-	}
+	done := s.acknowledged
 	for i := int64(0); i < n && ctx.Err() == nil; i++ {
 		if rate > 0 && i%burst == 0 {
 			time.Sleep(time.Until(began.Add(timeFor(i+burst, rate))))
@@ -125,6 +129,13 @@ func (s *side) send(ctx context.Context, c *kgo.Client, n int64, rate float64) e
 		s.sent++
 	}
 	return errors.Join(c.Flush(ctx), context.Cause(ctx))
+}
+
+// acknowledged ends the round if the broker has refused a sale.
+func (s *side) acknowledged(_ *kgo.Record, err error) {
+	if err != nil {
+		s.fail(err)
+	}
 }
 
 // burst is the number of paced sales that are due at once. The last burst of a window has those that close it.

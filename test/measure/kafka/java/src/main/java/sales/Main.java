@@ -26,7 +26,7 @@ import org.apache.flink.streaming.api.windowing.assigners.TumblingEventTimeWindo
 import org.apache.flink.streaming.api.windowing.windows.TimeWindow;
 import org.apache.flink.util.Collector;
 
-/** The job of flow.go. Its arguments are the brokers, both topics, a directory, and optionally a checkpoint. */
+/** The job "sales" of flow.go. It takes the brokers, both topics, a directory, and optionally a checkpoint. */
 public final class Main {
   private Main() {}
 
@@ -42,28 +42,14 @@ public final class Main {
 
   public static void main(String[] args) throws Exception {
     String brokers = args[0], in = args[1], out = args[2];
-    Configuration c = new Configuration();
-    c.set(RestOptions.BIND_ADDRESS, "localhost");
-    c.set(JobManagerOptions.BIND_HOST, "localhost");
-    c.set(TaskManagerOptions.BIND_HOST, "localhost");
-    c.set(PipelineOptions.OBJECT_REUSE, true);
-    c.set(RestartStrategyOptions.RESTART_STRATEGY, "none"); // a failure must end the measurement
-    c.set(CheckpointingOptions.CHECKPOINTING_INTERVAL, Duration.ofSeconds(1));
-    c.set(CheckpointingOptions.CHECKPOINTS_DIRECTORY, Path.of(args[3]).toUri().toString());
+    Configuration c = configure(Duration.ofSeconds(1), args[3]);
     if (args.length > 4) {
       c.set(StateRecoveryOptions.SAVEPOINT_PATH, Path.of(args[4]).toUri().toString());
     }
 
-    KafkaSource<Sale> source = KafkaSource.<Sale>builder()
-        .setBootstrapServers(brokers).setTopics(in).setProperty("isolation.level", "read_committed")
-        .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Sale.class)).build();
+    KafkaSource<Sale> source = source(brokers, in);
     SerializationSchema<Total> key = t -> t.user.getBytes(StandardCharsets.UTF_8);
-    KafkaSink<Total> sink = KafkaSink.<Total>builder()
-        .setBootstrapServers(brokers).setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
-        .setTransactionalIdPrefix(out).setProperty("transaction.timeout.ms", "600000") // brokers refuse the default
-        .setRecordSerializer(KafkaRecordSerializationSchema.<Total>builder().setTopic(out)
-            .setKeySerializationSchema(key).setValueSerializationSchema(new JsonSerializationSchema<Total>()).build())
-        .build();
+    KafkaSink<Total> sink = sink(brokers, out, key);
 
     StreamExecutionEnvironment env = StreamExecutionEnvironment.createLocalEnvironment(2, c);
     env.fromSource(source, WatermarkStrategy.<Sale>forMonotonousTimestamps().withTimestampAssigner((s, t) -> s.at), in)
@@ -72,6 +58,33 @@ public final class Main {
         .aggregate(new Sum(), new Name())
         .sinkTo(sink);
     env.execute();
+  }
+
+  static Configuration configure(Duration interval, String dir) {
+    Configuration c = new Configuration();
+    c.set(RestOptions.BIND_ADDRESS, "localhost");
+    c.set(JobManagerOptions.BIND_HOST, "localhost");
+    c.set(TaskManagerOptions.BIND_HOST, "localhost");
+    c.set(PipelineOptions.OBJECT_REUSE, true);
+    c.set(RestartStrategyOptions.RESTART_STRATEGY, "none"); // a failure must end the measurement
+    c.set(CheckpointingOptions.CHECKPOINTING_INTERVAL, interval);
+    c.set(CheckpointingOptions.CHECKPOINTS_DIRECTORY, Path.of(dir).toUri().toString());
+    return c;
+  }
+
+  static KafkaSource<Sale> source(String brokers, String in) {
+    return KafkaSource.<Sale>builder()
+        .setBootstrapServers(brokers).setTopics(in).setProperty("isolation.level", "read_committed")
+        .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Sale.class)).build();
+  }
+
+  static <T> KafkaSink<T> sink(String brokers, String out, SerializationSchema<T> key) {
+    return KafkaSink.<T>builder()
+        .setBootstrapServers(brokers).setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
+        .setTransactionalIdPrefix(out).setProperty("transaction.timeout.ms", "600000") // brokers refuse the default
+        .setRecordSerializer(KafkaRecordSerializationSchema.<T>builder().setTopic(out)
+            .setKeySerializationSchema(key).setValueSerializationSchema(new JsonSerializationSchema<T>()).build())
+        .build();
   }
 
   private static final class Sum implements AggregateFunction<Sale, long[], long[]> {
