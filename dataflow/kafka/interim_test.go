@@ -17,7 +17,9 @@ import (
 
 func TestCommitCost(t *testing.T) {
 	for want, opts := range map[operator.CommitCost][]WriteOption{
-		operator.Cheap: nil, operator.KeptOpen: {AtLeastOnce()}, operator.Costly: {CommitAtCheckpoints(), AtLeastOnce()},
+		operator.Cheap:    nil,
+		operator.KeptOpen: {AtLeastOnce()},
+		operator.Costly:   {CommitAtCheckpoints(), AtLeastOnce()},
 	} {
 		var w writing
 		if _, err := w.adjust(opts); err != nil || w.CommitCost() != want {
