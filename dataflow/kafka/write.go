@@ -36,6 +36,8 @@ type writing struct {
 	compression kgo.CompressionCodec
 	partitioner kgo.Partitioner
 	shareValues bool
+
+	atCheckpoints bool // see [CommitAtCheckpoints]
 }
 
 // Write writes records to a topic without encoding them, each to the partition of its key. If the
@@ -104,10 +106,20 @@ func (w *writing) adjust(opts []WriteOption) (others []dataflow.Option, err erro
 }
 
 // AtLeastOnce makes records visible as soon as they are written. After a failure some may be
-// written again. The sink then needs no transactions, and consumers do not wait for checkpoints.
+// written again. The sink then needs no transactions, and consumers do not wait for commits.
 func AtLeastOnce() WriteOption {
 	return writeOption(func(w *writing) error {
 		w.atLeastOnce = true
+		return nil
+	})
+}
+
+// CommitAtCheckpoints makes the sink commit only at checkpoints, and with it the whole flow. By default
+// records that wait start a commit. Consumers then wait longer, and brokers get fewer transactions, each
+// of which adds a marker to its partitions.
+func CommitAtCheckpoints() WriteOption {
+	return writeOption(func(w *writing) error {
+		w.atCheckpoints = true
 		return nil
 	})
 }
@@ -131,8 +143,10 @@ func Timeout(d time.Duration) WriteOption {
 // Heal writes the records of a transaction again if the broker has aborted it because the flow was
 // down for longer than [Timeout]. For that, checkpoints contain the records of each transaction up
 // to this number of bytes, and writers keep them in memory until the checkpoint has committed.
-// Without Heal, and for larger transactions, the flow stops with an error that says how many
-// records are lost.
+// For a larger transaction, the flow stops with an error that says how many records are lost.
+//
+// Without Heal, checkpoints contain no records. Commits between checkpoints contain up to 256 KiB for
+// each subtask, if the memory goal leaves room.
 func Heal(bytes int64) WriteOption {
 	return writeOption(func(w *writing) error {
 		if bytes <= 0 {
