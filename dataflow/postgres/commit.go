@@ -45,7 +45,7 @@ func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
 
 // transact writes parts in one transaction, with more care after each refusal.
 func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
-	for care := apply.Bulk; ; care++ {
+	for care, isFirst := apply.Bulk, true; ; isFirst = false {
 		parts, err := c.plan(ctx, conn)
 		if err != nil {
 			return err
@@ -54,13 +54,17 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" {
 			return failure
 		}
-		if _, err := conn.Exec(ctx, "ROLLBACK"); err != nil {
+		if apply.Rollback(ctx, conn) != nil {
 			return failure
 		}
 		if err := c.diagnose(ctx, conn, failure); err != nil {
 			return err
 		}
-		if !apply.IsRefusal(failure) || care == apply.Undeferred {
+		switch {
+		case apply.IsRefusal(failure) && care < apply.Undeferred:
+			care++
+		case isFirst && operator.IsPermanent(markLasting(failure)): // a cached plan may have had an outdated name
+		default:
 			return failure
 		}
 	}
@@ -75,10 +79,11 @@ type commitPart struct {
 	fill        operator.Fill
 	today       *apply.Plan // for the records of today's flow
 
-	// enter is called when the row of the ledger is locked, and has the checkpoint committed. It enters the new one if
-	// the database lacks it, and reports whether the records must be written.
+	// enter is called when the row of the ledger is locked, and status is set. It sets advances if the database lacks
+	// the checkpoint, and reports whether the records must be written.
 	enter     func(context.Context, *pgx.Conn, *commitPart) (isDue bool, err error)
-	committed uint64
+	status    ledger.Status
+	advances  bool
 	isUnswept bool // the transaction must delete the rows that the fill has not written
 	swept     int64
 }
@@ -103,7 +108,7 @@ func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error)
 		}
 		p.enter, p.today = c.enterTable, p.Plan
 		if p.Plan == nil || !bytes.Equal(b.Pieces[0].Header, s.Header()) {
-			if p.today, err = apply.NewPlan(ctx, conn, s.encoder.Layout, i); err != nil {
+			if p.today, err = apply.CachedPlan(ctx, conn, s.encoder.Layout, i); err != nil {
 				return nil, err
 			}
 		}
@@ -167,7 +172,7 @@ func planPiece(
 	if json.Unmarshal(piece.Header, &layout) != nil || len(layout.Columns) == 0 {
 		return nil, entry, operator.Permanent(fmt.Errorf("step %q: %w", entry.Step, errOtherService))
 	}
-	plan, err := apply.NewPlan(ctx, conn, layout, slot)
+	plan, err := apply.CachedPlan(ctx, conn, layout, slot)
 	if err == nil {
 		entry.Schema = plan.Table.Schema
 	}
@@ -186,28 +191,9 @@ func planPiece(
 }
 
 // try runs the transaction.
-func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, care apply.Care) (err error) {
-	if _, err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'"); err != nil {
-		return err
-	}
-	const rename = "SELECT set_config('application_name', $1, true)"
-	if _, err := conn.Exec(ctx, rename, c.name(c.site.Generation)); err != nil {
-		return err
-	}
-	var writes []apply.Write
-	for i := range parts {
-		p := &parts[i]
-		if p.committed, err = p.entry.Lock(ctx, conn); err != nil {
-			return err
-		}
-		if isDue, err := p.enter(ctx, conn, p); err != nil {
-			return err
-		} else if isDue {
-			writes = append(writes, p.Write)
-		}
-	}
-
-	if _, err := conn.Exec(ctx, "SET LOCAL lock_timeout = 0"); err != nil {
+func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, care apply.Care) error {
+	writes, err := c.begin(ctx, conn, parts)
+	if err != nil {
 		return err
 	}
 	x := &apply.Transaction{Conn: conn, Care: care}
@@ -217,12 +203,8 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 	if err := c.sweepAll(ctx, x, parts); err != nil {
 		return err
 	}
-	tag, err := conn.Exec(ctx, "COMMIT")
-	if err != nil {
+	if err := x.Commit(ctx); err != nil {
 		return err
-	}
-	if tag.String() != "COMMIT" {
-		return errors.New("the server has rolled the transaction back")
 	}
 	for i := range parts {
 		parts[i].reportSweep()
@@ -230,17 +212,48 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 	return nil
 }
 
+// begin begins the transaction, enters the checkpoint into the ledger, and returns the records that the database lacks.
+// Outside of fills it takes two round trips for any number of parts.
+func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) (writes []apply.Write, _ error) {
+	var locks, advances pgx.Batch
+	locks.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
+	locks.Queue("SELECT set_config('lock_timeout', '2s', true), set_config('application_name', $1, true)",
+		c.name(c.site.Generation))
+	for i := range parts {
+		parts[i].entry.QueueLock(&locks, &parts[i].status)
+	}
+	if err := conn.SendBatch(ctx, &locks).Close(); err != nil {
+		return nil, err
+	}
+
+	for i := range parts {
+		p := &parts[i]
+		if isDue, err := p.enter(ctx, conn, p); err != nil {
+			return nil, err
+		} else if isDue {
+			writes = append(writes, p.Write)
+		}
+		if p.advances {
+			p.entry.QueueAdvance(&advances, c.checkpoint)
+		}
+	}
+	advances.Queue("SET LOCAL lock_timeout = 0")
+	return writes, conn.SendBatch(ctx, &advances).Close()
+}
+
 // enter is [commitPart.enter] where only the checkpoints matter.
-func (c *commit) enter(ctx context.Context, conn *pgx.Conn, p *commitPart) (isDue bool, err error) {
-	switch isBehind := p.committed < p.previous; {
+func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue bool, err error) {
+	committed := p.status.Committed
+	switch isBehind := committed < p.previous; {
 	case isBehind && p.sink.key == nil:
-		return false, p.entry.Behind(p.committed, p.previous)
+		return false, p.entry.Behind(committed, p.previous)
 	case isBehind && !p.isSuperseded():
 		return false, ledger.Lacks(p.sink.encoder.Layout.Table, p.previous)
-	case isBehind || p.committed >= c.checkpoint || p.Plan == nil:
+	case isBehind || committed >= c.checkpoint || p.Plan == nil:
 		return false, nil
 	}
-	return true, p.entry.Advance(ctx, conn, c.checkpoint)
+	p.advances = true
+	return true, nil
 }
 
 // name returns the name of a session while it commits for an attempt. Names of later attempts sort after it.

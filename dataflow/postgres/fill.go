@@ -45,11 +45,7 @@ func targetOf(p *apply.Plan, s ledger.Status) ledger.Target {
 
 // enterTable is enter for the sink of a table, whose row of the ledger is locked.
 func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) (isDue bool, err error) {
-	s := p.sink
-	status, err := p.entry.Status(ctx, conn)
-	if err != nil {
-		return false, err
-	}
+	s, status := p.sink, p.status
 	turn := ledger.Turn{
 		Checkpoint: c.checkpoint, Previous: p.previous, Fill: p.fill, Target: targetOf(p.today, status),
 		Sweeps: s.sweeps(),
@@ -80,13 +76,9 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 	if p.Plan != nil && (next.Phase == ledger.Listing || next.Phase == ledger.Sweeping) {
 		p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
 	}
-	if p.Plan != nil || turn.Fill != (operator.Fill{}) {
-		err = p.entry.Advance(ctx, conn, c.checkpoint)
-	} else if status.Committed == 0 { // it has written nothing that a target could lack
+	p.advances = p.Plan != nil || turn.Fill != (operator.Fill{})
+	if !p.advances && status.Committed == 0 { // it has written nothing that a target could lack
 		return false, nil
-	}
-	if err != nil {
-		return false, err
 	}
 	return p.Plan != nil, c.record(ctx, conn, p, status, next)
 }
@@ -111,6 +103,9 @@ func (c *commit) record(ctx context.Context, conn *pgx.Conn, p *commitPart, s le
 func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart) (int64, error) {
 	s := p.sink
 	defer s.site.Idle("the deletion of other rows from table " + s.encoder.Layout.Table)()
+	if err := x.Flush(ctx); err != nil {
+		return 0, err
+	}
 	plan, err := apply.NewPlan(ctx, x.Conn, s.encoder.Layout, 0)
 	if err != nil {
 		return 0, err

@@ -42,6 +42,7 @@ type sink struct {
 var _ interface {
 	operator.Checker
 	operator.Claimer
+	operator.CommitCoster
 	operator.GroupMember
 	operator.ResourceWriter
 	operator.Starter
@@ -56,6 +57,8 @@ func (s *sink) Resource() string {
 	}
 	return "table " + s.target.Table + " of " + s.target.Database.URL
 }
+
+func (s *sink) CommitCost() operator.CommitCost { return operator.Cheap }
 
 func (s *sink) CommitGroup() string {
 	return "postgres " + s.target.Database.URL + " " + string(s.target.Database.Password)

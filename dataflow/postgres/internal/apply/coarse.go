@@ -122,6 +122,9 @@ func (x *Transaction) reportMerges(ctx context.Context, w Write) error {
 	if !p.isCoarse() {
 		return nil
 	}
+	if err := x.Flush(ctx); err != nil { // a transaction that fails has merged nothing
+		return err
+	}
 	var altered, columns []string
 	for i, k := range p.key {
 		if k.isCoarse() {

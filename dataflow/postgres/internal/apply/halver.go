@@ -152,17 +152,19 @@ func (h *halver) try(ctx context.Context, w *Write, changes ...change) error {
 		return err
 	}
 	p, finish := w.Plan, []string(nil)
-	if p.keys > 0 {
-		finish = []string{w.List, p.mark, p.recall, p.delete, p.upsert, p.remember, "TRUNCATE " + p.stage}
-	}
 	for _, c := range changes {
 		h.add(p, c.record)
+	}
+	staged := p.staged
+	if p.keys > 0 {
+		finish = []string{w.List, p.mark, p.recall, p.delete, p.upsert, p.remember, p.emptyStage()}
 	}
 	err := h.copy(ctx, p)
 	if err == nil {
 		err = h.exec(ctx, append(finish, "RELEASE records")...)
 	}
 	if IsRefusal(err) {
+		p.staged = staged // a truncation is undone
 		return cmp.Or(h.exec(ctx, "ROLLBACK TO records; RELEASE records"), err)
 	}
 	for i := 0; i < len(changes) && len(h.postponed) > 0; i++ {

@@ -18,7 +18,8 @@ import (
 // Rows are appended by COPY. Changes are copied to a temporary table, the stage, with their numbers. One statement
 // deletes and one upserts the rows that the last change of each key there asks for.
 type Plan struct {
-	Table *schema.Table
+	Table  *schema.Table
+	Layout Layout
 
 	columns  []schema.Column
 	keys     int
@@ -28,6 +29,9 @@ type Plan struct {
 	copy                          string
 	stage, create, delete, upsert string // empty if rows are appended
 	coarseKey                            // empty unless the table may merge keys of the flow
+
+	hasStage bool // a transaction has run create
+	staged   int  // bytes in the stage since it was truncated, including deleted rows
 }
 
 // NewPlan returns the plan for a layout. Plans of one transaction need different slots.
@@ -36,7 +40,7 @@ func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Table: t, keys: l.Keys}
+	p := &Plan{Table: t, Layout: l, keys: l.Keys}
 	for _, name := range l.Columns {
 		i := slices.IndexFunc(t.Columns, func(c schema.Column) bool { return c.Name == name })
 		if i < 0 {
@@ -89,8 +93,24 @@ func (p *Plan) planStage(slot int, more ...string) {
 	// The stage lasts as long as the connection. It gets another name when the types of the columns change.
 	sum := sha256.Sum256(fmt.Append(nil, slot, p.Table.OID, selected, p.columns))
 	p.stage = fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
-	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s ON COMMIT DELETE ROWS AS SELECT 0::bigint AS n, "+
+	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s AS SELECT 0::bigint AS n, "+
 		"false AS deletes, %s FROM %s WITH NO DATA", p.stage, strings.Join(selected, ", "), p.Table.SQL)
+	p.hasStage, p.staged = false, maxStaged // an earlier plan may have used it
+}
+
+const (
+	maxStaged   = 256 << 10 // bytes from which a stage is truncated
+	rowOverhead = 40        // bytes of a staged row besides its values
+)
+
+// emptyStage returns the statement that empties the stage. Vacuum cannot reach it, so only truncation frees its space.
+// But that takes as long as the rest of a small commit, also by ON COMMIT DELETE ROWS.
+func (p *Plan) emptyStage() string {
+	if p.staged < maxStaged {
+		return "DELETE FROM " + p.stage
+	}
+	p.staged = 0
+	return "TRUNCATE " + p.stage
 }
 
 // planUpsert plans the upserts among the changes of a query, which has one for each row. They also set some columns of

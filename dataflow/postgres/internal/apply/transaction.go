@@ -10,6 +10,7 @@ package apply
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -63,21 +64,21 @@ type Transaction struct {
 	Conn *pgx.Conn
 	Care Care
 
-	lines   []byte // for the next COPY
-	number  int64  // of the last change
-	deletes bool   // one of the changes since it was reset is a deletion
+	queued  []string // statements that are sent with the next one
+	lines   []byte   // for the next COPY
+	number  int64    // of the last change
+	deletes bool     // one of the changes since it was reset is a deletion
 }
 
-// Write writes the records of all tables, and checks all constraints.
+// Write writes the records of all tables, and checks all constraints. The error of a deferred one may come from the
+// next call of Write, Flush or Commit.
 func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 	const deferred, immediate = "SET CONSTRAINTS ALL DEFERRED", "SET CONSTRAINTS ALL IMMEDIATE"
 	constraints := deferred
 	if x.Care == Undeferred {
 		constraints = immediate
 	}
-	if err := x.exec(ctx, constraints); err != nil {
-		return err
-	}
+	x.queue(constraints)
 
 	write := (&halver{Transaction: x, postponed: map[rowID]change{}}).write
 	if x.Care == Bulk {
@@ -86,21 +87,43 @@ func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 	if err := write(ctx, writes); err != nil {
 		return err
 	}
-	if err := x.exec(ctx, immediate); err != nil {
-		return err
-	}
+	x.queue(immediate)
 	for _, w := range writes {
 		if err := x.reportMerges(ctx, w); err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+		}
+		if w.Plan.keys > 0 {
+			x.queue(w.Plan.emptyStage())
 		}
 	}
 	return nil
 }
 
+// Flush runs the statements that Write has left for the next round trip.
+func (x *Transaction) Flush(ctx context.Context) error { return x.exec(ctx, x.afterQueued("")) }
+
+// Commit commits the transaction.
+func (x *Transaction) Commit(ctx context.Context) error {
+	tag, err := x.Conn.Exec(ctx, x.afterQueued("COMMIT"))
+	if err == nil && tag.String() != "COMMIT" {
+		return errors.New("the server has rolled the transaction back")
+	}
+	return err
+}
+
+func (x *Transaction) queue(statement string) { x.queued = append(x.queued, statement) }
+
+// afterQueued empties the queue, and returns its statements followed by sql.
+func (x *Transaction) afterQueued(sql string) string {
+	sql = strings.Join(append(x.queued, sql), ";")
+	x.queued = nil
+	return sql
+}
+
 // exec runs statements, if there are any.
 func (x *Transaction) exec(ctx context.Context, statements ...string) (err error) {
 	if sql := strings.Trim(strings.Join(statements, ";"), ";"); sql != "" {
-		_, err = x.Conn.Exec(ctx, sql)
+		_, err = x.Conn.Exec(ctx, x.afterQueued(sql))
 	}
 	return err
 }
@@ -112,10 +135,11 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 			continue
 		}
 		x.deletes = false
-		err := x.exec(ctx, w.Plan.create)
-		if err == nil {
-			err = x.copyPieces(ctx, w)
+		if !w.Plan.hasStage { // each CREATE would fire event triggers, and may be logged
+			x.queue(w.Plan.create)
+			w.Plan.hasStage = true
 		}
+		err := x.copyPieces(ctx, w)
 		if err == nil {
 			err = x.exec(ctx, w.Plan.mark)
 		}
@@ -168,6 +192,7 @@ func (x *Transaction) copyPieces(ctx context.Context, w Write) error {
 func (x *Transaction) add(p *Plan, record []byte) {
 	if p.keys > 0 {
 		x.number++
+		p.staged += len(record) + rowOverhead
 		x.lines = append(strconv.AppendInt(x.lines, x.number, 10), '\t')
 		x.deletes = x.deletes || record[0] == deletion
 	}
@@ -178,7 +203,7 @@ func (x *Transaction) add(p *Plan, record []byte) {
 }
 
 func (x *Transaction) copy(ctx context.Context, p *Plan) error {
-	_, err := x.Conn.PgConn().CopyFrom(ctx, bytes.NewReader(x.lines), p.copy)
+	_, err := x.Conn.PgConn().CopyFrom(ctx, bytes.NewReader(x.lines), x.afterQueued(p.copy))
 	x.lines = x.lines[:0]
 	if err != nil {
 		x.lines = nil // a goroutine of the client may still read them

@@ -37,15 +37,21 @@ func (e Entry) targetStep() string { return e.Step + " (target)" }
 
 // Status returns what the ledger, which need not exist, has of the step.
 func (e Entry) Status(ctx context.Context, conn *pgx.Conn) (s Status, err error) {
-	err = conn.QueryRow(ctx, "SELECT $4::text::regclass::oid, "+
-		"coalesce(max(checkpoint) FILTER (WHERE step = $2), 0), "+
-		"coalesce(max(flow) FILTER (WHERE step = $3), '{}')::json "+
-		"FROM "+e.table()+" WHERE state = $1 AND step IN ($2, $3)", e.State, e.Step, e.targetStep(), e.table()).
-		Scan(&s.Ledger, &s.Committed, &s.Target)
+	var b pgx.Batch
+	e.queueStatus(&b, &s)
+	err = conn.SendBatch(ctx, &b).Close()
 	if catalog.SQLState(err) == "42P01" {
 		return Status{}, nil
 	}
 	return s, err
+}
+
+func (e Entry) queueStatus(b *pgx.Batch, s *Status) {
+	b.Queue("SELECT $4::text::regclass::oid, "+
+		"coalesce(max(checkpoint) FILTER (WHERE step = $2), 0), "+
+		"coalesce(max(flow) FILTER (WHERE step = $3), '{}')::json "+
+		"FROM "+e.table()+" WHERE state = $1 AND step IN ($2, $3)", e.State, e.Step, e.targetStep(), e.table()).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&s.Ledger, &s.Committed, &s.Target) })
 }
 
 // SetTarget stores the target of the step, whose row the transaction has locked.
@@ -56,19 +62,19 @@ func (e Entry) SetTarget(ctx context.Context, conn *pgx.Conn, t Target) error {
 	return err
 }
 
-// Lock locks the row in a transaction, and returns its checkpoint. It waits for other transactions that have the row.
-func (e Entry) Lock(ctx context.Context, conn *pgx.Conn) (checkpoint uint64, err error) {
-	err = conn.QueryRow(ctx, "INSERT INTO "+e.table()+" (state, step, flow) VALUES ($1, $2, $3) "+
-		"ON CONFLICT (state, step) DO UPDATE SET flow = excluded.flow RETURNING checkpoint", e.State, e.Step, e.Flow).
-		Scan(&checkpoint)
-	return checkpoint, err
+// QueueLock queues the statements that lock the row in a transaction, and then read its status into s. They wait for
+// other transactions that have the row.
+func (e Entry) QueueLock(b *pgx.Batch, s *Status) {
+	// A conflict locks the row even if the condition is false, and then leaves no dead version of it.
+	b.Queue("INSERT INTO "+e.table()+" AS l (state, step, flow) VALUES ($1, $2, $3) ON CONFLICT (state, step) "+
+		"DO UPDATE SET flow = excluded.flow WHERE l.flow <> excluded.flow", e.State, e.Step, e.Flow)
+	e.queueStatus(b, s)
 }
 
-// Advance records a checkpoint in the row, which the transaction has locked.
-func (e Entry) Advance(ctx context.Context, conn *pgx.Conn, checkpoint uint64) error {
-	_, err := conn.Exec(ctx, "UPDATE "+e.table()+" SET checkpoint = $3, committed = clock_timestamp() "+
+// QueueAdvance queues the statement that records a checkpoint in the row, which the transaction has locked.
+func (e Entry) QueueAdvance(b *pgx.Batch, checkpoint uint64) {
+	b.Queue("UPDATE "+e.table()+" SET checkpoint = $3, committed = clock_timestamp() "+
 		"WHERE state = $1 AND step = $2", e.State, e.Step, checkpoint)
-	return err
 }
 
 // Ahead returns the error for a flow that resumes from a checkpoint before the committed one.
