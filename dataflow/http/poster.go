@@ -34,6 +34,7 @@ type poster struct {
 
 var _ interface {
 	operator.Checker
+	operator.CommitCoster
 	operator.Starter
 } = (*poster)(nil)
 
@@ -48,6 +49,8 @@ type options struct {
 	keep      func(context.Context, DeadLetter) error
 	recordOf  func(body []byte) any // for errors
 }
+
+func (p *poster) CommitCost() operator.CommitCost { return operator.Cheap }
 
 func (p *poster) Start(ctx context.Context, site operator.Site) error {
 	config, err := remote.TLS{CA: p.to.CA, Cert: p.to.Cert, Key: p.to.Key}.Config()

@@ -28,6 +28,8 @@
 //   - [operator.Claimer], to refuse a restart from an older checkpoint.
 //   - [operator.Checker], to refuse a start before anything has changed, or ask for a fill. [Peek] shows for which
 //     place and header a token was written.
+//   - [operator.CommitCoster], to get records within milliseconds. It returns [operator.Cheap] if the service takes
+//     hundreds of small calls in a second.
 //   - [operator.GroupMember], to get the batches of several sinks in one call.
 //   - [Headed], to learn how an earlier version of the flow has encoded a piece.
 //

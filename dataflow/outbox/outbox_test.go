@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -231,5 +232,56 @@ func TestSpill(t *testing.T) {
 			}
 			wantNumbers(t, s, n)
 		})
+	}
+}
+
+type cheapClient struct{ *client }
+
+func (cheapClient) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// TestCheapCommits commits each record twice, with numbers of all lengths.
+func TestCheapCommits(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, dir, ctx := new(service), t.TempDir(), t.Context()
+	if _, ok := operator.As[operator.CommitCoster](s.sink("")); ok {
+		t.Error("the outbox states a cost, and its destination does not")
+	}
+	sink := outbox.Sink(cheapClient{&client{service: s}}, encode)
+	if _, ok := operator.As[operator.CommitCoster](sink); !ok {
+		t.Error("the outbox hides the cost of its destination")
+	}
+	starter, _ := operator.As[operator.Starter](sink)
+	group, _ := operator.As[operator.GroupCommitter](sink)
+	must(starter.Start(ctx, operator.Trial{Dir: func(string) string { return dir }}.Site()))
+	w, err := sink.Open(ctx, operator.Place{Parallelism: 1})
+	must(err)
+
+	var before os.FileInfo
+	for i := range int64(64) {
+		must(w.Write(ctx, &operator.Records[record]{Values: []record{{Key: i % keys, N: i}}}))
+		prepared, err := w.Prepare(1 << i)
+		must(err)
+		token, err := prepared.Persist(ctx)
+		must(err)
+		for range 2 {
+			must(group.CommitAll(ctx, 1<<i, []operator.Output{{Sink: group, Tokens: [][]byte{token}}}))
+		}
+		entries, err := os.ReadDir(dir)
+		must(err)
+		now, err := entries[0].Info()
+		must(err)
+		if len(entries) > 1 || before != nil && !os.SameFile(before, now) {
+			t.Fatalf("commit %d has made a file: %v", i, entries)
+		}
+		before = now
+	}
+	wantNumbers(t, s, 64)
+	if s.repeats > 0 {
+		t.Errorf("%d records were repeated", s.repeats)
 	}
 }

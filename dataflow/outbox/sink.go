@@ -160,10 +160,9 @@ func (s *sink) batch(ctx context.Context, checkpoint uint64, o operator.Output) 
 
 	return b, func() error {
 		if s.files != nil && len(b.Pieces) > 0 {
-			if err := s.files.setLastSent(s.site.State, checkpoint); err != nil {
+			if err := s.markSent(checkpoint, len(spilled) > 0); err != nil {
 				return err
 			}
-			s.files.removeProgress()
 		}
 		for _, id := range spilled {
 			if err := s.store.Delete(ctx, id+"-", id+"."); err != nil { // '.' follows '-'
@@ -172,6 +171,20 @@ func (s *sink) batch(ctx context.Context, checkpoint uint64, o operator.Output) 
 		}
 		return nil
 	}, nil
+}
+
+// markSent records that a checkpoint has been sent. If a power cut undoes that, it is sent again under the same IDs. A
+// cheap destination accepts this to save two syncs, unless the record takes the place of spilled pieces or of progress.
+func (s *sink) markSent(checkpoint uint64, hasSpilled bool) error {
+	c, ok := operator.As[operator.CommitCoster](s.to)
+	if ok && c.CommitCost() == operator.Cheap && !hasSpilled && s.files.progress() == nil {
+		return s.files.overwriteLastSent(s.site.State, checkpoint)
+	}
+	if err := s.files.setLastSent(s.site.State, checkpoint); err != nil {
+		return err
+	}
+	s.files.removeProgress()
+	return nil
 }
 
 // Progress implements [operator.Progressor].

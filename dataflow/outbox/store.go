@@ -95,8 +95,22 @@ func (f *files) lastSent(state string) uint64 {
 }
 
 func (f *files) setLastSent(state string, checkpoint uint64) error {
-	return durable.WriteFile(f.sentPath(state), strconv.AppendUint(nil, checkpoint, 10), 0o600)
+	return durable.WriteFile(f.sentPath(state), formatSent(checkpoint), 0o600)
 }
+
+// overwriteLastSent is setLastSent without a sync. It writes in place, because some file systems flush a file that is
+// truncated or renamed.
+func (f *files) overwriteLastSent(state string, checkpoint uint64) error {
+	file, err := os.OpenFile(f.sentPath(state), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(formatSent(checkpoint))
+	return errors.Join(err, file.Close())
+}
+
+// formatSent gives all numbers the same length, so that each overwrites the whole of another.
+func formatSent(checkpoint uint64) []byte { return fmt.Appendf(nil, "%020d", checkpoint) }
 
 func (f *files) progressPath() string { return filepath.Join(f.dir, "outbox-progress") }
 
