@@ -7,6 +7,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // maxReaders is the number of files that a source task reads at the same time. Followed files that
@@ -47,6 +48,9 @@ func (s *source) Buffers(subtasks int) (least, most int64) {
 func (s *sink) Buffers(subtasks int) (least, most int64) {
 	if s.format != nil {
 		least, most = container.SpoolBytes(s.format, subtasks)
+		if s.partition != nil && s.CommitCost() == operator.KeptOpen {
+			most = max(most, int64(subtasks*s.cfg.openFiles)*s.fileBytes())
+		}
 		return least + int64(subtasks)*s.fileBytes(), most + int64(subtasks)*s.fileBytes()
 	}
 	least = int64(subtasks) * s.fileBytes()

@@ -155,6 +155,9 @@
 // The pattern hourly*.jsonl matches all of them. [Roll] gives fewer files. The generation numbers
 // the attempts of the flow; on a cluster, each epoch of the job adds 4294967296 to it.
 //
+// Files stay open while other sinks commit between checkpoints. With [Compress] or Parquet, the flow
+// has no such commits; see [operator.CommitCost].
+//
 // Until its checkpoint has committed, a file is hidden, as .hourly-….jsonl.pending in the directory
 // .hourly.jsonl.work. A start lists only that directory, unless it goes back to an older checkpoint,
 // or follows another run or a release up to 0.5.0. The commit gives the file its name in one step.

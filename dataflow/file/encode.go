@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
 )
 
@@ -53,3 +54,27 @@ func (e jsonEncoder) append(b []byte, v any) ([]byte, error) {
 	}
 	return b, err
 }
+
+// A formatEncoder encodes the records of a format that has an Append function.
+type formatEncoder struct{ format *container.Format }
+
+func (e formatEncoder) appendHeader(b []byte) []byte {
+	if e.format.Header == nil {
+		return b
+	}
+	return append(append(b, e.format.Header...), '\n')
+}
+
+func (e formatEncoder) append(b []byte, v any) ([]byte, error) {
+	grown, err := e.format.Append(b, reflect.ValueOf(v).UnsafePointer())
+	if err == nil {
+		return grown, nil
+	}
+	if err = container.Blame(err); !container.IsBadRecord(err) {
+		err = encoderFailure{err}
+	}
+	return b, err
+}
+
+// An encoderFailure is an error of an encoder for which the record is not to blame, such as an outage of a registry.
+type encoderFailure struct{ error }

@@ -128,6 +128,9 @@ func newFormatSink(
 		s.invalid = errors.Join(s.invalid, s.setLevels(partitions, record))
 	}
 	s.format, s.columns = h.Format(), h.Format().Columns
+	if s.format.Append != nil {
+		s.newEncoder = func(*sinkConfig) encoder { return formatEncoder{s.format} }
+	}
 	return s, others
 }
 

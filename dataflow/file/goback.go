@@ -89,7 +89,7 @@ func (s *sink) findSuccessor(t token, restored uint64) (string, error) {
 			return
 		}
 		// The oldest file of a checkpoint has the index 0.
-		if !n.isPending && n.generation == open.generation && n.part == open.part-open.part%indexesPerSubtask {
+		if !n.isPending && n.generation == open.generation && n.part == open.part-open.index {
 			first = n
 		}
 	})

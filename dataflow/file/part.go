@@ -25,7 +25,8 @@ type part struct {
 	file        *os.File // nil while it is closed
 	checksum    hash.Hash32
 	size        int64
-	prepared    int64 // size at the latest barrier, with [Roll]
+	prepared    int64  // size at the latest barrier that has left it open
+	grownAt     uint64 // the first barrier at which it had that size; only a [writer] sets it
 	compression Compression
 	compressor  compressor // nil for plain files
 	buf         *bufio.Writer

@@ -65,7 +65,7 @@ func (s *sink) checkRolling() error {
 type roller struct {
 	rolling
 	open  map[string]*rolledFile // by directory
-	full  []*rolledFile          // since the latest barrier
+	full  []*rolledFile          // that no barrier has finished
 	files uint64                 // number of files so far
 }
 
@@ -122,22 +122,24 @@ type action struct {
 	isNew, finishes bool
 }
 
-// roll returns an action for each file that is or was open, oldest first.
+// roll returns an action for each file that is or was open, oldest first. An interim barrier finishes none.
 func (r *roller) roll(b operator.Barrier, now time.Time) (actions []action) {
 	grown := map[string]int{} // files by directory
 	for _, f := range r.all() {
-		a := action{file: f, isNew: f.checkpoint == 0, finishes: r.open[f.dir] != f}
+		a := action{file: f, isNew: f.checkpoint == 0, finishes: !b.Interim && r.open[f.dir] != f}
 		if f.hasGrown {
 			f.checkpoint, f.index, f.hasGrown = b.Checkpoint, grown[f.dir], false
 			grown[f.dir]++
 		}
-		if !a.finishes && (r.isDue(f, b, now) || len(r.open) > maxOpen.Get()) {
+		if !b.Interim && !a.finishes && (r.isDue(f, b, now) || len(r.open) > maxOpen.Get()) {
 			a.finishes = true
 			delete(r.open, f.dir)
 		}
 		actions = append(actions, a)
 	}
-	r.full = nil
+	if !b.Interim {
+		r.full = nil
+	}
 	return actions
 }
 
@@ -151,7 +153,7 @@ const indexesPerSubtask = 10_000
 // rolledName returns the final name of a file if it gets no more records. No hyphen precedes the index,
 // because earlier releases would then overlook the file when they check whether they would repeat output.
 func (s *sink) rolledName(p operator.Place, f *rolledFile) string {
-	return fmt.Sprintf("%s-%04d-%08d-%03d%04d%s", s.base, p.Generation, f.checkpoint, p.Subtask, f.index, s.suffix())
+	return fmt.Sprintf("%s%04d%s", s.stem(p, f.checkpoint), f.index, s.suffix())
 }
 
 // rolledTokens has a token for each file that a transaction finishes or leaves open.

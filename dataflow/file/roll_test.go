@@ -47,6 +47,7 @@ type rig struct {
 	t          testing.TB
 	dir        string
 	hasFormat  bool
+	hasInterim bool
 	partitions int
 	opts       []WriteOption
 
@@ -113,8 +114,10 @@ func (r *rig) tryStart() error {
 			return err
 		}
 	}
-	r.writers = []dataflow.Writer[serial]{
-		mustOpen(r.t, s, place(r.generation, 0)), mustOpen(r.t, s, place(r.generation, 1)),
+	for subtask := range 2 {
+		p := place(r.generation, subtask)
+		p.Interim = r.hasInterim
+		r.writers = append(r.writers, mustOpen(r.t, s, p))
 	}
 	return nil
 }
@@ -291,13 +294,17 @@ func (r *rig) play(random *rand.Rand) {
 		if random.IntN(8) == 0 {
 			r.opts = r.opts[:1]
 		}
+		if r.hasInterim {
+			r.opts = r.opts[1 : 1+random.IntN(len(r.opts))]
+		}
 		r.failOver()
 	}
 	failOver()
 	for range 50 {
 		r.write(random.IntN(2), random.IntN(4))
 		time.Sleep(time.Duration(random.IntN(20)) * time.Second)
-		r.barrier(operator.Barrier{Savepoint: random.IntN(12) == 0})
+		kind := random.IntN(12)
+		r.barrier(operator.Barrier{Savepoint: kind == 0, Interim: r.hasInterim && kind > 2})
 		r.write(random.IntN(2), random.IntN(2))
 		switch random.IntN(12) {
 		case 0, 1: // aborted

@@ -58,6 +58,7 @@ func (k *rollPacker) Prepare(checkpoint uint64) (operator.Prepared, error) {
 
 // PrepareAt ends the current transaction.
 func (k *rollPacker) PrepareAt(b operator.Barrier) (operator.Prepared, error) {
+	b.Interim = false // unsettled does not count full files that stay open
 	records := k.takeCurrent()
 	if records == nil && k.unsettled.Load() == 0 {
 		return nil, nil

@@ -16,7 +16,7 @@ type rollWriter struct {
 	writer    *writer
 	roller    roller
 	openParts openParts
-	dirs      map[string]string // by the results of the partition function since the latest barrier
+	dirs      map[string]string // by the results of the partition function since the latest checkpoint
 	lastName  string            // such a result for the previous record
 	last      *rolledFile       // of that record, or nil
 }
@@ -69,7 +69,9 @@ func (w *rollWriter) Prepare(checkpoint uint64) (operator.Prepared, error) {
 // PrepareAt hands the buffered records to the operating system, and closes the files that are due.
 func (w *rollWriter) PrepareAt(b operator.Barrier) (_ operator.Prepared, err error) {
 	w.last = nil
-	clear(w.dirs)
+	if !b.Interim {
+		clear(w.dirs)
+	}
 	actions := w.roller.roll(b, time.Now())
 	if len(actions) == 0 {
 		return nil, nil
@@ -111,7 +113,8 @@ func (w *rollWriter) Close() (err error) {
 	return err
 }
 
-// A rollTransaction has the files of a [rollWriter] as they were at a barrier.
+// A rollTransaction has the files of a [rollWriter] as they were at a barrier, or those of a [writer] at an interim
+// one.
 type rollTransaction struct {
 	rolledTokens
 	writer      *writer // only for its sink and place

@@ -26,13 +26,13 @@ type sink struct {
 	ext       string
 	// formerBases are the bases of earlier files, named after aliases of the step.
 	formerBases    []string
-	namedAfterStep bool      // the path is a directory, so base is the name of the step
-	stdout         io.Writer // set if the path is "-"
-	newEncoder     func(*sinkConfig) encoder
-	format         *container.Format  // in place of newEncoder, for files that are not written line by line
-	partition      func(v any) string // returns the directory of *v below dir; nil without partitions
-	levels         []string           // the names given to PartitionBy; partition then escapes its results
-	columns        []string           // of records in partitions
+	namedAfterStep bool                      // the path is a directory, so base is the name of the step
+	stdout         io.Writer                 // set if the path is "-"
+	newEncoder     func(*sinkConfig) encoder // nil if files cannot be written record by record
+	format         *container.Format         // of WriteFormat
+	partition      func(v any) string        // returns the directory of *v below dir; nil without partitions
+	levels         []string                  // the names given to PartitionBy; partition then escapes its results
+	columns        []string                  // of records in partitions
 	cfg            sinkConfig
 	invalid        error         // error in the definition
 	stateID        string        // state directory of the run, set by takeOver
@@ -45,6 +45,7 @@ var _ interface {
 	operator.Buffered
 	operator.Checker
 	operator.Claimer
+	operator.CommitCoster
 	operator.Describer
 	operator.Keeper
 	operator.Located
@@ -124,6 +125,18 @@ func (s *sink) Delivery() operator.Delivery {
 	return operator.Transactional
 }
 
+// CommitCost returns KeptOpen unless commits would leave a trace in the files, such as short row groups or compressed
+// blocks.
+func (s *sink) CommitCost() operator.CommitCost {
+	switch {
+	case s.stdout != nil:
+		return operator.Cheap
+	case s.newEncoder == nil || s.cfg.compression > Plain:
+		return operator.Costly
+	}
+	return operator.KeptOpen
+}
+
 // Sharded reports whether each writer has its own files.
 func (s *sink) Sharded() bool { return s.stdout == nil }
 
@@ -168,12 +181,14 @@ func (s *sink) open(p operator.Place) (output, error) {
 	if err := s.makeWorkDir(); err != nil {
 		return nil, err
 	}
+	// A packer would need a scratch file and a piece for each commit.
+	packs := s.format != nil && (!p.Interim || s.CommitCost() == operator.Costly)
 	switch rolls := s.cfg.rolling != nil; {
-	case rolls && s.format != nil:
+	case rolls && packs:
 		return newRollPacker(s, p), nil
 	case rolls:
 		return newRollWriter(s, p), nil
-	case s.format != nil:
+	case packs:
 		return newPacker(s, p), nil
 	}
 	return newWriter(s, p), nil
@@ -220,6 +235,7 @@ type fileName struct {
 	generation uint64
 	number     uint64 // of the writer's transaction while the file is pending, and then of the checkpoint
 	part       uint64 // the subtask, followed by the digits of the index with [Roll]
+	index      uint64 // those digits, or 0
 	isPending  bool
 	isDir      bool // it is a directory
 }
@@ -233,7 +249,17 @@ func (s *sink) pendingName(p operator.Place, n uint64) string {
 }
 
 func (s *sink) finalName(p operator.Place, checkpoint uint64) string {
-	return fmt.Sprintf("%s-%04d-%08d-%03d%s", s.base, p.Generation, checkpoint, p.Subtask, s.suffix())
+	return s.stem(p, checkpoint) + s.suffix()
+}
+
+// stem returns the name of a file up to its subtask. The names of an attempt sort by their checkpoints: 13 digits last
+// for 300 years at 1,000 commits a second.
+func (s *sink) stem(p operator.Place, checkpoint uint64) string {
+	digits := 8
+	if p.Interim {
+		digits = 13
+	}
+	return fmt.Sprintf("%s-%04d-%0*d-%03d", s.base, p.Generation, digits, checkpoint, p.Subtask)
 }
 
 // parseName parses the name of a file. It returns false unless the name has the form that this sink
@@ -276,6 +302,9 @@ func (s *sink) parseNumbers(n *fileName, name, base string) bool {
 		return v
 	}
 	n.generation, n.number, n.part = parse(generation, 4), parse(number, 8), parse(subtask, 3)
+	if len(subtask) >= 3+4 {
+		n.index = n.part % indexesPerSubtask
+	}
 	return ok
 }
 

@@ -14,13 +14,15 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// With [Roll], files stay open across checkpoints. Invariant: each record before a durable checkpoint is in a finished
-// file of that checkpoint or an earlier one, or in the part of an open file that the writer's last token names. Writers
-// only append, and only to files of their own attempt. The attempt that resumes from the checkpoint finishes the open
-// files. It copies them instead of truncating them, because a node that was given up may still be appending.
+// Files stay open across interim barriers, which count as checkpoints here, and with [Roll] across all others.
 //
-// A file is named after the checkpoint of its last record. So all attempts that finish it under one name give it the
-// same records, and a run that goes back finds by the names alone which files it would repeat.
+// Invariant: each record before a durable checkpoint is in a finished file of that checkpoint or an earlier one, or in
+// the part of an open file that the writer's last token names. Writers only append, and only to files of their own
+// attempt. The attempt that resumes from the checkpoint finishes the open files. It copies them instead of truncating
+// them, because a node that was given up may still be appending.
+//
+// An open file is named after the checkpoint of its last record. So all attempts that finish it under one name give it
+// the same records, and a run that goes back finds by the names alone which files it would repeat.
 
 // unfinished has the files that committed tokens have left open. Commit cannot finish them: after an aborted checkpoint
 // a writer has several tokens, and Commit does not know which is the last.

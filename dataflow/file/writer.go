@@ -26,6 +26,8 @@ type writer struct {
 	hasWarned bool          // of a partition that hides a column
 }
 
+var _ operator.BarrierPreparer = (*writer)(nil)
+
 func newWriter(s *sink, p operator.Place) *writer {
 	e := s.newEncoder(&s.cfg)
 	return &writer{
@@ -57,6 +59,9 @@ func (w *writer) encode(b batch, n int, to lineWriter) (err error) {
 	for ; i < n; i++ {
 		v := b.at(i)
 		if w.line, err = w.encoder.append(w.line[:0], v); err != nil {
+			if failure, ok := err.(encoderFailure); ok {
+				return w.sink.pathError("write to", w.sink.dir, failure.error)
+			}
 			err = w.refuser.refuse(b, i, err)
 		} else if err = to.writeLine(v, w.line); errors.Is(err, errLongPartition) {
 			err = w.refuser.refuse(b, i, err)
@@ -81,7 +86,32 @@ func (w *writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
 	return t, nil
 }
 
-// Close removes the files of the current transaction.
+// PrepareAt is Prepare, but at an interim barrier the current transaction goes on, and the result has its records so
+// far.
+func (w *writer) PrepareAt(b operator.Barrier) (operator.Prepared, error) {
+	if !b.Interim || w.current == nil || len(w.current.parts) == 0 {
+		return w.Prepare(b.Checkpoint)
+	}
+	t := &rollTransaction{writer: w}
+	for _, p := range w.current.parts {
+		if err := p.flush(); err != nil {
+			return nil, err
+		}
+		hasGrown := p.size > p.prepared
+		if hasGrown {
+			t.hasNewFiles = t.hasNewFiles || p.prepared == 0
+			p.prepared, p.grownAt = p.size, b.Checkpoint
+		}
+		k := p.openToken(w.sink.finalName(w.place, p.grownAt))
+		t.rolledTokens = append(t.rolledTokens, k)
+		if hasGrown {
+			t.unsynced = append(t.unsynced, k)
+		}
+	}
+	return t, nil
+}
+
+// Close removes the files of the current transaction that no token can name. The next attempt finishes the others.
 func (w *writer) Close() (err error) {
 	t := w.current
 	if t == nil {
@@ -89,7 +119,11 @@ func (w *writer) Close() (err error) {
 	}
 	w.current = nil
 	for _, p := range t.parts {
-		err = errors.Join(err, p.remove())
+		if p.prepared > 0 {
+			err = errors.Join(err, p.closeUnfinished())
+		} else {
+			err = errors.Join(err, p.remove())
+		}
 	}
 	return err
 }
@@ -150,6 +184,11 @@ type transaction struct {
 	openParts openParts
 	failure   error // set by Persist if written records are missing in the files
 }
+
+var _ operator.Remainder = (*transaction)(nil)
+
+// Remainder says that the transaction finishes all its files.
+func (t *transaction) Remainder() (open []byte, isEmpty bool) { return nil, false }
 
 func (t *transaction) writeLine(v any, line []byte) error {
 	p, err := t.partOf(v)
@@ -216,7 +255,11 @@ func (t *transaction) Persist(context.Context) ([]byte, error) {
 		} else {
 			err = errors.Join(err, p.closeUnfinished())
 		}
-		tokens = append(tokens, p.token(t.finalName))
+		final := t.finalName
+		if p.prepared > 0 && p.size == p.prepared { // as an attempt from an interim barrier would name it
+			final = t.writer.sink.finalName(t.writer.place, p.grownAt)
+		}
+		tokens = append(tokens, p.token(final))
 	}
 	if err != nil {
 		return nil, err

@@ -25,6 +25,8 @@ type Place struct {
 	// from the beginning. The flow would write the output of later checkpoints
 	// again. A sink that finds such output already visible must refuse to open.
 	Restored uint64
+	// Interim says that the attempt may commit between checkpoints; see [CommitCost].
+	Interim bool
 }
 
 // A Recovery identifies an attempt that is about to start.

@@ -36,6 +36,9 @@ type Format struct {
 	// Join writes the records of one or more pieces, in order. The result is a file, and also a piece. The pieces
 	// have the same type of records, which may be that of an earlier version of the flow.
 	Join func(w io.Writer, pieces []*io.SectionReader) error
+	// Append, if not nil, encodes a record. A file then is the line Header, unless that is nil, and such records.
+	Append func(dst []byte, record unsafe.Pointer) ([]byte, error)
+	Header []byte
 	// Cutter undoes the end of a join.
 	Cutter Cutter
 	// WriteBytes is the memory that writing or joining a piece needs besides the records.

@@ -56,7 +56,7 @@ func (c *Codec) format(add func([]byte, unsafe.Pointer) ([]byte, error)) *contai
 	const gzipBytes = 96 << 10
 	return &container.Format{
 		Extension: c.Extension, Start: c.Start, Checker: c.Checker,
-		CannotWrite: c.CannotWrite, CannotRead: c.CannotRead,
+		CannotWrite: c.CannotWrite, CannotRead: c.CannotRead, Append: add, Header: c.Header,
 		NewBuffer: func() container.Buffer { return &buffer{header: c.Header, add: add} },
 		Join:      c.join, Cutter: cutter{c}, ReadBytes: text.ReadBytes + gzipBytes, Columns: c.Columns,
 	}
