@@ -48,6 +48,7 @@ func (d discard[R]) Write(ctx context.Context, b *operator.Records[R]) error {
 
 func (d discard[R]) Open(context.Context, operator.Place) (dataflow.Writer[R], error) { return d, nil }
 func (discard[R]) Delivery() operator.Delivery                                        { return operator.Idempotent }
+func (discard[R]) CommitCost() operator.CommitCost                                    { return operator.Cheap }
 func (discard[R]) Commit(_ context.Context, _ []byte) error                           { return nil }
 func (discard[R]) Recover(context.Context, operator.Recovery) error                   { return nil }
 func (discard[R]) Prepare(uint64) (operator.Prepared, error)                          { return nil, nil }

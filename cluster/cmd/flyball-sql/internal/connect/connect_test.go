@@ -19,6 +19,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql"
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
@@ -246,5 +247,38 @@ func TestMistakes(t *testing.T) {
 		{sink, kafka + `registry = 'http://127.0.0.1:1'`, `rename the column "a b"`},
 	} {
 		p.refuses(p.build(fmt.Sprintf(c[0], c[1])), "job.sql:1:", c[2])
+	}
+}
+
+func TestCommitCosts(t *testing.T) {
+	for options, want := range map[string]operator.CommitCost{
+		"'print'":                            operator.Cheap,
+		"'discard'":                          operator.Cheap,
+		"'http', url = 'http://localhost/'":  operator.Cheap,
+		"'postgres', url = 'postgres:///db'": operator.Cheap,
+		"'postgres', url = 'postgres:///db', key = 'n'": operator.Cheap,
+		"'file', path = '$DIR/out.csv'":                 operator.KeptOpen,
+		"'file', path = '$DIR/out.jsonl'":               operator.KeptOpen,
+		"'file', path = '$DIR/out.csv.gz'":              operator.Costly,
+		"'file', path = '$DIR/out.parquet'":             operator.Costly,
+	} {
+		p := newPlace(t)
+		query := "SELECT n FROM t"
+		if strings.Contains(options, "key") {
+			query += " GROUP BY n"
+		}
+		f := p.flow(`CREATE TABLE t (n bigint) WITH (connector = 'file', path = '$DIR/in.csv');
+			CREATE TABLE u WITH (connector = ` + options + `) AS ` + query)
+		g, err := f.Build(f.Params())
+		p.must(err)
+		got := operator.Costly
+		for _, s := range g.Steps {
+			if c, ok := operator.As[operator.CommitCoster](s.Sink); ok {
+				got = c.CommitCost()
+			}
+		}
+		if got != want {
+			t.Errorf("%s: got the cost %d, want %d", options, got, want)
+		}
 	}
 }

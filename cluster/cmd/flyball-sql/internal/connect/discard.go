@@ -19,10 +19,11 @@ func (discard) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dat
 	return nil
 }
 
-// A void is a sink that writes nothing, and its writer.
+// A void is a sink that writes nothing, and its writer. It is not transactional, because no row waits for a commit.
 type void struct{}
 
-func (void) Delivery() operator.Delivery                                          { return operator.Transactional }
+func (void) Delivery() operator.Delivery                                          { return operator.Idempotent }
+func (void) CommitCost() operator.CommitCost                                      { return operator.Cheap }
 func (void) Recover(context.Context, operator.Recovery) error                     { return nil }
 func (v void) Open(context.Context, operator.Place) (dataflow.Writer[row], error) { return v, nil }
 func (void) Commit(context.Context, []byte) error                                 { return nil }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
@@ -40,16 +41,14 @@ func (p *printer) appendLine(b []byte, t *connector.Table, r row) []byte {
 	return append(rowformat.AppendLine(b, t, r), '\n')
 }
 
-// Send prints the lines of a checkpoint. It notes that, because each start commits the restored checkpoint again.
+func (p *printer) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// Send prints the lines of a checkpoint.
 func (p *printer) Send(ctx context.Context, _ uint64, batches []outbox.Batch) error {
-	batch := batches[0]
-	if batch.Progress != nil {
-		return nil
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := bufio.NewWriter(p.out)
-	for _, piece := range batch.Pieces {
+	for _, piece := range batches[0].Pieces {
 		records, err := piece.Load(ctx)
 		if err != nil {
 			return err
@@ -58,8 +57,5 @@ func (p *printer) Send(ctx context.Context, _ uint64, batches []outbox.Batch) er
 			_, _ = w.Write(line) // Flush returns the error
 		}
 	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	return batch.SaveProgress([]byte("printed"))
+	return w.Flush()
 }
