@@ -132,6 +132,11 @@ func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) er
 		return nil
 	}
 	for _, group := range CommitGroups(g, m) {
+		for i, o := range group {
+			if o.Fill.IsFirst {
+				group[i].Superseded = FillOf(r.compared.manifest, o.Step)
+			}
+		}
 		if err := group.Commit(ctx, g, r.ID()); err != nil {
 			return err
 		}

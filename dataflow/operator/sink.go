@@ -241,6 +241,8 @@ type Output struct {
 	Progress []byte
 	// Fill says whether the checkpoint is part of a fill. CommitAll is then called even without tokens.
 	Fill Fill
+	// Superseded is the Fill that the checkpoint had when it was taken. It is set only if Fill.IsFirst.
+	Superseded Fill
 }
 
 // A Progressor is a [GroupCommitter] whose commit may take longer than a run. It keeps its

@@ -41,6 +41,8 @@ type Batch struct {
 	Previous uint64
 	// Fill is as in [operator.Output]. A batch of a fill is sent even if no sink has pieces.
 	Fill operator.Fill
+	// Superseded is as in [operator.Output].
+	Superseded operator.Fill
 	// Progress was saved for these pieces by an earlier call of Send, or is nil. It may be older than the last save.
 	Progress []byte
 

@@ -135,7 +135,7 @@ func (s *sink) CommitAll(ctx context.Context, checkpoint uint64, outputs []opera
 
 // batch returns the pieces of an output that may not have been sent, and the function to call when they have.
 func (s *sink) batch(ctx context.Context, checkpoint uint64, o operator.Output) (Batch, func() error, error) {
-	b := Batch{To: s.to, Previous: o.Previous, Fill: o.Fill, files: s.files}
+	b := Batch{To: s.to, Previous: o.Previous, Fill: o.Fill, Superseded: o.Superseded, files: s.files}
 	if s.files != nil && s.files.lastSent(s.site.State) >= checkpoint {
 		o.Tokens = nil
 	}

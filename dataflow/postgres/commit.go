@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -25,10 +26,11 @@ type commit struct {
 	checkpoint uint64
 	batches    []outbox.Batch
 	refused    map[string]bool // records that the policy has got
+	treatment  treatment
 }
 
 func (s *sink) Send(ctx context.Context, checkpoint uint64, batches []outbox.Batch) error {
-	c := &commit{site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}}
+	c := &commit{site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}, treatment: replace}
 	return s.commits.do(ctx, func(conn *pgx.Conn) error { return c.run(ctx, conn) })
 }
 
@@ -51,7 +53,8 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 			return err
 		}
 		failure := c.try(ctx, conn, parts, care)
-		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" {
+		isUnreplaced := errors.Is(failure, errUnreplaced)
+		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" && !isUnreplaced {
 			return failure
 		}
 		if apply.Rollback(ctx, conn) != nil {
@@ -60,7 +63,9 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 		if err := c.diagnose(ctx, conn, failure); err != nil {
 			return err
 		}
-		switch {
+		switch hasOmitted := slices.ContainsFunc(parts, func(p commitPart) bool { return p.isOmitted }); {
+		case isUnreplaced, apply.IsRefusal(failure) && hasOmitted:
+			c.treatment, care = c.treatment+1, apply.Bulk
 		case apply.IsRefusal(failure) && care < apply.Undeferred:
 			care++
 		case isFirst && operator.IsPermanent(markLasting(failure)): // a cached plan may have had an outdated name
@@ -77,6 +82,7 @@ type commitPart struct {
 	entry       ledger.Entry
 	previous    uint64
 	fill        operator.Fill
+	superseded  operator.Fill
 	today       *apply.Plan // for the records of today's flow
 
 	// enter is called when the row of the ledger is locked, and status is set. It sets advances if the database lacks
@@ -84,6 +90,7 @@ type commitPart struct {
 	enter     func(context.Context, *pgx.Conn, *commitPart) (isDue bool, err error)
 	status    ledger.Status
 	advances  bool
+	isOmitted bool // see [omit]
 	isUnswept bool // the transaction must delete the rows that the fill has not written
 	swept     int64
 }
@@ -93,7 +100,9 @@ func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error)
 	parts := make([]commitPart, len(c.batches))
 	for i, b := range c.batches {
 		s, p := b.To.(*sink), &parts[i]
-		*p = commitPart{sink: s, entry: s.entry, previous: b.Previous, fill: b.Fill, enter: c.enter}
+		*p = commitPart{
+			sink: s, entry: s.entry, previous: b.Previous, fill: b.Fill, superseded: b.Superseded, enter: c.enter,
+		}
 		err := s.createLedger(ctx, conn)
 		if err == nil && len(b.Pieces) > 0 {
 			err = c.planRecords(ctx, conn, p, b.Pieces, i)
@@ -132,6 +141,9 @@ func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart,
 	p.Merged = p.sink.noteMerge
 	if isSuperseded {
 		p.Refuse = refuseOnce(c.refused, func(any, error) error { site.Count("superseded", 1); return nil })
+		if p.sink.sweeps() {
+			p.enter = c.enterSuperseded
+		}
 	}
 	for _, piece := range all {
 		load := func(ctx context.Context) (apply.Records, error) { return piece.Load(ctx) }

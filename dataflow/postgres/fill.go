@@ -106,19 +106,23 @@ func (c *commit) sweep(ctx context.Context, x *apply.Transaction, p *commitPart)
 	if err := x.Flush(ctx); err != nil {
 		return 0, err
 	}
-	plan, err := apply.NewPlan(ctx, x.Conn, s.encoder.Layout, 0)
+	layout, refuse := s.encoder.Layout, refuseOnce(c.refused, s.site.Refuse)
+	if p.isSuperseded() {
+		layout, refuse = p.Plan.Layout, p.Refuse
+	}
+	plan, err := apply.NewPlan(ctx, x.Conn, layout, 0)
 	if err != nil {
 		return 0, err
 	}
-	status, err := s.entry.Status(ctx, x.Conn)
+	status, err := p.entry.Status(ctx, x.Conn)
 	if err != nil {
 		return 0, err
 	}
-	others, err := plan.FindOthers(ctx, x.Conn, s.entry.Keys().Select(status.Target.Fill))
+	others, err := plan.FindOthers(ctx, x.Conn, p.entry.Keys().Select(status.Target.Fill))
 	if err != nil {
 		return 0, err
 	}
-	w := apply.Write{Plan: &others.Plan, Pieces: others.Deletions(), Refuse: refuseOnce(c.refused, s.site.Refuse)}
+	w := apply.Write{Plan: &others.Plan, Pieces: others.Deletions(), Refuse: refuse}
 	if err := x.Write(ctx, []apply.Write{w}); err != nil {
 		return 0, err
 	}

@@ -70,7 +70,7 @@ func (s Status) Difference(t Turn) error {
 		why = "lacks the end of a fill"
 	case t.Fill.ID != 0 && !isKnown && (t.Sweeps && !t.Fill.IsLast || s.Committed == t.Checkpoint):
 		// A last checkpoint passes. The ledger has all earlier output, and none of it was of this fill, so the turn has
-		// every row. Another fill would commit these rows without deleting the old ones.
+		// every row.
 		why = "lacks the beginning of its fill"
 	case t.Fill.ID != 0 && isKnown && t.Sweeps && s.Target.Phase == Filling:
 		why = "was filled in part without a list of its keys"
@@ -84,6 +84,13 @@ func (s Status) Difference(t Turn) error {
 // of other keys. It has all rows of the table, so it needs no fill, which a flow that has ended could not give.
 func (s Status) IsFirstSweep(t Turn) bool {
 	return s.Committed == 0 && t.Checkpoint == 1 && t.Fill.ID == 0 && t.Sweeps
+}
+
+// HasAllKeys reports whether a turn and the listed [Keys] have all keys of the sink's table, given that the ledger has
+// all earlier output.
+func (s Status) HasAllKeys(t Turn) bool {
+	isListed := s.Target.Phase == Listing && s.Target.Difference(t.Target) == nil
+	return s.IsFirstSweep(t) || t.Fill.IsLast && (s.Target.Fill != t.Fill.ID || isListed)
 }
 
 // Lacks returns the difference of a table whose ledger is behind.

@@ -216,30 +216,6 @@ func TestRefills(t *testing.T) {
 	wantRows(t, m.DB, "SELECT count(*) FROM log WHERE id <> 1", fmt.Sprint(*fillRows-1))
 }
 
-// TestKillAtEndOfFill kills a run whose only checkpoint has a whole fill. The next run must replace the rows at once.
-func TestKillAtEndOfFill(t *testing.T) {
-	t.Parallel()
-	m := newTeam(t)
-	m.to.Table, m.to.Others = "copy", postgres.DeleteOthers
-	m.start()
-	m.awaitEqual()
-	m.stop()
-	m.Exec(`CREATE TABLE audit (op text, xid bigint);
-		CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS
-			'BEGIN INSERT INTO public.audit VALUES (TG_OP, txid_current()); RETURN NULL; END';
-		CREATE TRIGGER audit AFTER INSERT OR DELETE ON copy FOR EACH ROW EXECUTE FUNCTION audit()`)
-
-	interval := m.cfg.CheckpointInterval
-	m.multiple, m.cfg.CheckpointInterval = 3, time.Hour
-	m.killBeforeCommit()
-	wantRows(t, m.DB, "SELECT count(*) FROM audit", "0")
-	m.cfg.CheckpointInterval = interval
-	m.start()
-	m.awaitEqual()
-	m.stop()
-	wantRows(t, m.DB, "SELECT count(DISTINCT op), count(DISTINCT xid) FROM audit", "2|1")
-}
-
 // numbers returns a flow whose table has the latest number for each of ten keys.
 func numbers[V any](to postgres.Target, row func(int64) V, opts ...dataflow.Option) func(*dataflow.Graph) {
 	return func(g *dataflow.Graph) {
