@@ -25,6 +25,8 @@ type Place struct {
 	// from the beginning. The flow would write the output of later checkpoints
 	// again. A sink that finds such output already visible must refuse to open.
 	Restored uint64
+	// Interim says that the attempt may commit between checkpoints; see [CommitCost].
+	Interim bool
 }
 
 // A Recovery identifies an attempt that is about to start.
@@ -239,6 +241,8 @@ type Output struct {
 	Progress []byte
 	// Fill says whether the checkpoint is part of a fill. CommitAll is then called even without tokens.
 	Fill Fill
+	// Superseded is the Fill that the checkpoint had when it was taken. It is set only if Fill.IsFirst.
+	Superseded Fill
 }
 
 // A Progressor is a [GroupCommitter] whose commit may take longer than a run. It keeps its
