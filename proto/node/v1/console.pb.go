@@ -709,7 +709,10 @@ type Overview struct {
 	// Key groups that are still to move to other tasks.
 	Moving int64 `protobuf:"varint,12,opt,name=moving,proto3" json:"moving,omitempty"`
 	// Restarts since the job was first submitted.
-	Restarts      int64 `protobuf:"varint,13,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	Restarts int64 `protobuf:"varint,13,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	// When output is committed and why, for people, such as: at most every 50ms, the default without -latency. It is
+	// empty unless the job runs and has output that waits for commits.
+	Commits       string `protobuf:"bytes,14,opt,name=commits,proto3" json:"commits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -833,6 +836,13 @@ func (x *Overview) GetRestarts() int64 {
 		return x.Restarts
 	}
 	return 0
+}
+
+func (x *Overview) GetCommits() string {
+	if x != nil {
+		return x.Commits
+	}
+	return ""
 }
 
 // Finding is one thing that is wrong with a job, or worth knowing.
@@ -998,7 +1008,10 @@ type Tiles struct {
 	// How far the watermark is ahead of the clock; 0 if it is not.
 	AheadSeconds float64 `protobuf:"fixed64,20,opt,name=ahead_seconds,json=aheadSeconds,proto3" json:"ahead_seconds,omitempty"`
 	// The limit of state of which the largest share is in use; unset without a memory goal.
-	Room          *JobStats_Room `protobuf:"bytes,21,opt,name=room,proto3" json:"room,omitempty"`
+	Room *JobStats_Room `protobuf:"bytes,21,opt,name=room,proto3" json:"room,omitempty"`
+	// Recent time from the arrival of input until its result was committed, without a vertex. It is unset unless the job
+	// commits between checkpoints and has recently committed such a result.
+	CommitLatency *Tiles_Latency `protobuf:"bytes,22,opt,name=commit_latency,json=commitLatency,proto3" json:"commit_latency,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1176,6 +1189,13 @@ func (x *Tiles) GetAheadSeconds() float64 {
 func (x *Tiles) GetRoom() *JobStats_Room {
 	if x != nil {
 		return x.Room
+	}
+	return nil
+}
+
+func (x *Tiles) GetCommitLatency() *Tiles_Latency {
+	if x != nil {
+		return x.CommitLatency
 	}
 	return nil
 }
@@ -2940,7 +2960,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x03job\x18\x02 \x01(\v2\f.node.v1.JobR\x03job\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x03 \x01(\tR\n" +
-	"submission\"\xff\x03\n" +
+	"submission\"\x99\x04\n" +
 	"\bOverview\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12*\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x10.node.v1.VerdictR\averdict\x12\x1a\n" +
@@ -2955,7 +2975,8 @@ const file_node_v1_console_proto_rawDesc = "" +
 	" \x01(\tR\vplanVersion\x12\x14\n" +
 	"\x05tuner\x18\v \x01(\tR\x05tuner\x12\x16\n" +
 	"\x06moving\x18\f \x01(\x03R\x06moving\x12\x1a\n" +
-	"\brestarts\x18\r \x01(\x03R\brestarts\"\xf1\x02\n" +
+	"\brestarts\x18\r \x01(\x03R\brestarts\x12\x18\n" +
+	"\acommits\x18\x0e \x01(\tR\acommits\"\xf1\x02\n" +
 	"\aFinding\x125\n" +
 	"\bseverity\x18\x01 \x01(\x0e2\x19.node.v1.Finding.SeverityR\bseverity\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x12\n" +
@@ -2972,7 +2993,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSEVERITY_NOTE\x10\x01\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x02\x12\x12\n" +
-	"\x0eSEVERITY_ERROR\x10\x03\"\xa3\b\n" +
+	"\x0eSEVERITY_ERROR\x10\x03\"\xe2\b\n" +
 	"\x05Tiles\x12&\n" +
 	"\x0fread_per_second\x18\x01 \x01(\x01R\rreadPerSecond\x12,\n" +
 	"\x12written_per_second\x18\x02 \x01(\x01R\x10writtenPerSecond\x12!\n" +
@@ -3000,7 +3021,8 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x04busy\x18\x12 \x01(\x01R\x04busy\x120\n" +
 	"\alatency\x18\x13 \x01(\v2\x16.node.v1.Tiles.LatencyR\alatency\x12#\n" +
 	"\rahead_seconds\x18\x14 \x01(\x01R\faheadSeconds\x12*\n" +
-	"\x04room\x18\x15 \x01(\v2\x16.node.v1.JobStats.RoomR\x04room\x1ac\n" +
+	"\x04room\x18\x15 \x01(\v2\x16.node.v1.JobStats.RoomR\x04room\x12=\n" +
+	"\x0ecommit_latency\x18\x16 \x01(\v2\x16.node.v1.Tiles.LatencyR\rcommitLatency\x1ac\n" +
 	"\aLatency\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x1f\n" +
 	"\vp50_seconds\x18\x02 \x01(\x01R\n" +
@@ -3251,52 +3273,53 @@ var file_node_v1_console_proto_depIdxs = []int32{
 	40, // 16: node.v1.Tiles.drops:type_name -> node.v1.JobStats.Counter
 	28, // 17: node.v1.Tiles.latency:type_name -> node.v1.Tiles.Latency
 	41, // 18: node.v1.Tiles.room:type_name -> node.v1.JobStats.Room
-	37, // 19: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
-	13, // 20: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
-	29, // 21: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
-	30, // 22: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
-	42, // 23: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
-	31, // 24: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
-	2,  // 25: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
-	32, // 26: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
-	33, // 27: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
-	37, // 28: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
-	43, // 29: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
-	34, // 30: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
-	35, // 31: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
-	27, // 32: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
-	27, // 33: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
-	40, // 34: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
-	39, // 35: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
-	44, // 36: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
-	45, // 37: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
-	46, // 38: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
-	37, // 39: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
-	37, // 40: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
-	38, // 41: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
-	10, // 42: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
-	47, // 43: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
-	3,  // 44: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
-	5,  // 45: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
-	8,  // 46: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
-	15, // 47: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
-	17, // 48: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
-	19, // 49: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
-	21, // 50: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
-	23, // 51: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
-	4,  // 52: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
-	6,  // 53: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
-	9,  // 54: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
-	16, // 55: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
-	18, // 56: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
-	20, // 57: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
-	22, // 58: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
-	24, // 59: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
-	52, // [52:60] is the sub-list for method output_type
-	44, // [44:52] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	28, // 19: node.v1.Tiles.commit_latency:type_name -> node.v1.Tiles.Latency
+	37, // 20: node.v1.VertexFigures.watermark:type_name -> google.protobuf.Timestamp
+	13, // 21: node.v1.GetVertexResponse.figures:type_name -> node.v1.VertexFigures
+	29, // 22: node.v1.GetVertexResponse.steps:type_name -> node.v1.GetVertexResponse.Step
+	30, // 23: node.v1.GetVertexResponse.hot_keys:type_name -> node.v1.GetVertexResponse.HotKey
+	42, // 24: node.v1.GetVertexResponse.grid:type_name -> node.v1.BalanceStats.Grid
+	31, // 25: node.v1.GetVertexResponse.partitions:type_name -> node.v1.GetVertexResponse.Partition
+	2,  // 26: node.v1.ListSubtasksRequest.order:type_name -> node.v1.ListSubtasksRequest.Order
+	32, // 27: node.v1.ListSubtasksResponse.subtasks:type_name -> node.v1.ListSubtasksResponse.Subtask
+	33, // 28: node.v1.ListSplitsResponse.splits:type_name -> node.v1.ListSplitsResponse.Split
+	37, // 29: node.v1.ListSplitsResponse.time:type_name -> google.protobuf.Timestamp
+	43, // 30: node.v1.GetTunerResponse.tuner:type_name -> node.v1.TunerStatus
+	34, // 31: node.v1.GetClusterResponse.jobs:type_name -> node.v1.GetClusterResponse.JobSummary
+	35, // 32: node.v1.GetClusterResponse.nodes:type_name -> node.v1.GetClusterResponse.NodeSummary
+	27, // 33: node.v1.PlanLayout.Line.points:type_name -> node.v1.PlanLayout.Point
+	27, // 34: node.v1.PlanLayout.Line.label:type_name -> node.v1.PlanLayout.Point
+	40, // 35: node.v1.GetVertexResponse.Step.counters:type_name -> node.v1.JobStats.Counter
+	39, // 36: node.v1.GetVertexResponse.Step.gauges:type_name -> node.v1.JobStats.Gauge
+	44, // 37: node.v1.GetVertexResponse.Step.waits:type_name -> node.v1.JobStats.Wait
+	45, // 38: node.v1.GetVertexResponse.Step.states:type_name -> node.v1.StateStats
+	46, // 39: node.v1.GetVertexResponse.Partition.area:type_name -> node.v1.WorkloadStats.Partition
+	37, // 40: node.v1.ListSubtasksResponse.Subtask.watermark:type_name -> google.protobuf.Timestamp
+	37, // 41: node.v1.ListSplitsResponse.Split.watermark:type_name -> google.protobuf.Timestamp
+	38, // 42: node.v1.GetClusterResponse.JobSummary.job:type_name -> node.v1.Job
+	10, // 43: node.v1.GetClusterResponse.JobSummary.overview:type_name -> node.v1.Overview
+	47, // 44: node.v1.GetClusterResponse.NodeSummary.node:type_name -> node.v1.Node
+	3,  // 45: node.v1.ConsoleService.GetAccess:input_type -> node.v1.GetAccessRequest
+	5,  // 46: node.v1.ConsoleService.GetPlan:input_type -> node.v1.GetPlanRequest
+	8,  // 47: node.v1.ConsoleService.GetOverview:input_type -> node.v1.GetOverviewRequest
+	15, // 48: node.v1.ConsoleService.GetVertex:input_type -> node.v1.GetVertexRequest
+	17, // 49: node.v1.ConsoleService.ListSubtasks:input_type -> node.v1.ListSubtasksRequest
+	19, // 50: node.v1.ConsoleService.ListSplits:input_type -> node.v1.ListSplitsRequest
+	21, // 51: node.v1.ConsoleService.GetTuner:input_type -> node.v1.GetTunerRequest
+	23, // 52: node.v1.ConsoleService.GetCluster:input_type -> node.v1.GetClusterRequest
+	4,  // 53: node.v1.ConsoleService.GetAccess:output_type -> node.v1.GetAccessResponse
+	6,  // 54: node.v1.ConsoleService.GetPlan:output_type -> node.v1.GetPlanResponse
+	9,  // 55: node.v1.ConsoleService.GetOverview:output_type -> node.v1.GetOverviewResponse
+	16, // 56: node.v1.ConsoleService.GetVertex:output_type -> node.v1.GetVertexResponse
+	18, // 57: node.v1.ConsoleService.ListSubtasks:output_type -> node.v1.ListSubtasksResponse
+	20, // 58: node.v1.ConsoleService.ListSplits:output_type -> node.v1.ListSplitsResponse
+	22, // 59: node.v1.ConsoleService.GetTuner:output_type -> node.v1.GetTunerResponse
+	24, // 60: node.v1.ConsoleService.GetCluster:output_type -> node.v1.GetClusterResponse
+	53, // [53:61] is the sub-list for method output_type
+	45, // [45:53] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_console_proto_init() }

@@ -409,7 +409,9 @@ type JobStats struct {
 	// Its time is unset if the leader runs an earlier release.
 	Past *JobStats_Past `protobuf:"bytes,27,opt,name=past,proto3" json:"past,omitempty"`
 	// Why results are held back, as of the latest checkpoint.
-	Holds         []*JobStats_Hold `protobuf:"bytes,28,rep,name=holds,proto3" json:"holds,omitempty"`
+	Holds []*JobStats_Hold `protobuf:"bytes,28,rep,name=holds,proto3" json:"holds,omitempty"`
+	// Unset if the leader runs an earlier release.
+	Commits       *CommitStats `protobuf:"bytes,29,opt,name=commits,proto3" json:"commits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -636,6 +638,13 @@ func (x *JobStats) GetPast() *JobStats_Past {
 func (x *JobStats) GetHolds() []*JobStats_Hold {
 	if x != nil {
 		return x.Holds
+	}
+	return nil
+}
+
+func (x *JobStats) GetCommits() *CommitStats {
+	if x != nil {
+		return x.Commits
 	}
 	return nil
 }
@@ -1383,6 +1392,142 @@ func (x *Latencies) GetSeconds() float64 {
 	return 0
 }
 
+// CommitStats describes when a job commits its output.
+type CommitStats struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Least time between two commits; 0 if the job commits only at checkpoints.
+	LeastNanos int64 `protobuf:"varint,1,opt,name=least_nanos,json=leastNanos,proto3" json:"least_nanos,omitempty"`
+	// Why the job commits only at checkpoints: for now if least_nanos is set, otherwise for good. It is empty if the job
+	// commits in between, or if no output waits for commits.
+	Obstacle string `protobuf:"bytes,2,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
+	// The change of flags that removes the obstacle; empty if none is advised.
+	Remedy string `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// Time between commits that the governor has last decided on.
+	GapNanos int64 `protobuf:"varint,4,opt,name=gap_nanos,json=gapNanos,proto3" json:"gap_nanos,omitempty"`
+	// The reason for it: gap, cost, lag, checkpoints or failure; empty before the first decision.
+	Limit string `protobuf:"bytes,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Commits that have gone to the log.
+	Completed int64 `protobuf:"varint,6,opt,name=completed,proto3" json:"completed,omitempty"`
+	// Number of the latest one, and its time from its start until all sinks had committed.
+	Last          uint64 `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"`
+	DurationNanos int64  `protobuf:"varint,8,opt,name=duration_nanos,json=durationNanos,proto3" json:"duration_nanos,omitempty"`
+	// Length of the longest log of a host.
+	LogBytes int64 `protobuf:"varint,9,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
+	// Times from the arrival of input until its results were committed, also at checkpoints.
+	Latency *Latencies `protobuf:"bytes,10,opt,name=latency,proto3" json:"latency,omitempty"`
+	// The part of latency from about the last ten seconds.
+	Recent        *Latencies `protobuf:"bytes,11,opt,name=recent,proto3" json:"recent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommitStats) Reset() {
+	*x = CommitStats{}
+	mi := &file_node_v1_stats_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommitStats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommitStats) ProtoMessage() {}
+
+func (x *CommitStats) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommitStats.ProtoReflect.Descriptor instead.
+func (*CommitStats) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *CommitStats) GetLeastNanos() int64 {
+	if x != nil {
+		return x.LeastNanos
+	}
+	return 0
+}
+
+func (x *CommitStats) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
+}
+
+func (x *CommitStats) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *CommitStats) GetGapNanos() int64 {
+	if x != nil {
+		return x.GapNanos
+	}
+	return 0
+}
+
+func (x *CommitStats) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *CommitStats) GetCompleted() int64 {
+	if x != nil {
+		return x.Completed
+	}
+	return 0
+}
+
+func (x *CommitStats) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *CommitStats) GetDurationNanos() int64 {
+	if x != nil {
+		return x.DurationNanos
+	}
+	return 0
+}
+
+func (x *CommitStats) GetLogBytes() int64 {
+	if x != nil {
+		return x.LogBytes
+	}
+	return 0
+}
+
+func (x *CommitStats) GetLatency() *Latencies {
+	if x != nil {
+		return x.Latency
+	}
+	return nil
+}
+
+func (x *CommitStats) GetRecent() *Latencies {
+	if x != nil {
+		return x.Recent
+	}
+	return nil
+}
+
 // StateStats describes one state of a step in one task.
 type StateStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1413,7 +1558,7 @@ type StateStats struct {
 
 func (x *StateStats) Reset() {
 	*x = StateStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1570,7 @@ func (x *StateStats) String() string {
 func (*StateStats) ProtoMessage() {}
 
 func (x *StateStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[6]
+	mi := &file_node_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1583,7 @@ func (x *StateStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateStats.ProtoReflect.Descriptor instead.
 func (*StateStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StateStats) GetStep() string {
@@ -1559,7 +1704,7 @@ type GovernorStats struct {
 
 func (x *GovernorStats) Reset() {
 	*x = GovernorStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1716,7 @@ func (x *GovernorStats) String() string {
 func (*GovernorStats) ProtoMessage() {}
 
 func (x *GovernorStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1729,7 @@ func (x *GovernorStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats.ProtoReflect.Descriptor instead.
 func (*GovernorStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GovernorStats) GetReason() *GovernorStats_Reason {
@@ -1711,7 +1856,7 @@ type WorkloadStats struct {
 
 func (x *WorkloadStats) Reset() {
 	*x = WorkloadStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1868,7 @@ func (x *WorkloadStats) String() string {
 func (*WorkloadStats) ProtoMessage() {}
 
 func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1881,7 @@ func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats.ProtoReflect.Descriptor instead.
 func (*WorkloadStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WorkloadStats) GetLoad() float32 {
@@ -1793,7 +1938,7 @@ type BalanceStats struct {
 
 func (x *BalanceStats) Reset() {
 	*x = BalanceStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +1950,7 @@ func (x *BalanceStats) String() string {
 func (*BalanceStats) ProtoMessage() {}
 
 func (x *BalanceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +1963,7 @@ func (x *BalanceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats.ProtoReflect.Descriptor instead.
 func (*BalanceStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BalanceStats) GetContinuous() bool {
@@ -1890,7 +2035,7 @@ type CheckpointStats struct {
 
 func (x *CheckpointStats) Reset() {
 	*x = CheckpointStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +2047,7 @@ func (x *CheckpointStats) String() string {
 func (*CheckpointStats) ProtoMessage() {}
 
 func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2060,7 @@ func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats.ProtoReflect.Descriptor instead.
 func (*CheckpointStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CheckpointStats) GetCompleted() int64 {
@@ -2022,7 +2167,7 @@ type TunerStatus struct {
 
 func (x *TunerStatus) Reset() {
 	*x = TunerStatus{}
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2034,7 +2179,7 @@ func (x *TunerStatus) String() string {
 func (*TunerStatus) ProtoMessage() {}
 
 func (x *TunerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2047,7 +2192,7 @@ func (x *TunerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus.ProtoReflect.Descriptor instead.
 func (*TunerStatus) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TunerStatus) GetMode() string {
@@ -2143,7 +2288,7 @@ type JobStats_Hold struct {
 
 func (x *JobStats_Hold) Reset() {
 	*x = JobStats_Hold{}
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2300,7 @@ func (x *JobStats_Hold) String() string {
 func (*JobStats_Hold) ProtoMessage() {}
 
 func (x *JobStats_Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[13]
+	mi := &file_node_v1_stats_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2361,7 @@ type JobStats_Room struct {
 
 func (x *JobStats_Room) Reset() {
 	*x = JobStats_Room{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2373,7 @@ func (x *JobStats_Room) String() string {
 func (*JobStats_Room) ProtoMessage() {}
 
 func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2443,7 @@ type JobStats_Past struct {
 
 func (x *JobStats_Past) Reset() {
 	*x = JobStats_Past{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2455,7 @@ func (x *JobStats_Past) String() string {
 func (*JobStats_Past) ProtoMessage() {}
 
 func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2534,7 @@ type JobStats_Waiter struct {
 
 func (x *JobStats_Waiter) Reset() {
 	*x = JobStats_Waiter{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2546,7 @@ func (x *JobStats_Waiter) String() string {
 func (*JobStats_Waiter) ProtoMessage() {}
 
 func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2604,7 @@ type JobStats_Drop struct {
 
 func (x *JobStats_Drop) Reset() {
 	*x = JobStats_Drop{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2616,7 @@ func (x *JobStats_Drop) String() string {
 func (*JobStats_Drop) ProtoMessage() {}
 
 func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2528,7 +2673,7 @@ type JobStats_Loss struct {
 
 func (x *JobStats_Loss) Reset() {
 	*x = JobStats_Loss{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2685,7 @@ func (x *JobStats_Loss) String() string {
 func (*JobStats_Loss) ProtoMessage() {}
 
 func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2596,7 +2741,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2753,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2658,7 +2803,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2670,7 +2815,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2856,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2723,7 +2868,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +2916,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2783,7 +2928,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2982,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +2994,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2923,7 +3068,7 @@ type TaskStats_Splits struct {
 
 func (x *TaskStats_Splits) Reset() {
 	*x = TaskStats_Splits{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2935,7 +3080,7 @@ func (x *TaskStats_Splits) String() string {
 func (*TaskStats_Splits) ProtoMessage() {}
 
 func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3136,7 @@ type TaskStats_Split struct {
 
 func (x *TaskStats_Split) Reset() {
 	*x = TaskStats_Split{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3148,7 @@ func (x *TaskStats_Split) String() string {
 func (*TaskStats_Split) ProtoMessage() {}
 
 func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3201,7 @@ type TaskStats_Hang struct {
 
 func (x *TaskStats_Hang) Reset() {
 	*x = TaskStats_Hang{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3213,7 @@ func (x *TaskStats_Hang) String() string {
 func (*TaskStats_Hang) ProtoMessage() {}
 
 func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3138,7 +3283,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3150,7 +3295,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3366,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3233,7 +3378,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3418,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3285,7 +3430,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3321,7 +3466,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3333,7 +3478,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3533,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3545,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3469,7 +3614,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3626,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3692,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3704,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3764,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3776,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3677,7 +3822,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +3834,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +3847,7 @@ func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Reason.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Reason) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
 }
 
 func (x *GovernorStats_Reason) GetRateBound() FlowLimit {
@@ -3779,7 +3924,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3791,7 +3936,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3804,7 +3949,7 @@ func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Window.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Window) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
 }
 
 func (x *GovernorStats_Window) GetBatches() int64 {
@@ -3840,7 +3985,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3997,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4010,7 @@ func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Prediction.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Prediction) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
 }
 
 func (x *GovernorStats_Prediction) GetAlignNanos() int64 {
@@ -3934,7 +4079,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3946,7 +4091,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3959,7 +4104,7 @@ func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Measurement.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
 }
 
 func (x *GovernorStats_Measurement) GetDirty() int64 {
@@ -4017,7 +4162,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4029,7 +4174,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4042,7 +4187,7 @@ func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_HotKey.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_HotKey) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *WorkloadStats_HotKey) GetKey() string {
@@ -4082,7 +4227,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4094,7 +4239,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4107,7 +4252,7 @@ func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_Partition.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_Partition) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *WorkloadStats_Partition) GetColumn() int64 {
@@ -4172,7 +4317,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4184,7 +4329,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4197,7 +4342,7 @@ func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_KeyedStep.ProtoReflect.Descriptor instead.
 func (*BalanceStats_KeyedStep) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *BalanceStats_KeyedStep) GetName() string {
@@ -4235,7 +4380,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4392,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4405,7 @@ func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_Grid.ProtoReflect.Descriptor instead.
 func (*BalanceStats_Grid) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
 }
 
 func (x *BalanceStats_Grid) GetColumns() int64 {
@@ -4319,7 +4464,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4331,7 +4476,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4344,7 +4489,7 @@ func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_HotKeys.ProtoReflect.Descriptor instead.
 func (*BalanceStats_HotKeys) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
 }
 
 func (x *BalanceStats_HotKeys) GetSplit() bool {
@@ -4381,7 +4526,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4538,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4551,7 @@ func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Durations.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Durations) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 0}
 }
 
 func (x *CheckpointStats_Durations) GetCounts() []int64 {
@@ -4453,7 +4598,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4610,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4623,7 @@ func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Bucket.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Bucket) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 1}
 }
 
 func (x *CheckpointStats_Bucket) GetAddress() string {
@@ -4579,7 +4724,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +4736,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +4749,7 @@ func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Completed.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Completed) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 2}
 }
 
 func (x *CheckpointStats_Completed) GetId() uint64 {
@@ -4678,7 +4823,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4835,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4848,7 @@ func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_PartTime.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_PartTime) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 3}
 }
 
 func (x *CheckpointStats_PartTime) GetTookNanos() int64 {
@@ -4751,7 +4896,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4763,7 +4908,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4776,7 +4921,7 @@ func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Knob.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Knob) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 0}
 }
 
 func (x *TunerStatus_Knob) GetName() string {
@@ -4846,7 +4991,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4858,7 +5003,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4871,7 +5016,7 @@ func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Counts.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Counts) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 1}
 }
 
 func (x *TunerStatus_Counts) GetTrials() int64 {
@@ -4940,7 +5085,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5097,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5110,7 @@ func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Step.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Step) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 2}
 }
 
 func (x *TunerStatus_Step) GetAt() *timestamppb.Timestamp {
@@ -5045,7 +5190,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5057,7 +5202,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5070,7 +5215,7 @@ func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Measurement.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 3}
 }
 
 func (x *TunerStatus_Measurement) GetRate() float64 {
@@ -5144,7 +5289,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5301,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5314,7 @@ func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Point.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Point) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 4}
 }
 
 func (x *TunerStatus_Point) GetAt() *timestamppb.Timestamp {
@@ -5221,7 +5366,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5233,7 +5378,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5246,7 +5391,7 @@ func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Rejection.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Rejection) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 5}
 }
 
 func (x *TunerStatus_Rejection) GetAt() *timestamppb.Timestamp {
@@ -5296,7 +5441,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
 	"\bstopping\x18\x06 \x01(\bR\bstopping\x12\x0e\n" +
-	"\x02at\x18\a \x01(\tR\x02at\"\x88\x14\n" +
+	"\x02at\x18\a \x01(\tR\x02at\"\xb8\x14\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
@@ -5328,7 +5473,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x12latency_goal_nanos\x18\x19 \x01(\x03R\x10latencyGoalNanos\x12,\n" +
 	"\x05rooms\x18\x1a \x03(\v2\x16.node.v1.JobStats.RoomR\x05rooms\x12*\n" +
 	"\x04past\x18\x1b \x01(\v2\x16.node.v1.JobStats.PastR\x04past\x12,\n" +
-	"\x05holds\x18\x1c \x03(\v2\x16.node.v1.JobStats.HoldR\x05holds\x1aS\n" +
+	"\x05holds\x18\x1c \x03(\v2\x16.node.v1.JobStats.HoldR\x05holds\x12.\n" +
+	"\acommits\x18\x1d \x01(\v2\x14.node.v1.CommitStatsR\acommits\x1aS\n" +
 	"\x0eProcessesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
 	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1ae\n" +
@@ -5524,7 +5670,21 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
 	"\tLatencies\x12\x16\n" +
 	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
-	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xb3\x02\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xe5\x02\n" +
+	"\vCommitStats\x12\x1f\n" +
+	"\vleast_nanos\x18\x01 \x01(\x03R\n" +
+	"leastNanos\x12\x1a\n" +
+	"\bobstacle\x18\x02 \x01(\tR\bobstacle\x12\x16\n" +
+	"\x06remedy\x18\x03 \x01(\tR\x06remedy\x12\x1b\n" +
+	"\tgap_nanos\x18\x04 \x01(\x03R\bgapNanos\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\tR\x05limit\x12\x1c\n" +
+	"\tcompleted\x18\x06 \x01(\x03R\tcompleted\x12\x12\n" +
+	"\x04last\x18\a \x01(\x04R\x04last\x12%\n" +
+	"\x0eduration_nanos\x18\b \x01(\x03R\rdurationNanos\x12\x1b\n" +
+	"\tlog_bytes\x18\t \x01(\x03R\blogBytes\x12,\n" +
+	"\alatency\x18\n" +
+	" \x01(\v2\x12.node.v1.LatenciesR\alatency\x12*\n" +
+	"\x06recent\x18\v \x01(\v2\x12.node.v1.LatenciesR\x06recent\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
@@ -5808,7 +5968,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -5819,143 +5979,147 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*TaskStats)(nil),                 // 6: node.v1.TaskStats
 	(*RecentStats)(nil),               // 7: node.v1.RecentStats
 	(*Latencies)(nil),                 // 8: node.v1.Latencies
-	(*StateStats)(nil),                // 9: node.v1.StateStats
-	(*GovernorStats)(nil),             // 10: node.v1.GovernorStats
-	(*WorkloadStats)(nil),             // 11: node.v1.WorkloadStats
-	(*BalanceStats)(nil),              // 12: node.v1.BalanceStats
-	(*CheckpointStats)(nil),           // 13: node.v1.CheckpointStats
-	(*TunerStatus)(nil),               // 14: node.v1.TunerStatus
-	nil,                               // 15: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Hold)(nil),             // 16: node.v1.JobStats.Hold
-	(*JobStats_Room)(nil),             // 17: node.v1.JobStats.Room
-	(*JobStats_Past)(nil),             // 18: node.v1.JobStats.Past
-	(*JobStats_Waiter)(nil),           // 19: node.v1.JobStats.Waiter
-	(*JobStats_Drop)(nil),             // 20: node.v1.JobStats.Drop
-	(*JobStats_Loss)(nil),             // 21: node.v1.JobStats.Loss
-	(*JobStats_Schedule)(nil),         // 22: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 23: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 24: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 25: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 26: node.v1.JobStats.Wait
-	(*TaskStats_Splits)(nil),          // 27: node.v1.TaskStats.Splits
-	(*TaskStats_Split)(nil),           // 28: node.v1.TaskStats.Split
-	(*TaskStats_Hang)(nil),            // 29: node.v1.TaskStats.Hang
-	(*TaskStats_Timing)(nil),          // 30: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 31: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 32: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 33: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 34: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 35: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 36: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 37: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 38: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 39: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 40: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 41: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 42: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 43: node.v1.WorkloadStats.Partition
-	nil,                               // 44: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 45: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 46: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 47: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 48: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 49: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 50: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 51: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 52: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 53: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 54: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 55: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 56: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 57: node.v1.TunerStatus.Rejection
-	nil,                               // 58: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 59: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 60: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 61: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 62: google.protobuf.Timestamp
+	(*CommitStats)(nil),               // 9: node.v1.CommitStats
+	(*StateStats)(nil),                // 10: node.v1.StateStats
+	(*GovernorStats)(nil),             // 11: node.v1.GovernorStats
+	(*WorkloadStats)(nil),             // 12: node.v1.WorkloadStats
+	(*BalanceStats)(nil),              // 13: node.v1.BalanceStats
+	(*CheckpointStats)(nil),           // 14: node.v1.CheckpointStats
+	(*TunerStatus)(nil),               // 15: node.v1.TunerStatus
+	nil,                               // 16: node.v1.JobStats.ProcessesEntry
+	(*JobStats_Hold)(nil),             // 17: node.v1.JobStats.Hold
+	(*JobStats_Room)(nil),             // 18: node.v1.JobStats.Room
+	(*JobStats_Past)(nil),             // 19: node.v1.JobStats.Past
+	(*JobStats_Waiter)(nil),           // 20: node.v1.JobStats.Waiter
+	(*JobStats_Drop)(nil),             // 21: node.v1.JobStats.Drop
+	(*JobStats_Loss)(nil),             // 22: node.v1.JobStats.Loss
+	(*JobStats_Schedule)(nil),         // 23: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 24: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 25: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 26: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 27: node.v1.JobStats.Wait
+	(*TaskStats_Splits)(nil),          // 28: node.v1.TaskStats.Splits
+	(*TaskStats_Split)(nil),           // 29: node.v1.TaskStats.Split
+	(*TaskStats_Hang)(nil),            // 30: node.v1.TaskStats.Hang
+	(*TaskStats_Timing)(nil),          // 31: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 32: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 33: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 34: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 35: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 36: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 37: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 38: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 39: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 40: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 41: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 42: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 43: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 44: node.v1.WorkloadStats.Partition
+	nil,                               // 45: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 46: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 47: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 48: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 49: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 50: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 51: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 52: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 53: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 54: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 55: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 56: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 57: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 58: node.v1.TunerStatus.Rejection
+	nil,                               // 59: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 60: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 61: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 62: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 63: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
-	12, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
-	13, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	22, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	13, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
+	14, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
+	23, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
-	15, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	23, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	24, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	25, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	26, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
-	14, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
+	16, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
+	24, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	25, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	26, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	27, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	15, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	17, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
-	18, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
-	16, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
-	9,  // 15: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	10, // 16: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
-	7,  // 17: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	11, // 18: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	30, // 19: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	31, // 20: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	32, // 21: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	33, // 22: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	34, // 23: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	8,  // 24: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
-	27, // 25: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
-	29, // 26: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
-	36, // 27: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	37, // 28: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	35, // 29: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	8,  // 30: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
-	38, // 31: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	39, // 32: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	40, // 33: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	41, // 34: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	40, // 35: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	40, // 36: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	42, // 37: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	43, // 38: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	44, // 39: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	50, // 40: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	51, // 41: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	49, // 42: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	48, // 43: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	52, // 44: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	53, // 45: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	54, // 46: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	56, // 47: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	57, // 48: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 49: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	62, // 50: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
-	19, // 51: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
-	20, // 52: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
-	21, // 53: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
-	1,  // 54: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 55: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	62, // 56: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	28, // 57: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
-	28, // 58: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
-	0,  // 59: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 60: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 61: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	45, // 62: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	46, // 63: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	47, // 64: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	62, // 65: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	51, // 66: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	62, // 67: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	58, // 68: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	59, // 69: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	55, // 70: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	55, // 71: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	62, // 72: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	62, // 73: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	60, // 74: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	61, // 75: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	76, // [76:76] is the sub-list for method output_type
-	76, // [76:76] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	18, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
+	19, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
+	17, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
+	9,  // 15: node.v1.JobStats.commits:type_name -> node.v1.CommitStats
+	10, // 16: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	11, // 17: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	7,  // 18: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
+	12, // 19: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	31, // 20: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	32, // 21: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	33, // 22: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	34, // 23: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	35, // 24: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	8,  // 25: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
+	28, // 26: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
+	30, // 27: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
+	37, // 28: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	38, // 29: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	36, // 30: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	8,  // 31: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
+	8,  // 32: node.v1.CommitStats.latency:type_name -> node.v1.Latencies
+	8,  // 33: node.v1.CommitStats.recent:type_name -> node.v1.Latencies
+	39, // 34: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	40, // 35: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	41, // 36: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	42, // 37: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	41, // 38: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	41, // 39: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	43, // 40: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	44, // 41: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	45, // 42: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	51, // 43: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	52, // 44: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	50, // 45: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	49, // 46: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	53, // 47: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	54, // 48: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	55, // 49: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	57, // 50: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	58, // 51: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 52: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	63, // 53: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
+	20, // 54: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
+	21, // 55: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
+	22, // 56: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
+	1,  // 57: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 58: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	63, // 59: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	29, // 60: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
+	29, // 61: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
+	0,  // 62: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 63: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 64: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	46, // 65: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	47, // 66: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	48, // 67: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	63, // 68: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	52, // 69: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	63, // 70: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	59, // 71: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	60, // 72: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	56, // 73: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	56, // 74: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	63, // 75: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	63, // 76: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	61, // 77: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	62, // 78: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -5969,7 +6133,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
