@@ -48,7 +48,9 @@ func (s *stage) noteWaiting(records int) {
 		return
 	}
 	if !s.startsCommits {
-		c.forCheckpoint.add(s.task.arrival, int64(records))
+		if s.env.LogBytes == 0 { // otherwise the waits in open files would hide the latency of commits
+			c.forCheckpoint.add(s.task.arrival, int64(records))
+		}
 		return
 	}
 	c.forCommit.add(s.task.arrival, int64(records))
