@@ -28,13 +28,13 @@ func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 		sink := g.Steps[slices.IndexFunc(g.Steps, (*plan.Step).AwaitsCommit)]
 		c.Obstacle = fmt.Sprintf("sink %q does not have cheap commits", sink.Name)
 	case cfg.MicroBatch != nil:
-		c.Obstacle = "it works in micro-batches (-batch)"
+		c.Obstacle, c.Remedy = "it works in micro-batches (-batch)", "remove -batch"
 	case cfg.CheckpointInterval < 0:
 		c.Obstacle = "periodic checkpoints are off (-interval)"
 	case cfg.Bucket != nil:
 		c.Obstacle = "its checkpoints go to a bucket (-copies-url)"
 	case cfg.CommitGap <= 0:
-		c.Obstacle = "-interval is set, and -latency is not"
+		c.Obstacle, c.Remedy = "-interval is set, and -latency is not", "remove -interval or add -latency"
 	default:
 		c.Least = cfg.CommitGap
 	}

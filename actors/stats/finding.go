@@ -125,6 +125,7 @@ const (
 	GoalConflict      // the governor of a task cannot meet the latency goal
 	HighLatency       // the sinks of a task have a latency of Lasted, which is above the goal
 	LongFiring        // the work of a task for one watermark or alarm exceeds the latency goal
+	LateCommits       // results are written in time, but committed after Lasted, which is above the goal
 
 	endOfKinds
 )

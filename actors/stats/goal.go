@@ -12,7 +12,18 @@ import (
 const minLatencies = 100
 
 // findMissedGoals finds the tasks that miss the latency goal. They need not hold up a source.
+//
+// If the job commits between checkpoints, the latency until the commit decides. Its tasks aim at only a part of the
+// goal, so their conflicts do not count while the whole is met.
 func (j *judge) findMissedGoals() {
+	var committed time.Duration // p99; 0 if it is unknown or does not count
+	if c := &j.Commits; c.AreBetweenCheckpoints() && c.Recent.Records() >= minLatencies {
+		committed = time.Duration(c.Recent.Quantile(0.99) * float64(time.Second))
+		if committed <= j.LatencyGoal {
+			return
+		}
+	}
+
 	for i := range j.Tasks {
 		switch t := &j.Tasks[i]; {
 		case len(t.Steps) == 0:
@@ -37,18 +48,28 @@ func (j *judge) findMissedGoals() {
 		f := j.about(HighLatency, i, step)
 		f.Lasted = time.Duration(all[0].P99 * float64(time.Second))
 		j.add(noVerdict, Warning, f)
+	} else if committed > 0 {
+		j.add(noVerdict, Warning, Finding{Kind: LateCommits, Task: -1, Lasted: committed})
 	}
 }
 
+// commitShare returns a remark for tasks that aim at only a part of the latency goal, or "".
+func (v view) commitShare() string {
+	if v.Commits.Least == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" of %v less the time for the commit", v.LatencyGoal)
+}
+
 func longFiringText(v view) (evidence, remedy string) {
-	return fmt.Sprintf("%s works for %v when its windows or timers fire, which is longer than the goal",
-			v.task.name(), v.task.Governed.Reason.Firing.Round(time.Millisecond/10)),
+	return fmt.Sprintf("%s works for %v when its windows or timers fire, which is longer than the goal%s",
+			v.task.name(), v.task.Governed.Reason.Firing.Round(time.Millisecond/10), v.commitShare()),
 		v.moreSubtasks() + " with a CPU each, fewer results at a time, or a higher goal (-latency)"
 }
 
 func goalConflictText(v view) (evidence, remedy string) {
 	conflict := v.task.Governed.Reason.Conflict
-	evidence, remedy = fmt.Sprintf("In %s, %v.", v.task.name(), conflict), "a cheaper step"
+	evidence, remedy = fmt.Sprintf("In %s, %v%s.", v.task.name(), conflict, v.commitShare()), "a cheaper step"
 	if conflict == governor.LatencyBelowStall {
 		remedy = "less state, checkpoints more often (-interval) so that each has less to save"
 	}
@@ -59,4 +80,20 @@ func highLatencyText(v view) (evidence, remedy string) {
 	return fmt.Sprintf("Results reach %s up to %v after their input has arrived (p99). The goal is %v.", v.Vertex,
 			roughly(v.Lasted), v.LatencyGoal),
 		"cheaper steps on the way there, input that reaches the source sooner, or a higher goal (-latency)"
+}
+
+func lateCommitsText(v view) (evidence, remedy string) {
+	switch v.Commits.Limit {
+	case governor.LimitedByCost:
+		remedy = "smaller changes of state, more subtasks (-parallelism)"
+	case governor.LimitedByLag:
+		remedy = "nothing while the sources catch up; otherwise cheaper steps"
+	case governor.LimitedByCheckpoints, governor.LimitedByFailure:
+		remedy = "nothing if that ends with the next checkpoint; otherwise a look at the checkpoints"
+	default:
+		remedy = "a disk that syncs faster, a faster or nearer destination"
+	}
+	return fmt.Sprintf("Results are committed up to %v after their input has arrived (p99). The goal is %v. The latest "+
+			"commit took %v.", roughly(v.Lasted), v.LatencyGoal, roughly(v.Commits.Duration)),
+		remedy + ", or a higher goal (-latency)"
 }

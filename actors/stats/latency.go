@@ -11,8 +11,8 @@ import (
 // The clock of their sender or service is ahead.
 const FutureArrivals = "future_arrivals"
 
-// Latencies is a histogram of the times from the arrival of input at its source until a sink has written a result.
-// Count i has the records up to [LatencyBound](i) that no earlier count has.
+// Latencies is a histogram of the times from the arrival of input at its source until a sink has written a result, or
+// has committed it. Count i has the records up to [LatencyBound](i) that no earlier count has.
 type Latencies struct {
 	Counts  []int64
 	Seconds float64 // sum over the records; it would overflow a Duration

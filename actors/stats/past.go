@@ -56,6 +56,7 @@ type Tracker struct {
 	periods   map[CounterKey]*period
 	rooms     map[roomKey]*series
 	states    map[string]*series
+	commits   latencyWindow
 	hasBefore bool // Observe has been called
 }
 
@@ -107,8 +108,8 @@ func (t *Tracker) SetGraph(g *plan.Graph) {
 	}
 }
 
-// Observe takes the stats of the job at a time, and sets their Past and the growth of their Rooms. It should be called
-// about once a second. Counts in the first stats are older than [Span].
+// Observe takes the stats of the job at a time, and sets their Past, [Commits.Recent] and the growth of their Rooms. It
+// should be called about once a second. Counts in the first stats are older than [Span].
 func (t *Tracker) Observe(now time.Time, s *Job) {
 	if now.After(t.now) {
 		t.now = now
@@ -127,6 +128,7 @@ func (t *Tracker) Observe(now time.Time, s *Job) {
 	}
 	t.observeDrops(s)
 	t.observeGrowth(s)
+	s.Commits.Recent = t.commits.add(t.now, s.Commits.Latency)
 	t.hasBefore = true
 }
 

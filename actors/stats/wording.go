@@ -155,7 +155,7 @@ var wordings = [endOfKinds]wording{
 		g := &v.task.Governed
 		return fmt.Sprintf("%s saves state %s of the time, %s changed of %s.", v.task.name(), Percent(v.Share),
 				Bytes(g.Dirty), Bytes(g.State)),
-			"checkpoints less often (-interval), less state, or " + v.moreSubtasks()
+			v.fewerCheckpoints() + ", less state, or " + v.moreSubtasks()
 	}},
 	SlowSpill: {CauseSpill, titled("%q waits for state on the disk"), spillText},
 	BusyCollector: {CauseCollector, titled("garbage collection slows %q down"), func(v view) (string, string) {
@@ -186,7 +186,7 @@ var wordings = [endOfKinds]wording{
 	}},
 	Aligning: {CauseCheckpoint, heldUpTitle, func(v view) (string, string) {
 		return v.waits("for the barriers of its other inputs, which are further behind"),
-			"faster steps on its other inputs, or checkpoints less often (-interval)"
+			"faster steps on its other inputs, or " + v.fewerCheckpoints()
 	}},
 	LimitedByGoal: {CauseGoal, titled("a goal limits %q"), func(v view) (string, string) {
 		return fmt.Sprintf("%s Its governor says: %v.", v.describeWork(), v.task.Governed.Reason),
@@ -254,7 +254,7 @@ var wordings = [endOfKinds]wording{
 		c := &v.Checkpoints
 		return fmt.Sprintf("%s in %s[%d] takes %v of an interval of %v between checkpoints to commit its output",
 				v.Step, v.Vertex, v.Subtask, c.Commit.Took.Round(time.Millisecond), c.Interval.Round(time.Millisecond)),
-			v.commitRemedy("a faster destination, or checkpoints less often (-interval)")
+			v.commitRemedy("a faster destination, or " + v.fewerCheckpoints())
 	}},
 	PendingManifest: {CauseDisk, diskTitle, func(v view) (string, string) {
 		return v.pending("its list of parts to be written to disk"), diskRemedy
@@ -320,6 +320,7 @@ var wordings = [endOfKinds]wording{
 	LongFiring:   {CauseGoal, goalTitle, longFiringText},
 	GoalConflict: {CauseGoal, goalTitle, goalConflictText},
 	HighLatency:  {CauseGoal, titled("%q misses the latency goal"), highLatencyText},
+	LateCommits:  {CauseGoal, plain("its commits miss the latency goal"), lateCommitsText},
 	Lag: {CauseInput, titled("the source %q gets its input slowly"), func(v view) (string, string) {
 		return fmt.Sprintf("%q has %s records to read, and reads %.0f a second; the flow could take more", v.Step,
 			humanize.Comma(v.Count), v.Rate), "a faster or nearer service, or " + v.moreSubtasks()
@@ -469,7 +470,7 @@ func slowDiskText(v view) (evidence, remedy string) {
 		part = fmt.Sprintf("the state of %s[%d]", v.Vertex, v.Subtask)
 	}
 	return v.took("to write %s to disk; %s of state in all", part, Bytes(v.Checkpoints.Last.Bytes)),
-		remedy + ", or checkpoints less often (-interval)"
+		remedy + ", or " + v.fewerCheckpoints()
 }
 
 // pending says for what the checkpoint under way waits.

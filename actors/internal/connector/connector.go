@@ -257,7 +257,8 @@ func Expiry(g *plan.Graph, interval time.Duration) (most time.Duration, err erro
 		if interval > half {
 			return 0, operator.Permanent(fmt.Errorf("step %q: its transactions expire after %v, and checkpoints every "+
 				"%v would commit some of them too late; set an interval of %v or less (-interval), or a longer "+
-				"time-out of transactions", s.Name, e.Expires(), interval, half))
+				"time-out of transactions. With -interval, commits between checkpoints need -latency",
+				s.Name, e.Expires(), interval, half))
 		}
 		if most == 0 || half < most {
 			most = half
