@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -25,12 +24,11 @@ var verdicts = map[stats.Verdict]nodev1.Verdict{
 }
 
 // addJudgment adds the verdict, the sentence and the findings of [stats.Job.Judge].
-func addJudgment(o *nodev1.Overview, m *nodev1.Status) {
-	s := status.Stats(m)
+func addJudgment(o *nodev1.Overview, m *nodev1.Status, s *stats.Job) {
 	j := s.Judge(RecordOf(m))
 	o.Verdict, o.Sentence = verdicts[j.Verdict], s.Sentence(m.Job.GetName(), j)
 	for _, f := range j.Findings[:min(len(j.Findings), maxFindings)] {
-		o.Findings = append(o.Findings, encodeFinding(&s, m.Plan, f))
+		o.Findings = append(o.Findings, encodeFinding(s, m.Plan, f))
 	}
 }
 

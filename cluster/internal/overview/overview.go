@@ -21,6 +21,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
+	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -48,8 +49,20 @@ func Of(m *nodev1.Status) *nodev1.Overview {
 		o.Edges = edgeFigures(m, o.Vertices)
 	}
 
-	addJudgment(o, m)
+	s := status.Stats(m)
+	if isRunning(m) {
+		addCommits(o, &s)
+	}
+	addJudgment(o, m, &s)
 	return o
+}
+
+// addCommits adds the pace of commits, and the latency until the commit where a goal would count that.
+func addCommits(o *nodev1.Overview, s *stats.Job) {
+	o.Commits = report.DescribeCommits(*s)
+	if h := s.Commits.Recent; s.Commits.AreBetweenCheckpoints() && h.Records() > 0 {
+		o.Tiles.CommitLatency = &nodev1.Tiles_Latency{P50Seconds: h.Quantile(0.5), P99Seconds: h.Quantile(0.99)}
+	}
 }
 
 func isOver(j *nodev1.Job) bool { return j.GetState() > nodev1.Job_STATE_WAITING }

@@ -301,3 +301,13 @@ func TestLatencyTile(t *testing.T) {
 		t.Errorf("got %v on a quiet input, and\n%s", o.Tiles.Latency, Text(o))
 	}
 }
+
+func TestCommits(t *testing.T) {
+	s := newSample(2, 1)
+	s.Commits.Least = 50 * time.Millisecond
+	s.Commits.Recent.Add(time.Second, 10)
+	o := Of(Public(s.status()))
+	if !strings.HasPrefix(o.Commits, "at most every 50ms") || o.Tiles.CommitLatency.GetP99Seconds() < 0.9 {
+		t.Errorf("got %q and %v", o.Commits, o.Tiles.CommitLatency)
+	}
+}

@@ -85,6 +85,9 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 		rows.row("latency", fmt.Sprintf("p50 %s, p99 %s from arrival to %s", duration(l.P50Seconds),
 			duration(l.P99Seconds), l.Vertex))
 	}
+	if o.Commits != "" {
+		rows.row("commits", o.Commits)
+	}
 	if t.CheckpointAgeSeconds != nil {
 		rows.row("checkpoint", fmt.Sprintf("%d, %s ago, took %s", t.Checkpoint, duration(*t.CheckpointAgeSeconds),
 			duration(t.CheckpointDurationSeconds)))

@@ -54,6 +54,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	m := metricSet{ch, "flyball_", prometheus.Labels{"flow": s.Flow}}
 	c.sendJob(m, &s)
 	c.sendCheckpoints(m, &s.Checkpoints)
+	sendCommits(m, &s.Commits)
 	sendTuning(m, s.Tuning)
 
 	for k, n := range s.Counters {
@@ -73,7 +74,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	sendStates(m, &s)
 	for vertex, h := range s.Latencies() {
 		m.labels = prometheus.Labels{"flow": s.Flow, "step": vertex}
-		sendLatencies(m, h)
+		sendLatencies(m, "arrival_latency_seconds",
+			"Time from the arrival of input at its source until a sink has written a result.", h)
 	}
 
 	m.prefix = "flyball_task_"
@@ -135,6 +137,17 @@ func (c *collector) sendCheckpoints(m metricSet, s *stats.Checkpoints) {
 	sendDurations(m, s.Durations)
 }
 
+func sendCommits(m metricSet, c *stats.Commits) {
+	send(m, "commits_total", "Commits completed through the commit log.", c.Completed)
+	send(m, "commit_gap_seconds", "Time between commits that the governor has chosen; 0 if only checkpoints commit.",
+		c.CurrentGap())
+	send(m, "commit_log_bytes", "Length of the longest commit log of a host.", c.LogBytes)
+	if c.Latency.Records() > 0 {
+		sendLatencies(m, "commit_latency_seconds",
+			"Time from the arrival of input at its source until a result has been committed.", c.Latency)
+	}
+}
+
 func sendDurations(m metricSet, d stats.Durations) {
 	var total uint64
 	buckets := map[float64]uint64{}
@@ -154,15 +167,14 @@ func sendDurations(m metricSet, d stats.Durations) {
 // latencyBuckets is the number of buckets of the latency's histogram. Their bounds double, up to 37 hours.
 const latencyBuckets = 31
 
-func sendLatencies(m metricSet, h stats.Latencies) {
+func sendLatencies(m metricSet, name, help string, h stats.Latencies) {
 	buckets := map[float64]uint64{}
 	for octave := range latencyBuckets {
 		last := octave * stats.LatencyOctave
 		below := stats.Latencies{Counts: h.Counts[:min(len(h.Counts), last+1)]}
 		buckets[stats.LatencyBound(last)] = uint64(below.Records())
 	}
-	desc := prometheus.NewDesc("flyball_arrival_latency_seconds",
-		"Time from the arrival of input at its source until a sink has written a result.", nil, m.labels)
+	desc := prometheus.NewDesc(m.prefix+name, help, nil, m.labels)
 	m.ch <- prometheus.MustNewConstHistogram(desc, uint64(h.Records()), h.Seconds, buckets)
 }
 

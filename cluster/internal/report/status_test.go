@@ -3,6 +3,7 @@ package report
 import (
 	"encoding/json"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -102,6 +103,28 @@ func TestStateOnDiskIsShown(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	golden.Compare(t, "metrics.txt", show(t, newSpillingJob(), "/metrics"))
+}
+
+func TestCommitsAreShown(t *testing.T) {
+	j := newJob()
+	if text, object := Explain(j.stats); strings.Contains(text+object, "commits") {
+		t.Errorf("no output waits for commits, but why says:\n%s%s", text, object)
+	}
+	c := &j.stats.Commits
+	*c = stats.Commits{Least: time.Millisecond, Gap: time.Second / 4, Limit: "lag", Completed: 7, LogBytes: 99}
+	c.Latency.Add(time.Second, 30)
+	c.Recent.Add(30*time.Millisecond, 10)
+	text, object := Explain(j.stats)
+	text += object + show(t, j, "/metrics")
+	for _, want := range []string{
+		`\ncommits: every 250ms, while the sources are behind; p50 29.*, p99 29.* from arrival to commit\n`,
+		`"gap":0.25,"limit":"lag","p50":0.029`, `flyball_commits_total{.*} 7\n`, `flyball_commit_log_bytes{.*} 99\n`,
+		`flyball_commit_gap_seconds{.*} 0.25\n`, `flyball_commit_latency_seconds_count{.*} 30\n`,
+	} {
+		if !regexp.MustCompile(want).MatchString(text) {
+			t.Errorf("there is no %s in:\n%s", want, text)
+		}
+	}
 }
 
 func TestLatencyIsShown(t *testing.T) {

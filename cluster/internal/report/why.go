@@ -25,8 +25,9 @@ const maxHotspots = 3
 var whyFuncs = template.FuncMap{
 	"line":    func(text string) string { return strings.SplitN(text, "\n", 2)[0] },
 	"hottest": hottest,
+	"commits": DescribeCommits,
 	"has":     strings.Contains,
-	"seconds": func(s float64) string { return Duration(time.Duration(s * float64(time.Second))) },
+	"seconds": formatLatency,
 	"exact":   func(d time.Duration) time.Duration { return d.Round(time.Millisecond) },
 }
 
@@ -75,6 +76,9 @@ func Explain(s stats.Job, verdict ...Verdict) (text, jsonText string) {
 	}
 	if latencies := s.RecentLatencies(); latencies != nil {
 		fields["latency"] = latencies
+	}
+	if commits := CommitsJSON(s); commits != nil {
+		fields["commits"] = commits
 	}
 	if t := s.Tuning; t != nil {
 		fields["tuning"] = map[string]any{"mode": t.Mode, "doing": t.Doing, "advice": t.Advice, "steps": t.Steps}

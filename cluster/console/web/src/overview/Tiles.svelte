@@ -49,15 +49,17 @@
 		return { value, note: t.watermark ? `watermark at ${moment(t.watermark)}` : 'no watermark' };
 	});
 
-	const latency = $derived(
-		t.latency?.vertex
-			? {
-					value: duration(t.latency.p99Seconds),
-					unit: 'p99',
-					note: `p50 ${duration(t.latency.p50Seconds)}, from arrival to ${t.latency.vertex}`,
-				}
-			: { value: none, note: 'no recent results' },
-	);
+	const latency = $derived.by(() => {
+		const [l, end] = t.commitLatency ? [t.commitLatency, 'commit'] : [t.latency, t.latency?.vertex];
+		if (!l || !end) {
+			return { value: none, note: 'no recent results' };
+		}
+		return {
+			value: duration(l.p99Seconds),
+			unit: 'p99',
+			note: `p50 ${duration(l.p50Seconds)}, from arrival to ${end}`,
+		};
+	});
 
 	const checkpoint = $derived.by(() => {
 		if (t.checkpointAgeSeconds === undefined) {
@@ -97,7 +99,7 @@
 	<Tile title="Lag" {...lag} tone={toneFor('watermark', 'future')} href={timeline}>
 		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
 	</Tile>
-	{#if t.latency}<Tile title="Latency" {...latency} />{/if}
+	{#if t.commitLatency ?? t.latency}<Tile title="Latency" {...latency} />{/if}
 	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
 		<Sparkline values={trend('checkpoint_duration')} />
 	</Tile>

@@ -50,6 +50,7 @@
 		{#if cause}{@render explanation(cause)}{/if}
 		{#if resume}<p class="dim">To resume it:</p>
 			<Command line={resume} />{/if}
+		{#if overview.commits}<p class="dim" data-testid="commits">Commits {overview.commits}.</p>{/if}
 		{#if overview.moving}<p class="dim">{count(overview.moving, 'key group')} still to move.</p>{/if}
 		{#if others.length > 0}
 			<details>
