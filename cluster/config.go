@@ -38,6 +38,7 @@ type Config struct {
 	// Parallelism is the number of subtasks of each step that does not set its own. Default 1.
 	Parallelism int
 	// Interval is the time between checkpoints, or [AutoInterval]. Default 10 s; below zero there is only a final one.
+	// If it is set and there is no latency goal, output is committed only at checkpoints.
 	Interval time.Duration
 	// Timeout is the time after which a checkpoint is aborted. Default 10 min.
 	Timeout time.Duration

@@ -116,7 +116,7 @@
 // resumes from it. A SIGHUP that was ignored when the process started, as under nohup, stays ignored.
 //
 // A second signal, half a second later or more, ends the process at once. So does -stop-timeout if the final checkpoint
-// takes longer. Both are like a crash: the next run repeats the work since the last checkpoint.
+// takes longer. Both are like a crash: the next run repeats the work since the last commit.
 //
 // A drain ends the input in place of stopping the flow: open windows and timers fire, results are committed, and the
 // flow is finished.

@@ -183,7 +183,7 @@ func (j *Job) Drain(ctx context.Context) error {
 // ErrUnavailable is in the error of [Job.Row] if the job is over, or restarts for longer than Row waits.
 var ErrUnavailable = actors.ErrNoAnswer
 
-// Row looks up a key in a table that the flow passes to [dataflow.Serve], as of the latest committed checkpoint. Key
+// Row looks up a key in a table that the flow passes to [dataflow.Serve], as of the latest commit. Key
 // has the type of the table's keys, and row points to a value of the type of its rows, which is set if the key has a
 // row. During a restart Row waits for up to 5 s.
 //

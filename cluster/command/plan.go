@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -48,9 +49,12 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 	if o := selectParams(a.clusterFlags, "o")[0]; o.set {
 		format = a.cluster.Output
 	}
+	commits := a.planCommits(p.Graph)
 	switch format {
 	case "text":
-		err = p.Text(a.Stdout)
+		if err = p.Text(a.Stdout); err == nil && commits != nil {
+			_, err = fmt.Fprintf(a.Stdout, "\ncommits: %s\n", commits.Text)
+		}
 	case "dot":
 		err = p.Dot(a.Stdout)
 	}
@@ -72,12 +76,31 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 		_, writeErr := io.WriteString(a.Stdout, more.String())
 		return cmp.Or(err, writeErr)
 	case "json":
-		err = cmp.Or(err, a.encodePlan(p, start))
+		err = cmp.Or(err, a.encodePlan(p, commits, start))
 	}
 	if more.Len() > 0 { // standard output is for the program that reads the plan
 		a.printf("%s", strings.Trim(more.String(), "\n"))
 	}
 	return err
+}
+
+// planCommits says when a run would commit its output. It returns nil if no output waits for commits.
+func (a *app) planCommits(g *plan.Graph) *report.Commits {
+	cfg := a.config()
+	if a.settings.CopiesURL != "" {
+		cfg.Bucket = new(actors.Bucket) // only its presence counts
+	}
+	s := stats.Job{Commits: actors.CommitsOf(g, cfg), LatencyGoal: cfg.Goals.Latency}
+	if cfg.MicroBatch == nil && !cfg.Adaptive {
+		s.Checkpoints.Interval = cfg.CheckpointInterval
+	}
+	c := report.CommitsJSON(s)
+	for _, step := range g.Steps {
+		if s.Commits.Least > 0 && step.AwaitsCommit() && !step.StartsCommits() {
+			c.Text += fmt.Sprintf("; sink %q publishes only at checkpoints", step.Name)
+		}
+	}
+	return c
 }
 
 // describeBound checks the flags against the flow, and writes the memory bound if they ask for it.
@@ -173,21 +196,27 @@ type errorJSON struct {
 	Error string `json:"error"`
 }
 
-// encodePlan prints a plan as JSON, with its start unless that is nil.
-func (a *app) encodePlan(p *plan.Plan, r *actors.Resumption) error {
-	if r == nil {
-		return a.encode(p)
-	}
-	start := startJSON{r.Checkpoint, []changeJSON{}, errorsJSON(r.Refusals), errorsJSON(r.Unchecked), r.Warnings}
-	for _, c := range r.Changes {
-		start.Steps = append(start.Steps, changeJSON(c))
-	}
+// encodePlan prints a plan as JSON, with its commits and its start unless they are nil.
+func (a *app) encodePlan(p *plan.Plan, commits *report.Commits, r *actors.Resumption) error {
 	object, err := p.MarshalJSON()
 	if err != nil {
 		return err
 	}
-	member, _ := json.Marshal(start) // it has only strings and numbers
-	return a.encode(json.RawMessage(fmt.Sprintf(`%s,"start":%s}`, object[:bytes.LastIndexByte(object, '}')], member)))
+	add := func(name string, v any) {
+		member, _ := json.Marshal(v) // it has only strings and numbers
+		object = fmt.Appendf(object[:bytes.LastIndexByte(object, '}')], ",%q:%s}", name, member)
+	}
+	if commits != nil {
+		add("commits", commits)
+	}
+	if r != nil {
+		start := startJSON{r.Checkpoint, []changeJSON{}, errorsJSON(r.Refusals), errorsJSON(r.Unchecked), r.Warnings}
+		for _, c := range r.Changes {
+			start.Steps = append(start.Steps, changeJSON(c))
+		}
+		add("start", start)
+	}
+	return a.encode(json.RawMessage(object))
 }
 
 // errorsJSON returns an element for each error, and for each refusal in a [restore.Error].

@@ -59,3 +59,24 @@ func TestChangesFirst(t *testing.T) {
 		t.Errorf("the steps are in the order %v", got)
 	}
 }
+
+func TestPlanShowsCommits(t *testing.T) {
+	o := Options{Flows: []*dataflow.Flow{servingFlow}}
+	for flags, want := range map[string]string{
+		"":                           "at most every 50ms, the default",
+		"-interval 1m -latency 20ms": "at most every 5ms, for -latency 20ms",
+		"-interval 1s":               "every 1s, because -interval is set, and -latency is not",
+		"-batch 1s":                  "only at checkpoints, because it works in micro-batches",
+		"-copies-url " + t.TempDir(): "because its checkpoints go to a bucket",
+	} {
+		var object struct{ Commits struct{ Text string } }
+		got := try(t, nil, o, "plan -o json "+flags)
+		err := json.Unmarshal([]byte(got.stdout), &object)
+		if err != nil || !strings.Contains(object.Commits.Text, want) {
+			t.Errorf("%q: got %q, %v, stderr %q; want %q", flags, object.Commits.Text, err, got.stderr, want)
+		}
+		if got := try(t, nil, o, "plan "+flags); !strings.Contains(got.stdout, "\ncommits: "+object.Commits.Text+"\n") {
+			t.Errorf("%q: stdout %q", flags, got.stdout)
+		}
+	}
+}

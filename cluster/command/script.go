@@ -48,11 +48,11 @@ func isScript(params any) bool {
 	return ok
 }
 
-// setScriptDefaults shortens the interval, because results of scripts appear at checkpoints.
+// setScriptDefaults shortens the interval, because scripts publish files and objects only at checkpoints.
 func (i *invocation) setScriptDefaults() {
 	i.settings.Interval = time.Second
 	interval := i.find("interval")
-	interval.text, interval.help = interval.String(), "time between checkpoints, at which results appear"
+	interval.text, interval.help = interval.String(), "time between checkpoints, and commits if set without -latency"
 	i.find("parallelism").help = "subtasks of each step"
 	i.find("flow").help = hidden
 	for _, p := range i.settingFlags {

@@ -19,7 +19,7 @@ type settings struct {
 	Governor string `default:"governor" want:"none, pid or governor" help:"flow control: governor, pid or none"`
 	Balance  string `default:"auto" want:"auto, on or off" help:"move keys off busy subtasks; auto = in spatial flows"`
 
-	Latency  time.Duration `want:"0 or more" help:"goal: time from reading a record to the last of its results"`
+	Latency  time.Duration `want:"0 or more" help:"goal: time from a record to its results; also paces commits"`
 	Recovery time.Duration `want:"0 or more" help:"goal: time from a failure until the lost work has been redone"`
 	Memory   size          `help:"goal: memory of the process, such as 512MiB"`
 
@@ -29,7 +29,7 @@ type settings struct {
 	Batch           time.Duration `want:"0 or more" help:"run in micro-batches of this length, as Spark Streaming does"`
 	BatchCheckpoint int           `default:"10" want:"0 or more" help:"with -batch, micro-batches per checkpoint"`
 
-	Interval  time.Duration `default:"10s" help:"time between checkpoints; 0 auto, -1s off"`
+	Interval  time.Duration `default:"10s" help:"time between checkpoints, and commits if set without -latency; 0 auto, -1s off"`
 	Timeout   time.Duration `default:"10m" want:"more than 0" help:"abort a checkpoint that takes longer"`
 	Retain    int           `default:"3" want:"more than 0" help:"number of checkpoints to keep"`
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`

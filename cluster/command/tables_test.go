@@ -71,7 +71,7 @@ func TestRunServesTable(t *testing.T) {
 func TestWarningsAboutServedTable(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                                `nobody can read table "my/links"`,
-		"-http 127.0.0.1:0 -interval -1s": "set an interval",
+		"-http 127.0.0.1:0 -interval -1s": "remove -interval",
 	} {
 		got := try(t, &fakeJob{}, Options{Flows: []*dataflow.Flow{servingFlow}}, args)
 		if !strings.Contains(got.stderr, want) {

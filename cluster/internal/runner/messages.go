@@ -163,7 +163,7 @@ func (r *Runner) StaleTables() (warnings []string) {
 	for _, name := range r.Plan.Graph.ServedTables() {
 		if r.Engine.CheckpointInterval < 0 && r.Engine.MicroBatch == nil {
 			warnings = append(warnings, fmt.Sprintf("table %q shows only what a checkpoint has committed, and the run "+
-				"takes none before its end; set an interval (-interval)", name))
+				"takes none before its end; remove -interval", name))
 		}
 	}
 	return warnings
