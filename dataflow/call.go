@@ -23,8 +23,8 @@ import (
 //
 // If the program has a provider of OpenTelemetry, each attempt has a span, which is in ctx.
 //
-// A checkpoint waits for the open calls. So each result counts once, but after a failure
-// the calls since the last checkpoint are made again. A service that changes something
+// A commit waits for the open calls. So each result counts once, but after a failure
+// the calls since the last commit are made again. A service that changes something
 // should recognize repeated requests, for example by an ID in the record.
 func Call[T, U any](
 	s Stream[T], name string, f func(context.Context, T) (U, error), opts ...CallOption,
@@ -46,7 +46,7 @@ func Call[T, U any](
 // returns one result for each record, in the same order. It must neither change nor keep
 // its slice. An error applies to all records of the call.
 //
-// A call that is not full starts after 5 ms, or at a checkpoint. A call is also full when
+// A call that is not full starts after 5 ms, or at a commit. A call is also full when
 // its records take size × 4 KiB of memory, and at least 64 KiB.
 func CallBatch[T, U any](
 	s Stream[T], name string, size int, f func(context.Context, []T) ([]U, error), opts ...CallOption,

@@ -154,7 +154,8 @@ func (g *Graph) recordPanic(v any) error {
 // records in flight and the timing of checkpoints to meet it. The value 0 means no goal.
 type Goals struct {
 	// Latency is the time from reading a record until the last step has emitted its last
-	// result.
+	// result. If the flow commits between checkpoints, it counts until that result is
+	// committed, and commits are at least a quarter of it apart; see [operator.CommitCost].
 	Latency time.Duration
 	// Recovery is the time from a failure until the lost work has been redone.
 	Recovery time.Duration

@@ -17,11 +17,13 @@ type Release struct {
 	delay        time.Duration
 }
 
-// AtBarrier releases records at every checkpoint and at the end of the input.
+// AtBarrier releases records at every commit and at the end of the input. Each checkpoint
+// is a commit. A flow with cheap sinks also commits in between, so a key that changes often
+// is released many times a second.
 //
-// All records released at one checkpoint, by this step and by others, are based on the
-// same input: the records that the sources had read when the checkpoint began. So the
-// output that transactional sinks publish for a checkpoint never contains only a part of
+// All records released at one commit, by this step and by others, are based on the
+// same input: the records that the sources had read when the commit began. So the
+// output that transactional sinks publish for a commit never contains only a part of
 // a change, also after failures. Different sinks still publish it one after the other.
 //
 // Records that come from a table also wait while that is being loaded or filled, unless

@@ -16,7 +16,7 @@ import (
 func EarlyResults() Option { return func(s *plan.Step) { s.IsEarly = true } }
 
 // Publish returns the updates of a table for the sink with the given name, which keeps a copy of the table. It is for
-// authors of connectors. With the updates of each checkpoint, the copy is the result for a state that the sources have
+// authors of connectors. With the updates of each commit, the copy is the result for a state that the sources have
 // had: during a load or a backfill there are none, and then the whole difference follows.
 //
 // The sink needs the option [Fill], and must be the only step that reads the stream. Publish adds the steps name/held,

@@ -16,10 +16,11 @@ import (
 // and may also be given as /tables/NAME?key=KEY. A service that embeds the flow reads rows
 // with cluster.Job.Row.
 //
-// A read sees the latest committed checkpoint, so no failure takes back what it returns,
-// and a change becomes visible after up to one checkpoint interval. During a restart or a
-// move, a read waits for a few seconds and then fails with the status 503. While a source
-// loads its tables, a read gets the last complete row, or that status if there is none.
+// A read sees the latest commit, so no failure takes back what it returns. A change starts
+// a commit, unless the flow commits only at checkpoints; the command plan tells. During a
+// restart or a move, a read waits for a few seconds and then fails with the status 503.
+// While a source loads its tables, a read gets the last complete row, or that status if
+// there is none.
 //
 // Serve keeps the rows as state. It also keeps the committed value of each row that has
 // changed since; these go to the disk like the rows. It adds two steps: one called name, and

@@ -168,6 +168,7 @@ type Describer interface {
 type Committer interface {
 	// Committed is called when a checkpoint is durable. Positions has the
 	// unfinished splits and those that were finished since the previous checkpoint.
+	// It is not called for commits between checkpoints.
 	//
 	// Calls do not overlap. A call is skipped if the next checkpoint is durable
 	// before it has started. An error is logged and has no other effect, because
