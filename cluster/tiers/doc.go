@@ -31,6 +31,10 @@
 // bucket includes the download. Misses are timed in up to 100 MB of state, a fifth of it in memory. CPU time is that
 // of the whole process, including a node's jobs. Caches of a hypervisor, a device or a server are not noticed.
 //
+// The column SURVIVES is inferred from the file system's type. It cannot tell whether a volume vanishes with its
+// machine, or whether a device obeys a sync. A checkpoint is measured only if the disk has twice its size and 128 MiB
+// free.
+//
 // In JSON, times are seconds. waited is the part in which the task was blocked, and queued that in which it waited
 // for a CPU. After an error the command goes on with the next tier, prints what it has, and exits with 1.
 //

@@ -44,6 +44,12 @@
 //
 //	var _ operator.Committer = (*source)(nil)
 //
+// Such a method may have a wrong signature, a misspelled name, or a pointer receiver although you pass a value. It may
+// also be on the reader instead of the source, or behind a wrapper that lacks Unwrap. To hide such methods on purpose,
+// let Unwrap return nil. The commands plan and submit show the warnings for sources and sinks; the others are logged
+// when the flow runs. A connector that combines several others gets no warning, and neither does a wrapper whose field
+// has a concrete type.
+//
 // # Guarantees
 //
 // Only one goroutine at a time calls an operator, so an operator needs no locks.

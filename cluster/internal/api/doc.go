@@ -10,6 +10,9 @@
 //	go s.Serve(listener)
 //	defer s.Close()
 //
+// A request's header and body must each arrive within 5 seconds. A client that reads nothing for a minute is
+// disconnected. Cross-origin POSTs are refused. Bytes of keys and errors that are not UTF-8 appear as \xNN.
+//
 // A [Client] calls the services of a server.
 //
 // The package belongs to the engine: programs do not import it.

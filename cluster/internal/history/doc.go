@@ -32,6 +32,9 @@
 // The command history -o json prints one object with series, verdicts, gaps and events, or with runs for -checkpoints.
 // A point without a sample is null. Its flag -state also takes jobs/NAME in the directory of a node.
 //
+// For a checkpoint, the outcome durable means that the job was interrupted before that, and commits when it resumes. If
+// a checkpoint fails because a task never answers, all its time counts as align.
+//
 // # Files
 //
 // The directory has six streams, each with a limit of size and age: points of a second, of 10 seconds and of 5 minutes,
@@ -55,11 +58,16 @@
 // A process that is killed loses the coarse points that it was summing up. The next one makes them from the finer
 // points, and records that its predecessor was lost.
 //
+// A killed process loses the last second of it, and a power failure about half a minute. While the disk fails or has
+// under 128 MiB free, the latest history waits in memory. A damaged file leaves a gap.
+//
 // # Copies
 //
 // A [Sender] mirrors the segments to other nodes, whose stores keep them in copies/ORIGIN-NODE. ORIGIN is random, and
 // is in the file origin of the sender's directory. A copy is read only while its original is out of reach. A job that
 // does not run sends nothing. Actions that another node was asked for are copied only if it leads the job later.
+//
+// A node keeps up to four copies for each job; -copies-dir keeps none.
 //
 // # No keys and no records
 //
