@@ -51,7 +51,7 @@ func (a *attempt) commitConfig() lead.CommitConfig {
 	j := a.job
 	c := lead.CommitConfig{
 		Least: CommitsOf(j.graph, j.cfg).Least, LogBytes: j.cfg.logBytes(), Append: a.checkpoints.log.Append,
-		Report: j.stats.updateCommits,
+		AfterFunc: time.AfterFunc, Report: j.stats.updateCommits,
 	}
 	if j.cfg.Epoch != nil {
 		c.Obstacle = j.cfg.Epoch.CommitObstacle

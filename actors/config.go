@@ -271,7 +271,7 @@ func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.S
 	}
 	s := c.taskSettings()
 	s.Bound, s.Buffers = b, memory.ConnectorBuffers(p, c.Goals.Memory, c.processes())
-	if CommitsOf(g, c).Least > 0 {
+	if s.CommitGap = CommitsOf(g, c).Least; s.CommitGap > 0 {
 		s.Goals, s.LogBytes = s.Goals.BeforeCommit(), c.logBytes()
 	}
 	return p, s, nil

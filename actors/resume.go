@@ -77,9 +77,12 @@ func (j *Job) prepareAttempt(
 		return order, false, err
 	}
 	order.Kept = numbersOf(store)
+	if from != 0 {
+		order.Kept = m.WithCommits(order.Kept)
+	}
 	v, err := j.check(stop, &order, l, prospect{
 		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,
-		goesBack: from != 0 && (skipped || from < newestOf(order.Kept) || hasSharedLog(m)), isOwned: true,
+		goesBack: from != 0 && (skipped || from < newestOf(order.Kept)), isOwned: true,
 	})
 	if err != nil {
 		return order, false, err

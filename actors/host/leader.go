@@ -53,6 +53,7 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	if err != nil {
 		return nil, err
 	}
+	at.CommitGap = settings.CommitGap
 	return connector.Start(ctx, connector.Config{
 		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: settings.Buffers,
 		Dir: h.Dir, Log: h.Log, Tracer: h.Tracer, Now: h.Clock.Wall,

@@ -3,8 +3,8 @@ package message
 import (
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 )
 
 // Messages about commits between checkpoints; package actors/internal/commits has the protocol.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 

@@ -8,9 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/dataflow/codec"
 )
+
+// ErrLogClosed reports that the commit log takes no more records.
+var ErrLogClosed = commitlog.ErrClosed
 
 // A Log says that commits may follow a checkpoint. If that is the latest one, a run must not resume from it before it
 // has read their log. Package actors/internal/commits has the protocol.
@@ -60,6 +63,15 @@ func (m *Manifest) NeededStores() []string {
 		return m.Stores()
 	}
 	return append(m.Stores(), m.Log.Stores...)
+}
+
+// WithCommits returns the ascending numbers of some checkpoints, for a run that resumes from m without its log. If they
+// end with m, it adds a number for the commits, by which connectors notice that the run goes back.
+func (m *Manifest) WithCommits(kept []uint64) []uint64 {
+	if m == nil || m.Log == nil || m.Log.IsLocal || len(kept) > 0 && kept[len(kept)-1] > m.ID {
+		return kept
+	}
+	return append(kept, m.ID+1)
 }
 
 // pendingChanges has the changes of the commit under way, until the leader has them appended.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
@@ -48,19 +48,31 @@ func (s *Store) repairLogs(ctx context.Context, from Source) error {
 		if !ok || volume.FailedIO(err) {
 			return err
 		}
-		f, err := from.Log(ctx, damaged.Base)
+		b, err := from.Log(ctx, damaged.Checkpoint, func(b []byte) bool {
+			f, err := commitlog.Parse(b, damaged.Checkpoint)
+			return err == nil && f.Base == damaged.Base
+		})
 		if err != nil {
 			return err
 		}
 
 		d := s.cfg.disk
 		d.Replicas = nil
-		path := filepath.Join(s.cfg.Dir, commitlog.Name(f.Checkpoint))
-		if err := errors.Join(d.WriteFile(path, f.Bytes), d.SyncDir(s.cfg.Dir)); err != nil {
+		path := filepath.Join(s.cfg.Dir, commitlog.Name(damaged.Checkpoint))
+		if err := errors.Join(d.WriteFile(path, b), d.SyncDir(s.cfg.Dir)); err != nil {
 			return err
 		}
 		repairLogPoint.Hit()
 		s.cfg.Logger.Info("repaired the commit log from a replica", "path", path)
 	}
 	return nil
+}
+
+// ReadLogFile returns the verified bytes of the file of a commit log that follows a checkpoint, without a torn end.
+func ReadLogFile(dir string, checkpoint uint64) ([]byte, error) {
+	f, err := commitlog.ReadFile(volume.Disk{}, dir, checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	return f.Bytes, nil
 }

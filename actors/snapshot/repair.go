@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
@@ -38,8 +37,8 @@ type Source interface {
 	Manifest(ctx context.Context, id uint64) (*Manifest, error)
 	// Segments yields the segments of m in their order, and ends after an error.
 	Segments(ctx context.Context, m *Manifest) iter.Seq2[[]byte, error]
-	// Log returns an intact copy of a file of a commit log.
-	Log(ctx context.Context, base commitlog.Base) (*commitlog.File, error)
+	// Log returns a copy of the file of the commit log that follows a checkpoint, for which isIntact reports true.
+	Log(ctx context.Context, checkpoint uint64, isIntact func([]byte) bool) ([]byte, error)
 }
 
 // ErrNoCopy is the error of a [Source] whose replicas have all answered that they lack something.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 

@@ -66,7 +66,9 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	ctx, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
 	t := operator.Trial{State: j.Identity, GoesBack: m.ID < latest, Kept: slices.Compact([]uint64{m.ID, latest})}
-	t.GoesBack = t.GoesBack || f.config.From != 0 && m.Log != nil
+	if f.config.From != 0 && m.Log != nil {
+		t.GoesBack, t.Kept = true, m.WithCommits(t.Kept)
+	}
 	err = f.check(ctx, m, "of a submission to come", t)
 	isUnchanged := m.ID == latest && m.Fingerprint == f.graph.Fingerprint()
 	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {

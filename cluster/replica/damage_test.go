@@ -11,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
-	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/rot"
 )
@@ -111,6 +109,6 @@ func testDamage(t *testing.T, damage func(dir string)) {
 	}
 }
 
-func (d dirSource) Log(_ context.Context, base commitlog.Base) (*commitlog.File, error) {
-	return commitlog.ReadFile(volume.Disk{}, string(d), base.Checkpoint)
+func (d dirSource) Log(_ context.Context, checkpoint uint64, _ func([]byte) bool) ([]byte, error) {
+	return snapshot.ReadLogFile(string(d), checkpoint)
 }

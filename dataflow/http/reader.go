@@ -152,7 +152,7 @@ func (r *reader) take(isFull func() bool, add func(*request)) (hasTaken bool) {
 	if len(r.queued) == 0 {
 		r.reached = r.now()
 		if n > 0 {
-			r.notBefore = time.Now().Add(r.source.Gather)
+			r.notBefore = time.Now().Add(r.source.gather())
 		}
 	}
 	return hasTaken

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +57,15 @@ func (s *source) Endless() bool { return true }
 // sender repeats it.
 func (s *source) Replayable() bool { return true }
 
-func (s *source) Pace() (time.Duration, string) { return s.Gather, "Gather" }
+func (s *source) Pace() (time.Duration, string) { return cmp.Or(s.Gather, defaultGather), "Gather" }
+
+// defaultGather is the default of Gather, unless the flow commits more often anyway.
+const defaultGather = 100 * time.Millisecond
+
+// gather returns the least time between two batches in the current attempt.
+func (s *source) gather() time.Duration {
+	return cmp.Or(s.Gather, min(s.site.CommitGap, defaultGather), defaultGather)
+}
 
 // Buffers counts bodies twice, as bytes and as records.
 func (s *source) Buffers(int) (least, most int64) {

@@ -3,7 +3,8 @@ package operator
 // A CommitCost says how a sink takes commits between checkpoints, of which there may be hundreds in a second.
 //
 // To a connector, such a commit is a checkpoint: it has a number from the same ascending sequence, it is durable before
-// [Sink.Commit] is called, and an attempt may resume from it.
+// [Sink.Commit] is called, and an attempt may resume from it. That attempt may find the tokens of the last commit
+// under a higher number than the barrier had, so a sink that needs the number keeps it in the token.
 type CommitCost int
 
 const (

@@ -28,6 +28,8 @@ type Site struct {
 	// Interval is the requested time between checkpoints, or 0 if the flow takes
 	// none before its end.
 	Interval time.Duration
+	// CommitGap is the least time between commits, or 0 if the flow commits only at checkpoints.
+	CommitGap time.Duration
 	// Buffers is the number of bytes that a [Buffered] connector may hold on a host
 	// with all its subtasks. It is within the connector's own limits, or 0 without an engine.
 	Buffers int64

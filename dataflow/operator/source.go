@@ -240,9 +240,9 @@ type Acknowledger interface {
 
 // An Urger is an [Acknowledger] whose senders wait for their acknowledgement.
 type Urger interface {
-	// Urgent is called after each Read. If it returns true, the flow takes a checkpoint
-	// behind the batch as soon as possible, unless it works in micro-batches. Reading goes
-	// on meanwhile. That checkpoint goes to a bucket at once, even if others are written behind.
+	// Urgent is called after each Read. If it returns true, the flow commits behind the
+	// batch as soon as possible, unless it works in micro-batches. Reading goes on meanwhile.
+	// If that takes a checkpoint, it goes to a bucket at once, even if others are written behind.
 	Urgent() bool
 }
 

@@ -254,7 +254,8 @@ func (x *trial[V]) commit() {
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	if x.mayCommit = ok; !ok {
+	x.mayCommit = ok
+	if !ok {
 		x.stats["declined"]++
 		return
 	}

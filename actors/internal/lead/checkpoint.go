@@ -129,7 +129,9 @@ func (l *Leader) handleAcked(m message.Acked) {
 	}
 	if p := l.pending; p != nil && p.Checkpoint == m.Checkpoint {
 		l.addPart(p, &m)
-		p.changed[l.cfg.Deploy.Hosts[m.Task.Host]] += m.Changed
+		if p.Logged {
+			p.changed[l.cfg.Deploy.Hosts[m.Task.Host]] += m.Changed
+		}
 		if l.batcher != nil {
 			l.release(l.batcher.handleAcked(l.mono(), m.Dirty, m.State))
 		}

@@ -21,6 +21,8 @@ type CommitConfig struct {
 	// Append makes a commit durable. Base is the latest checkpoint whose barrier precedes it, and changed has the bytes
 	// of the changes on each host.
 	Append func(ctx context.Context, m *snapshot.Manifest, base uint64, changed map[string]int) error
+	// AfterFunc is [time.AfterFunc].
+	AfterFunc func(time.Duration, func()) *time.Timer
 	// Report calls a function with the stats of the job. It may be nil.
 	Report func(update func(*stats.Commits))
 }

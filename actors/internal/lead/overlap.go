@@ -7,7 +7,6 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
@@ -61,7 +60,7 @@ func (l *Leader) handleOverlappedSaved(m saved) {
 	case errors.Is(m.err, snapshot.ErrDamagedSegment):
 		l.rewrite()
 		fallthrough
-	case errors.Is(m.err, commitlog.ErrClosed):
+	case errors.Is(m.err, snapshot.ErrLogClosed):
 		l.endOverlapped(false)
 		l.carryOut(l.coordinator.repeatStored())
 	default:

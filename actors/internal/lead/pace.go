@@ -64,7 +64,8 @@ func (l *Leader) continuePace() {
 	case d.Wait > 0 && now+d.Wait != p.wakeAt:
 		p.stop()
 		messenger, order := l.cfg.Messenger, l.cfg.Deploy
-		p.timer, p.wakeAt = time.AfterFunc(d.Wait, func() { messenger.SendLeader(&order, paceDue{}) }), now+d.Wait
+		p.timer = l.cfg.Commits.AfterFunc(d.Wait, func() { messenger.SendLeader(&order, paceDue{}) })
+		p.wakeAt = now + d.Wait
 	}
 }
 

@@ -30,6 +30,7 @@ type Settings struct {
 	Linger        time.Duration   // for which a batch may wait for more records
 	SendsWhenIdle bool            // a task without input does not wait for the linger time; see flush.go
 	MicroBatches  bool            // sources read one micro-batch at a time
+	CommitGap     time.Duration   // least time between commits; 0 without a log
 	LogBytes      int             // length of the commit log at which a checkpoint is due; 0 without a log
 	Bound         memory.Bound
 	Buffers       map[string]int64 // of connectors, by step

@@ -232,7 +232,7 @@ func (t *Task) openSink(s *stage) error {
 		s.sink, err = s.step.Sink.Open(e.Ctx, operator.Place{
 			Flow: e.Flow, State: e.StateID, Step: s.step.Name,
 			Subtask: t.subtask, Parallelism: t.parallelism(),
-			Generation: uint64(e.Generation), Restored: e.Restored.ID(),
+			Generation: uint64(e.Generation), Restored: e.Restored.ID(), Interim: e.LogBytes > 0,
 		})
 		return err
 	})

@@ -7,16 +7,15 @@ import (
 
 	"connectrpc.com/connect"
 
-	"github.com/flyball-stream/flyball/actors/snapshot/commitlog"
-	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	storesv1 "github.com/flyball-stream/flyball/proto/stores/v1"
 )
 
 // Log implements [snapshot.Source].
-func (s source) Log(ctx context.Context, base commitlog.Base) (*commitlog.File, error) {
+func (s source) Log(ctx context.Context, checkpoint uint64, isIntact func([]byte) bool) ([]byte, error) {
 	copies, failure := s.copies(ctx)
-	q := &storesv1.ReadSegmentsRequest{Job: s.job, Store: s.store, Log: base.Checkpoint}
+	q := &storesv1.ReadSegmentsRequest{Job: s.job, Store: s.store, Log: checkpoint}
 	for _, d := range copies {
 		r := &segmentReader{m: s.m, except: s.dir, next: q}
 		r.open(ctx, d.Node)
@@ -25,8 +24,8 @@ func (s source) Log(ctx context.Context, base commitlog.Base) (*commitlog.File, 
 		if err != nil && connect.CodeOf(err) != connect.CodeDataLoss {
 			failure = err
 		}
-		if f, err := commitlog.Parse(b, base.Checkpoint); err == nil && f.Base == base {
-			return f, nil
+		if isIntact(b) {
+			return b, nil
 		}
 	}
 	return nil, failure
@@ -34,11 +33,11 @@ func (s source) Log(ctx context.Context, base commitlog.Base) (*commitlog.File, 
 
 // openLog is openSegments for a file of a commit log, which counts as one segment.
 func (m *Manager) openLog(q *storesv1.ReadSegmentsRequest, except string) (next func() ([]byte, error), _ error) {
-	var found *commitlog.File
+	var found []byte
 	if j := m.job(q.Job); j != nil {
 		m.eachStateDir(j, func(d place.StateDir, dir string) {
 			if d.Store == q.Store && dir != except && found == nil {
-				found, _ = commitlog.ReadFile(volume.Disk{}, dir, q.Log) // another directory may have it
+				found, _ = snapshot.ReadLogFile(dir, q.Log) // another directory may have it
 			}
 		})
 	}
@@ -49,7 +48,7 @@ func (m *Manager) openLog(q *storesv1.ReadSegmentsRequest, except string) (next 
 		if found == nil {
 			return nil, io.EOF
 		}
-		b, found = found.Bytes, nil
+		b, found = found, nil
 		return b, nil
 	}, nil
 }

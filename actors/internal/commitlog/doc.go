@@ -1,5 +1,5 @@
-// Package commitlog (engine only; do not import) appends records to a log in a state directory and in its replicas,
-// with one round of syncs for each record. Package actors/internal/commits has the protocol that uses it.
+// Package commitlog appends records to a log in a state directory and in its replicas, with one round of syncs for
+// each record. Package actors/internal/commits has the protocol that uses it.
 //
 // A log begins at a checkpoint, its base. Each further checkpoint that commits do not wait for begins another file, so
 // that the earlier one can be removed as a whole. [Read] follows these files.

@@ -63,7 +63,10 @@ type FileError struct {
 	Err error
 }
 
+// Error names the file and its fault.
 func (e *FileError) Error() string { return fmt.Sprintf("%s: %v", Name(e.Checkpoint), e.Err) }
+
+// Unwrap returns Err.
 func (e *FileError) Unwrap() error { return e.Err }
 
 func appendChecksum(b []byte) []byte { return le.AppendUint32(b, crc32.Checksum(b, castagnoli)) }
