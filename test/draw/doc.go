@@ -14,7 +14,7 @@
 //	at 30500 lose
 //	end stop
 //
-// Capitalized words are the names of functions. The times of events, and the settings encode and fill, are in
+// Capitalized words are the names of functions. The times of events, and the settings commits, encode and fill, are in
 // milliseconds. Thresholds of age are in nanoseconds, and other durations in seconds. A failing run prints its script.
 // To keep it as a test, put it into testdata.
 //

@@ -45,6 +45,8 @@
 //   - With one useless node, all jobs commit again within 30 seconds, or later with -network.
 //   - Sources and sinks hear only of checkpoints that are confirmed and, with a bucket, uploaded. An idle job has
 //     acknowledged all its input.
+//   - With the word commits, they also hear of commits between checkpoints. Each later attempt finds these, and an
+//     attempt publishes none beyond the point at which a later one has resumed.
 //   - Without a fault each request is answered, and each stop takes its final checkpoint. A single request to idle
 //     jobs succeeds.
 //   - Damage of one copy of the state reaches no other machine, and each segment keeps a good copy.
