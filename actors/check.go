@@ -50,6 +50,9 @@ func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, 
 	}
 	if store != nil && !b.Downloads {
 		p.manifest, p.damage, err = findCheckpoint(store, from, nil)
+		if skipsLog(store, p.manifest, from) {
+			p.kept = p.manifest.WithCommits(p.kept)
+		}
 	}
 	p.goesBack = from != 0 && from < max(b.Newest, newestOf(p.kept))
 	return p, err

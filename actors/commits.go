@@ -164,3 +164,12 @@ func (r logRecovery) end(ctx context.Context) error {
 
 // hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store does not fold by itself.
 func hasSharedLog(m *snapshot.Manifest) bool { return m != nil && m.Log != nil && !m.Log.IsLocal }
+
+// skipsLog reports whether a run that resumes from a checkpoint, which may be nil, goes without the commits after it.
+// From is the checkpoint that the user has named, or 0.
+func skipsLog(store *snapshot.Store, m *snapshot.Manifest, from uint64) bool {
+	if hasSharedLog(m) {
+		return from != 0
+	}
+	return m != nil && store.HasDamagedLog()
+}

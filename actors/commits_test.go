@@ -30,14 +30,23 @@ const (
 // A freshLedger is the cheap sink of a flow that counts a record after each freshPause.
 type freshLedger struct {
 	*ledger[operator.Entry[int, int64]]
-	cost operator.CommitCost
+	cost     operator.CommitCost
+	recovery *operator.Recovery // the latest
 }
 
 func newFreshLedger() freshLedger {
-	return freshLedger{newLedger[operator.Entry[int, int64]](), operator.Cheap}
+	return freshLedger{newLedger[operator.Entry[int, int64]](), operator.Cheap, new(operator.Recovery)}
 }
 
 func (l freshLedger) CommitCost() operator.CommitCost { return l.cost }
+
+func (l freshLedger) Recover(ctx context.Context, r operator.Recovery) error {
+	*l.recovery = r
+	return l.ledger.Recover(ctx, r)
+}
+
+// wentBack reports whether the latest attempt has told the sink that it may repeat output.
+func (l freshLedger) wentBack() bool { return newestOf(l.recovery.Kept) > l.recovery.Restored }
 
 func (l freshLedger) build(g *dataflow.Graph) {
 	var cues []cue
@@ -188,7 +197,30 @@ func TestDamagedLogIsReported(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(got), "the commits after checkpoint 1") || logsIn(cfg.Dir) != nil {
 				t.Errorf("got the report %v, and the logs %v", got, logsIn(cfg.Dir))
 			}
+			if !out.wentBack() {
+				t.Errorf("the sink was not told of the lost commits: %+v", out.recovery)
+			}
 		})
+	}
+}
+
+func TestFromSkipsCommits(t *testing.T) {
+	t.Parallel()
+	for _, hosts := range []int{1, 2} {
+		for _, from := range []uint64{0, 1} {
+			virtual.Test(t, func(t *testing.T) {
+				out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: hosts, Parallelism: 2}
+				r := runJob(t, cfg, out.build)
+				time.Sleep(time.Second)
+				cfg.Dir, cfg.From = crashImage(t, r), from
+				r = runJob(t, cfg, out.build)
+				time.Sleep(time.Second)
+				r.end(true)
+				if out.wentBack() != (from != 0) {
+					t.Errorf("%d hosts, from %d: the sink got %+v", hosts, from, out.recovery)
+				}
+			})
+		}
 	}
 }
 

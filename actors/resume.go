@@ -77,7 +77,7 @@ func (j *Job) prepareAttempt(
 		return order, false, err
 	}
 	order.Kept = numbersOf(store)
-	if from != 0 {
+	if skipsLog(store, m, from) {
 		order.Kept = m.WithCommits(order.Kept)
 	}
 	v, err := j.check(stop, &order, l, prospect{

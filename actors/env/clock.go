@@ -75,7 +75,11 @@ func Notify(c chan<- struct{}) {
 func ForEach(names []string, f func(i int, name string)) {
 	var calls sync.WaitGroup
 	for i, name := range names {
-		calls.Go(func() { f(i, name) })
+		if i < len(names)-1 {
+			calls.Go(func() { f(i, name) })
+		} else {
+			f(i, name) // saves each commit a goroutine
+		}
 	}
 	calls.Wait()
 }

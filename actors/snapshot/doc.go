@@ -6,6 +6,7 @@
 //   - [Segment] describes a block of state entries, which a [Writer] stores and a [Ref] names.
 //   - [Manifest] lists the segments of one checkpoint, the offsets of its sources and the tokens of its sinks.
 //     [Info] summarizes it. A checkpoint exists once its manifest is published.
+//   - [Log] says that commits follow a checkpoint. [Store.Append] logs one, and a [Fold] makes a checkpoint of them.
 //   - [Damage] reports a part of the directory that cannot be read.
 //   - [Replica] receives every change of the directory, to keep a copy of it elsewhere.
 //
@@ -66,6 +67,7 @@
 //	CATALOGUE            list of checkpoints, and the highest numbers taken
 //	checkpoint-00000012  manifest of a checkpoint
 //	volume-00000007/     segments, see package volume
+//	log-00000012         commits after a checkpoint, see package commitlog
 //
 // FLYBALL, CATALOGUE and the manifests are records of package dataflow/codec, each stored with its schema. So a later
 // release can read them like state: fields that it has added are zero. Each record also names the release that wrote
@@ -73,7 +75,7 @@
 //
 // Every change replaces the catalogue as a whole, so that it takes effect completely or not at all. A manifest is
 // written before the catalogue lists it, and removed after the catalogue no longer does. If the catalogue is damaged,
-// it is made again from the manifests.
+// it is made again from the manifests. While it lists a log, it has a schema that releases without logs refuse.
 //
 // A volume is written by one process and in the end removed as a whole. A new volume follows when the active one is
 // full and after every opening. Its size is a quarter of the live bytes, but at least 16 and by default at most 64

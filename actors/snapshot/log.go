@@ -68,7 +68,7 @@ func (m *Manifest) NeededStores() []string {
 // WithCommits returns the ascending numbers of some checkpoints, for a run that resumes from m without its log. If they
 // end with m, it adds a number for the commits, by which connectors notice that the run goes back.
 func (m *Manifest) WithCommits(kept []uint64) []uint64 {
-	if m == nil || m.Log == nil || m.Log.IsLocal || len(kept) > 0 && kept[len(kept)-1] > m.ID {
+	if m.Log == nil || len(kept) > 0 && kept[len(kept)-1] > m.ID {
 		return kept
 	}
 	return append(kept, m.ID+1)
@@ -163,6 +163,9 @@ func (s *Store) startLog(m *Manifest, next *catalogue) error {
 
 // HasLog reports whether the directory has a log that is not cut.
 func (s *Store) HasLog() bool { return len(s.catalogue().logs) > 0 }
+
+// HasDamagedLog reports whether a log is known to be damaged.
+func (s *Store) HasDamagedLog() bool { return s.logDamaged.Load() != nil }
 
 // CutLog removes the logs that a checkpoint has made obsolete. No run may resume from an earlier one by itself.
 func (s *Store) CutLog(checkpoint Info) (err error) {

@@ -21,6 +21,11 @@
 //	l := lead.New(cfg)
 //	l.Receive(message.SplitsFound{Step: "in", Splits: splits}) // from a host; now the source can read
 //
+// # A commit
+//
+// Between checkpoints, waiting output starts a commit when the governor says so; see pace.go. It takes the same steps,
+// but is appended to a log. Commits go on while a periodic checkpoint is written; see overlap.go.
+//
 // # A move
 //
 // A [Move] names another assignment. The hosts that get key groups from other hosts load them from a checkpoint, while
@@ -36,8 +41,8 @@
 //
 // # Guarantees
 //
-// A checkpoint becomes durable only when every task has acknowledged it, and sinks commit only durable checkpoints.
-// Numbers of checkpoints rise and are never used twice.
+// A checkpoint or a commit becomes durable only when every task has acknowledged it, and only then do sinks commit.
+// Their numbers rise and are never used twice.
 //
 // A Leader reaches tasks only by messages, because they may run in another process. Only one goroutine at a time
 // may use it. The package belongs to the engine: programs do not import it.
