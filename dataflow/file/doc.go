@@ -158,6 +158,10 @@
 // Files stay open while other sinks commit between checkpoints. With [Compress] or Parquet, the flow
 // has no such commits; see [operator.CommitCost].
 //
+// Each such commit syncs the files that have grown; Parquet and compressed files would get worse with
+// each. A restart after a failure copies the open files, and publishes them up to the last commit. In
+// a flow with such commits, <checkpoint> in a name counts commits, and has 13 digits.
+//
 // Until its checkpoint has committed, a file is hidden, as .hourly-….jsonl.pending in the directory
 // .hourly.jsonl.work. A start lists only that directory, unless it goes back to an older checkpoint,
 // or follows another run or a release up to 0.5.0. The commit gives the file its name in one step.

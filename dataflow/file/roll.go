@@ -26,6 +26,11 @@ import (
 //
 // A file is named after the checkpoint of its last record. Four digits follow the number of the subtask, and count its
 // files of that checkpoint.
+//
+// If you go back with -from, or resume from a bucket that is behind, a file may have records from before and after the
+// checkpoint. The start is then refused and prints cp commands. Run them before you move later files away, and the sink
+// publishes the earlier records as a file of their own. Savepoints and stops have no such files. If you then return to
+// a later checkpoint of the original run, the error lists which of these files must go.
 func Roll(size int64, age time.Duration) WriteOption {
 	return sinkOption(func(cfg *sinkConfig) { cfg.rolling = &rolling{size, age} })
 }

@@ -1,9 +1,9 @@
 // Package http takes webhooks and the batches of log shippers into a flow, and posts records to other services.
 //
-//   - [ReadJSON] adds a [Listener], which answers a request when a durable checkpoint contains it. [ReadJSONValues],
+//   - [ReadJSON] adds a [Listener], which answers a request when a durable commit contains it. [ReadJSONValues],
 //     [ReadForm], [Read] and [ReadFunc] do so for other bodies.
 //   - A [Sender] has the signatures and challenges of a service, such as [Stripe] or [Slack].
-//   - [PostJSON] sends records to an [Endpoint] when their checkpoint is durable, in order for each key, and with an
+//   - [PostJSON] sends records to an [Endpoint] when their commit is durable, in order for each key, and with an
 //     idempotency key that is the same after any restart.
 //
 // Both directions know the signatures of Standard Webhooks. The files docs/connectors/http.md and
@@ -21,6 +21,9 @@
 // Remembered IDs are state of the step NAME-once, in one subtask. A negative Remember removes that step. The
 // counter reused_ids counts recent IDs that came with another body.
 //
+// RefuseReusedIDs answers 422 to a known ID with another body, if the ID is among the latest 10,000 since the flow
+// started or moved.
+//
 // Answers wait for a checkpoint bucket, even with -copies-lag. With -batch they wait for the checkpoint of the next
 // micro-batch. The latency since arrival includes the wait for Gather, but not that for the answer.
 //
@@ -30,6 +33,8 @@
 // Retry-After holds back all requests. With [AtOnce], an outage longer than -timeout fails checkpoints.
 //
 // A dead letter is safe before the next record of its key is sent. While it cannot be stored, the flow waits.
+//
+// After a crash, a refused record may be sent again, so it can end up both delivered and a dead letter.
 //
 // While the receiver denies new OAuth tokens, renewal slows down to one a minute. While the token server is down or
 // refuses the client, the old token serves until it expires, and then the flow waits.

@@ -34,6 +34,10 @@ import (
 // If the database does not log a large value because it has not changed (TOAST), the row keeps its
 // value. Truncations are refused, because they do not say which rows are deleted. Otherwise it is
 // like [ReadTable].
+//
+// An unchanged large value arrives as a placeholder. If the flow never saw that value, as after
+// compaction, it ends; [ZeroUnavailable] leaves the field zero instead. A custom placeholder is not
+// recognized, and a large numeric[] arrives as null. REPLICA IDENTITY FULL avoids all this.
 func ReadChanges[K comparable, V any](
 	g *dataflow.Graph, name string, from Topic, opts ...dataflow.ReadOption[Change[K, V]],
 ) dataflow.Table[K, V] {

@@ -105,4 +105,28 @@
 // If -memory leaves no room for Heal, the sink exceeds its buffer, and the log warns of it.
 //
 // For some seconds after a broker starts, [Cluster.Transactions] may be incomplete.
+//
+// Brokers forget transactions after a week, so the sink also notes its commits on the host that made
+// them. If a cluster job resumes on another host after that week, it stops. Rename the sink, and start
+// once with -drop-state.
+//
+// Without DescribeConfigs on a topic, the sink assumes Kafka's default limits. Without it on the
+// cluster, the timeout is not checked.
+//
+// If a Kafka 4.4 broker shuts down during a commit, the transaction can stay open in unreplicated
+// partitions and block consumers. kafka-transactions.sh find-hanging shows it.
+//
+// # Cost of a commit
+//
+// A transaction adds a marker, which takes an offset, to each partition that it has written. A sink
+// with [AtLeastOnce] starts no commit, because its records are visible at once; other sinks keep their
+// pace.
+//
+// A subtask takes turns with about four transactional IDs, however often it commits. Since Kafka 4.0,
+// an ID gets a new producer ID after 32,767 transactions; brokers forget the old one after
+// producer.id.expiration.ms.
+//
+// Only the first commit after a checkpoint waits for the sink's own files. If brokers are slow to write
+// markers, they delay the next transaction of an ID by add.partitions.to.txn.retry.backoff.ms, 20 by
+// default.
 package kafka

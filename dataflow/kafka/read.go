@@ -23,6 +23,9 @@ func asIs(r Record, to *Record) error {
 
 // ReadJSON reads a topic whose values are JSON, see [format.JSON]. dataflow.OnError handles
 // tombstones and values that are not records.
+//
+// It unwraps Kafka Connect's envelope of schema and payload. To get the envelope itself, read into
+// a map, or a struct with a field Payload.
 func ReadJSON[T any](
 	g *dataflow.Graph, name string, from Topic, opts ...dataflow.ReadOption[T],
 ) dataflow.Stream[T] {

@@ -147,6 +147,8 @@ func Timeout(d time.Duration) WriteOption {
 //
 // Without Heal, checkpoints contain no records. Commits between checkpoints contain up to 256 KiB for
 // each subtask, if the memory goal leaves room.
+//
+// A record counts with about 70 extra bytes. Each subtask needs memory and disk for three transactions.
 func Heal(bytes int64) WriteOption {
 	return writeOption(func(w *writing) error {
 		if bytes <= 0 {

@@ -85,6 +85,9 @@ func Follow[T any](interval time.Duration) dataflow.ReadOption[T] {
 //
 // An object that appears in a closed period is not read. An audit walks through all keys at each start and once a day,
 // a few requests at a time. It logs such objects, and adds them to the step's counter "overdue".
+//
+// The audit misses objects that are deleted first, or whose upload began before the last object of the closed periods
+// was written.
 func ByDate[T any](layout string, lateness time.Duration) dataflow.ReadOption[T] {
 	return container.Option[T](packageName, "ByDate", byDate(layout, lateness))
 }
@@ -108,6 +111,8 @@ func byDate(layout string, lateness time.Duration) func(*container.Source) error
 // MaxAge leaves out objects that were last changed longer ago, so that checkpoints can forget them. The age must be
 // above the longest time for which the flow may be down plus that of the longest upload, because an object has the time
 // at which its upload began.
+//
+// If the age is raised later, the objects that it had left out are read again.
 func MaxAge[T any](age time.Duration) dataflow.ReadOption[T] {
 	return container.Option[T](packageName, "MaxAge", func(s *container.Source) error {
 		if age <= 0 {

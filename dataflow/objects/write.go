@@ -38,6 +38,10 @@ type options struct {
 // The result has the files that are written, without those whose keys no store would accept. A sink
 // that writes these receipts shows them with the same checkpoint as the objects. The stream need
 // not be used. A file that the store refuses, or that is lost, has a receipt, too; see [WhenStored].
+//
+// A file replaces any object at its key; [KeepOthers] protects those of other writers. Never let
+// two flows write the same keys. Versions of a file stay in order if the sink directly follows
+// transfer.Files.
 func WriteFiles(
 	files dataflow.Stream[transfer.File], name string, to Bucket, opts ...WriteOption,
 ) dataflow.Stream[transfer.File] {

@@ -5,6 +5,10 @@
 // subtasks in one call. So the service sees only records that no restart takes back. After a failure the call may be
 // repeated, with the same records under the same IDs.
 //
+// A destination that is [operator.Cheap] also gets the commits between checkpoints. Their numbers are of the same
+// sequence, have gaps, and need 64 bits. The outbox syncs no file for a small commit, so a power cut may repeat the
+// last one.
+//
 // # Memory
 //
 // A writer may hold 8 MiB of encoded records, or less under a memory goal. At half of that it asks for a checkpoint,

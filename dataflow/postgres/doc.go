@@ -52,6 +52,12 @@
 // commit, and leaves out snapshots. The counters rereads and gaps count those events, and swept of the step NAME/rows
 // counts the rows that a reread deletes.
 //
+// # Divided transactions
+//
+// A transaction is divided if it keeps a checkpoint waiting for longer than [MaxTransactionWait], or if [ReadTable]
+// clears a table of over 250,000 rows in portions, as after TRUNCATE. The counter divided counts such checkpoints.
+// Tables are held back at them, so only streams and raw updates show a part of a transaction.
+//
 // # Commits
 //
 // The sinks of a database share one connection, and turn synchronous_commit on if it is off. Each opens another while
@@ -59,7 +65,7 @@
 //
 // A transaction deletes, and then inserts in the order of the sinks. Deletions from tables that a foreign key refers to
 // come last, in reverse order. Deferrable constraints are checked at the end. A record that conflicts with another row
-// is tried again after the rest of its checkpoint, up to 8 MiB or 16,000 records. An error that occurs without records,
+// is tried again after the rest of its commit, up to 8 MiB or 16,000 records. An error that occurs without records,
 // or that a trigger gets for a missing object or privilege, stops the flow whatever dataflow.OnRefused says.
 //
 // If a proxy keeps a dead connection open, the transaction is repeated when its session has ended or has been idle for
@@ -70,6 +76,23 @@
 // with [DeleteOthers]. Such a fill ends by deleting the other rows in transactions of 4,096; the counter swept_rows
 // counts them. Fills resume after a crash. Records from before a fill that the table no longer takes do not stop the
 // flow.
+//
+// If a run ends just before a fill's transaction, and the next one needs another fill, DeleteOthers first completes the
+// earlier one. It skips that fill if the table refuses a part of it, or is no longer the target. Only if the database
+// then refuses records of other sinks, which may refer to the skipped rows, are these added beside the old ones.
+//
+// A small commit takes 5 round trips with Write and 6 with WriteTable, and one flush of the server's log. Each further
+// sink with output adds 2 or 3. Deletions and keys that a column may merge add a few. Without output there is no
+// transaction, even if the flow reads the same database.
+//
+// # Keys that a column merges
+//
+// A column may take different keys for equal, as citext does, or a type that rounds. When ann replaces Ann, the row
+// stays and gets the new spelling. Only that spelling deletes it.
+//
+// If the flow has both keys at once, they share a row: either may win, and deleting one may remove it. The sink warns,
+// and counts merged_keys. A rounded key may meet an earlier one unnoticed, so the sink also warns of those, and counts
+// altered_keys.
 //
 // # Lookups
 //

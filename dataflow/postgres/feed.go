@@ -75,6 +75,8 @@ func Publication(name string) dataflow.ReadOption[Event] {
 // slot is lost, the database is restored or upgraded, or the flow goes back to an earlier checkpoint. So the flow also
 // follows a URL that names another database by mistake. It repeats no rows into steps that have counted them; see
 // [ReadChanges].
+//
+// The flow stops only for a server on an older timeline, which may be a former primary.
 func AutoReread() dataflow.ReadOption[Event] {
 	return feedOption("AutoReread", func(s *source, _ *plan.SourceSpec) error {
 		s.isAuto = true

@@ -15,6 +15,13 @@
 //	orders := kafka.ReadFormat(g, "orders", p.Kafka.Topic("orders"), avro.Format[Order](p.Registry.Topic("orders")))
 //
 // Each key or value begins with the ID of its schema: a zero byte and four more bytes.
+//
+// # Failover
+//
+// If a node disconnects, is silent for 5 seconds, or answers 408, 429 or 5xx, the next one is
+// asked. A value is a bad record if no node knows its schema ID within 1.5 seconds. If some nodes
+// lack the ID and another fails, that counts as an outage, so remove the addresses of retired
+// nodes.
 package registry
 
 import (

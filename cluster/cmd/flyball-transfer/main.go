@@ -12,6 +12,20 @@
 // The flag -kafka-brokers tells where the brokers are, and -topic the topic. Both programs resume where they stopped.
 // Each takes the flags and commands of every Flyball program after its name, such as "flyball-transfer up -http
 // localhost:8080" for the console and "flyball-transfer up why".
+//
+// # Limits
+//
+// A receiver with a new state directory needs -replace for an archive that it filled before.
+//
+// Where a volume ignores case, sample.csv next to Sample.csv stops the receiver, as does a name such as a:b on Windows.
+//
+// A directory that reports no changes, as on a network drive, is listed every ten seconds.
+//
+// In status -csv, a name that a spreadsheet would take for a formula begins with an extra apostrophe.
+//
+// With -openmsi, a sender reads each file twice, and uses transactions. If it is cut off, it holds up other senders for
+// up to 15 minutes. After a longer outage during a commit, it needs a new -state directory and sends all files again. A
+// receiver keeps the first chunks of a file that was renamed on the way.
 package main
 
 import (

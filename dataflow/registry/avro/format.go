@@ -16,6 +16,10 @@
 // skipped, and fields that the value lacks get the default of their tag. Times and decimals are
 // read in the unit in which they were written. If the schema of a value does not fit the struct,
 // the value is not a record, and dataflow.OnError handles it.
+//
+// With a read-only registry, a sink whose schema is not registered uses the latest version that
+// fits. An Avro version needs the same fields, in any order. It may allow null, have wider numbers,
+// or have an enum or UUID for a string.
 package avro
 
 import (

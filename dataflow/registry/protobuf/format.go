@@ -8,6 +8,12 @@
 //
 //	values := kafka.ReadFormat(g, "orders", topic, protobuf.Format[*shop.Order](p.Registry.Topic("orders")))
 //	orders := dataflow.Map(values, "order", func(m *shop.Order) Order { return Order{m.GetId(), m.GetCents()} })
+//
+// For a nested message declared after a map field, clients disagree about its index. Sinks register nested messages
+// first, so that all agree. Sources count as Confluent's Java clients do, and count map entries only if that fails.
+//
+// With a read-only registry, a sink whose schema is not registered uses the latest version that fits. A protobuf
+// version needs each of the message's fields with the same name, number and type.
 package protobuf
 
 import (
