@@ -158,7 +158,7 @@ func (r *run) awaitRest() error {
 func (r *run) newImage(kind string, checkpoint uint64) *image {
 	x := &image{kind: kind, checkpoint: checkpoint, release: r.release, history: r.history}
 	for i, d := range r.destinations {
-		x.sinks = append(x.sinks, d.standIn(r.Outputs[i].Words, checkpoint))
+		x.sinks = append(x.sinks, d.standIn(r.Outputs[i].Words, checkpoint, checkpoint > r.process.committed.Load()))
 	}
 	return x
 }

@@ -32,7 +32,8 @@ func (m *mirror) destination(w Words) *Destination {
 }
 
 // standIn returns a destination in memory that begins with the output of d, which has just committed a checkpoint.
-func (d *Destination) standIn(w Words, checkpoint uint64) *Destination {
+// IsInterim says that it was a commit between checkpoints, at which files stay open.
+func (d *Destination) standIn(w Words, checkpoint uint64, isInterim bool) *Destination {
 	m := &mirror{committed: checkpoint, isStandIn: true}
 	other := m.destination(w)
 	if d.mirror != nil {
@@ -41,7 +42,7 @@ func (d *Destination) standIn(w Words, checkpoint uint64) *Destination {
 	}
 	rows, _ := d.Read() // the next comparison reports the error
 	m.rows, other.mirror, other.AtLeastOnce = slices.Clone(rows), nil, d.AtLeastOnce
-	if d.Delay > 0 { // the output that is still open never reaches the stand-in, so none is ever due
+	if d.Delay > 0 || isInterim && d.directory != nil { // open output never reaches the stand-in, so none is ever due
 		other.Delay = farAhead
 	}
 	return other
