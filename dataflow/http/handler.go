@@ -39,7 +39,7 @@ func (e *rejection) with(header, value string) *rejection {
 var (
 	errAbsent = reject(http.StatusServiceUnavailable, "the flow does not run here now")
 	errFull   = reject(http.StatusTooManyRequests, "too many requests wait for a checkpoint")
-	errSlow   = reject(http.StatusServiceUnavailable, "no checkpoint has been taken in time")
+	errSlow   = reject(http.StatusServiceUnavailable, "the flow has not committed the request in time")
 )
 
 func (e *rejection) Error() string { return e.reason }
