@@ -16,6 +16,8 @@ type Commits struct {
 	Obstacle string
 	// Remedy is the change of flags that removes the obstacle, or "" if none is advised.
 	Remedy string
+	// Urger names a source that starts commits at its own pace, and its option for that; "" if there is none.
+	Urger string
 	// Gap is the time between commits that the governor has last decided on, and Limit the reason.
 	Gap   time.Duration
 	Limit governor.CommitLimit
@@ -48,6 +50,14 @@ func (c Commits) CurrentGap() time.Duration {
 // Pace says when output is committed and why, such as "at most every 50ms, the default without -latency". It returns ""
 // if no output waits for commits. Goal is the latency goal, and interval the time between checkpoints; each may be 0.
 func (c Commits) Pace(goal, interval time.Duration) string {
+	text := c.describeUsualPace(goal, interval)
+	if text != "" && c.Urger != "" {
+		text += "; " + c.Urger + " starts commits at its own pace"
+	}
+	return text
+}
+
+func (c Commits) describeUsualPace(goal, interval time.Duration) string {
 	switch {
 	case c.AreBetweenCheckpoints():
 		return c.describeGap(goal, interval)

@@ -86,3 +86,11 @@ func TestAdviceKeepsCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestPaceNamesUrger(t *testing.T) {
+	c := Commits{Least: 5 * time.Second, Urger: `source "hooks" (option Gather)`}
+	const want = `at most every 5s, for -latency 20s; source "hooks" (option Gather) starts commits at its own pace`
+	if got := c.Pace(20*time.Second, 0); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
