@@ -51,7 +51,7 @@ func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, 
 	if store != nil && !b.Downloads {
 		p.manifest, p.damage, err = findCheckpoint(store, from, nil)
 		if skipsLog(store, p.manifest, from) {
-			p.kept = p.manifest.WithCommits(p.kept)
+			p.kept = p.manifest.WithCommits(p.kept, store.NextCheckpoint()-1)
 		}
 	}
 	p.goesBack = from != 0 && from < max(b.Newest, newestOf(p.kept))

@@ -15,10 +15,11 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// CommitsOf says whether a run of the graph would commit between checkpoints. It sets Least and Obstacle.
+// CommitsOf says whether a run of the graph would commit between checkpoints. It sets no measured field.
 func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 	switch costly := g.CostlySinks(); {
 	case !slices.ContainsFunc(g.Steps, (*plan.Step).AwaitsCommit):
@@ -38,7 +39,24 @@ func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 	default:
 		c.Least = cfg.CommitGap
 	}
+	if cfg.MicroBatch == nil {
+		c.Urger = describeUrger(g)
+	}
 	return c
+}
+
+// describeUrger returns [stats.Commits.Urger].
+func describeUrger(g *plan.Graph) string {
+	for _, s := range g.Steps {
+		if s.Source == nil {
+			continue
+		}
+		if p, ok := operator.As[operator.Pacer](s.Source.Source); ok {
+			_, option := p.Pace()
+			return fmt.Sprintf("source %q (option %s)", s.Name, option)
+		}
+	}
+	return ""
 }
 
 // logBytes returns the length of a host's commit log at which a checkpoint is due. A fold holds the log in memory.
@@ -171,5 +189,5 @@ func skipsLog(store *snapshot.Store, m *snapshot.Manifest, from uint64) bool {
 	if hasSharedLog(m) {
 		return from != 0
 	}
-	return m != nil && store.HasDamagedLog()
+	return m != nil && store.LogDamage() != nil
 }

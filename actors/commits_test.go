@@ -2,6 +2,7 @@ package actors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
@@ -189,6 +191,10 @@ func TestDamagedLogIsReported(t *testing.T) {
 			if err := damage(logsIn(cfg.Dir)[0]); err != nil {
 				t.Fatal(err)
 			}
+			if _, err := snapshot.Checkpoints(cfg.Dir, nil); !errors.As(err, new(snapshot.Damage)) {
+				t.Errorf("the list of checkpoints has the error %v", err)
+			}
+			last := r.Stats().Commits.Last
 			var got error
 			cfg.Events.Damaged = func(err error) { got = err }
 			r = runJob(t, cfg, out.build)
@@ -197,7 +203,7 @@ func TestDamagedLogIsReported(t *testing.T) {
 			if !strings.Contains(fmt.Sprint(got), "the commits after checkpoint 1") || logsIn(cfg.Dir) != nil {
 				t.Errorf("got the report %v, and the logs %v", got, logsIn(cfg.Dir))
 			}
-			if !out.wentBack() {
+			if !out.wentBack() || newestOf(out.recovery.Kept) < last {
 				t.Errorf("the sink was not told of the lost commits: %+v", out.recovery)
 			}
 		})

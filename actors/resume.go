@@ -78,7 +78,7 @@ func (j *Job) prepareAttempt(
 	}
 	order.Kept = numbersOf(store)
 	if skipsLog(store, m, from) {
-		order.Kept = m.WithCommits(order.Kept)
+		order.Kept = m.WithCommits(order.Kept, store.NextCheckpoint()-1)
 	}
 	v, err := j.check(stop, &order, l, prospect{
 		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,

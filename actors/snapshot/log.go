@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -66,12 +67,13 @@ func (m *Manifest) NeededStores() []string {
 }
 
 // WithCommits returns the ascending numbers of some checkpoints, for a run that resumes from m without its log. If they
-// end with m, it adds a number for the commits, by which connectors notice that the run goes back.
-func (m *Manifest) WithCommits(kept []uint64) []uint64 {
+// end with m, it adds a number for the commits, by which connectors notice that the run goes back. That is the highest
+// number that may have been taken, which is 0 if it is unknown.
+func (m *Manifest) WithCommits(kept []uint64, taken uint64) []uint64 {
 	if m.Log == nil || len(kept) > 0 && kept[len(kept)-1] > m.ID {
 		return kept
 	}
-	return append(kept, m.ID+1)
+	return append(kept, max(m.ID+1, taken))
 }
 
 // pendingChanges has the changes of the commit under way, until the leader has them appended.
@@ -121,6 +123,11 @@ func (s *Store) Reserve(g Generation, commit uint64) error {
 // Append makes an entry durable in the log, and in the replicas.
 func (s *Store) Append(e LogEntry) (err error) {
 	defer wrap(&err, "log commit %d in %s", e.ID, s.cfg.Dir)
+	defer func() {
+		if errors.As(err, new(*fs.PathError)) {
+			s.cfg.Logger.Warn("cannot write the commit log, so a checkpoint takes its place; check the disk", "err", err)
+		}
+	}()
 	g := Generation(e.Base.Generation)
 	if err := s.Reserve(g, e.ID); err != nil {
 		return err
@@ -164,8 +171,13 @@ func (s *Store) startLog(m *Manifest, next *catalogue) error {
 // HasLog reports whether the directory has a log that is not cut.
 func (s *Store) HasLog() bool { return len(s.catalogue().logs) > 0 }
 
-// HasDamagedLog reports whether a log is known to be damaged.
-func (s *Store) HasDamagedLog() bool { return s.logDamaged.Load() != nil }
+// LogDamage returns the known [Damage] of a log, or nil.
+func (s *Store) LogDamage() error {
+	if d := s.logDamaged.Load(); d != nil {
+		return *d
+	}
+	return nil
+}
 
 // CutLog removes the logs that a checkpoint has made obsolete. No run may resume from an earlier one by itself.
 func (s *Store) CutLog(checkpoint Info) (err error) {

@@ -69,7 +69,7 @@ func Checkpoints(dir string, log *slog.Logger) (all []*Manifest, err error) {
 		return nil, err
 	}
 
-	var damage []error
+	damage := []error{v.LogDamage()}
 	for _, e := range v.List() {
 		m, err := v.LoadOwn(e.ID)
 		if err != nil {

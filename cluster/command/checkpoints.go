@@ -126,6 +126,9 @@ func (a *app) verifyCheckpoint(ctx context.Context, id uint64, _ string) error {
 		if len(damages) > 0 {
 			return "", fmt.Errorf("verify checkpoint %d:\n%w", id, errors.Join(damages...))
 		}
+		if s.LogDamage() != nil {
+			return "is intact, but the commit log is damaged", nil
+		}
 		return "is intact", nil
 	})
 }

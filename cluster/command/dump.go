@@ -67,6 +67,9 @@ func (a *app) viewCheckpoint(id uint64, f func(*restore.Restored) error) (err er
 		if id == 0 {
 			return noCheckpoints(dir)
 		}
+		if err := s.LogDamage(); err != nil {
+			a.logger().Warn("the latest commits are lost; this is the state before them", "checkpoint", id, "err", err)
+		}
 	}
 	return viewState(s, id, f)
 }

@@ -67,7 +67,7 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	defer cancel()
 	t := operator.Trial{State: j.Identity, GoesBack: m.ID < latest, Kept: slices.Compact([]uint64{m.ID, latest})}
 	if f.config.From != 0 && m.Log != nil {
-		t.GoesBack, t.Kept = true, m.WithCommits(t.Kept)
+		t.GoesBack, t.Kept = true, m.WithCommits(t.Kept, 0)
 	}
 	err = f.check(ctx, m, "of a submission to come", t)
 	isUnchanged := m.ID == latest && m.Fingerprint == f.graph.Fingerprint()

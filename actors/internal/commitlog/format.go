@@ -138,6 +138,9 @@ func Parse(b []byte, checkpoint uint64) (*File, error) {
 // ReadFile reads the file that follows a checkpoint, of any generation.
 func ReadFile(d volume.Disk, dir string, checkpoint uint64) (*File, error) {
 	b, err := d.ReadFile(filepath.Join(dir, Name(checkpoint)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fs.ErrNotExist // without the path, which may be a temporary link
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrMissing says that the hosts lack a log that a recovery needs.
-var ErrMissing = errors.New("start the nodes that have it; if it is lost, go back with -from, which repeats output")
+var ErrMissing = errors.New("start the nodes that have it")
 
 var (
 	fromReplicaPoint = failpoint.New("commits.log-from-replica")
@@ -47,6 +47,10 @@ type logCopy struct {
 // stores. The caller saves the manifest on all hosts, and has it confirmed.
 func (r *Recovery) Fold(ctx context.Context) (_ *snapshot.Manifest, err error) {
 	defer func() {
+		if errors.Is(err, ErrMissing) {
+			err = fmt.Errorf("%w. If it is lost, cancel the job and submit it with -from %d, which repeats output",
+				err, r.Base.ID)
+		}
 		if err != nil {
 			err = fmt.Errorf("recover the commits after checkpoint %d: %w", r.Base.ID, err)
 		}
