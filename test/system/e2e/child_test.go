@@ -22,8 +22,11 @@ type child struct {
 	In, Out, State string
 	Parallelism    int
 	Interval       time.Duration // between checkpoints
+	CommitGap      time.Duration // between commits; 0 for none between checkpoints
+	Counts         string        // directory of a further sink, with cheap commits; empty for none
 	Split          int64         // bytes of a split; 0 is the default
 	Rate           int64         // records per second; 0 is no limit
+	Arrivals       float64       // records per second of a live source; 0 reads the input as a file
 	Death          process.Death
 	Panic          int64  // number of the record at which user code panics; 0 is none
 	From           uint64 // checkpoint to restore; 0 is the latest
@@ -111,7 +114,7 @@ func (c child) newJob(r *report) (*actors.Job, error) {
 	}
 
 	cfg := actors.Config{
-		Dir: c.State, Parallelism: c.Parallelism, CheckpointInterval: c.Interval, From: c.From,
+		Dir: c.State, Parallelism: c.Parallelism, CheckpointInterval: c.Interval, CommitGap: c.CommitGap, From: c.From,
 		StoreBytes: 16 << 20, Faults: c.Death.Hook(), Hosts: c.Hosts, Fabric: fabric.Connect,
 		Restart: actors.RestartPolicy{
 			Attempts: orNone(c.Attempts), UserAttempts: orNone(c.UserAttempts), Backoff: c.Backoff,

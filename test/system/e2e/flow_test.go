@@ -3,13 +3,18 @@
 package e2e
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
 
@@ -62,10 +67,7 @@ func defineFlow(c child) *dataflow.Flow {
 
 // addSteps adds the flow to a graph and returns the stream of its input.
 func (c child) addSteps(g *dataflow.Graph) dataflow.Stream[flight] {
-	read := file.ReadCSV(g, "flights", c.In,
-		dataflow.EventTime(func(f flight) time.Time { return f.Date }, 0),
-		file.Splits[flight](c.splitBytes()))
-	flights := dataflow.Map(read, "pace", c.pace())
+	flights := dataflow.Map(c.read(g), "pace", c.pace())
 	byOrigin := dataflow.KeyBy(flights, "by-origin", func(f flight) string { return f.Origin })
 	byRoute := dataflow.KeyBy(flights, "by-route",
 		func(f flight) route { return route{f.Origin, f.Destination} })
@@ -84,7 +86,36 @@ func (c child) addSteps(g *dataflow.Graph) dataflow.Stream[flight] {
 		file.OpenFiles(2))
 	file.WriteJSON(dataflow.Map(ever, "ever rows", targetRow), "ever out",
 		filepath.Join(c.Out, "ever"))
+	if c.Counts != "" {
+		writeCounts(flights, c.Counts)
+	}
 	return flights
+}
+
+// read adds the source. A file is a backlog, which gets no commits between checkpoints, so a child may ask for its
+// flights to arrive over time.
+func (c child) read(g *dataflow.Graph) dataflow.Stream[flight] {
+	byDate := dataflow.EventTime(func(f flight) time.Time { return f.Date }, 0)
+	if c.Arrivals == 0 {
+		return file.ReadCSV(g, "flights", c.In, byDate, file.Splits[flight](c.splitBytes()))
+	}
+	text, err := os.ReadFile(c.In)
+	if err != nil {
+		panic(err)
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")[1:]
+	return gen.Records(g, "flights", int64(len(lines)), func(i int64) flight { return parseFlight(lines[i]) },
+		byDate, gen.Rate[flight](c.Arrivals), gen.Splits[flight](2))
+}
+
+func parseFlight(line string) flight {
+	fields := strings.Split(line, ",")
+	date, dateErr := time.Parse("2006-01-02T15:04", fields[0])
+	delay, delayErr := strconv.ParseInt(fields[1], 10, 64)
+	if err := errors.Join(dateErr, delayErr); err != nil {
+		panic(err)
+	}
+	return flight{date, delay, fields[3], fields[4]}
 }
 
 // dayOf returns the directory for a row.
