@@ -54,7 +54,10 @@ func TestInternalConsistency(t *testing.T) {
 		CREATE VIEW debits AS SELECT payer account, sum(amount) debit FROM transfers GROUP BY 1;` +
 		sinkOf("total", `SELECT coalesce(sum(coalesce(credit, 0) - coalesce(debit, 0)), 0) balance, coalesce(sum(credit), 0) moved
 			FROM credits FULL JOIN debits USING (account)`)
-	j, r := &judge{world: started(t, script)}, rand.New(rand.NewPCG(1, 0))
+	t.Parallel()
+	j, r := &judge{world: newWorld(t)}, rand.New(rand.NewPCG(1, 0))
+	j.commitIf(*from%2 == 0)
+	j.start(script)
 	for round := range 16 {
 		for range *transfers / 16 {
 			j.add("transfers", fmt.Sprint(r.IntN(10), "|", r.IntN(10), "|1"))

@@ -160,8 +160,8 @@ func (d *drawer) feed(w *world) {
 	}
 }
 
-// TestDrawnQueries compares each checkpoint with PostgreSQL, through kills, rescales, and a deploy that adds queries
-// over stored rows.
+// TestDrawnQueries compares each commit with PostgreSQL, through kills, rescales, and a deploy that adds queries over
+// stored rows.
 func TestDrawnQueries(t *testing.T) {
 	t.Parallel()
 	var compared, withRows atomic.Int64
@@ -175,6 +175,7 @@ func TestDrawnQueries(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j := newJudge(t, drawnSchema)
 			j.cfg.Hosts, j.cfg.Fabric = 1+int(seed%2), fabric.Connect
+			j.commitIf(seed%4 < 2) // with each number of hosts
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), tables: []string{"s1", "s2", "t1", "t2"}}
 			script, queries, since := drawnSchema+sinkOf("used", "SELECT id FROM t1 JOIN t2 USING (id)"), map[string]string{}, map[string]uint64{}
 			draw := func(symbol string, n int, first uint64) (names []string) {

@@ -34,6 +34,7 @@ func TestGuards(t *testing.T) {
 	for i, query := range guardedQueries {
 		script += sinkOf(fmt.Sprint("q", i), query)
 	}
+	j.commitIf(*from%2 == 0)
 	j.start(script)
 	d := &drawer{Rand: rand.New(rand.NewPCG(1, 0))}
 	for round := range 4 {

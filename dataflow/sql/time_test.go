@@ -91,6 +91,7 @@ func TestTime(t *testing.T) {
 	for i, query := range timedQueries {
 		script += fmt.Sprintf("CREATE TABLE q%d WITH (connector = 'mem') AS %s;\n", i, query)
 	}
+	j.commitIf(*from%2 == 1)
 	j.start(script)
 	at := func(second int) string { return time.Unix(int64(second-60), 0).UTC().Format(time.DateTime) }
 	for i := range 160 {

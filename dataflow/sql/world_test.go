@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"iter"
 	"maps"
@@ -57,6 +58,7 @@ type transaction struct {
 	table       string
 	checkpoint  uint64
 	records     []record
+	isInterim   bool // checkpoint is a commit between checkpoints
 	isCommitted bool
 }
 
@@ -65,6 +67,29 @@ func newWorld(t *testing.T) *world {
 	w.cfg = actors.Config{Dir: t.TempDir(), Parallelism: 2, CheckpointInterval: 5 * time.Millisecond}
 	t.Cleanup(w.kill)
 	return w
+}
+
+var allCommit = flag.Bool("commits", false, "let each run with kills and rescales commit between checkpoints")
+
+// commitIf lets the flow commit between checkpoints if that is drawn or the flag is set. The world treats these commits
+// as checkpoints.
+func (w *world) commitIf(isDrawn bool) {
+	if !isDrawn && !*allCommit {
+		return
+	}
+	w.cfg.CommitGap, w.cfg.CheckpointInterval = time.Millisecond, time.Minute
+	w.t.Cleanup(func() {
+		all, interim := w.checkpoints(), 0
+		for _, transactions := range all {
+			if transactions[0].isInterim {
+				interim++
+			}
+		}
+		w.t.Logf("%d of %d commits were between checkpoints", interim, len(all))
+		if interim == 0 {
+			w.t.Error("nothing was committed between checkpoints")
+		}
+	})
 }
 
 func (w *world) update(f func()) {
@@ -347,8 +372,9 @@ type writer struct {
 	records []record
 }
 
-func (s *writer) Delivery() operator.Delivery { return operator.Transactional }
-func (s *writer) Close() error                { return nil }
+func (s *writer) Delivery() operator.Delivery     { return operator.Transactional }
+func (s *writer) CommitCost() operator.CommitCost { return operator.Cheap }
+func (s *writer) Close() error                    { return nil }
 
 func (s *writer) Recover(context.Context, operator.Recovery) error {
 	s.w.update(func() {
@@ -370,11 +396,13 @@ func (s *writer) Write(_ context.Context, b *operator.Records[record]) error {
 	return nil
 }
 
-func (s *writer) Prepare(checkpoint uint64) (operator.Prepared, error) {
+func (s *writer) Prepare(uint64) (operator.Prepared, error) { panic("the writer has PrepareAt") }
+
+func (s *writer) PrepareAt(b operator.Barrier) (operator.Prepared, error) {
 	if s.records == nil {
 		return nil, nil
 	}
-	x := &transaction{table: s.table, checkpoint: checkpoint, records: s.records}
+	x := &transaction{table: s.table, checkpoint: b.Checkpoint, isInterim: b.Interim, records: s.records}
 	s.w.update(func() { x.id, s.w.prepared, s.records = len(s.w.prepared), append(s.w.prepared, x), nil })
 	return x, nil
 }
