@@ -37,6 +37,7 @@ type update = dataflow.Update[int64, int64]
 // A target is a sink that keeps a table, deletes other rows at the end of a fill, and judges each of its commits.
 type target struct {
 	differs, declines atomic.Bool // ask for a fill, and fail a checkpoint
+	hasInterim        atomic.Bool // a writer has passed a commit between checkpoints
 
 	mu sync.Mutex
 	observer
@@ -53,6 +54,7 @@ func (t *target) look() (Rows, error) {
 }
 
 func (*target) Delivery() operator.Delivery                      { return operator.Transactional }
+func (*target) CommitCost() operator.CommitCost                  { return operator.Cheap }
 func (*target) Recover(context.Context, operator.Recovery) error { return nil }
 func (*target) Commit(context.Context, []byte) error             { panic("the sink commits all tokens at once") }
 
@@ -113,7 +115,12 @@ func (w *writer) Write(_ context.Context, b *operator.Records[update]) error {
 	return nil
 }
 
-func (w *writer) Prepare(uint64) (p operator.Prepared, err error) {
+func (*writer) Prepare(uint64) (operator.Prepared, error) { panic("the writer has PrepareAt") }
+
+func (w *writer) PrepareAt(b operator.Barrier) (p operator.Prepared, err error) {
+	if b.Interim {
+		w.target.hasInterim.Store(true)
+	}
 	if len(w.updates) > 0 {
 		p, w.updates = &writer{w.target, w.updates}, nil
 	}

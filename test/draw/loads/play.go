@@ -61,28 +61,36 @@ type run struct {
 	requests sync.WaitGroup
 }
 
-// Play plays the run of a seed in virtual time. It returns the events that have come while results were held back, and
-// the first fault. It sets the thresholds of the process, so the test must not be parallel.
-func Play(t *testing.T, seed uint64, q Query) (whileHeld []string, err error) {
+// Coverage says what a run has met.
+type Coverage struct {
+	WhileHeld  []string // the events that have come while results were held back
+	HasCommits bool     // between checkpoints
+}
+
+// Play plays the run of a seed in virtual time, and returns the first fault. It sets the thresholds of the process, so
+// the test must not be parallel.
+func Play(t *testing.T, seed uint64, q Query) (c Coverage, err error) {
 	restore, err := threshold.Set(threshold.Draw(rand.New(rand.NewPCG(seed, 6))))
 	if err != nil {
-		return nil, err
+		return c, err
 	}
 	defer restore()
 	virtual.Test(t, func(t *testing.T) {
 		r := &run{Query: q, r: rand.New(rand.NewPCG(seed, 5))}
 		r.drawSource()
 		r.drawConfig(t.TempDir())
+		r.drawCommits(rand.New(rand.NewPCG(seed, 7)))
 		if err = r.start(); err != nil {
 			return
 		}
-		if whileHeld, err = r.play(); err != nil {
+		if c.WhileHeld, err = r.play(); err != nil {
 			err = fmt.Errorf("%w; after %q", err, r.events)
 		}
 		r.job.Cancel()
 		<-r.done
+		c.HasCommits = r.target.hasInterim.Load()
 	})
-	return whileHeld, err
+	return c, err
 }
 
 func (r *run) drawSource() {
@@ -117,6 +125,17 @@ func (r *run) drawConfig(dir string) {
 	case 3:
 		policy := func() governor.BatchPolicy { return governor.FixedBatch(3) }
 		r.cfg.MicroBatch = &actors.MicroBatch{Interval: interval / 4, Every: 4, Policy: policy}
+	}
+}
+
+// drawCommits lets half of the runs commit between checkpoints. It has its own numbers, so that a seed has the same
+// events with and without commits.
+func (r *run) drawCommits(own *rand.Rand) {
+	if gap := interval / 4 >> own.IntN(4); own.IntN(2) == 0 || *allCommit {
+		r.cfg.CommitGap = gap
+	}
+	if *allCommit {
+		r.cfg.MicroBatch = nil // they rule out commits
 	}
 }
 

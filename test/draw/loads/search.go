@@ -7,17 +7,24 @@ import (
 	"testing"
 )
 
-var seeds = flag.Int("loads", 0, "play this many runs with loads in place of the usual number")
+var (
+	seeds     = flag.Int("loads", 0, "play this many runs with loads in place of the usual number")
+	allCommit = flag.Bool("loads.commits", false, "let each run with loads commit between checkpoints")
+)
 
 // Search plays the first n seeds, each with one of the queries. With ten or more, each event must have come while
-// results were held back.
+// results were held back, and some run must have committed between checkpoints.
 func Search(t *testing.T, n int, queries []Query) {
 	if *seeds > 0 {
 		n = *seeds
 	}
 	var hits []string
-	played := 0
+	played, withCommits := 0, 0
 	t.Cleanup(func() {
+		t.Logf("%d of %d runs have committed between checkpoints", withCommits, played)
+		if played >= 10 && !t.Failed() && withCommits == 0 {
+			t.Error("no run has committed between checkpoints")
+		}
 		for _, event := range Events {
 			if played >= 10 && !t.Failed() && !slices.Contains(hits, event) {
 				t.Errorf("no run had the event %q while results were held back", event)
@@ -26,11 +33,14 @@ func Search(t *testing.T, n int, queries []Query) {
 	})
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			whileHeld, err := Play(t, uint64(seed), queries[seed%len(queries)])
+			c, err := Play(t, uint64(seed), queries[seed%len(queries)])
 			if err != nil {
 				t.Error(err)
 			}
-			hits, played = append(hits, whileHeld...), played+1
+			hits, played = append(hits, c.WhileHeld...), played+1
+			if c.HasCommits {
+				withCommits++
+			}
 		})
 	}
 }
