@@ -27,8 +27,9 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 12, "the most faults that TestKills causes; at most 6 without -long")
-	seed  = flag.Uint64("seed", 1, "seed of TestKills")
+	kills     = flag.Int("kills", 12, "the most faults that TestKills causes; at most 6 without -long")
+	seed      = flag.Uint64("seed", 1, "seed of TestKills")
+	allCommit = flag.Bool("commits", false, "let each process of TestKills commit between checkpoints")
 )
 
 // A child is a flow in a separate process. It counts the records of each key and writes each count.
@@ -40,6 +41,7 @@ type child struct {
 	Pace        time.Duration // for 100 records of a partition
 	Timeout     time.Duration
 	AtLeastOnce bool
+	Commits     bool // between checkpoints
 	Death       process.Death
 	Pause       string // the fault point at which the process stops itself, the second time
 }
@@ -59,7 +61,7 @@ func (c child) run() error {
 		guarantee = dataflow.AtLeastOnce
 	}
 	flow := dataflow.Define("count", guarantee, func(g *dataflow.Graph, _ struct{}) {
-		records := dataflow.Filter(Read(g, "in", c.Cluster.Topic(c.In), UntilEnd[Record]()), "pace", pace(c.Pace))
+		records := c.read(g)
 		byKey := dataflow.KeyBy(records, "by-key", keyOf)
 		counts := dataflow.Rolling(byKey, "count", agg.Count[Record]())
 		options := []WriteOption{Timeout(c.Timeout), Heal(16 << 20)}
@@ -75,14 +77,52 @@ func (c child) run() error {
 	if err != nil {
 		return err
 	}
-	j, err := actors.New(g, actors.Config{
+	cfg := actors.Config{
 		Dir: c.State, Parallelism: c.Parallelism, CheckpointInterval: 100 * time.Millisecond, Faults: c.faults(),
 		Restart: actors.RestartPolicy{Attempts: -1, UserAttempts: -1},
-	})
+	}
+	var j *actors.Job
+	if c.Commits {
+		cfg.CheckpointInterval, cfg.CommitGap = time.Second, 5*time.Millisecond
+		cfg.Faults = onceLogging(cfg.Faults, func() bool {
+			s := j.Stats() // the barrier of each checkpoint but the first may count as a commit, too
+			return s.Commits.Completed > int64(s.Checkpoints.Completed)
+		})
+	}
+	j, err = actors.New(g, cfg)
 	if err != nil {
 		return err
 	}
 	return errors.Join(j.Run(context.Background()), j.Close())
+}
+
+// read adds the source. A backlog gets no commits between checkpoints, so for those it is the reader that waits.
+func (c child) read(g *dataflow.Graph) dataflow.Stream[Record] {
+	wait := pace(c.Pace)
+	records := ReadFunc(g, "in", c.Cluster.Topic(c.In), func(r Record, to *Record) error {
+		if c.Commits {
+			wait(r)
+		}
+		return asIs(r, to)
+	}, UntilEnd[Record]())
+	return dataflow.Filter(records, "pace", func(r Record) bool { return c.Commits || wait(r) })
+}
+
+// logging is printed by a child that has committed between checkpoints.
+const logging = "committed through the log"
+
+// onceLogging puts off the faults of a running flow until it uses its log. Otherwise most would meet the checkpoint
+// with which the log begins.
+func onceLogging(fault func(point string), hasLogged func() bool) func(point string) {
+	var isLogging atomic.Bool
+	return func(point string) {
+		if point == env.BeforePersist && hasLogged() && !isLogging.Swap(true) {
+			fmt.Fprintln(os.Stderr, logging)
+		}
+		if isLogging.Load() || slices.Contains(starting, point) {
+			fault(point)
+		}
+	}
 }
 
 // faults ends or stops the process at a point.
@@ -118,6 +158,7 @@ type siege struct {
 	child  child
 	most   int
 	faults map[string]int
+	logged int // processes that have committed through the log
 }
 
 // settling are the points between a durable checkpoint and the end of its commit.
@@ -140,6 +181,7 @@ func (s *siege) caused() (n int) {
 
 // run starts the flow with the next fault, and reports whether it has read its topic to the end.
 func (s *siege) run(n int) (done bool) {
+	s.child.Commits = *allCommit || n%2 == 0
 	run := s.child
 	run.Parallelism = []int{1, 3, 2}[n%3]
 	if s.caused() >= s.most {
@@ -168,6 +210,9 @@ func (s *siege) end(p *process.Process, kind string) (done bool) {
 	p.Wait(s.t, &failure)
 	if failure != "" {
 		s.t.Fatalf("after %v, %s: %s", s.faults, kind, failure)
+	}
+	if strings.Contains(p.Said(), logging) {
+		s.logged++
 	}
 	if p.Killed {
 		s.faults[kind]++
@@ -272,7 +317,8 @@ func state(pid int) byte {
 
 // TestKills kills a flow around its commits, and starts it again with another parallelism, until it
 // has read its topic. Processes are also stopped and continued later, and transactions time out.
-// Each count must be in the output once, and the counts of a key in order.
+// Each count must be in the output once, and the counts of a key in order. Every other start commits between
+// checkpoints.
 func TestKills(t *testing.T) {
 	t.Parallel()
 	const keys, each = 200, 500
@@ -292,6 +338,10 @@ func TestKills(t *testing.T) {
 	}
 	for what, times := range s.faults {
 		t.Logf("%3d × %s", times, what)
+	}
+	t.Logf("%d processes have committed through the log", s.logged)
+	if s.logged == 0 {
+		t.Error("no process has committed through the log")
 	}
 	s.expire()
 	checkCounts(t, c, out, keys, each)
