@@ -29,6 +29,7 @@ func TestMain(m *testing.M) { os.Exit(process.Main(m, runChild)) }
 type spec struct {
 	URL, Dir string
 	IsSlow   bool // so that kills meet the snapshot
+	Commits  bool // between checkpoints
 	Last     int  // if not 0, the child copies only this row of the table large
 }
 
@@ -100,6 +101,9 @@ func runChild(s spec) (r report, ok bool) {
 	if s.Last == 0 {
 		build, cfg.Hosts, cfg.Fabric = copyBench, 2, fabric.Connect
 	}
+	if s.Commits {
+		cfg.CheckpointInterval, cfg.CommitGap = 500*time.Millisecond, 10*time.Millisecond
+	}
 	g, err := dataflow.Define("copy", dataflow.ExactlyOnce, build).Build(&s)
 	if err != nil {
 		return report{Err: err.Error()}, false
@@ -113,6 +117,9 @@ func runChild(s spec) (r report, ok bool) {
 			fmt.Fprintln(os.Stderr, "moved:", move(ctx, j))
 		}
 	}()
+	if s.Commits {
+		go reportLogging(j)
+	}
 
 	if err := errors.Join(j.Run(ctx), j.Close()); err != nil {
 		fmt.Fprintln(os.Stderr, "ended:", err)
@@ -123,6 +130,19 @@ func runChild(s spec) (r report, ok bool) {
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")
 	fmt.Sscan(peak, &r.Resident)
 	return report{Restarts: stats.Restarts(), Resident: r.Resident << 10, Bound: j.Bound().Total}, true
+}
+
+// logging is printed by a child that has committed between checkpoints.
+const logging = "committed between checkpoints"
+
+func reportLogging(j *actors.Job) {
+	for range time.Tick(20 * time.Millisecond) {
+		// The barrier of each checkpoint but the first may count as a commit, too.
+		if s := j.Stats(); s.Commits.Completed > int64(s.Checkpoints.Completed) {
+			fmt.Fprintln(os.Stderr, logging)
+			return
+		}
+	}
 }
 
 // move puts the source on the other host, and changes the number of tasks.

@@ -28,8 +28,9 @@ import (
 )
 
 var (
-	faults = flag.Int("faults", 0, "random faults of TestPgbench, besides one of each kind")
-	seed   = flag.Uint64("seed", 1, "seed of the faults")
+	faults    = flag.Int("faults", 0, "random faults of TestPgbench, besides one of each kind")
+	seed      = flag.Uint64("seed", 1, "seed of the faults")
+	allCommit = flag.Bool("commits", false, "let each process of TestPgbench commit between checkpoints")
 )
 
 // tables has the columns that the copy has of each table of pgbench, the key first.
@@ -49,7 +50,8 @@ type bench struct {
 }
 
 // TestPgbench copies the tables of pgbench through faults. Each transaction adds one amount to an account, a teller, a
-// branch and the history, so the four sums agree in every state of the copy that is a state of the source.
+// branch and the history, so the four sums agree in every state of the copy that is a state of the source. Every
+// other process commits between checkpoints.
 func TestPgbench(t *testing.T) {
 	long.Only(t)
 	t.Parallel()
@@ -134,7 +136,10 @@ func (b *bench) number(query string) int {
 	return n
 }
 
-func (b *bench) start() { b.child = process.Start(b.t, b.spec, 24*time.Hour) }
+func (b *bench) start() {
+	b.spec.Commits = *allCommit || b.child != nil && !b.spec.Commits
+	b.child = process.Start(b.t, b.spec, 24*time.Hour)
+}
 
 func (b *bench) await(what string, holds func() bool) {
 	b.t.Helper()
@@ -155,10 +160,14 @@ func (b *bench) awaitCopy(payments int) {
 	b.await("the copy", func() bool { return b.number("SELECT count(*) FROM copy.history") >= payments })
 }
 
-// awaitProgress waits until the copy has a transaction that begins after the call.
+// awaitProgress waits until the copy has a transaction that begins after the call, and until a process
+// that may commit between checkpoints has done so.
 func (b *bench) awaitProgress() {
 	b.t.Helper()
 	b.awaitCopy(b.number("SELECT count(*) FROM pgbench_history") + clients + 1)
+	if b.spec.Commits {
+		b.await("a commit between checkpoints", func() bool { return strings.Contains(b.child.Said(), logging) })
+	}
 }
 
 // repeat calls f again and again until stop is called.

@@ -28,8 +28,9 @@ import (
 )
 
 var (
-	faults = flag.Int("faults", 8, "number of faults in TestTransfers")
-	outage = flag.Duration("outage", 0, "least time for which the server is away in TestServerAway")
+	faults    = flag.Int("faults", 8, "number of faults in TestTransfers")
+	outage    = flag.Duration("outage", 0, "least time for which the server is away in TestServerAway")
+	allCommit = flag.Bool("commits", false, "let each job of TestTransfers commit between checkpoints")
 )
 
 // A relay passes connections to a server, and interferes with the first COMMIT.
@@ -269,7 +270,7 @@ func TestSpill(t *testing.T) {
 }
 
 // TestTransfers writes payments and the balances that they add up to, through failures, lost sessions and changes of
-// the parallelism. The two tables must agree in every read.
+// the parallelism. The two tables must agree in every read. Every other job commits between checkpoints.
 func TestTransfers(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, `CREATE TABLE payments (id bigint, account bigint, cents bigint);
@@ -278,7 +279,7 @@ func TestTransfers(t *testing.T) {
 	var fails, cancels atomic.Bool
 	var j atomic.Pointer[job]
 	cfg := actors.Config{
-		Dir: t.TempDir(), Hosts: 2, Parallelism: 2, CheckpointInterval: 30 * time.Millisecond,
+		Dir: t.TempDir(), Hosts: 2, Parallelism: 2,
 		Faults: func(point string) {
 			if (point == env.BeforeCommit || point == env.AfterCommit) && rand.N(3) == 0 && cancels.Swap(false) {
 				go j.Load().Cancel()
@@ -301,14 +302,23 @@ func TestTransfers(t *testing.T) {
 	const sums = "SELECT account, sum(cents) FROM payments GROUP BY account"
 	const differences = "(" + sums + " EXCEPT TABLE balances) UNION ALL (TABLE balances EXCEPT " + sums + ")"
 	commits := func() {
-		before := db.Value("SELECT count(*) FROM payments")
+		before, logged := db.Value("SELECT count(*) FROM payments"), j.Load().Stats().Commits.Completed
 		j.Load().await("a commit", func() bool {
 			wantRows(t, db, differences)
-			return db.Value("SELECT count(*) FROM payments") != before
+			return db.Value("SELECT count(*) FROM payments") != before &&
+				(cfg.CommitGap == 0 || j.Load().Stats().Commits.Completed > logged)
 		})
 	}
+	startNext := func() {
+		if *allCommit || cfg.CommitGap == 0 {
+			cfg.CheckpointInterval, cfg.CommitGap = 300*time.Millisecond, 5*time.Millisecond
+		} else {
+			cfg.CheckpointInterval, cfg.CommitGap = 30*time.Millisecond, 0
+		}
+		j.Store(start(t, cfg, build))
+	}
 
-	j.Store(start(t, cfg, build))
+	startNext()
 	for i := range *faults {
 		commits()
 		switch i % 4 {
@@ -324,7 +334,7 @@ func TestTransfers(t *testing.T) {
 		case 3:
 			cancels.Store(true)
 			j.Load().wait()
-			j.Store(start(t, cfg, build))
+			startNext()
 		}
 	}
 	commits()
