@@ -36,6 +36,7 @@ var clusters = []struct {
 	{"cluster-stop", "kinds", cluster{flows, "cluster", 7801, 3, false}, false},
 	{"cluster-kill", "joins", cluster{flows, "cluster", 7801, 3, false}, false},
 	{"excerpts-kill", "kinds", cluster{flows, "cluster", 7801, 5, false}, false},
+	{"logs-kill", "logged", loggedCluster, true},
 }
 
 // TestClusters starts the nodes of clusters that an earlier release has left behind with a job in

@@ -40,7 +40,7 @@ func built(t *testing.T) {
 		}
 		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-s",
 			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./rolled", "./suite",
-			"./api/...")
+			"./logged", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}
@@ -81,6 +81,7 @@ func flows(args ...string) program   { return inPlace("flows", args) }
 func second(args ...string) program  { return inPlace("second", args) }
 func third(args ...string) program   { return inPlace("third", args) }
 func rolled(args ...string) program  { return inPlace("rolled", args) }
+func logged(args ...string) program  { return inPlace("logged", args) }
 func fifth(args ...string) program   { return inPlace("fifth", args) }
 func changes(args ...string) program { return inPlace("changes", args) }
 func suite(args ...string) program   { return inPlace("suite", args) }

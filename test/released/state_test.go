@@ -19,7 +19,7 @@ import (
 
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
 var bounded = []string{
-	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills", "rolled",
+	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills", "rolled", "logged",
 }
 
 // hurry is the file that lets the flow tuned read its input at full speed.
@@ -31,6 +31,8 @@ func parameters(name string) []string {
 	switch name {
 	case "files", "own", "follow":
 		return []string{"-in", filepath.Join(dir, "in"), "-out", filepath.Join(dir, "out") + "/"}
+	case "logged":
+		return []string{"-committed", committedFile, "-out", filepath.Join(dir, "out", "o")}
 	case "tuned":
 		return []string{"-hurry", hurry, "-out", filepath.Join(dir, "out", "o")}
 	}
@@ -50,6 +52,8 @@ func programOf(name string) func(args ...string) program {
 		return changes
 	case "rolled":
 		return rolled
+	case "logged":
+		return logged
 	}
 	return flows
 }

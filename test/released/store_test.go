@@ -110,6 +110,10 @@ func storeExpected(t *testing.T, name string) {
 func storeState(t *testing.T, name, how string) {
 	t.Helper()
 	prepare(t, name)
+	if name == "logged" {
+		storeLogged(t, how)
+		return
+	}
 	if name == "follow" { // it writes the lines that it reads, and a count for each word
 		if err := os.MkdirAll(filepath.Join(place, "follow", "in"), 0o777); err != nil {
 			t.Fatal(err)
@@ -167,6 +171,11 @@ func storeCluster(t *testing.T, c cluster, job string, signal syscall.Signal) {
 	prepare(t, job)
 	nodes := c.start(t)
 	nodes[0].await(t, "the cluster is ready", func() bool { return succeeds(c.address(0), "/readyz") })
+	if job == "logged" {
+		c.submit(job, append([]string{"-parallelism", "3"}, loggedFlags...)...).run(t)
+		killWithLogs(t, nodes, c.address(0), filepath.Join(place, c.dir))
+		return
+	}
 	c.submit(job, append([]string{"-interval", "300ms", "-parallelism", fmt.Sprint(max(3, c.size))}, pace[job]...)...).run(t)
 	nodes[0].awaitCheckpoints(t, 8, c.dir)
 	signalAll(t, nodes, signal)
