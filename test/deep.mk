@@ -15,12 +15,13 @@ SLOW := $(TEST) -timeout 1h
 
 # BUILDS_RELEASES are the packages whose tests with the tag servers run here and not in the gate.
 BUILDS_RELEASES := ./test/released ./test/system/install
-UPGRADES = $(call tests,Upgrade HistoryIsIgnored)
+UPGRADES = $(call tests,Upgrade UpgradeAndBack HistoryIsIgnored)
 
 PARTS += upgrade
-about.upgrade := Upgrade clusters of earlier releases node by node, and roll a process back
+about.upgrade := Upgrade clusters of earlier releases node by node, and roll them and a process back
 paths.upgrade := go.mod proto actors/message actors/snapshot actors/wire cluster/link cluster/node cluster/replica \
 	cluster/internal/control cluster/internal/history cluster/internal/member cluster/internal/stores \
+	actors/internal/commitlog actors/internal/commits \
 	dataflow/codec dataflow/internal/stored dataflow/state test/released
 deep/upgrade:
 	$(PART) 'go test -tags servers $(SLOW) -run $(UPGRADES) ./test/released'

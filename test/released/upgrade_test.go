@@ -59,10 +59,7 @@ func testUpgrade(t *testing.T, release version, port int) {
 
 	poll(t, "the output is complete", func() bool { return len(u.output()) >= len(u.want) })
 	u.ask(0, "stop", "running").run(t)
-	slices.Sort(u.want)
-	if got := u.output(); !slices.Equal(got, u.want) {
-		t.Errorf("the %d lines of output are not the %d that the input gives", len(got), len(u.want))
-	}
+	u.checkOutput()
 	if got := u.savepoints(0); len(got) != 1 || got["third"] == "" {
 		t.Errorf("the stopped job has the savepoints %v, want the third", got)
 	}
@@ -71,16 +68,22 @@ func testUpgrade(t *testing.T, release version, port int) {
 // count builds testdata/count in a directory, and returns its path.
 func (v version) count(t *testing.T, dir string) string {
 	t.Helper()
+	return v.build(t, dir, "count")
+}
+
+// build builds a program of testdata in a directory, and returns its path.
+func (v version) build(t *testing.T, dir, name string) string {
+	t.Helper()
 	module := filepath.Join(dir, "module"+string(v))
-	if err := newModule(module, "count", v.source(t)); err != nil {
+	if err := newModule(module, name, v.source(t)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := output(module, "go", "build", "-mod=mod", "-buildvcs=false", testprogram.Tags(), "-ldflags=-w",
-		"-o", "count")
+		"-o", name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return filepath.Join(module, "count")
+	return filepath.Join(module, name)
 }
 
 // An upgrade is a cluster of three servers, and the input of its jobs.
@@ -89,6 +92,7 @@ type upgrade struct {
 	dir   string
 	port  int // of the first node
 	nodes [3]*process
+	watch func() // if set, it is called with each feed
 
 	counts map[string]int // of each line of the input
 	want   []string       // the output of the input so far
@@ -135,14 +139,20 @@ func (u *upgrade) awaitState(path string, i int, words string) {
 	}
 }
 
+// inputKeys is the number of different lines in the input.
+const inputKeys = 101
+
 // feed appends lines to the input.
 func (u *upgrade) feed() {
+	if u.watch != nil {
+		u.watch()
+	}
 	dir := filepath.Join(u.dir, "in")
 	err := os.MkdirAll(dir, 0o777)
 	for i := 0; i < 3 && err == nil; i++ {
 		var f *os.File
 		if f, err = os.OpenFile(fmt.Sprint(dir, "/", i), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o666); err == nil {
-			key := fmt.Sprint("k", len(u.want)%101)
+			key := fmt.Sprint("k", len(u.want)%inputKeys)
 			u.counts[key]++
 			u.want = append(u.want, fmt.Sprint(key, " ", u.counts[key]))
 			_, err = fmt.Fprintln(f, key)
@@ -176,6 +186,14 @@ func (u *upgrade) awaitReady() {
 // replace stops a node, starts it with another program, and waits until the cluster is ready.
 func (u *upgrade) replace(i int, path string) {
 	u.t.Helper()
+	u.stop(i)
+	u.start(i, path)
+	u.awaitReady()
+}
+
+// stop ends a node, which must hand over its work.
+func (u *upgrade) stop(i int) {
+	u.t.Helper()
 	old := u.nodes[i]
 	if err := old.Process.Signal(syscall.SIGTERM); err != nil {
 		u.t.Fatal(err)
@@ -192,8 +210,6 @@ func (u *upgrade) replace(i int, path string) {
 	if log := old.succeed(u.t); strings.Contains(log, "could not hand over") {
 		u.t.Errorf("node %d has stopped with work", i)
 	}
-	u.start(i, path)
-	u.awaitReady()
 }
 
 // savepoints returns the numbers of the stopped job's savepoints as a node lists them, by their labels.
@@ -223,6 +239,14 @@ func (u *upgrade) deleteSavepoint(at int, label string) {
 		if got := u.savepoints(i); got[label] != "" || got["third"] == "" {
 			u.t.Errorf("node %d lists %v after the deletion of %s", i, got, label)
 		}
+	}
+}
+
+// checkOutput compares the output of the running job, which has been stopped, with what its input gives.
+func (u *upgrade) checkOutput() {
+	u.t.Helper()
+	if got := u.output(); !slices.Equal(got, slices.Sorted(slices.Values(u.want))) {
+		u.t.Errorf("the %d lines of output are not the %d that the input gives", len(got), len(u.want))
 	}
 }
 
