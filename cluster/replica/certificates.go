@@ -84,8 +84,9 @@ func certifiedLengths(certificates []byte, intact func(header) bool) map[string]
 		case opRename:
 			lengths[h.path] = h.offset
 		case opWrite:
-			isPart := strings.HasSuffix(h.path, volume.PartSuffix) // repair removes these files
-			if i > lastDurable && !isPart && (h.offset != lengths[h.path] || !intact(h)) {
+			// Repair removes parts. No opDurable follows the writes of a commit log, which may be gone by now.
+			isCompared := i > lastDurable && grows(h.path) && !strings.HasSuffix(h.path, volume.PartSuffix)
+			if isCompared && (h.offset != lengths[h.path] || !intact(h)) {
 				tornPoint.Hit()
 				return lengths
 			}
@@ -129,8 +130,9 @@ func repair(dir string) error {
 	})
 }
 
-// grows reports whether bytes may be appended to a file. Only files in volumes grow, and volumes are subdirectories of
-// the state directory. The files in the state directory itself are replaced as a whole.
+// grows reports whether a file is appended to under certificates. Only files in volumes are, and volumes are
+// subdirectories of the state directory. The files in the state directory itself are replaced as a whole, except for
+// commit logs, whose readers find a torn end by themselves.
 func grows(name string) bool { return strings.Contains(name, "/") }
 
 // eachFile calls f with the name and length of every file in a replica.

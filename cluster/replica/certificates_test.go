@@ -59,6 +59,12 @@ func TestTorn(t *testing.T) {
 			old.block(4, block('A', 4))
 			c.data, c.certificates = old.data, append(c.certificates, old.certificates...)
 		}, 4},
+		{"a commit log that has been removed", func(c *tornReplica) {
+			h := header{op: opWrite, epoch: c.epoch, path: "log-00000001", offset: 40, length: 100}
+			c.certificates = h.appendTo(c.certificates, c.chain)
+			c.chain = h.chain
+			c.block(4, block('a', 4))
+		}, 5},
 		{"a lower epoch", func(c *tornReplica) {
 			c.epoch--
 			c.block(4, block('A', 4))
