@@ -59,7 +59,8 @@ func cause(err error) error {
 
 // askManifest returns the manifest of a checkpoint that a node has, which may be an excerpt.
 func (m *Manager) askManifest(ctx context.Context, node, job string, id uint64) (*snapshot.Manifest, error) {
-	a, err := call(ctx, m, node, api.GetManifest, &storesv1.GetManifestRequest{Job: job, Checkpoint: id})
+	q := &storesv1.GetManifestRequest{Job: job, Checkpoint: id, ReadsLogs: true}
+	a, err := call(ctx, m, node, api.GetManifest, q)
 	if err != nil {
 		return nil, err
 	}

@@ -3,12 +3,15 @@ package stores
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"connectrpc.com/connect"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	storesv1 "github.com/flyball-stream/flyball/proto/stores/v1"
 )
 
@@ -51,4 +54,14 @@ func (m *Manager) openLog(q *storesv1.ReadSegmentsRequest, except string) (next 
 		b, found = found, nil
 		return b, nil
 	}, nil
+}
+
+// checkWithoutLog returns an error if a release without commit logs must not resume from a checkpoint. It cannot open a
+// directory with a log, but a flow without state needs only the manifest.
+func checkWithoutLog(j *controlv1.Job, m *snapshot.Manifest) error {
+	if m.Log == nil || m.ID < control.LatestCheckpoint(j).GetId() {
+		return nil
+	}
+	return fmt.Errorf("commits follow checkpoint %d, and the release of the asking node cannot read their log; run the "+
+		"job on nodes with the newer release, and stop it cleanly", m.ID)
 }

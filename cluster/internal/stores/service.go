@@ -77,6 +77,9 @@ func (s service) GetManifest(_ context.Context, q *storesv1.GetManifestRequest) 
 	a := &storesv1.GetManifestResponse{}
 	return a, s.withJob(q.Job, func(j *controlv1.Job) error {
 		manifest, err := s.m.findManifest(j, q.Checkpoint)
+		if err == nil && !q.ReadsLogs {
+			err = checkWithoutLog(j, manifest)
+		}
 		if err == nil {
 			a.Manifest, err = manifest.MarshalBinary()
 		}

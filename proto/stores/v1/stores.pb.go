@@ -332,9 +332,11 @@ func (x *Checkpoint) GetFinal() bool {
 }
 
 type GetManifestRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Checkpoint    uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Job        string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Checkpoint uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	// The caller knows commit logs. Others do not get the latest checkpoint if commits may follow it.
+	ReadsLogs     bool `protobuf:"varint,3,opt,name=reads_logs,json=readsLogs,proto3" json:"reads_logs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -381,6 +383,13 @@ func (x *GetManifestRequest) GetCheckpoint() uint64 {
 		return x.Checkpoint
 	}
 	return 0
+}
+
+func (x *GetManifestRequest) GetReadsLogs() bool {
+	if x != nil {
+		return x.ReadsLogs
+	}
+	return false
 }
 
 type GetManifestResponse struct {
@@ -704,12 +713,14 @@ const file_stores_v1_stores_proto_rawDesc = "" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12\x1c\n" +
 	"\tsavepoint\x18\x05 \x01(\bR\tsavepoint\x12\x14\n" +
 	"\x05label\x18\x06 \x01(\tR\x05label\x12\x14\n" +
-	"\x05final\x18\a \x01(\bR\x05final\"F\n" +
+	"\x05final\x18\a \x01(\bR\x05final\"e\n" +
 	"\x12GetManifestRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x02 \x01(\x04R\n" +
-	"checkpoint\"1\n" +
+	"checkpoint\x12\x1d\n" +
+	"\n" +
+	"reads_logs\x18\x03 \x01(\bR\treadsLogs\"1\n" +
 	"\x13GetManifestResponse\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\"K\n" +
 	"\x17DeleteCheckpointRequest\x12\x10\n" +
