@@ -54,7 +54,8 @@ type Listener struct {
 	MaxBody    int64         `help:"most bytes of a body; 0 = 1 MiB"`
 	MaxPending int64         `help:"most bytes of unanswered requests; 0 = 32 MiB"`
 	Timeout    time.Duration `help:"time to send a body, and again to wait for its checkpoint; 0 = 30s"`
-	Gather     time.Duration `help:"least time between the checkpoints that requests cause; 0 = 100ms"`
+	// By default, Gather is shorter if the flow commits more often anyway.
+	Gather time.Duration `help:"least time between the checkpoints that requests cause; 0 = 100ms"`
 
 	// AllowGaps lets the flow resume from an older checkpoint than its latest. The webhooks since then are lost.
 	AllowGaps bool `help:"resume from an older checkpoint, although that loses webhooks"`

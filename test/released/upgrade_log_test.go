@@ -18,8 +18,8 @@ import (
 const (
 	// beforeLogs is the last release without commit logs.
 	beforeLogs version = "85edd910"
-	// refusal is what it says of a directory with one.
-	refusal = "state of another format"
+	// formatRefusal is what it says of a directory with one.
+	formatRefusal = "state of another format"
 )
 
 // TestUpgradeAndBack upgrades a flow that commits between checkpoints from a release that cannot, and goes back to
@@ -68,7 +68,7 @@ func processAndBack(u *upgrade, before, after string, isKilled bool) {
 		requireCommits(t, state)
 		unsealed := filepath.Dir(glob(t, filepath.Join(state, "volume-*", "writing"))[0])
 		want := digests(t, u.dir)
-		if p := start(before, "200ms"); p.code(t) == 0 || !strings.Contains(p.said(), refusal) {
+		if p := start(before, "200ms"); p.code(t) == 0 || !strings.Contains(p.said(), formatRefusal) {
 			t.Fatalf("the release has not refused the log:\n%s", p.said())
 		}
 		got := digests(t, u.dir)
