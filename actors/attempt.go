@@ -137,7 +137,9 @@ func (a *attempt) deploy(stop context.Context) (start message.Start, next uint64
 		}
 	})
 
-	answers, err := a.job.host.AskEach(ctx, a.order.Hosts, func(name string) any { return restore.OrderFor(name, a.order, a.plan) })
+	answers, err := a.job.host.AskEach(ctx, a.order.Hosts, func(name string) any {
+		return restore.OrderFor(name, a.order, a.plan)
+	})
 	if err != nil {
 		return start, 0, err
 	}

@@ -109,8 +109,11 @@ type logRecovery struct {
 func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot.Manifest, error) {
 	j := r.job
 	base, err := j.findRestorable(ctx, from)
-	if err != nil || from != 0 || !hasSharedLog(base) || j.cfg.Epoch == nil && base.ID < newestOf(numbersOf(j.host.Store)) {
+	if err != nil || from != 0 || !hasSharedLog(base) {
 		return base, err
+	}
+	if j.cfg.Epoch == nil && base.ID < newestOf(numbersOf(j.host.Store)) { // a damaged checkpoint has cut its log
+		return base, nil
 	}
 	recovery := commits.Recovery{
 		Ask: j.host.AskEach, Hosts: j.Hosts(), Generation: r.generation, Base: base, Replicated: map[string]string{},
@@ -180,7 +183,7 @@ func (r logRecovery) end(ctx context.Context) error {
 	return r.save(ctx, m)
 }
 
-// hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store does not fold by itself.
+// hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store cannot fold alone.
 func hasSharedLog(m *snapshot.Manifest) bool { return m != nil && m.Log != nil && !m.Log.IsLocal }
 
 // skipsLog reports whether a run that resumes from a checkpoint, which may be nil, goes without the commits after it.

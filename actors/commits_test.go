@@ -135,7 +135,9 @@ func TestCommitsPassSlowCheckpoint(t *testing.T) {
 	for _, hosts := range []int{1, 3} {
 		virtual.Test(t, func(t *testing.T) {
 			out, began := newFreshLedger(), time.Now()
-			cfg := Config{Dir: t.TempDir(), CommitGap: freshGap, CheckpointInterval: time.Second, Hosts: hosts, Parallelism: 3}
+			cfg := Config{
+				Dir: t.TempDir(), CommitGap: freshGap, CheckpointInterval: time.Second, Hosts: hosts, Parallelism: 3,
+			}
 			cfg.Faults = func(point string) {
 				if point == env.BeforeFlush && time.Since(began) > time.Second {
 					time.Sleep(900 * time.Millisecond)

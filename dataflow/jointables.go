@@ -58,7 +58,7 @@ func (t Table[K, V]) byKey(name string) port {
 //
 // A change of a right row updates all rows that refer to it. A row whose foreign key
 // changes is not deleted in between. If it changes again at once, the results for its
-// foreign keys may come in any order; at each commit the row is that of the latest one.
+// foreign keys may come in any order; at each commit the row matches the latest one.
 // Updates are taken as they arrive, or with [InOrder] in the order of event time.
 //
 // JoinBy keeps both tables and the result as state. It adds five steps: name/left and

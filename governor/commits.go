@@ -33,7 +33,7 @@ func (g Goals) BeforeCommit() Goals {
 	return g
 }
 
-// A CommitLimit says what sets the time between commits.
+// A CommitLimit is the reason for the time between commits.
 type CommitLimit string
 
 // The limits.

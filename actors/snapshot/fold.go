@@ -139,7 +139,9 @@ func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_
 	w := s.newStager(g)
 	for _, o := range owners {
 		for b := range replays[o].Blocks() {
-			segment := Segment{Step: o.step, State: o.state, KeyGroup: uint16(b.Group), Kind: Delta, Entries: uint32(b.Entries)}
+			segment := Segment{
+				Step: o.step, State: o.state, KeyGroup: uint16(b.Group), Kind: Delta, Entries: uint32(b.Entries),
+			}
 			ref, err := w.put(segment, upto, b.Data)
 			if err != nil {
 				return fold, err
@@ -158,7 +160,8 @@ func (m *Manifest) Folded(g Generation, f Fold, upto uint64) (*Manifest, error) 
 	next.Generation, next.Kind, next.Label = g, Checkpoint, ""
 	if c := f.Commit; f.ID != 0 {
 		if len(c.Tasks) != len(m.Tasks) {
-			return nil, fmt.Errorf("commit %d has %d tasks, and checkpoint %d has %d", f.ID, len(c.Tasks), m.ID, len(m.Tasks))
+			return nil, fmt.Errorf("commit %d has %d tasks, and checkpoint %d has %d",
+				f.ID, len(c.Tasks), m.ID, len(m.Tasks))
 		}
 		next.ID, next.Created, next.Tasks = f.ID, c.Created, slices.Clone(c.Tasks)
 		next.Steps, next.PreviousOutputs = c.Steps, c.PreviousOutputs
@@ -185,7 +188,8 @@ func (m *Manifest) Folded(g Generation, f Fold, upto uint64) (*Manifest, error) 
 		}
 	}
 	for o := range added {
-		return nil, fmt.Errorf("commit %d changes state %q of step %q, which checkpoint %d lacks", f.ID, o.state, o.step, m.ID)
+		return nil, fmt.Errorf("commit %d changes state %q of step %q, which checkpoint %d lacks",
+			f.ID, o.state, o.step, m.ID)
 	}
 
 	if next.ID < upto { // a marker follows, which says that sinks have committed

@@ -20,7 +20,7 @@ var ErrLogClosed = commitlog.ErrClosed
 // has read their log. Package actors/internal/commits has the protocol.
 type Log struct {
 	Stores []string // identities of the state directories, each of which logs each commit
-	// IsLocal says that there is one directory and no cluster, so that [Open] can fold the log by itself.
+	// IsLocal says that there is one directory and no cluster, so that [Open] can fold the log.
 	IsLocal bool
 	// Continues says that the barrier of the checkpoint was a commit of the log before.
 	Continues bool
@@ -179,7 +179,7 @@ func (s *Store) LogDamage() error {
 	return nil
 }
 
-// CutLog removes the logs that a checkpoint has made obsolete. No run may resume from an earlier one by itself.
+// CutLog removes the logs that a checkpoint has made obsolete. A run must go back to resume from an earlier one.
 func (s *Store) CutLog(checkpoint Info) (err error) {
 	if !s.HasLog() {
 		return nil

@@ -113,7 +113,7 @@ func (w *rollWriter) Close() (err error) {
 	return err
 }
 
-// A rollTransaction has the files of a [rollWriter] as they were at a barrier, or those of a [writer] at an interim
+// A rollTransaction has the files of a [rollWriter] as they were at a barrier, or of a [writer] at an interim
 // one.
 type rollTransaction struct {
 	rolledTokens

@@ -142,7 +142,7 @@ func (l *ledger) isActive() bool {
 	return len(l.entries.Active) > 0
 }
 
-// A ledgerFlush is what a writer without records adds to a checkpoint while the ledger is active.
+// A ledgerFlush is the transaction of a writer without records, at a checkpoint while the ledger is active.
 type ledgerFlush struct{ ledger *ledger }
 
 // Persist stores the exact entries. It returns no token.

@@ -39,7 +39,7 @@ type options struct {
 // that writes these receipts shows them with the same checkpoint as the objects. The stream need
 // not be used. A file that the store refuses, or that is lost, has a receipt, too; see [WhenStored].
 //
-// A file replaces any object at its key; [KeepOthers] protects those of other writers. Never let
+// A file replaces any object at its key; [KeepOthers] protects other writers' objects. Never let
 // two flows write the same keys. Versions of a file stay in order if the sink directly follows
 // transfer.Files.
 func WriteFiles(

@@ -40,7 +40,8 @@ func (g *Graph) CostlySinks() (names []string) {
 func (g *Graph) LeadsTo(from *Step, is func(*Step) bool) bool {
 	isBehind := make([]bool, len(g.Steps))
 	for i, s := range g.Steps {
-		isBehind[i] = s.Name == from.Name || slices.ContainsFunc(s.Inputs, func(in Input) bool { return isBehind[in.From] })
+		isBehind[i] = s.Name == from.Name ||
+			slices.ContainsFunc(s.Inputs, func(in Input) bool { return isBehind[in.From] })
 		if isBehind[i] && is(s) {
 			return true
 		}

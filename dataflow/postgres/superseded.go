@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 )
 
-// A treatment says what a commit does with rows that were to replace all others of their table, when a new fill has
+// A treatment says how a commit handles rows that were to replace all others of their table, when a new fill has
 // superseded them before they were committed. Written without their sweep, they would be visible beside the old rows.
 //
 // A commit tries the treatments in order, and goes on to the next one if the database refuses a record.

@@ -86,7 +86,8 @@ func countRarePaths() int64 {
 func (r *run) sample(c stats.CheckpointRun) error {
 	kind := ofCheckpoint
 	if c.ID == 0 {
-		if r.isDamaged || !r.album.wants(ofCommit) || !r.isAtRest() || r.process.lastCommitted() == r.process.committed.Load() {
+		if r.isDamaged || !r.album.wants(ofCommit) || !r.isAtRest() ||
+			r.process.lastCommitted() == r.process.committed.Load() {
 			return nil
 		}
 		return r.replaceImage(ofCommit)

@@ -18,7 +18,7 @@ import (
 const (
 	// beforeLogs is the last release without commit logs.
 	beforeLogs version = "85edd910"
-	// formatRefusal is what it says of a directory with one.
+	// formatRefusal is its message for a directory with one.
 	formatRefusal = "state of another format"
 )
 

@@ -22,7 +22,7 @@
 //
 // The next attempt seals one copy of each log that it can reach, and takes the lowest of their last numbers. By the
 // invariant, no later commit was published. None will be, because a deposed leader needs the answer of every copy. So
-// commits need neither Raft nor a quorum: as in Vertical Paxos, consensus only fixes who must answer.
+// commits need neither Raft nor a quorum: as in Vertical Paxos, consensus only fixes which stores must answer.
 //
 // The hosts then fold their logs up to that number into an ordinary checkpoint. It needs only the logs of stores with
 // changes, just as a checkpoint needs only the stores with segments.
@@ -32,5 +32,5 @@
 // any sink recovers, and the fold has no log. The marker gives it a number above B even if there is no commit to fold.
 // And if some copy lacks the marker, no commit has begun anywhere.
 //
-// A single directory outside a cluster has nobody to agree with, and folds its log when it is opened.
+// A single directory outside a cluster needs no agreement, and folds its log when it is opened.
 package commits

@@ -45,7 +45,7 @@ type commitLog struct {
 // logged says that a commit is durable, or why it may not be.
 type logged struct{ err error }
 
-// recordBytes is about what a task adds to each record, besides its changes, offsets and tokens.
+// recordBytes estimates a task's bytes in each record, besides its changes, offsets and tokens.
 const recordBytes = 64
 
 // usesLog reports whether the attempt commits between checkpoints, as things stand.

@@ -103,7 +103,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 		return err
 	}
 	chain, began := &c.task.chain, c.task.env.Clock.Mono()
-	c.isWaiting = true // what the steps emit now needs no further barrier
+	c.isWaiting = true // records that the steps emit now need no further barrier
 	for _, s := range chain.stages {
 		if err := s.passBarrier(); err != nil {
 			return err

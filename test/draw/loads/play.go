@@ -61,7 +61,7 @@ type run struct {
 	requests sync.WaitGroup
 }
 
-// Coverage says what a run has met.
+// Coverage lists the cases that a run has met.
 type Coverage struct {
 	WhileHeld  []string // the events that have come while results were held back
 	HasCommits bool     // between checkpoints

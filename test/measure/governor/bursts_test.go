@@ -27,7 +27,7 @@ func TestBurstTimer(t *testing.T) {
 	}
 }
 
-// The ranks are those of the tables of the sign test.
+// The ranks come from the tables of the sign test.
 func TestMedianInterval(t *testing.T) {
 	for n, rank := range map[int]int{1: 1, 6: 1, 9: 2, 12: 3, 20: 6, 24: 7} {
 		var v []float64

@@ -12,9 +12,9 @@ import (
 )
 
 // A job with the word commits=20 commits between its checkpoints, at least 20 ms apart. Raft knows nothing of these
-// commits, so the judge compares what sinks and sources are told with where later attempts resume.
+// commits, so the judge compares the calls of sinks and sources with the points at which later attempts resume.
 
-// published has what the attempts of such a job have shown outside. Any goroutine may call its methods.
+// published has the visible effects of the attempts of such a job. Any goroutine may call its methods.
 type published struct {
 	mu           sync.Mutex
 	commits      map[uint64]uint64 // the highest that a sink has got, by generation
@@ -106,7 +106,8 @@ func (j *job) confirmation(id uint64) confirmation {
 	c, p := j.ledger.find(id), j.published
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.IndexFunc(p.barriers, func(b barrier) bool { return b.generation >= c.generation && b.id > id }); i >= 0 {
+	isLater := func(b barrier) bool { return b.generation >= c.generation && b.id > id }
+	if i := slices.IndexFunc(p.barriers, isLater); i >= 0 {
 		c.output = p.barriers[i].output
 	}
 	return c
