@@ -12,7 +12,7 @@ import (
 var (
 	copyCommand   = regexp.MustCompile(`(?m)^ +cp -- .*\.pending'?`)
 	repeatedFiles = regexp.MustCompile(`move away all files of checkpoints after (\d+)|remove that output`)
-	checkpointOf  = regexp.MustCompile(`-(\d{8,})-`)
+	checkpointOf  = regexp.MustCompile(`-\d{4,}-(\d{8,})-`)
 )
 
 // followRemedy follows the remedy in the error of a refused start, and reports whether it could.
