@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -237,6 +238,7 @@ func (j *Job) removeTemp() error {
 	if j.temp == "" {
 		return nil
 	}
+	volume.Release(j.temp)
 	return os.RemoveAll(j.temp)
 }
 

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -102,6 +103,7 @@ func checkDir(dir string) error {
 func (j *job) deleteFiles() error {
 	name := j.currentRecord().Name
 	j.closeHistory()
+	volume.Release(j.node.jobDir(name))
 	if err := os.RemoveAll(j.node.jobDir(name)); err != nil {
 		return fmt.Errorf("delete job %s: %w", name, err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
@@ -277,6 +278,7 @@ func (n *Node) deleteForgottenState() {
 		if _, identity, _ := strings.Cut(path.Base(dir), "-"); !known[identity] {
 			full := filepath.Join(n.jobsDir(), dir)
 			n.Log.Info("deleting the state of a forgotten job", "directory", dir, "size", report.Bytes(sizeOf(full)))
+			volume.Release(full)
 			err = errors.Join(err, os.RemoveAll(full))
 			_ = os.Remove(filepath.Dir(full)) // fails if there is more in it
 		}

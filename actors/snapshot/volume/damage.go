@@ -225,7 +225,5 @@ func (v *Volume) Abandon() {
 	// Badger does not close without its directories.
 	_ = os.Mkdir(v.dir, 0o700)
 	_ = os.Mkdir(v.workPath(""), 0o700)
-	db := v.writer.db
-	v.writer, v.sealed, v.closed = nil, true, true
-	v.closeBadger(db)
+	v.dropWriter()
 }

@@ -116,6 +116,7 @@ func (d Disk) RemoveAll(path string) error {
 
 // RemoveTree removes a directory. A crash leaves the directory either complete or under a name with [GoneSuffix].
 func (d Disk) RemoveTree(dir string) error {
+	Release(dir)
 	gone := dir + GoneSuffix
 	err := d.try("rename", dir, func() error { return os.Rename(dir, gone) })
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -88,9 +88,8 @@ func (d Disk) tryBadger(dir string, log *slog.Logger) (err error) {
 		return err
 	}
 	defer func() {
-		if v.Close() != nil {
-			v.closeBadger(v.writer.db) // a volume that cannot be sealed stays open
-		}
+		_ = v.Close() // the volume need not be sealed
+		Release(dir)
 		err = errors.Join(err, d.RemoveAll(dir))
 	}()
 

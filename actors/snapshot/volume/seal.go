@@ -69,10 +69,14 @@ func (d Disk) sealAfterCrash(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.trim(filepath.Join(dir, valueLog), valuesEnd); err != nil {
+	values := filepath.Join(dir, valueLog)
+	if err := d.trim(values, valuesEnd); err != nil {
 		return err
 	}
-	return d.writeSeal(dir, entries)
+	if err := d.writeSeal(dir, entries); err != nil || !Release(dir) {
+		return err
+	}
+	return d.trim(values, valuesEnd) // Badger has set the length that it knew
 }
 
 // removeWorkFiles removes the files that only Badger needed while it wrote the volume.

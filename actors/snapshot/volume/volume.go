@@ -266,12 +266,16 @@ func (v *Volume) Suspend() error {
 }
 
 // Close seals the volume, if it is not sealed, and closes it. If sealing fails, Close leaves the directory as a crash
-// would, and does not close Badger: that would replace the log of keys by a table without a seal.
+// would, and does not close Badger: that would replace the log of keys by a table without a seal. See [Release].
 func (v *Volume) Close() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	err := v.suspend()
+	if v.writer != nil && !v.closed {
+		v.strand()
+	}
 	v.closed = true
-	return v.suspend()
+	return err
 }
 
 func (v *Volume) suspend() error {
