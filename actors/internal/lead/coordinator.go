@@ -147,6 +147,11 @@ func (c *coordinator) nextDue() time.Time {
 // output to commit.
 const resumedShare = 5
 
+// shortenInterval makes the next periodic checkpoint due after Interval/resumedShare.
+func (c *coordinator) shortenInterval() {
+	c.started = c.started.Add(-c.cfg.Interval + c.cfg.Interval/resumedShare)
+}
+
 // tick sets the time. Nothing starts before the first tick.
 func (c *coordinator) tick(now time.Time) []command {
 	if c.life == finished {
@@ -156,7 +161,7 @@ func (c *coordinator) tick(now time.Time) []command {
 	if c.started.IsZero() {
 		c.started = now
 		if c.cfg.Resumes { // no output has been committed for a while
-			c.started = now.Add(-c.cfg.Interval + c.cfg.Interval/resumedShare)
+			c.shortenInterval()
 		}
 	}
 

@@ -169,6 +169,24 @@ func describe(cmd command) string {
 	return fmt.Sprintf("%T", cmd)
 }
 
+// TestSecondCheckpointAfterResuming checks that only the first log of a resumed attempt is cut early.
+func TestSecondCheckpointAfterResuming(t *testing.T) {
+	for resumes, want := range map[bool][]int64{false: {10, 20}, true: {2, 12}} {
+		c := newCoordinator(CheckpointConfig{Interval: 10 * time.Second, Resumes: resumes, Next: 1}, []message.TaskID{{}})
+		c.tick(time.Unix(0, 0))
+		c.requestCommit(false)
+		for i, due := range want {
+			c.handleAcked(message.TaskID{}, c.id, false)
+			c.openLog(c.id)
+			c.handleSaved(c.id, nil)
+			if got := c.nextDue().Unix(); got != due {
+				t.Errorf("resumes %v: checkpoint %d is due at %d s, want %d", resumes, i+2, got, due)
+			}
+			c.tick(c.nextDue())
+		}
+	}
+}
+
 // TestFirstCheckpointAfterResuming checks that only the first interval of a resumed attempt is short.
 func TestFirstCheckpointAfterResuming(t *testing.T) {
 	for resumes, want := range map[bool]int{false: 10, true: 2} {

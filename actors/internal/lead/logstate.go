@@ -14,7 +14,15 @@ type logState struct {
 }
 
 // openLog lets commits follow a durable checkpoint.
-func (c *coordinator) openLog(checkpoint uint64) { c.log.isOpen, c.log.marker = true, checkpoint+1 }
+//
+// A cluster does not see commits. It takes the second checkpoint of an attempt as the sign that the job does not end
+// processes, and holds the job back after a few deaths without that sign. So an attempt that resumes takes it early.
+func (c *coordinator) openLog(checkpoint uint64) {
+	if c.cfg.Resumes && c.log.marker == 0 {
+		c.shortenInterval()
+	}
+	c.log.isOpen, c.log.marker = true, checkpoint+1
+}
 
 // closeLog makes a checkpoint take the place of the next commit.
 func (c *coordinator) closeLog() { c.log.isOpen, c.log.isLong = false, false }
