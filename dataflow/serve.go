@@ -16,7 +16,7 @@ import (
 // and may also be given as /tables/NAME?key=KEY. A service that embeds the flow reads rows
 // with cluster.Job.Row.
 //
-// A read sees the latest commit, so no failure takes back what it returns. A change starts
+// A read sees the latest commit, so no failure rolls its result back. A change starts
 // a commit, unless the flow commits only at checkpoints; the command plan tells. During a
 // restart or a move, a read waits for a few seconds and then fails with the status 503.
 // While a source loads its tables, a read gets the last complete row, or that status if

@@ -78,8 +78,8 @@
 // flow.
 //
 // If a run ends just before a fill's transaction, and the next one needs another fill, DeleteOthers first completes the
-// earlier one. It skips that fill if the table refuses a part of it, or is no longer the target. Only if the database
-// then refuses records of other sinks, which may refer to the skipped rows, are these added beside the old ones.
+// earlier one. It skips that fill if the table refuses a part of it, or is no longer the target. Records of other sinks
+// may refer to the skipped rows. If the database refuses such a record, the skipped rows are added to the old ones.
 //
 // A small commit takes 5 round trips with Write and 6 with WriteTable, and one flush of the server's log. Each further
 // sink with output adds 2 or 3. Deletions and keys that a column may merge add a few. Without output there is no

@@ -28,6 +28,6 @@
 //
 // A record is written only after the one before is synced. So a crash can tear only the last one, and an invalid record
 // before a valid one is damage. That leaves damage to the last record, and the loss of a file's end. To tell these from
-// a crash, the owner notes the synced length in the header after each sync. The note needs no sync of its own, because
+// a crash, the owner notes the synced length in the header after each sync. The note needs no extra sync, because
 // it is true whenever it reaches the disk.
 package commitlog

@@ -11,10 +11,10 @@ import (
 )
 
 // Output waits for a commit in transactional sinks, in served tables, and in steps that hold records until a barrier.
-// The task tells the leader once between two barriers, and samples the arrivals of these records. What a step emits at
-// a barrier has no arrival, so each result is counted where it waits first.
+// The task tells the leader once between two barriers, and samples the arrivals of these records. Records emitted at
+// a barrier have no arrival, so each result is counted where it waits first.
 
-// stageWaiting says how the records that a step has received wait.
+// stageWaiting says whether a step's records wait for a commit, and whether they start one.
 type stageWaiting struct {
 	awaitsCommit  bool
 	startsCommits bool
