@@ -31,13 +31,18 @@ func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 	case cfg.MicroBatch != nil:
 		c.Obstacle, c.Remedy = "it works in micro-batches (-batch)", "remove -batch"
 	case cfg.CheckpointInterval < 0:
-		c.Obstacle = "periodic checkpoints are off (-interval)"
+		c.Obstacle, c.Remedy = "-interval turns the periodic ones off", "remove -interval"
 	case cfg.Bucket != nil:
 		c.Obstacle = "its checkpoints go to a bucket (-copies-url)"
 	case cfg.CommitGap <= 0:
 		c.Obstacle, c.Remedy = "-interval is set, and -latency is not", "remove -interval or add -latency"
 	default:
 		c.Least = cfg.CommitGap
+		for _, s := range g.Steps {
+			if s.AwaitsCommit() && !s.StartsCommits() {
+				c.KeptOpen = append(c.KeptOpen, s.Name)
+			}
+		}
 	}
 	if cfg.MicroBatch == nil {
 		c.Urger = describeUrger(g)
@@ -185,6 +190,9 @@ func (r logRecovery) end(ctx context.Context) error {
 
 // hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store cannot fold alone.
 func hasSharedLog(m *snapshot.Manifest) bool { return m != nil && m.Log != nil && !m.Log.IsLocal }
+
+// lostCommits describes a start without the commits of a damaged log.
+const lostCommits = "the commit log is damaged; the flow goes back to its checkpoint, and may repeat output"
 
 // skipsLog reports whether a run that resumes from a checkpoint, which may be nil, goes without the commits after it.
 // From is the checkpoint that the user has named, or 0.

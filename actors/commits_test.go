@@ -196,6 +196,10 @@ func TestDamagedLogIsReported(t *testing.T) {
 			if _, err := snapshot.Checkpoints(cfg.Dir, nil); !errors.As(err, new(snapshot.Damage)) {
 				t.Errorf("the list of checkpoints has the error %v", err)
 			}
+			plan, err := Resume(out.graph(t), Config{Dir: cfg.Dir})
+			if err != nil || len(plan.Damaged) != 1 || !slices.Contains(plan.Warnings, lostCommits) {
+				t.Errorf("the plan has the damage %v, the warnings %q and the error %v", plan.Damaged, plan.Warnings, err)
+			}
 			last := r.Stats().Commits.Last
 			var got error
 			cfg.Events.Damaged = func(err error) { got = err }

@@ -159,8 +159,12 @@ func (j *Job) awaitCluster(ctx context.Context, err error) bool {
 		return false
 	}
 
-	j.cfg.Logger.Error("waiting for other hosts that have the latest checkpoint", "err", err)
-	j.stats.setWaiting(fmt.Sprintf("waiting for other hosts that have the latest checkpoint: %v", err))
+	text := "waiting for other hosts that have the latest checkpoint"
+	if is(commits.ErrMissing) {
+		text = "waiting for an intact copy of the commit log"
+	}
+	j.cfg.Logger.Error(text, "err", err)
+	j.stats.setWaiting(fmt.Sprintf("%s: %v", text, err))
 	j.yieldLeadership(ctx)
 	return true
 }

@@ -46,6 +46,9 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 		defer p.store.Close() // a view has nothing to lose
 	}
 	r.Damaged = p.damage
+	if slices.ContainsFunc(p.damage, snapshot.Damage.IsInLog) {
+		r.Warnings = append(r.Warnings, lostCommits)
+	}
 	if err != nil {
 		r.Refusals = []error{err}
 		return r, err

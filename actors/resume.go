@@ -229,7 +229,12 @@ func (j *Job) findRestorable(ctx context.Context, from uint64) (*snapshot.Manife
 func (j *Job) reportDamage(damage []snapshot.Damage) {
 	for _, d := range damage {
 		skipDamagedPoint.Hit()
-		j.cfg.Logger.Error("skipping damaged checkpoint", "damage", d)
+		switch {
+		case !d.IsInLog():
+			j.cfg.Logger.Error("skipping damaged checkpoint", "damage", d)
+		case j.cfg.Epoch == nil: // a cluster waits for another copy
+			j.cfg.Logger.Error(lostCommits, "damage", d)
+		}
 		if j.cfg.Events.Damaged != nil {
 			j.cfg.Events.Damaged(d)
 		}

@@ -179,6 +179,9 @@ func (s *Store) LogDamage() error {
 	return nil
 }
 
+// IsInLog reports whether the damage is in a commit log, and so has cost no checkpoint.
+func (d Damage) IsInLog() bool { return errors.As(d.Err, new(*commitlog.FileError)) }
+
 // CutLog removes the logs that a checkpoint has made obsolete. A run must go back to resume from an earlier one.
 func (s *Store) CutLog(checkpoint Info) (err error) {
 	if !s.HasLog() {

@@ -18,6 +18,8 @@ type Commits struct {
 	Remedy string
 	// Urger names a source that starts commits at its own pace, and its option for that; "" if there is none.
 	Urger string
+	// KeptOpen names the sinks that publish only at checkpoints, although the job commits in between.
+	KeptOpen []string
 	// Gap is the time between commits that the governor has last decided on, and Limit the reason.
 	Gap   time.Duration
 	Limit governor.CommitLimit
@@ -51,6 +53,9 @@ func (c Commits) CurrentGap() time.Duration {
 // if no output waits for commits. Goal is the latency goal, and interval the time between checkpoints; each may be 0.
 func (c Commits) Pace(goal, interval time.Duration) string {
 	text := c.describeUsualPace(goal, interval)
+	for _, sink := range c.KeptOpen {
+		text += fmt.Sprintf("; sink %q publishes only at checkpoints", sink)
+	}
 	if text != "" && c.Urger != "" {
 		text += "; " + c.Urger + " starts commits at its own pace"
 	}
@@ -93,6 +98,8 @@ func (c Commits) describeGap(goal, interval time.Duration) string {
 		return "only at checkpoints for now, because several have failed"
 	case c.Limit == governor.LimitedByFailure:
 		return fmt.Sprintf("after %v, because a checkpoint has failed", gap)
+	case interval > 0 && interval <= c.Least:
+		return fmt.Sprintf("at each checkpoint, every %v", interval.Round(time.Millisecond))
 	case goal > 0:
 		return fmt.Sprintf("at most every %v, for -latency %v", c.Least, goal)
 	}

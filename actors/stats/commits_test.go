@@ -24,6 +24,11 @@ func TestCommitPace(t *testing.T) {
 		{decided(time.Second, governor.LimitedByCheckpoints), "every 1s, while checkpoints take their place"},
 		{decided(time.Second, governor.LimitedByFailure), "after 1s, because a checkpoint has failed"},
 		{decided(0, governor.LimitedByFailure), "only at checkpoints for now, because several have failed"},
+		{Commits{Least: time.Minute}, "at each checkpoint, every 10s"},
+		{
+			Commits{Least: time.Second, KeptOpen: []string{"x"}},
+			`at most every 1s, for -latency 20ms; sink "x" publishes only at checkpoints`,
+		},
 		{Commits{Least: 1, Obstacle: "x"}, "only at checkpoints for now, because x"},
 		{Commits{Obstacle: "x", Remedy: "y"}, "only at checkpoints, every 10s, because x; for fresher output, y"},
 	} {

@@ -290,7 +290,8 @@ var wordings = [endOfKinds]wording{
 	NoLeader: {CauseLeader, plain("its leader does not answer"),
 		quoting("nothing if the job is just changing its leader; otherwise a look at the nodes (the command nodes)")},
 	AwaitsNodes: {CauseOutside, plain("its nodes or their state are not ready"),
-		quoting("start the nodes that are missing, which the command nodes lists; the job then starts by itself")},
+		quoting("start the nodes that are missing, which the command nodes lists; the job then starts by itself. " +
+			"If none is missing and the wait lasts, follow the remedy at the end of the error")},
 	AwaitsBucket: {CauseOutside, plain("its start needs the bucket"), quoting(bucketRemedy)},
 	NoQuorum: {CauseQuorum, plain("the cluster has no quorum"), func(v view) (string, string) {
 		return fmt.Sprintf("These servers do not answer: %s. Without a majority nothing is committed.", v.Name),

@@ -94,13 +94,7 @@ func (a *app) planCommits(g *plan.Graph) *report.Commits {
 	if cfg.MicroBatch == nil && !cfg.Adaptive {
 		s.Checkpoints.Interval = cfg.CheckpointInterval
 	}
-	c := report.CommitsJSON(s)
-	for _, step := range g.Steps {
-		if s.Commits.Least > 0 && step.AwaitsCommit() && !step.StartsCommits() {
-			c.Text += fmt.Sprintf("; sink %q publishes only at checkpoints", step.Name)
-		}
-	}
-	return c
+	return report.CommitsJSON(s)
 }
 
 // describeBound checks the flags against the flow, and writes the memory bound if they ask for it.

@@ -36,8 +36,8 @@ type Recovery struct {
 	// Restored is the checkpoint that the attempt resumes from, or 0 if it starts
 	// from the beginning.
 	Restored uint64
-	// Kept holds the checkpoints that can still be restored, in ascending order,
-	// including Restored.
+	// Kept holds the checkpoints that can still be restored, in ascending order, including Restored. If the attempt
+	// goes back behind commits, as after the loss of their log, one more number follows, which is no lower than theirs.
 	Kept []uint64
 	// Generation is the generation of the attempt if another node may already be
 	// running a later attempt, otherwise 0. The sink must not remove output of a

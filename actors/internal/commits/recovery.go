@@ -48,8 +48,8 @@ type logCopy struct {
 func (r *Recovery) Fold(ctx context.Context) (_ *snapshot.Manifest, err error) {
 	defer func() {
 		if errors.Is(err, ErrMissing) {
-			err = fmt.Errorf("%w. If it is lost, cancel the job and submit it with -from %d, which repeats output",
-				err, r.Base.ID)
+			err = fmt.Errorf("%w. If it is lost, cancel the job and submit it with its usual flags and -from %d, "+
+				"which repeats output", err, r.Base.ID)
 		}
 		if err != nil {
 			err = fmt.Errorf("recover the commits after checkpoint %d: %w", r.Base.ID, err)

@@ -1418,7 +1418,9 @@ type CommitStats struct {
 	// The part of latency from about the last ten seconds.
 	Recent *Latencies `protobuf:"bytes,11,opt,name=recent,proto3" json:"recent,omitempty"`
 	// A source that starts commits at its own pace, and its option for that; empty if there is none.
-	Urger         string `protobuf:"bytes,12,opt,name=urger,proto3" json:"urger,omitempty"`
+	Urger string `protobuf:"bytes,12,opt,name=urger,proto3" json:"urger,omitempty"`
+	// Sinks that publish only at checkpoints, although the job commits in between.
+	KeptOpen      []string `protobuf:"bytes,13,rep,name=kept_open,json=keptOpen,proto3" json:"kept_open,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1535,6 +1537,13 @@ func (x *CommitStats) GetUrger() string {
 		return x.Urger
 	}
 	return ""
+}
+
+func (x *CommitStats) GetKeptOpen() []string {
+	if x != nil {
+		return x.KeptOpen
+	}
+	return nil
 }
 
 // StateStats describes one state of a step in one task.
@@ -5679,7 +5688,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
 	"\tLatencies\x12\x16\n" +
 	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
-	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xfb\x02\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\x98\x03\n" +
 	"\vCommitStats\x12\x1f\n" +
 	"\vleast_nanos\x18\x01 \x01(\x03R\n" +
 	"leastNanos\x12\x1a\n" +
@@ -5694,7 +5703,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\alatency\x18\n" +
 	" \x01(\v2\x12.node.v1.LatenciesR\alatency\x12*\n" +
 	"\x06recent\x18\v \x01(\v2\x12.node.v1.LatenciesR\x06recent\x12\x14\n" +
-	"\x05urger\x18\f \x01(\tR\x05urger\"\xb3\x02\n" +
+	"\x05urger\x18\f \x01(\tR\x05urger\x12\x1b\n" +
+	"\tkept_open\x18\r \x03(\tR\bkeptOpen\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
