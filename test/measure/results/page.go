@@ -94,6 +94,9 @@ func origins(page string) string {
 // draw writes the charts of a section. They show the figures that the page has.
 func (v survey) draw(name, dir string, parts map[string]string) error {
 	switch name {
+	case "fresh":
+		return errors.Join(copyFile(filepath.Join(dir, "fresh-p50.svg"), v.path(name, "fresh-p50.svg")),
+			copyFile(filepath.Join(dir, "fresh-p99.svg"), v.path(name, "fresh-p99.svg")))
 	case "flink":
 		return flinkChart(parts[name]).Draw(filepath.Join(dir, "flink.svg"))
 	case "governor-due":

@@ -22,6 +22,8 @@ const (
 
 // sections has the headline figures first. Each comparison has at least three pairs.
 var sections = []section{
+	{"fresh", 13, target("kafka"), "-section fresh -rounds 3",
+		"-section fresh -rounds 1 -loads 1000,2000 -warm-up 1s -for 1s", "fresh.md", tables},
 	{"flink", 11, target("flink"), queries + " -short 5000000 -processes 1 -pairs 3",
 		"-query q5 -short 200000" + quickFlink, "", flinkDigest},
 	{"kafka", 7, target("kafka"), "-rounds 3 -paced 15", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
@@ -32,8 +34,10 @@ var sections = []section{
 	{"hand", 3, target("hand"), "-pairs 3", "-pairs 1 -scale 0.02", "hand.md",
 		columns("query", "by hand", "Flyball", "ratio")},
 	{"failover", 3, "make measure NAME=failover N=%s", "12", "3", "", tables},
-	{"governor-due", 9, target("governor"), "-section due -operator running,sliding -runs 3 -warm 1500ms -for 3s",
+	{"governor-due", 7, target("governor"), "-section due -operator running,sliding -runs 3 -warm 1500ms -for 3s",
 		"-section due -quick" + quickGovernor, "governor.md", tables},
+	{"bursts", 20, target("governor"), "-section bursts -operator running,sliding -runs 24 -for 3s",
+		"-section bursts" + quickGovernor, "governor.md", tables},
 	{"hop", 1, target("governor"), "-section hop -operator running -runs 3 -warm 1s -for 3s",
 		"-section hop" + quickGovernor, "governor.md", tables},
 	{"governor", 5, target("governor"), "-section saturated -runs 3 -warm 2s -for 4s",
