@@ -159,6 +159,34 @@ func TestCommitsPassSlowCheckpoint(t *testing.T) {
 	}
 }
 
+// TestRefusedCommitIsNotPublished takes the log of one host away. Output may go on only behind another checkpoint.
+func TestRefusedCommitIsNotPublished(t *testing.T) {
+	t.Parallel()
+	for _, host := range []string{"", "host-2"} {
+		virtual.Test(t, func(t *testing.T) {
+			out, began := newFreshLedger(), time.Now()
+			cfg := Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: 3, Parallelism: 3}
+			r := runJob(t, cfg, out.build)
+			time.Sleep(time.Second)
+			synctest.Wait()
+			if err := os.Remove(logsIn(filepath.Join(cfg.Dir, host))[0]); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(500 * time.Millisecond)
+			out.follow(t, began, 100*time.Millisecond)
+			if n := r.Stats().Checkpoints.Completed; n != 2 {
+				t.Errorf("got %d checkpoints, want one for each log", n)
+			}
+
+			cfg.Dir = crashImage(t, r)
+			r = runJob(t, cfg, out.build)
+			time.Sleep(4 * time.Second)
+			r.end(true)
+			out.check(t, freshRecords)
+		})
+	}
+}
+
 func TestReadersSeeLog(t *testing.T) {
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
