@@ -148,14 +148,15 @@ func (m *Manager) keepManifests(
 }
 
 // readManifests reads the manifests of a state directory on any node, unless this node has them. Its own manifest
-// of a savepoint is outdated if parts of that have been copied to other directories since.
+// of a savepoint is outdated if parts of that have been copied since. The list of its directories does not show that,
+// because the parts may have returned to the same directory as other segments.
 func (m *Manager) readManifests(
 	ctx context.Context, j *controlv1.Job, listing *place.StateDir, own []place.Checkpoint,
 ) (more []*snapshot.Manifest, err error) {
 	latest := control.LatestCheckpoint(j).GetId()
 	for _, c := range listing.Checkpoints {
 		isKnown := slices.ContainsFunc(own, func(o place.Checkpoint) bool {
-			return o.ID == c.ID && (slices.Equal(o.Stores, c.Stores) || !listing.Has(latest))
+			return o.ID == c.ID && (!c.Savepoint && slices.Equal(o.Stores, c.Stores) || !listing.Has(latest))
 		})
 		if c.ID > latest || isKnown {
 			continue
