@@ -226,7 +226,7 @@ func TestDamagedLogIsReported(t *testing.T) {
 			}
 			plan, err := Resume(out.graph(t), Config{Dir: cfg.Dir})
 			if err != nil || len(plan.Damaged) != 1 || !slices.Contains(plan.Warnings, lostCommits) {
-				t.Errorf("the plan has the damage %v, the warnings %q and the error %v", plan.Damaged, plan.Warnings, err)
+				t.Errorf("the plan has damage %v, warnings %q and error %v", plan.Damaged, plan.Warnings, err)
 			}
 			last := r.Stats().Commits.Last
 			var got error

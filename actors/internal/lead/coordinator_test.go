@@ -172,7 +172,8 @@ func describe(cmd command) string {
 // TestSecondCheckpointAfterResuming checks that only the first log of a resumed attempt is cut early.
 func TestSecondCheckpointAfterResuming(t *testing.T) {
 	for resumes, want := range map[bool][]int64{false: {10, 20}, true: {2, 12}} {
-		c := newCoordinator(CheckpointConfig{Interval: 10 * time.Second, Resumes: resumes, Next: 1}, []message.TaskID{{}})
+		cfg := CheckpointConfig{Interval: 10 * time.Second, Resumes: resumes, Next: 1}
+		c := newCoordinator(cfg, []message.TaskID{{}})
 		c.tick(time.Unix(0, 0))
 		c.requestCommit(false)
 		for i, due := range want {

@@ -4,8 +4,11 @@ package stack
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
+	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/draw"
@@ -111,4 +114,47 @@ func (j *job) confirmation(id uint64) confirmation {
 		c.output = p.barriers[i].output
 	}
 	return c
+}
+
+// spoilCommitLog kills all nodes, so that none goes on without the machine. Then it flips a bit in that machine's
+// commit log, or appends the torn beginning of a record. No seed draws this.
+func (w *world) spoilCommitLog(m *machine, tears bool) bool {
+	w.restart(crash{}, 0, w.machines...)
+	paths, _ := filepath.Glob(filepath.Join(m.disk.dir, "jobs", "*", "state-*", "log-*"))
+	if len(paths) == 0 {
+		return false
+	}
+	path := slices.Max(paths)
+	b, err := os.ReadFile(path)
+	w.must("read the commit log", err)
+	if tears {
+		b = append(b, "the head of a record"...)
+	} else {
+		b[len(b)-1] ^= 1
+		w.isWounded = true
+		w.setRotten(m)
+	}
+	w.must("damage the commit log", os.WriteFile(path, b, 0o600))
+	w.must("damage the commit log", m.disk.synced(path))
+	w.say("damage %s", path)
+	return true
+}
+
+// TestDamagedCommitLog checks that a cluster cuts a torn end off, and repairs a damaged commit from a replica.
+func TestDamagedCommitLog(t *testing.T) {
+	t.Parallel()
+	hits := map[string]string{"who=member tear": "commitlog.torn-end", "who=lead": "snapshot.repair-log"}
+	for words, hit := range hits {
+		t.Run(hit, func(t *testing.T) {
+			t.Parallel()
+			s, err := parseStory("cluster nodes=3 servers=3 copies=1\njob x parallelism=3 interval=3000 commits=50\n" +
+				"after 1000 flip in=commits " + words + "\nend who=lead how=dead\n")
+			if err != nil {
+				t.Fatal(err)
+			}
+			x := &search{hits: map[string]int64{}}
+			x.play(t, s)
+			x.conclude(t, []string{hit})
+		})
+	}
 }

@@ -195,6 +195,9 @@ func (w *world) strikeWipe(f words) bool {
 func (w *world) strikeFlip(f words) bool {
 	w.calm()
 	m := w.victims(f, nil)[0]
+	if f.text("in") == "commits" {
+		return w.spoilCommitLog(m, f.has("tear"))
+	}
 	w.restart(crash{}, 0, m)
 	path, err := m.disk.flip(f.text("in"), w.random)
 	if err != nil {

@@ -22,6 +22,8 @@ var unreached = map[string]string{
 	"actors.skip-damaged":           "replicas mostly repair damage before a restore meets it; see package actors",
 	"replica.timeout":               "a node whose disk hangs ends before that; see TestSlowReceiver",
 	"replica.torn-write":            "the power must go within one write of a replica; see TestTorn",
+	"commitlog.torn-end":            "the same within one commit; see TestDamagedCommitLog",
+	"snapshot.repair-log":           "jobs mostly go on without the node, and cut its log; see TestDamagedCommitLog",
 	"node.stranded":                 "few seeds crash an update at that moment; see testdata/stranded.txt",
 	"stores.manifest-from-keeper":   "few seeds lose the first three nodes of a job; see testdata/excerpt.txt",
 	"node.clone":                    "a copy of a running node is refused at its start; see cluster/node",
