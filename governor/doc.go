@@ -69,12 +69,14 @@
 // channel between hosts keeps four batches of credit, unless batches are slow.
 //
 // Batches wait to fill, for at most -linger, while full batches come in, the receiver has work, or the process uses
-// over three quarters of its CPUs. They always wait if -linger is above its default, with micro-batches, and while
-// the tuner is on. Under load, a step of more than 16 subtasks waits -linger for every four receivers: 80 ms at
+// over three quarters of its CPUs. They always wait if -linger is above its default, and with micro-batches.
+// Under load, a step of more than 16 subtasks waits -linger for every four receivers: 80 ms at
 // parallelism 64, but at most a tenth of -latency.
 //
 // While records wait and a checkpoint takes more than half of -interval, the governor lengthens the interval to twice
 // that time. Its waits for sinks, a bucket and the quorum do not count.
+//
+// A new flow passes one record to a step, and learns the cost of its calls within about six. Checkpoints keep that.
 //
 // A stall is no cost: a checkpoint, a call or a pause of a process that takes over 2 s, and over twice as long as
 // each of the two before it. The governor learns such a time only when it repeats. The tuner drops the trial that a

@@ -19,6 +19,8 @@ import (
 //
 // The first unchanged checkpoint is saved all the same. It proves to sources, the bucket and the next attempt that the
 // one before is committed, and can take its place if that is damaged.
+//
+// None is unchanged while dataflow.Advance moves the watermark, or if a sink rolls objects or marks success.
 
 // maxSkipTime is the time after which an unchanged checkpoint is saved. That tries the disks and audits the bucket.
 var maxSkipTime = failpoint.NewThreshold("lead.max-skip-time", time.Hour)
