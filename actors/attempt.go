@@ -14,7 +14,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/host"
 	"github.com/flyball-stream/flyball/actors/internal/bucket"
-	"github.com/flyball-stream/flyball/actors/internal/commits"
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
@@ -56,7 +55,7 @@ func newAttempt(j *Job, order message.Deploy, p *plan.Plan) *attempt {
 	a.current.Store(&order.Hosts)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.restarting, a.requestRestart = context.WithCancel(context.Background())
-	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1), log: commits.NewWriter(j.host.AskEach)}
+	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1)}
 	a.checkpoints.uploads = j.bucket.NewUploader(bucket.Attempt{
 		Ctx: a.ctx, Generation: order.Generation, Began: a.began, Go: a.goroutines.Go,
 		NotifySources: a.checkpoints.notifySources,
@@ -64,6 +63,7 @@ func newAttempt(j *Job, order message.Deploy, p *plan.Plan) *attempt {
 			a.end(lead.Outcome{Err: err, Kind: message.KindOf(err, message.State), Retriable: true})
 		},
 	})
+	a.checkpoints.log = a.checkpoints.newLog()
 	return a
 }
 

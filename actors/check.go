@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/internal/bucket"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
@@ -88,6 +89,10 @@ func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g := l.plan.Graph
+	v.add(bucket.CheckLogIsReachable(cfg.Bucket, p.manifest, cfg.From))
+	if cfg.Bucket != nil && cfg.Bucket.IsLeased && !p.isOwned { // a leader commits its output before it hands over
+		p.manifest = p.manifest.Committed()
+	}
 	r, err := restore.New(p.manifest, p.store, g, cfg.DropState)
 	if err != nil {
 		v.add(err)

@@ -51,10 +51,10 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.shareSavepoints(); err != nil {
 		return err
 	}
-	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
+	if err := c.prepareLog(m); err != nil {
 		return err
 	}
-	if err := c.prepareLog(m); err != nil {
+	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
 		return err
 	}
 	if err := c.saveOnOthers(m); err != nil {

@@ -32,8 +32,10 @@ func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 		c.Obstacle, c.Remedy = "it works in micro-batches (-batch)", "remove -batch"
 	case cfg.CheckpointInterval < 0:
 		c.Obstacle, c.Remedy = "-interval turns the periodic ones off", "remove -interval"
-	case cfg.Bucket != nil:
+	case cfg.Bucket != nil && (!cfg.Bucket.TakesCommits() || cfg.Exchange != nil || cfg.Epoch != nil):
 		c.Obstacle = "its checkpoints go to a bucket (-copies-url)"
+	case cfg.Bucket != nil && cfg.Bucket.Lag > 0:
+		c.Obstacle, c.Remedy = "its checkpoints are uploaded in the background", "remove -copies-lag"
 	case cfg.CommitGap <= 0:
 		c.Obstacle, c.Remedy = "-interval is set, and -latency is not", "remove -interval or add -latency"
 	default:
@@ -82,12 +84,23 @@ func (a *attempt) commitConfig() lead.CommitConfig {
 	return c
 }
 
+// newLog returns the writer of the commit log, which is in the bucket if the job has one.
+func (c *checkpoints) newLog() *commits.Writer {
+	if c.uploads == nil {
+		return commits.NewWriter(c.job.host.AskEach)
+	}
+	return commits.NewWriter(func(_ context.Context, hosts []string, request func(string) any) ([]any, error) {
+		return nil, c.uploads.Append(request(hosts[0]).(message.AppendLog).Entry) // such a job has one host
+	})
+}
+
 // prepareLog is called before a checkpoint is saved.
 func (c *checkpoints) prepareLog(m *snapshot.Manifest) error {
 	if m.Log == nil {
 		return nil
 	}
-	m.Log.IsLocal = c.job.cfg.Epoch == nil && len(c.ownStores) == 1
+	m.Log.InBucket = c.uploads != nil
+	m.Log.IsLocal = !m.Log.InBucket && c.job.cfg.Epoch == nil && len(c.ownStores) == 1
 	c.isLogCut = false
 	return c.log.Prepare(c.ctx, m, c.ownStores)
 }
@@ -104,7 +117,7 @@ func (c *checkpoints) cutLog(m *snapshot.Manifest) {
 	c.isLogCut = err == nil && m.Log == nil
 }
 
-// A logRecovery makes a checkpoint of the commits that a job has in several stores, or in a cluster.
+// A logRecovery makes a checkpoint of the commits that a job has in several stores, a cluster or a bucket.
 type logRecovery struct {
 	job        *Job
 	generation snapshot.Generation // which owns the job's own store
@@ -134,6 +147,27 @@ func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot
 		return nil, fmt.Errorf("save the commits after checkpoint %d: %w", base.ID, err)
 	}
 	return j.findRestorable(ctx, m.ID)
+}
+
+// foldBucket folds the log that the latest checkpoint has in the bucket, after the claim. It reports whether the user
+// has chosen to skip commits that are lost.
+func (r logRecovery) foldBucket(ctx context.Context) (skipped bool, err error) {
+	j := r.job
+	if j.bucket == nil {
+		return false, nil
+	}
+	base, _, err := j.host.Store.Latest(nil)
+	if errors.Is(err, snapshot.ErrDamaged) { // findRestorable reports it
+		return false, nil
+	}
+	if err != nil || !base.HasLogInBucket() {
+		return false, err
+	}
+	m, skipped, err := j.bucket.FoldLog(ctx, r.generation, base)
+	if err != nil {
+		return false, err
+	}
+	return skipped, r.save(ctx, m)
 }
 
 // save makes a fold durable, in the order of any checkpoint.
@@ -188,8 +222,10 @@ func (r logRecovery) end(ctx context.Context) error {
 	return r.save(ctx, m)
 }
 
-// hasSharedLog reports whether a checkpoint, which may be nil, has a log that its store cannot fold alone.
-func hasSharedLog(m *snapshot.Manifest) bool { return m != nil && m.Log != nil && !m.Log.IsLocal }
+// hasSharedLog reports whether a checkpoint, which may be nil, has a log that several stores or a cluster must fold.
+func hasSharedLog(m *snapshot.Manifest) bool {
+	return m != nil && m.Log != nil && !m.Log.IsLocal && !m.Log.InBucket
+}
 
 // lostCommits describes a start without the commits of a damaged log.
 const lostCommits = "the commit log is damaged; the flow goes back to its checkpoint, and may repeat output"
@@ -197,7 +233,7 @@ const lostCommits = "the commit log is damaged; the flow goes back to its checkp
 // skipsLog reports whether a run that resumes from a checkpoint, which may be nil, goes without the commits after it.
 // From is the checkpoint that the user has named, or 0.
 func skipsLog(store *snapshot.Store, m *snapshot.Manifest, from uint64) bool {
-	if hasSharedLog(m) {
+	if hasSharedLog(m) || m.HasLogInBucket() {
 		return from != 0
 	}
 	return m != nil && store.LogDamage() != nil

@@ -36,11 +36,16 @@ type Resumption struct {
 // run would return, such as a [restore.Error]. A service that does not answer is no error for a flow without a
 // checkpoint. Resume changes nothing, and another process may run the flow meanwhile.
 func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
+	return ResumeContext(context.Background(), g, cfg)
+}
+
+// ResumeContext is [Resume] with a context for its requests.
+func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption, error) {
 	compiled, cfg, bound, err := compile(g, cfg)
 	if err != nil {
 		return nil, err
 	}
-	ctx, r := context.Background(), &Resumption{}
+	r := &Resumption{}
 	p, err := r.findState(ctx, g, cfg)
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose

@@ -155,7 +155,11 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	if epoch != nil {
 		order.State = epoch.StateID
 	}
-	return skipped, err
+	if err != nil {
+		return false, err
+	}
+	lacksCommits, err := logRecovery{j, order.Generation}.foldBucket(stop)
+	return skipped || lacksCommits, err
 }
 
 // reportRestored logs the checkpoint that an attempt resumes from. Only the first attempt of a run calls

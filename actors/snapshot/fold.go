@@ -116,6 +116,21 @@ func (s *Store) FoldLog(g Generation, from *Store, base commitlog.Base, upto uin
 	return s.foldFiles(g, files, upto)
 }
 
+// FoldRecords returns the checkpoint that a generation makes of another one and its log, which the caller has read from
+// a bucket. The new segments last as long as the ones of [Store.Stage].
+func (s *Store) FoldRecords(g Generation, base *Manifest, files []*commitlog.File) (*Manifest, error) {
+	upto := endOf(base.LogBase(), files).Last
+	fold, err := s.foldFiles(g, files, upto)
+	if err != nil {
+		return nil, err
+	}
+	m, err := base.Folded(g, fold, upto)
+	if err == nil && upto == base.ID { // it replaces the base, which a user may have kept
+		m.Kind, m.Label = base.Kind, base.Label
+	}
+	return m, err
+}
+
 func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_ Fold, err error) {
 	defer wrap(&err, "fold the commit log up to number %d", upto)
 	type owner struct {
@@ -260,13 +275,18 @@ func (s *Store) foldAfter(base Info) error {
 // LastCommit returns the manifest that the last commit after checkpoint m would have, or m if there is none. It opens
 // and locks nothing, so a flow may write to the directory meanwhile. The segments of the commits cannot be read.
 func LastCommit(dir string, m *Manifest) (*Manifest, error) {
-	if m.Log == nil {
+	if m.Log == nil || m.Log.InBucket {
 		return m, nil
 	}
 	files, err := commitlog.Read(volume.Disk{}, dir, m.LogBase())
 	if err != nil {
 		return m, err
 	}
+	return m.AtLastCommit(files)
+}
+
+// AtLastCommit is [LastCommit] for a log that the caller has read.
+func (m *Manifest) AtLastCommit(files []*commitlog.File) (*Manifest, error) {
 	var segments []FoldedSegment
 	fold, err := replay(files, math.MaxUint64, func(c Changes) error {
 		s := FoldedSegment{Ref{Segment: Segment{Step: c.Step, State: c.State, Kind: Delta, Entries: 1}}, c.Subtask}

@@ -24,6 +24,8 @@ type Log struct {
 	IsLocal bool
 	// Continues says that the barrier of the checkpoint was a commit of the log before.
 	Continues bool
+	// InBucket says that the log is in the bucket of the job, and in no directory.
+	InBucket bool
 }
 
 // A Commit has the parts of a [Manifest] that change between two checkpoints. It is stored, so its fields keep their
@@ -65,6 +67,9 @@ func (m *Manifest) NeededStores() []string {
 	}
 	return append(m.Stores(), m.Log.Stores...)
 }
+
+// HasLogInBucket reports whether a bucket may have commits after the checkpoint, which may be nil.
+func (m *Manifest) HasLogInBucket() bool { return m != nil && m.Log != nil && m.Log.InBucket }
 
 // WithCommits returns the ascending numbers of some checkpoints, for a run that resumes from m without its log. If they
 // end with m, it adds a number for the commits, by which connectors notice that the run goes back. That is the highest
@@ -128,33 +133,39 @@ func (s *Store) Append(e LogEntry) (err error) {
 			s.cfg.Logger.Warn("cannot write the commit log, so a checkpoint takes its place; check the disk", "err", err)
 		}
 	}()
-	g := Generation(e.Base.Generation)
-	if err := s.Reserve(g, e.ID); err != nil {
-		return err
-	}
-	c, err := codec.For[Commit]()
+	r, err := s.LogRecord(e)
 	if err != nil {
-		return err
-	}
-	r := commitlog.Record{ID: e.ID}
-	if e.Commit == nil { // the marker has the schema of the commits
-		r.Data = []byte(c.Schema().String())
-		return s.log.Append(e.Base, e.Previous, r)
-	}
-
-	commit, bytes := *e.Commit, 0
-	if commit.Changes, bytes = s.pending.take(g, e.ID); bytes != e.Bytes {
-		return fmt.Errorf("the tasks have left %d bytes of changes, and reported %d", bytes, e.Bytes)
-	}
-	if r.Data, err = c.Append(make([]byte, 0, bytes+1<<10), &commit); err != nil {
 		return err
 	}
 	return s.log.Append(e.Base, e.Previous, r)
 }
 
+// LogRecord returns the record of an entry. It takes its number, and the changes that the tasks have left.
+func (s *Store) LogRecord(e LogEntry) (commitlog.Record, error) {
+	g, r := Generation(e.Base.Generation), commitlog.Record{ID: e.ID}
+	if err := s.Reserve(g, e.ID); err != nil {
+		return r, err
+	}
+	c, err := codec.For[Commit]()
+	if err != nil {
+		return r, err
+	}
+	if e.Commit == nil { // the marker has the schema of the commits
+		r.Data = []byte(c.Schema().String())
+		return r, nil
+	}
+
+	commit, bytes := *e.Commit, 0
+	if commit.Changes, bytes = s.pending.take(g, e.ID); bytes != e.Bytes {
+		return r, fmt.Errorf("the tasks have left %d bytes of changes, and reported %d", bytes, e.Bytes)
+	}
+	r.Data, err = c.Append(make([]byte, 0, bytes+1<<10), &commit)
+	return r, err
+}
+
 // startLog begins the log that follows a new checkpoint, and lists it in a catalogue. The caller holds mu.
 func (s *Store) startLog(m *Manifest, next *catalogue) error {
-	if m.Log == nil {
+	if m.Log == nil || m.Log.InBucket {
 		s.log.Close()
 		return nil
 	}

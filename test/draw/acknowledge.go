@@ -25,7 +25,7 @@ func (r *run) judgeAcknowledgement(in *input, split, offset int) {
 
 // survivor returns the latest checkpoint that survives the worst crash, or nil. With a bucket, the directory is lost.
 func (r *run) survivor() (*snapshot.Manifest, error) {
-	if !hasBucket(r.Settings) {
+	if !hasBucket(r.Settings) || r.logsInBucket() {
 		return r.lastDurable()
 	}
 	all, err := r.uploaded()
@@ -35,10 +35,16 @@ func (r *run) survivor() (*snapshot.Manifest, error) {
 	return all[len(all)-1], err
 }
 
-// uploaded returns the checkpoints in the bucket. It reads a copy, which has no outage and whose requests do not count.
-func (r *run) uploaded() ([]*snapshot.Manifest, error) {
+// surveyBucket surveys a copy of the bucket, which has no outage and whose requests do not count.
+func (r *run) surveyBucket() (*remote.Bucket, *remote.Survey, error) {
 	b := remote.New(r.copyBucket(), bucketURL, slog.New(slog.DiscardHandler))
 	survey, err := b.Survey(context.Background())
+	return b, survey, err
+}
+
+// uploaded returns the checkpoints in the bucket.
+func (r *run) uploaded() ([]*snapshot.Manifest, error) {
+	b, survey, err := r.surveyBucket()
 	if err != nil {
 		return nil, err
 	}

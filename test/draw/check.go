@@ -233,14 +233,15 @@ func (s *Script) hasSmallPacks() bool {
 	return s.Thresholds["remote.pack-bytes"] > 0 || s.Thresholds["remote.spread-bytes"] > 0 && s.Settings.Has("hosts")
 }
 
-// checkRequests checks the requests to the bucket: four for a checkpoint, some for a start, none from an idle flow.
+// checkRequests checks the requests to the bucket: four for a checkpoint, two for a commit, some for a start, and none
+// from an idle flow.
 func (r *run) checkRequests() error {
 	if !hasBucket(r.Settings) {
 		return nil
 	}
 	const forStart = 30
 	n := int64(r.bucket.Requests(blobtest.Put, blobtest.List, blobtest.Delete)) - r.bucketRefused.Load()
-	n -= r.packs.Load()
+	n -= r.packs.Load() + 2*r.logEntries.Load()
 	if most := 4*r.checkpoints.Load() + forStart*int64(r.starts); n > most {
 		return fmt.Errorf("the bucket has had %d requests, want at most %d", n, most)
 	}

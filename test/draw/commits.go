@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"hash/crc32"
@@ -23,10 +24,14 @@ func AllCommit() bool { return *allCommit }
 func (d *drawing) drawCommits() {
 	choices := []string{"commits=2", "commits=20", "commits=50", "commits=150", "", ""}
 	if AllCommit() {
-		d.Settings, choices = without(d.Settings, "bucket", "behind", "micro-batches"), choices[:4]
+		d.Settings, choices = without(d.Settings, "behind", "micro-batches"), choices[:4]
+		if d.Settings.Has("hosts") {
+			d.Settings = without(d.Settings, "bucket")
+		}
 	}
 	r := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(d.String()))), 8))
-	if word := pick(r, choices); word != "" && !hasBucket(d.Settings) && !d.Settings.Has("micro-batches") {
+	allowsLog := !hasBucket(d.Settings) || d.Settings.Has("bucket") && !d.Settings.Has("hosts")
+	if word := pick(r, choices); word != "" && allowsLog && !d.Settings.Has("micro-batches") {
 		d.Settings = append(d.Settings, word)
 	}
 }
@@ -37,6 +42,16 @@ type cheapSink struct{ dataflow.Sink[Event] }
 func (cheapSink) CommitCost() operator.CommitCost { return operator.Cheap }
 func (*mirror) CommitCost() operator.CommitCost   { return operator.Cheap }
 
+// CommitCost lets the bucket take the commits.
+func (l link) CommitCost() operator.CommitCost {
+	if l.p.run.logsInBucket() {
+		return operator.Cheap
+	}
+	return operator.Costly
+}
+
+func (r *run) logsInBucket() bool { return r.Settings.Has("bucket") && r.Settings.Has("commits") }
+
 // lastCommitted returns the number of the latest checkpoint or commit that sinks have committed.
 func (p *process) lastCommitted() uint64 {
 	if !p.run.Settings.Has("commits") {
@@ -45,8 +60,15 @@ func (p *process) lastCommitted() uint64 {
 	return max(p.committed.Load(), p.Stats().Commits.Last)
 }
 
-// lastDurable returns the latest checkpoint or commit in the state directory, or nil.
+// lastDurable returns the latest checkpoint or commit in the place of the log, or nil.
 func (r *run) lastDurable() (m *snapshot.Manifest, err error) {
+	if r.logsInBucket() {
+		b, survey, err := r.surveyBucket()
+		if err != nil {
+			return nil, err
+		}
+		return b.LastCommit(context.Background(), survey)
+	}
 	for range 3 { // a checkpoint may cut the log meanwhile
 		var all []*snapshot.Manifest
 		if _, all, err = snapshot.ReadManifests(r.dir); len(all) == 0 {

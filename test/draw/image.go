@@ -174,12 +174,16 @@ func (r *run) keepImage(kind string) (*image, error) {
 	return x, r.copyState(x)
 }
 
-// copyState gives an image the state directory or, half of the time, a bucket that is written through.
+// copyState gives an image the state directory or, half of the time, a bucket that is written through. A directory
+// whose log is in the bucket needs both.
 func (r *run) copyState(x *image) error {
 	x.dir = filepath.Join(r.t.TempDir(), "state")
 	if r.Settings.Has("bucket") && x.kind != ofHealed && r.album.r.IntN(2) == 0 {
 		x.bucket = r.copyBucket()
 		return nil
+	}
+	if r.logsInBucket() {
+		x.bucket = r.copyBucket()
 	}
 	return filepath.WalkDir(r.dir, func(path string, e os.DirEntry, err error) error {
 		switch to := x.dir + strings.TrimPrefix(path, r.dir); {

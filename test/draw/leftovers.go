@@ -104,6 +104,9 @@ func (r *run) checkObjects() error {
 			packs = append(packs, pack)
 			continue
 		}
+		if strings.HasPrefix(name, "log/") {
+			return fmt.Errorf("the commit %s is left", name)
+		}
 		content, _ = volume.CutChecksum(content) // owners are empty
 		content, _ = s2.Decode(nil, content)
 		records = append(records, content...)

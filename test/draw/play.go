@@ -60,9 +60,9 @@ type run struct {
 	from            atomic.Uint64                     // the checkpoint for the next start
 	dropsState      atomic.Bool
 
-	bucketAway, bucketRefused, checkpoints atomic.Int64
-	events, packs                          atomic.Int64 // carried out, and uploaded
-	checkpointAt                           atomic.Int64 // of the latest one, since the start
+	bucketAway, bucketRefused, checkpoints, logEntries atomic.Int64
+	events, packs                                      atomic.Int64 // carried out, and uploaded
+	checkpointAt                                       atomic.Int64 // of the latest one, since the start
 
 	mu         sync.Mutex
 	hits       map[string]bool
@@ -201,6 +201,10 @@ func (r *run) prepare(sinks []Sink) (err error) {
 	}
 	r.bucket = blobtest.NewMemory()
 	r.bucket.Before(func(ctx context.Context, op blobtest.Op, name string) error {
+		if op == blobtest.Put && strings.HasPrefix(name, "log/") && r.bucketAway.Load() == 0 {
+			r.logEntries.Add(1)
+			r.hit("commit to bucket")
+		}
 		if r.bucketAway.Load() > 0 {
 			r.bucketRefused.Add(1)
 			r.hit("outage of-bucket")

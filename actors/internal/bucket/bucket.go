@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ type Config struct {
 	Lag time.Duration
 	// AllowRepeats lets the job resume from a bucket that was behind.
 	AllowRepeats bool
+	// IsLeased says that processes take turns by a lease, so that a claim stops no process that still works.
+	IsLeased bool
 }
 
 // Job is what this package needs of a job.
@@ -124,7 +127,7 @@ type Tier struct {
 	reader segmentReader
 
 	mu      sync.Mutex
-	since   time.Time     // when the job began to wait for the bucket, zero if it does not
+	since   []time.Time   // when each wait for the bucket began, the earliest first
 	waited  time.Duration // by the latest checkpoint
 	covered time.Time     // when the bucket was last known to have all committed output; zero if it has now
 }
@@ -364,11 +367,12 @@ func (t *Tier) wait() (done func() time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	began := clock.Wall()
-	t.since = began
+	t.since = append(t.since, began)
 	return func() time.Duration {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.since = time.Time{}
+		i := slices.Index(t.since, began)
+		t.since = slices.Delete(t.since, i, i+1)
 		return clock.Wall().Sub(began)
 	}
 }
@@ -386,8 +390,8 @@ func (t *Tier) AddStats(s *stats.Job) {
 		Address: t.cfg.URL, Checkpoint: status.Checkpoint, Size: status.Size, Requests: status.Requests,
 		Failed: status.Failed, Uploaded: status.Uploaded, Downloaded: status.Downloaded, Waited: t.waited,
 	}
-	if !t.since.IsZero() {
-		b.Waiting = now.Sub(t.since)
+	if len(t.since) > 0 {
+		b.Waiting = now.Sub(t.since[0])
 	}
 	if !t.covered.IsZero() {
 		b.Behind = now.Sub(t.covered)

@@ -102,16 +102,9 @@ func (u *Uploader) Prepare(m *snapshot.Manifest, isAwaited bool, hosts map[strin
 	if u == nil {
 		return nil
 	}
-	a := u.attempt
 	m.Bucket = u.tier.cfg.URL
 	u.tier.reader.setHosts(hosts)
-
-	// The transactions of this checkpoint are at most expiry old, which is half of their time.
-	ctx, cancel := context.WithCancel(a.Ctx)
-	if expiry := u.tier.job.Expiry; expiry > 0 {
-		cancel()
-		ctx, cancel = context.WithTimeoutCause(a.Ctx, expiry/2, operator.Unavailable(errExpiring))
-	}
+	ctx, cancel := u.beforeExpiry()
 	defer cancel()
 
 	done := u.tier.wait()
@@ -120,10 +113,24 @@ func (u *Uploader) Prepare(m *snapshot.Manifest, isAwaited bool, hosts map[strin
 		err = u.writer.Load().Prepare(ctx, m)
 	}
 	u.waitedNow = done()
+	u.endIfLost(err)
+	return err
+}
+
+// beforeExpiry returns the context for a request that the transactions of sinks wait for. These are at most
+// [Job.Expiry] old, which is half of their time.
+func (u *Uploader) beforeExpiry() (context.Context, context.CancelFunc) {
+	if expiry := u.tier.job.Expiry; expiry > 0 {
+		return context.WithTimeoutCause(u.attempt.Ctx, expiry/2, operator.Unavailable(errExpiring))
+	}
+	return context.WithCancel(u.attempt.Ctx)
+}
+
+// endIfLost ends the attempt after an error from which no later checkpoint of it can recover.
+func (u *Uploader) endIfLost(err error) {
 	if errors.Is(err, errExpiring) || isOwnershipLost(err) {
 		u.attempt.End(err)
 	}
-	return err
 }
 
 var errExpiring = errors.New("the bucket takes so long that the transactions of sinks could expire, so the flow goes " +

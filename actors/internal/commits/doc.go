@@ -32,5 +32,6 @@
 // any sink recovers, and the fold has no log. The marker gives it a number above B even if there is no commit to fold.
 // And if some copy lacks the marker, no commit has begun anywhere.
 //
-// A single directory outside a cluster needs no agreement, and folds its log when it is opened.
+// A single directory outside a cluster needs no agreement, and folds its log when it is opened. With a bucket, the log
+// is there instead; package actors/snapshot/remote has its fence.
 package commits

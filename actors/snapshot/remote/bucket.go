@@ -250,13 +250,18 @@ func (b *Bucket) get(
 	})
 }
 
-// readRecord returns a record. If the object is not one, the error is a [snapshot.Damage].
-func (b *Bucket) readRecord(ctx context.Context, v version) (*record, error) {
-	var data []byte
-	err := b.get(ctx, v.String(), func() (int64, int64) { return 0, -1 }, func(body io.Reader) (err error) {
+// readAll returns the content of an object.
+func (b *Bucket) readAll(ctx context.Context, name string) (data []byte, err error) {
+	err = b.get(ctx, name, func() (int64, int64) { return 0, -1 }, func(body io.Reader) (err error) {
 		data, err = io.ReadAll(body)
 		return err
 	})
+	return data, err
+}
+
+// readRecord returns a record. If the object is not one, the error is a [snapshot.Damage].
+func (b *Bucket) readRecord(ctx context.Context, v version) (*record, error) {
+	data, err := b.readAll(ctx, v.String())
 	if err != nil {
 		return nil, err
 	}

@@ -55,6 +55,11 @@ func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 		return nil, operator.Permanent(fmt.Errorf("claim %s: a list does not show the object that was just written, "+
 			"so two runs could not see each other; use a store with consistent lists", b.url))
 	}
+	if IsCheap(b.store) || s.head != nil && s.head.Manifest.HasLogInBucket() {
+		if s.entries, err = b.listEntries(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return b.newWriter(cfg, owner, s), nil
 }
 
@@ -107,6 +112,7 @@ func (b *Bucket) newWriter(cfg Config, owner stamp, s *Survey) *Writer {
 	w := &Writer{
 		bucket: b, cfg: cfg, owner: owner, found: s, index: index{}, known: map[string]bool{}, listed: time.Now(),
 		crew: newCrew(b, cfg.Hosts), kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),
+		entries: slices.Clone(s.entries),
 	}
 	for name := range s.packs {
 		w.known[name] = true

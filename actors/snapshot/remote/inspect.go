@@ -46,8 +46,14 @@ func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Mani
 	return all, errors.Join(append(damage, blame(s.damage, s.newest.Number))...)
 }
 
-// Verify reads a checkpoint and compares its checksums. It calls progress with the bytes of each segment.
+// Verify reads a checkpoint, and the log of the newest one, and compares their checksums. It calls progress with the
+// bytes of each segment.
 func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress func(bytes int)) error {
+	if number == s.newest.Number && s.damage == nil {
+		if _, err := b.LastCommit(ctx, s); err != nil {
+			return err
+		}
+	}
 	return b.inspect(ctx, s, number, func(r *record) error {
 		var mu sync.Mutex
 		work := map[string][]message.GetRange{"": rangesOf(r.Packs, partsOf(r))}
@@ -77,6 +83,7 @@ func (b *Bucket) Copy(
 			w.cfg.Generation, err = store.Begin(ctx, r.Manifest.Generation)
 		}
 		if err == nil {
+			r.Manifest.Log = nil // the copy is the checkpoint alone
 			err = newFetcher(w, progress).fetch(ctx, r)
 		}
 		if err != nil {

@@ -14,6 +14,7 @@ const (
 	packsDir       = "packs/"
 	checkpointsDir = "checkpoints/"
 	savepointsDir  = "savepoints/"
+	logDir         = "log/"
 )
 
 // A stamp is the name of an owner or a pack.
@@ -59,4 +60,22 @@ func parseVersion(name string) (v version, ok bool) {
 func (v version) compare(w version) int {
 	return cmp.Or(cmp.Compare(v.Generation, w.Generation), cmp.Compare(v.Number, w.Number),
 		cmp.Compare(v.Sequence, w.Sequence))
+}
+
+// An entryName is the name of an entry of a commit log.
+type entryName struct {
+	generation snapshot.Generation
+	id         uint64
+}
+
+func (n entryName) String() string { return fmt.Sprintf("%s%020d-%020d", logDir, n.generation, n.id) }
+
+// parseEntryName returns false if the name is not one that [entryName.String] returns.
+func parseEntryName(name string) (n entryName, ok bool) {
+	_, err := fmt.Sscanf(name, logDir+"%d-%d", &n.generation, &n.id)
+	return n, err == nil && n.String() == name
+}
+
+func (n entryName) compare(m entryName) int {
+	return cmp.Or(cmp.Compare(n.generation, m.generation), cmp.Compare(n.id, m.id))
 }

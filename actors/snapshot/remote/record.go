@@ -49,6 +49,8 @@ func (r *record) info() snapshot.Info {
 
 func (r *record) summary() kept { return kept{r.Version, r.info(), r.Packs} }
 
+var errMisnamed = errors.New("its content does not belong to its name")
+
 // decode sets the record to the content of an object, and checks that it is consistent.
 func (r *record) decode(b []byte, v version) error {
 	if err := snapshot.DecodeRecord(b, r); err != nil {
@@ -56,7 +58,7 @@ func (r *record) decode(b []byte, v version) error {
 	}
 	isOutside := func(p place) bool { return int(p.Pack) >= len(r.Packs) }
 	if r.Version != v || len(r.Places) != len(refsOf(r.Manifest)) || slices.ContainsFunc(r.Places, isOutside) {
-		return errors.New("its content does not belong to its name")
+		return errMisnamed
 	}
 	return nil
 }
@@ -73,10 +75,14 @@ func refsOf(m *snapshot.Manifest) []*snapshot.Ref {
 // from the bucket may use the number of a checkpoint that only a lost directory had.
 func isSame(a, b snapshot.Info) bool { return a.ID == b.ID && a.Generation == b.Generation }
 
-// isAsFar reports whether two manifests, which may be nil, have the same state, positions and open output.
+// isAsFar reports whether two manifests, which may be nil, have the same state, positions and open output. A
+// checkpoint with a log equals no other, because commits refer to its number.
 func isAsFar(a, b *snapshot.Manifest) bool {
 	if a == nil || b == nil {
 		return a == b
+	}
+	if a.HasLogInBucket() || b.HasLogInBucket() {
+		return false
 	}
 	sameSplit := func(p, q snapshot.SplitOffset) bool {
 		return p.Step == q.Step && p.ID == q.ID && p.Done == q.Done && bytes.Equal(p.Offset, q.Offset)

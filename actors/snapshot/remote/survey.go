@@ -18,6 +18,7 @@ type Survey struct {
 	owners  []stamp
 	records []version // oldest first
 	packs   packList
+	entries []entryName // oldest first; only a claim lists them
 
 	newest version // of the head; zero if there is none
 	head   *record // the newest in checkpoints/ that can be read, nil for none

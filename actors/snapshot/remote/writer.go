@@ -18,7 +18,8 @@ import (
 // objects first, and those may hold state that has not changed since.
 var auditPeriod = failpoint.NewThreshold("remote.audit-period", time.Hour)
 
-// A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Collect.
+// A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Append
+// and Collect.
 type Writer struct {
 	bucket *Bucket
 	crew   *crew
@@ -36,6 +37,7 @@ type Writer struct {
 
 	mu      sync.Mutex
 	garbage []string
+	entries []entryName // of logs, until they are garbage
 }
 
 // learnHead lets later checkpoints build on the segments of the head that the claim has found.
@@ -273,6 +275,7 @@ func (w *Writer) findGarbage() {
 		}
 	}
 	w.known = needed
+	w.cutLog()
 }
 
 // Collect deletes the objects that no kept checkpoint needs. It tries once; after an error the next call tries again.

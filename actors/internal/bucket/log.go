@@ -1,0 +1,61 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+// TakesCommits reports whether the store is cheap enough for the commits between checkpoints.
+func (c *Config) TakesCommits() bool { return remote.IsCheap(c.Store) }
+
+// Append makes an entry of the commit log durable in the bucket. It may overlap a save.
+func (u *Uploader) Append(e snapshot.LogEntry) error {
+	ctx, cancel := u.beforeExpiry()
+	defer cancel()
+	defer u.tier.wait()()
+	err := u.writer.Load().Append(ctx, e)
+	u.endIfLost(err)
+	return err
+}
+
+// FoldLog returns the checkpoint that a generation makes of the latest one and its log in the bucket. It has no log.
+// Its segments are durable in the job's own store, and the caller saves its manifest before [Tier.PublishLatest].
+//
+// If commits are lost, FoldLog fails unless the user has asked to go back. It then reports that they are skipped.
+func (t *Tier) FoldLog(
+	ctx context.Context, g snapshot.Generation, base *snapshot.Manifest,
+) (m *snapshot.Manifest, skipped bool, err error) {
+	defer t.wait()()
+	store := t.job.Host.Store
+	files, err := t.writer.ReadLog(ctx, base.Info)
+	skipped = errors.As(err, new(snapshot.Damage)) || errors.Is(err, remote.ErrNoLog)
+	switch {
+	case skipped && (t.local.From == 0 || !t.cfg.AllowRepeats):
+		return nil, false, operator.Permanent(fmt.Errorf("the commits after checkpoint %d were logged in %s: %w; "+
+			"restore or name that store (-copies-url), or write their output again with -from %[1]d -allow-repeats",
+			base.ID, base.Bucket, err))
+	case skipped:
+		t.job.Log.Error("skipping the commits after a checkpoint", "checkpoint", base.ID, "damage", err)
+		err = store.SkipNumbers(g, base.ID)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	m, err = store.FoldRecords(g, base, files)
+	return m, skipped, err
+}
+
+// CheckLogIsReachable refuses to resume without a bucket from a checkpoint, which may be nil, whose log is in one. From
+// is the checkpoint that the user has named, or 0.
+func CheckLogIsReachable(c *Config, m *snapshot.Manifest, from uint64) error {
+	if c != nil || from != 0 || !m.HasLogInBucket() {
+		return nil
+	}
+	return operator.Permanent(fmt.Errorf("the commits after checkpoint %d are in %s; run once more with that "+
+		"-copies-url and stop cleanly, or write their output again with -from %[1]d", m.ID, m.Bucket))
+}
