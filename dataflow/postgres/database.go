@@ -24,7 +24,8 @@ import (
 // flags -postgres-url and -postgres-password.
 type Database struct {
 	// URL is a connection string as psql takes it, such as postgres://app@db1,db2/shop?sslmode=verify-full. Of several
-	// hosts, sources and sinks use the primary. The variables PGHOST, PGUSER and so on supply what it lacks.
+	// hosts, sources and sinks use the primary. The variables PGHOST, PGUSER and so on supply what it lacks. Parameters
+	// for pgx and pgxpool, such as default_query_exec_mode and pool_max_conns, are ignored.
 	//
 	// Plans and pages show the URL, so it may not contain a password. It may instead be env:NAME or @FILE, the place
 	// of a connection string with or without one.
@@ -92,6 +93,7 @@ func (d Database) config() (*pgx.ConnConfig, error) {
 		}
 	}
 
+	dropClientSettings(config)
 	for name := range sessionSettings {
 		maps.DeleteFunc(config.RuntimeParams, func(key, _ string) bool { return strings.EqualFold(key, name) })
 	}
@@ -100,6 +102,15 @@ func (d Database) config() (*pgx.ConnConfig, error) {
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.DialFunc = (&net.Dialer{Timeout: config.ConnectTimeout, KeepAliveConfig: keepAlive}).DialContext
 	return config, nil
+}
+
+// dropClientSettings removes what a shared URL says to the service's own pgx. The server refuses the parameters of
+// pgxpool, and the connector's queries need prepared statements for the types of their arguments.
+func dropClientSettings(config *pgx.ConnConfig) {
+	const cacheCapacity = 512 // the default of pgx
+	maps.DeleteFunc(config.RuntimeParams, func(key, _ string) bool { return strings.HasPrefix(key, "pool_") })
+	config.DefaultQueryExecMode = pgx.QueryExecModeCacheStatement
+	config.StatementCacheCapacity, config.DescriptionCacheCapacity = cacheCapacity, cacheCapacity
 }
 
 // primaryConfig is config for the first host that is no standby.

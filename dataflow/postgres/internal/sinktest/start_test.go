@@ -153,3 +153,17 @@ func TestTransactionTimeout(t *testing.T) {
 	must(t, insert(t, target(db, "t"), 1))
 	wantRows(t, db, "TABLE t", "1|0")
 }
+
+func TestURLOfService(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, `CREATE TABLE items (id bigint PRIMARY KEY, name text); INSERT INTO items VALUES (1, 'a');
+		CREATE TABLE copy (LIKE items INCLUDING ALL)`)
+	to := target(db, "copy")
+	to.Database.URL += "?pool_max_conns=3&pool_max_conn_lifetime=1h&default_query_exec_mode=simple_protocol" +
+		"&statement_cache_capacity=0&description_cache_capacity=0"
+	j := start(t, actors.Config{CheckpointInterval: 20 * time.Millisecond}, func(g *dataflow.Graph) {
+		feed := postgres.Follow(g, "feed", to.Database)
+		postgres.WriteTable(postgres.ReadTable[int64, item](feed, "items", "items", postgres.FixedKeys()), "out", to)
+	})
+	j.await("the row", func() bool { return db.Value("TABLE copy") == "1|a" })
+}
