@@ -110,6 +110,7 @@
 //   - [Regroup] aggregates rows by another key.
 //   - [JoinTables] joins two tables on their keys.
 //   - [JoinBy] joins two tables on a foreign key.
+//   - [JoinOn] does so if the foreign key depends on the row's key.
 //   - [Rank] keeps the first n rows of each group.
 //   - [Serve] lets clients look up rows over HTTP.
 //   - [Publish] gives your own sink only the complete results of a table.

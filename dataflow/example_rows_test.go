@@ -86,6 +86,29 @@ func ExampleJoinBy() {
 	// {"Key":"ann","Kind":"insert","After":500}
 }
 
+// The rows of the left table are only counts. The article is in their key.
+func ExampleJoinOn() {
+	type sale struct{ Customer, Article string }
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		cents := centsOf(g, price{"pen", 120}, price{"ink", 300})
+		sales := dataflowtest.FromSlice(g, "sales", []sale{{"ann", "ink"}, {"ann", "ink"}})
+		bySale := dataflow.KeyBy(sales, "by-sale", func(s sale) sale { return s })
+		pieces := dataflow.Fold(bySale, "pieces", agg.Count[sale]())
+
+		costs := dataflow.JoinOn(pieces, "costs", cents, func(s sale, _ int64) string { return s.Article },
+			func(_ sale, pieces int64, cents *int) (int, bool) {
+				if cents == nil {
+					return 0, false
+				}
+				return int(pieces) * *cents, true
+			})
+		key := func(u dataflow.Update[sale, int]) sale { return u.Key }
+		file.WriteJSON(dataflow.Latest(costs.Updates(), "final", key, dataflow.AtEnd()), "out", "-")
+	})
+	// Output:
+	// {"Key":{"Customer":"ann","Article":"ink"},"Kind":"insert","After":600}
+}
+
 // The count of failed logins starts anew after ten minutes without one.
 func ExampleExpire() {
 	type failure struct {

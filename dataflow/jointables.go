@@ -54,7 +54,7 @@ func (t Table[K, V]) byKey(name string) port {
 // to. The function foreign returns the key of that row. The new table has the keys of left,
 // and the row that f returns, or no row if f returns false. If right has no such row, b is
 // nil, so f decides between an inner and a left join. Otherwise b points to a copy, which
-// the new row may keep.
+// the new row may keep. If foreign needs the key of the left row, use [JoinOn].
 //
 // A change of a right row updates all rows that refer to it. A row whose foreign key
 // changes is not deleted in between. If it changes again at once, the results for its
@@ -68,10 +68,20 @@ func JoinBy[K, F comparable, A, B, U any](
 	left Table[K, A], name string, right Table[F, B], foreign func(A) F, f func(k K, a A, b *B) (U, bool),
 	opts ...Option,
 ) Table[K, U] {
+	left.updates.g.Need(name, "foreign key function", foreign)
+	return JoinOn(left, name, right, func(_ K, a A) F { return foreign(a) }, f, opts...)
+}
+
+// JoinOn is [JoinBy] with a function foreign that also gets the key of the left row. Use it when the foreign key is a
+// part of that key, as in totals by customer and month. Both verbs have the same state, so one can replace the other.
+func JoinOn[K, F comparable, A, B, U any](
+	left Table[K, A], name string, right Table[F, B], foreign func(K, A) F, f func(k K, a A, b *B) (U, bool),
+	opts ...Option,
+) Table[K, U] {
 	g := left.updates.g
 	g.Need(name, "foreign key function", foreign)
 	g.Need(name, "function", f)
-	referring := groupRows(left, name, "left", func(_ K, a A) F { return foreign(a) }, true)
+	referring := groupRows(left, name, "left", foreign, true)
 	referred := keyedAt[F, Update[F, B]](right.byKey(name+"/right"), right.hash)
 	matches := Connect(referring, name+"/match", referred, func() *matchRows[K, F, A, B, U] {
 		group := process.WithGroup("rows")

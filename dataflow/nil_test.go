@@ -124,6 +124,8 @@ func laterCalls(g *dataflow.Graph) map[string]call {
 		"dataflow.Dedupe": {dataflow.Dedupe[string, string], keyed, "x", sec},
 		"dataflow.JoinBy": {dataflow.JoinBy[string, int64, int64, string, int], rows, "x", byNumber(s), same,
 			func(string, int64, *string) (int, bool) { return 0, true }},
+		"dataflow.JoinOn": {dataflow.JoinOn[string, int64, int64, string, int], rows, "x", byNumber(s),
+			func(string, int64) int64 { return 0 }, func(string, int64, *string) (int, bool) { return 0, true }},
 		"dataflow.LookupWith": {dataflow.LookupWith[string, string, string, string], s, "x", side, first,
 			func(string, string, bool) (string, bool) { return "", true }},
 		"dataflow.MapRows": {dataflow.MapRows[string, int64, int], rows, "x",

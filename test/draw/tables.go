@@ -73,6 +73,11 @@ var tableVerbs = []verb{
 		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, func(row Event) int64 { return v.groupOf(0, row) },
 			func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }, s.opts()...)
 	}),
+	ofTables("JoinOn", twoTables, ofStep(mayFollowTime), joinOn, func(s *site, in []node) table {
+		v := versionOf(s.Words)
+		return dataflow.JoinOn(in[0].table, s.name(), in[1].table, v.foreignKey,
+			func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }, s.opts()...)
+	}),
 	ofTables("Rank", oneTable, ofStep(mayFollowTime, []string{"TableOf"}), rank, buildRank),
 	{name: "Latest", takes: oneTable, gives: aTable, weight: 2,
 		options: ofStep(append([]string{"AtEnd"}, anyRelease...)),
@@ -120,6 +125,8 @@ type version int64
 func versionOf(w Words) version { return version(w.Int("Version")) }
 
 func (v version) groupOf(_ int64, row Event) int64 { return (row.V + int64(v)) % 3 }
+
+func (v version) foreignKey(key int64, row Event) int64 { return (key + v.groupOf(key, row)) % 3 }
 
 func (v version) mapRow(key int64, e Event) (Event, bool) {
 	e.V += int64(v)
@@ -279,6 +286,12 @@ func joinTables(w Words, t []rows) rows {
 func joinBy(w Words, t []rows) rows {
 	return each(t[0], func(key, v int64) (Event, bool) {
 		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).groupOf(key, Event{V: v})))
+	})
+}
+
+func joinOn(w Words, t []rows) rows {
+	return each(t[0], func(key, v int64) (Event, bool) {
+		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).foreignKey(key, Event{V: v})))
 	})
 }
 
