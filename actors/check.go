@@ -69,7 +69,7 @@ func (p *prospect) trial(g *plan.Graph, cfg Config) operator.Trial {
 	}
 	return operator.Trial{
 		State: p.state, IsOwner: p.isOwned, GoesBack: p.goesBack, Generation: uint64(p.generation), Kept: p.kept,
-		Host: cfg.Name, Interval: max(0, cfg.CheckpointInterval), Rereads: cfg.Rereads(g),
+		Host: cfg.Name, Interval: max(0, cfg.CheckpointInterval), Rereads: cfg.Rereads(g), Job: cfg.job(g),
 		Dir: func(step string) string { return connector.DirOf(dir, step) },
 	}
 }

@@ -23,6 +23,9 @@ import (
 type Config struct {
 	// Dir is the state directory. Without one the state is in a temporary directory, which Close removes.
 	Dir string
+	// Identity lets connectors notice another state of the same job. Its default name is that of the flow. A job of a
+	// cluster has the name in its Epoch.
+	Identity operator.Job
 	// SpillDir is the directory for the state that does not fit into memory, if Goals has a Disk. It must exist.
 	// Default Dir.
 	SpillDir string
@@ -275,4 +278,14 @@ func (c Config) compileTasks(g *plan.Graph, parallelism int) (*plan.Plan, task.S
 		s.Goals, s.LogBytes = s.Goals.BeforeCommit(), c.logBytes()
 	}
 	return p, s, nil
+}
+
+// job returns the Identity with its name.
+func (c Config) job(g *plan.Graph) operator.Job {
+	job := c.Identity
+	if c.Epoch != nil {
+		job.Name = c.Epoch.Job
+	}
+	job.Name = cmp.Or(job.Name, g.Flow)
+	return job
 }

@@ -65,7 +65,7 @@ func (j *Job) prepareAttempt(
 	ctx, store := context.WithoutCancel(stop), j.host.Store
 	order = message.Deploy{
 		Attempt: number, Hosts: l.hosts, Leader: j.host.Name, Apart: j.cfg.isApart(),
-		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.Rereads(j.graph),
+		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.Rereads(j.graph), Job: j.cfg.job(j.graph),
 	}
 	skipped, err := j.beginGeneration(stop, &order, l)
 	if err != nil {

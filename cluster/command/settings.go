@@ -13,6 +13,7 @@ import (
 // settings has the flags that all programs share. The parameters of a flow are flags, too.
 type settings struct {
 	Flow        string `help:"flow to run, if the program has several"`
+	Job         string `help:"name that tells this job from others with the same tables"`
 	State       string `help:"directory for checkpoints; the next run resumes from it"`
 	Parallelism int    `default:"1" want:"more than 0" help:"subtasks of steps that set no number"`
 

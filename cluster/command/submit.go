@@ -52,7 +52,7 @@ func (a *app) submitCommand() *cli.Command {
 }
 
 // runOnlyFlags lists the flags of run that jobs do not have.
-var runOnlyFlags = append([]string{"flow", "state", "spill-dir", "http", "allow-host", "picture", "verbose"},
+var runOnlyFlags = append([]string{"flow", "job", "state", "spill-dir", "http", "allow-host", "picture", "verbose"},
 	rightsFlags...)
 
 // submit submits a flow to the cluster and follows the job. The flags of the flow may also stand before its name.

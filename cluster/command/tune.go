@@ -51,6 +51,7 @@ func (s *settings) checkTuning() error {
 func (i *invocation) config() actors.Config {
 	s := &i.settings
 	cfg := s.config()
+	cfg.Identity = i.identity()
 	cfg.Tune = actors.Tuning{
 		Mode: tune.Mode(s.Tune), Processors: s.TuneProcessors, MaxParallelism: s.TuneMaxParallelism,
 	}

@@ -22,6 +22,8 @@ type Checker interface {
 type Trial struct {
 	// Flow, State and Step are as in [Place]. State is empty if there is no state yet.
 	Flow, State, Step string
+	// Job is as in [Site].
+	Job Job
 	// Restored is the checkpoint that the run would resume from, or 0.
 	Restored uint64
 	// IsOwner says that the run has taken the state over, or that the state is in a directory which no other process
@@ -77,6 +79,7 @@ func (t Trial) Site() Site {
 		Rereads: t.Rereads, Host: t.Host, Interval: t.Interval, Log: slog.New(slog.DiscardHandler),
 		Count: func(string, int64) {}, Gauge: func(string, func() float64) {}, Wait: wait, Idle: wait,
 	}
+	s.Job = t.Job
 	if t.Dir != nil {
 		s.Dir = func() (string, error) { return t.Dir(t.Step), nil }
 	}

@@ -11,6 +11,8 @@ import (
 type Site struct {
 	// Flow, State and Step are as in [Place].
 	Flow, State, Step string
+	// Job is the job that the state belongs to.
+	Job Job
 	// Generation is as in [Place]. Restored and Kept are as in [Recovery].
 	Generation uint64
 	Restored   uint64
