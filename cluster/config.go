@@ -19,7 +19,7 @@ import (
 // the same defaults and pass the same checks. docs/reference/flags.md describes them in full.
 type Config struct {
 	// Name names the job in logs, metrics, spans and the console. Jobs that run at the same time with one Registerer
-	// need different names. Default the flow's name.
+	// need different names, and so do jobs with the same parameters and tables of PostgreSQL. Default the flow's name.
 	Name string `flag:"-"`
 	// Logger gets the log of the job and of its processors, with the attribute job. Default none.
 	Logger *slog.Logger `flag:"-"`

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	"github.com/flyball-stream/flyball/cluster/internal/tracing"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Job is a flow that runs inside a service. [Start] makes one. Any goroutine may call its methods.
@@ -61,6 +62,9 @@ func Start(ctx context.Context, flow *dataflow.Flow, params any, c Config) (*Job
 		return refuse(err)
 	}
 
+	if c.Name != "" {
+		e.Run.Engine.Identity = operator.Job{Name: c.Name}
+	}
 	c.Name = cmp.Or(c.Name, flow.Name())
 	j, err := start(ctx, e, &c)
 	if err != nil {
