@@ -226,6 +226,7 @@ func (j *Job) Stats() stats.Job {
 	}
 	s := j.stats.Snapshot(j.host.Clock.Wall(), time.Duration(j.host.Clock.Mono()))
 	s.Tuning, s.LatencyGoal = j.tuning.Status(), j.cfg.Goals.Latency
+	s.IsAlone = j.cfg.Exchange == nil
 	j.bucket.AddStats(&s)
 	return s
 }

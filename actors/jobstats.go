@@ -22,9 +22,10 @@ type jobStats struct {
 	mu  sync.Mutex
 	job stats.Job // without the stats that Snapshot adds
 	// running says that an attempt is running. Reports that arrive later are outdated.
-	running bool
-	reports map[int]message.Report // the latest of the running attempt, by host
-	plan    *plan.Plan             // of the latest attempt
+	running  bool
+	reports  map[int]message.Report // the latest of the running attempt, by host
+	starting message.Report         // of the connectors while they hold up the start of an attempt
+	plan     *plan.Plan             // of the latest attempt
 	// earlier and counters have the counts of earlier attempts, and of hosts that have left.
 	earlier  []stats.Task
 	counters map[stats.CounterKey]int64
@@ -74,6 +75,13 @@ func (j *jobStats) setWaiting(text string) {
 	j.job.Phase, j.job.Failure = stats.Waiting, text
 }
 
+// setConnectors reports the waits and troubles of connectors while no task runs.
+func (j *jobStats) setConnectors(r message.Report) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.starting = r
+}
+
 // setRestarting reports that an attempt has failed, and that another one follows.
 func (j *jobStats) setRestarting(attempt int, wait time.Duration, err error) {
 	j.mu.Lock()
@@ -95,6 +103,7 @@ func (j *jobStats) startAttempt(number int, p *plan.Plan, isFilling bool) {
 	j.job.Attempt, j.job.Phase, j.running = number, stats.Running, true
 	j.plan, j.earlier = p, forPlan(p, j.earlier)
 	j.job.Filling = isFilling
+	j.job.Commits.Oldest = time.Time{} // the sinks have recovered, and the rest is made again
 	j.past.SetGraph(p.Graph)
 }
 
@@ -109,6 +118,7 @@ func (j *jobStats) record(r message.Report, isLast bool) {
 	isCurrent := j.running && r.Attempt == j.job.Attempt && !j.left[r.Host]
 	if isCurrent && !j.halted[r.Host] { // also without tasks: the host may have a sink that commits
 		j.reports[r.Host], j.halted[r.Host] = j.keepWorkloads(r), isLast
+		j.job.Declare(r.LeftOut)
 	}
 }
 
@@ -125,6 +135,7 @@ func (j *jobStats) endAttempt(o lead.Outcome) {
 		t.Queued, t.CreditsHeld, t.Workload = 0, t.Credits, nil
 		t.Lately, t.Governed, t.PendingCall = stats.Lately{}, stats.Governed{}, stats.PendingCall{}
 		t.Received, t.Due, t.Splits, t.Hang = nil, nil, nil, nil
+		t.Held, t.Uncommitted = nil, 0
 	}
 	j.earlier, j.counters = table.tasks, counters
 	clear(j.reports)
@@ -133,10 +144,11 @@ func (j *jobStats) endAttempt(o lead.Outcome) {
 }
 
 // addCounters adds the counters of an attempt that has had no tasks.
-func (j *jobStats) addCounters(counters map[stats.CounterKey]int64) {
+func (j *jobStats) addCounters(r message.Report) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for k, n := range counters {
+	j.job.Declare(r.LeftOut)
+	for k, n := range r.Counters {
 		j.counters[k] += n
 	}
 }
@@ -272,9 +284,11 @@ func (j *jobStats) addHosts(s *stats.Job) {
 		}
 	}
 
+	s.Waits, s.Troubles = slices.Clone(j.starting.Waits), slices.Clone(j.starting.Troubles)
 	s.Processes, s.Gauges = map[string]stats.Process{}, map[stats.CounterKey]float64{}
 	for host, r := range j.reports {
 		s.Waits, s.Rooms = append(s.Waits, r.Waits...), append(s.Rooms, r.Rooms...)
+		s.Troubles = append(s.Troubles, r.Troubles...)
 		for k, v := range r.Gauges {
 			s.Gauges[k] += v
 		}
@@ -288,5 +302,6 @@ func (j *jobStats) addHosts(s *stats.Job) {
 		}
 	}
 	slices.SortFunc(s.Waits, stats.Wait.Compare)
+	slices.SortFunc(s.Troubles, stats.Trouble.Compare)
 	slices.SortStableFunc(s.Rooms, func(a, b stats.Room) int { return cmp.Compare(a.Host, b.Host) })
 }

@@ -310,7 +310,7 @@ func (j *Job) awaitConnectors(stop context.Context, f func(context.Context) erro
 
 // endAtRecovery ends an attempt that runs no task, because the flow is finished or its sinks have failed to recover.
 func (j *Job) endAtRecovery(err error) {
-	j.stats.addCounters(j.host.ConnectorReport().Counters)
+	j.stats.addCounters(j.host.ConnectorReport())
 	if err := j.bucket.SettleRecovery(err); err != nil {
 		j.warnOfUnsettled(err)
 	}
@@ -318,9 +318,12 @@ func (j *Job) endAtRecovery(err error) {
 
 // showWaits shows what a connector waits for until ctx ends. No task runs yet that would report it.
 func (j *Job) showWaits(ctx context.Context) {
+	defer j.stats.setConnectors(message.Report{})
 	isShown := false
 	for env.Wait(ctx, time.Second); ctx.Err() == nil; env.Wait(ctx, time.Second) {
-		if waits := j.host.ConnectorReport().Waits; len(waits) > 0 {
+		r := j.host.ConnectorReport()
+		j.stats.setConnectors(r)
+		if waits := r.Waits; len(waits) > 0 {
 			isShown = true
 			j.stats.setWaiting(fmt.Sprintf("step %q waits for %s", waits[0].Step, waits[0].For))
 		}

@@ -154,7 +154,7 @@ func (j *jobStats) export(hosts []string) message.Counts {
 	c := &j.job.Checkpoints
 	return message.Counts{
 		Tasks: j.earlier, Counters: maps.Clone(j.counters), Reports: slices.Collect(maps.Values(j.reports)),
-		Restarted: j.job.Restarted, Completed: c.Completed, Failed: c.Failed, Last: c.Last,
+		Restarted: j.job.Restarted, Completed: c.Completed, Failed: c.Failed, Last: c.Last, LeftOut: j.job.LeftOut,
 	}
 }
 
@@ -164,6 +164,7 @@ func (j *jobStats) restore(f message.Counts, own int) {
 	defer j.mu.Unlock()
 	j.own, j.earlier, j.job.Restarted = own, f.Tasks, f.Restarted
 	maps.Copy(j.counters, f.Counters)
+	j.job.Declare(f.LeftOut)
 	for _, r := range f.Reports {
 		j.reports[r.Host] = r
 	}

@@ -145,6 +145,7 @@ func (d *deployment) newEnvironment(p *plan.Plan, settings task.Settings) *task.
 			Runs: snapshot.RunsOf(order.Restored), Elsewhere: d.readSegment,
 		},
 		Counters: d.connectors.Counters, Conditions: meter.NewConditions(), Taps: h.taps, Drops: d.connectors.Drops,
+		Report: d.connectors.Take,
 		Memory: d.newMemory(settings.Bound), Loaded: task.NewLoaded(), Ctx: ctx, Start: make(chan struct{}),
 	}
 }

@@ -50,9 +50,11 @@ type (
 		Counters      map[stats.CounterKey]int64
 		Gauges        map[stats.CounterKey]float64 // of sources and sinks
 		Waits         []stats.Wait                 // of sources and sinks, the longest first
-		InFlight      int64                        // bytes
-		Interval      time.Duration                // between checkpoints
-		Measured      time.Duration                // covered by Process and by Lately of the tasks
+		Troubles      []stats.Trouble
+		LeftOut       []stats.LeftOut
+		InFlight      int64         // bytes
+		Interval      time.Duration // between checkpoints
+		Measured      time.Duration // covered by Process and by Lately of the tasks
 		Process       stats.Process
 		Spill         stats.Spill
 		Rooms         []stats.Room

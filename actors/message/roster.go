@@ -79,6 +79,7 @@ type Counts struct {
 	Reports           []Report     // the latest of the remaining hosts
 	Tasks             []stats.Task // with Counters, the counts that these lack
 	Counters          map[stats.CounterKey]int64
+	LeftOut           []stats.LeftOut
 	Restarted         int
 	Completed, Failed int64 // checkpoints
 	Last              stats.Checkpoint

@@ -139,6 +139,8 @@ type (
 		Changed      int           // bytes of changes that the task has left with its host, for a commit
 		Work         time.Duration // that the task has spent on a commit
 		Waits        []Wait
+		Uncommitted  time.Duration // age of the oldest output that the barrier commits; 0 for none
+		Written      int64         // records that its sinks have written since the latest durable barrier
 	}
 	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
 	Unsent struct {

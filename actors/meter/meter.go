@@ -48,6 +48,7 @@ type Meter struct {
 	Workload    atomic.Pointer[Workload]          // nil for a task without keys
 	PendingCall atomic.Pointer[stats.PendingCall] // what the persister of a checkpoint waits for, or nil
 	Progress    atomic.Pointer[Progress]          // nil before the first control period
+	Uncommitted Onset                             // of the oldest output that no durable barrier covers
 	HungReader  atomic.Pointer[stats.Hang]        // nil if there is none
 
 	Partial atomic.Bool  // records wait for a full batch, so the task needs a tick within the linger time
@@ -72,6 +73,7 @@ type Progress struct {
 	Received []int64
 	Due      []operator.Timestamp
 	Splits   *stats.Splits
+	Held     []stats.Held
 }
 
 // New returns the meter of a new task.
@@ -96,7 +98,7 @@ func (m *Meter) CopyTo(s *stats.Task) {
 		s.States, s.Derived = states.All, states.Derived
 	}
 	if p := m.Progress.Load(); p != nil {
-		s.Received, s.Due, s.Splits = p.Received, p.Due, p.Splits
+		s.Received, s.Due, s.Splits, s.Held = p.Received, p.Due, p.Splits, p.Held
 	}
 	if g := m.Governed.Load(); g != nil {
 		s.Governed = *g

@@ -33,6 +33,11 @@ type Commits struct {
 	Latency Latencies
 	// Recent is the part of Latency from about the last ten seconds; see [Tracker].
 	Recent Latencies
+	// Oldest is the time of the oldest output that tasks have prepared and sinks have not committed. It is zero for none.
+	Oldest time.Time
+	// Records counts the committed records of all sinks, and Rate is their recent number in a second.
+	Records int64
+	Rate    float64
 }
 
 // AreBetweenCheckpoints reports whether the job commits between checkpoints at present.

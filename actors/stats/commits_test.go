@@ -83,6 +83,7 @@ func TestAdviceKeepsCommits(t *testing.T) {
 	s := Job{Commits: Commits{Least: 1}, Tasks: []Task{{Vertex: "v", Steps: []string{"s"}, Costs: []Cost{{}}}}}
 	s.Tasks[0].Splits, s.Tasks[0].Hang = &Splits{}, &Hang{}
 	s.Rooms, s.Past.Waiters = []Room{{Limit: MemoryLimit}}, []Waiter{{Sources: []string{"s"}}}
+	s.Troubles = []Trouble{{}}
 	for kind := Kind(1); kind < endOfKinds; kind++ {
 		text := s.Words(Finding{Kind: kind, Step: "s"}).Remedy
 		hasBucket := kind == PendingUpload || kind == SlowUpload

@@ -12,19 +12,44 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// LeftOutCounters names the counters of input that contributes to no result.
-var LeftOutCounters = []string{
-	"late", "dropped", "refused", "expired", "invalid", "outside", "tied", "timers dropped", "deleted_partitions",
-	"unavailable", "unlisted", "omitted", "unreadable", "vanished", "lost", "versions outdated", "overdue",
+// A LeftOut is a counter that its step has declared as one of input that contributes to no result.
+type LeftOut struct{ Step, Name, Remedy string }
+
+// Declare adds counters to [Job.LeftOut]. It does not change the list that copies of the stats have.
+func (s *Job) Declare(all []LeftOut) {
+	for _, l := range all {
+		if s.declared(CounterKey{l.Step, l.Name}) == nil {
+			s.LeftOut = append(slices.Clip(s.LeftOut), l)
+		}
+	}
 }
 
-var (
-	// recordCounters count records that their step has received.
-	recordCounters = []string{"late", "dropped", "refused", "invalid", "outside", failedCalls}
-	// keptCounters count records of which steps keep the latest, and loggedCounters input that the log names.
-	keptCounters   = []string{"late", "dropped", "refused", failedCalls}
-	loggedCounters = []string{"expired", "deleted_partitions", "unlisted", "omitted", "unreadable", "lost", "overdue"}
-)
+// declared returns the declaration of a counter, or nil.
+func (s *Job) declared(k CounterKey) *LeftOut {
+	if i := slices.IndexFunc(s.LeftOut, func(l LeftOut) bool { return l.Step == k.Step && l.Name == k.Name }); i >= 0 {
+		return &s.LeftOut[i]
+	}
+	return nil
+}
+
+// PolicyCounters count the records that the flow's policies for late and bad records leave out, in any step. The
+// engine keeps the latest of these.
+var PolicyCounters = []string{"late", "dropped", "refused"}
+
+// IsLeftOut reports whether a counter is one of input that contributes to no result.
+func (s *Job) IsLeftOut(k CounterKey) bool {
+	return slices.Contains(PolicyCounters, k.Name) || s.declared(k) != nil
+}
+
+// countsRecords reports whether a counter of left-out input can be compared with the records that its step has
+// received. Those that connectors declare may count files, or records that were never read.
+func (s *Job) countsRecords(k CounterKey) bool {
+	if slices.Contains(PolicyCounters, k.Name) || k.Name == failedCalls {
+		return true
+	}
+	sources, sinks := s.connectors()
+	return !slices.Contains(sources, k.Step) && !slices.Contains(sinks, k.Step)
+}
 
 // isLeapt reports whether a watermark from the future explains a counter.
 func (j *judge) isLeapt(step, name string) bool {
@@ -65,7 +90,7 @@ func (s *Job) recentDrops() (all []Drop) {
 		return s.Past.Drops
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(s.Counters), CounterKey.compare) {
-		if n := s.Counters[k]; n > 0 && slices.Contains(LeftOutCounters, k.Name) {
+		if n := s.Counters[k]; n > 0 && s.IsLeftOut(k) {
 			all = append(all, Drop{Step: k.Step, Name: k.Name, Count: n})
 		}
 	}
@@ -117,18 +142,16 @@ func allDroppedText(v view) (evidence, remedy string) {
 	return evidence, v.dropRemedy()
 }
 
-// dropRemedy says where the input of a counter can be seen.
+// dropRemedy returns the step's remedy for a counter, or says where its records can be seen.
 func (v view) dropRemedy() string {
 	const kept = "the console shows the latest under Records, and so does the command tap -dropped"
-	switch {
-	case v.Name == "late":
-		return say("a larger disorder in dataflow.EventTime") + "; " + kept
-	case slices.Contains(keptCounters, v.Name):
-		return "a look at the reasons: " + kept
-	case slices.Contains(loggedCounters, v.Name):
-		return "a look at the log, which names this input"
+	if l := v.declared(CounterKey{v.Step, v.Name}); l != nil {
+		return l.Remedy
 	}
-	return "a look at the documentation of " + say("the step's verb or connector") + ", which explains this count"
+	if v.Name == "late" {
+		return say("a larger disorder in dataflow.EventTime") + "; " + kept
+	}
+	return "a look at the reasons: " + kept
 }
 
 // minRestarts is the number of restarts within [Span] from which on they recur.

@@ -27,7 +27,7 @@ type Finding struct {
 	Share        float64
 	Count, Total int64
 	Rate         float64 // records a second
-	Other        int     // a further task, or an index in [Past.Waiters] or [Job.Rooms]
+	Other        int     // a further task, or an index in a list such as [Past.Waiters] or [Job.Rooms]
 	Lasted       time.Duration
 	Wait         Wait
 	Name         string // of a counter, a limit or nodes
@@ -87,7 +87,7 @@ const (
 	SlowUpload      // Share of the latest checkpoint was for the bucket
 	SlowDisk        // Share of it was for a disk
 	SlowCommit      // a sink takes long to commit
-	PendingManifest // the checkpoint under way waits for its list of parts
+	PendingManifest // the checkpoint under way waits for its manifest
 	PendingOutage   // it waits for a step that has a Wait
 	PendingSink     // it waits for a call of a sink
 	PendingDisk     // it waits for the state of a task
@@ -126,6 +126,13 @@ const (
 	HighLatency       // the sinks of a task have a latency of Lasted, which is above the goal
 	LongFiring        // the work of a task for one watermark or alarm exceeds the latency goal
 	LateCommits       // results are written in time, but committed after Lasted, which is above the goal
+	StepTrouble       // a step reports the trouble Other, whose text is Private
+	HeldWatermark     // a step of a task withholds the watermark of the waiter Other
+	AgingOutput       // output has waited for its commit for Lasted
+	GrowingLag        // the lag of a source has grown to Lasted
+	AwaitsStart       // a single process cannot start yet: Private
+	StandsBy          // the process waits for the lease: Private
+	CannotTakeOver    // the same, and it has the trouble Private
 
 	endOfKinds
 )
@@ -188,4 +195,7 @@ const (
 	CauseStuck             Cause = "stuck"              // code does not return
 	CauseWatermark         Cause = "watermark"          // a watermark stands still
 	CauseFuture            Cause = "future"             // event time is ahead of the clock
+	CauseTrouble           Cause = "trouble"            // a step reports a problem
+	CauseStale             Cause = "stale"              // results keep growing older
+	CauseStandby           Cause = "standby"            // another process leads the job
 )

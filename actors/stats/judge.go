@@ -24,6 +24,7 @@ const (
 	VerdictStarting           // nothing has been measured yet
 	VerdictUnknown            // its leader does not answer
 	VerdictStopping           // it takes its final checkpoint
+	VerdictStandingBy         // the process is ready to take the job over
 )
 
 // A Record is what is known of a job besides its stats.
@@ -59,8 +60,11 @@ func (s Job) Judge(r Record) Judgment {
 	switch {
 	case r.State != noVerdict:
 		j.findInRecord()
+	case s.Phase == StandingBy:
+		j.findStandby()
 	case s.Phase == Waiting:
 		j.findStartWait()
+		j.findTroubles()
 	case s.Phase == Restarting:
 		j.add(VerdictRestarting, Grave, j.failure(AttemptFailed))
 	default:
@@ -106,10 +110,13 @@ var rules = []func(*judge){
 	(*judge).findLosses,
 	(*judge).findBottlenecks,
 	(*judge).findStands,
+	(*judge).findHolders,
 	(*judge).findLag,
+	(*judge).findTroubles,
 	(*judge).findCheckpointTrouble,
 	(*judge).findRooms,
 	(*judge).findRisk,
+	(*judge).findAging,
 	(*judge).findMissedGoals,
 	(*judge).findDrift,
 	(*judge).findNothing,
@@ -180,10 +187,23 @@ func (j *judge) findNodes(kind Kind, names []string) {
 	}
 }
 
+func (j *judge) findStandby() {
+	j.add(VerdictStandingBy, Note, Finding{Kind: StandsBy, Task: -1, Private: j.Failure})
+	if j.Trouble != "" {
+		j.add(noVerdict, Warning, Finding{Kind: CannotTakeOver, Task: -1, Private: j.Trouble})
+	}
+}
+
 func (j *judge) findStartWait() {
 	f := Finding{Kind: AwaitsNodes, Task: -1, Private: j.Failure}
-	if b := &j.Checkpoints.Bucket; b.Waiting > 0 || b.Failure != "" {
+	switch b := &j.Checkpoints.Bucket; {
+	case b.Waiting > 0 || b.Failure != "":
 		f.Kind, f.Private = AwaitsBucket, cmp.Or(b.Failure, j.Failure)
+	case len(j.Waits) > 0:
+		w := j.Waits[0]
+		f = Finding{Kind: StepWaits, Task: -1, Step: w.Step, Host: w.Host, Wait: w}
+	case j.IsAlone:
+		f.Kind = AwaitsStart
 	}
 	j.add(VerdictWaiting, Grave, f)
 }
@@ -271,13 +291,7 @@ func (j *judge) findLag() {
 		return
 	}
 	for _, step := range slices.Sorted(slices.Values(j.record.Sources)) {
-		var rate float64
-		for _, t := range j.Tasks {
-			if slices.Contains(t.Steps, step) {
-				rate += float64(t.Lately.Records) / j.Measured.Seconds()
-			}
-		}
-		lag := j.Gauges[CounterKey{step, "lag"}]
+		lag, rate := j.unread(step)
 		isAhead := slices.ContainsFunc(j.paths, func(f Finding) bool { return f.Kind == AheadInTime && f.Step == step })
 		if lag > max(minLag, rate*lagTime.Seconds()) && !math.IsInf(lag, 0) && !isAhead {
 			j.add(VerdictBehind, Warning, Finding{Kind: Lag, Task: -1, Step: step, Count: int64(lag), Rate: rate})
@@ -329,7 +343,8 @@ func (j *judge) findRisk() {
 	if j.IsRecovering() && j.Measured > 0 {
 		j.add(noVerdict, Warning, j.failure(NotRecovered))
 	}
-	if j.Trouble != "" && !slices.ContainsFunc(j.Findings, func(f Finding) bool { return f.Severity > Note }) {
+	explains := func(f Finding) bool { return f.Severity > Note && f.Kind != StepTrouble }
+	if j.Trouble != "" && !slices.ContainsFunc(j.Findings, explains) {
 		j.add(noVerdict, Warning, Finding{Kind: StateAtRisk, Task: -1, Private: j.Trouble})
 	}
 }

@@ -14,6 +14,7 @@ func TestEachKindHasWords(t *testing.T) {
 	s := Job{Measured: time.Second, Tasks: []Task{{Vertex: "v", Steps: []string{"s"}, Costs: []Cost{{}}}}}
 	s.Tasks[0].Splits, s.Tasks[0].Hang = &Splits{Highest: Split{Name: "4711"}}, &Hang{}
 	s.Rooms, s.Past.Waiters = []Room{{Limit: MemoryLimit}}, []Waiter{{Sources: []string{"s"}}}
+	s.Troubles = []Trouble{{}}
 	for kind := Kind(1); kind < endOfKinds; kind++ {
 		if kind.Cause() == "" {
 			t.Fatalf("kind %d has no wording", kind)
@@ -38,6 +39,7 @@ func TestJudgeRanks(t *testing.T) {
 		},
 		Waits:       []Wait{{Step: "other", Lasted: 2 * time.Second}},
 		Checkpoints: Checkpoints{Failure: "no space"},
+		LeftOut:     []LeftOut{{Step: "in", Name: "invalid"}},
 		Counters:    map[CounterKey]int64{{"in", "late"}: 7, {"in", "invalid"}: 2, {"in", "files"}: 99},
 	}
 	kinds := []Kind{StepWaits, SlowSink, CheckpointFailed, NotRecovered, Dropped}

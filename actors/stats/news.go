@@ -10,8 +10,8 @@ type Notice struct {
 	Words
 	Cause Cause
 	Step  string
-	// IsAlarming is false for limits of throughput, which any job has that reads at full speed, and for failures, which
-	// the log has already.
+	// IsAlarming is false for limits of throughput, which any job has that reads at full speed, and for failures and
+	// troubles, which the log has already.
 	IsAlarming bool
 	Lasted     time.Duration
 }
@@ -80,7 +80,7 @@ func (f Finding) isAlarming() bool {
 	switch f.Kind.Cause() {
 	case CauseFailure, CauseCheckpointFailure:
 		return false
-	case CauseWatermark, CauseFuture, CauseLimit, CauseRestarts, CauseDropped:
+	case CauseWatermark, CauseFuture, CauseLimit, CauseRestarts, CauseDropped, CauseStale:
 		return true
 	}
 	return f.Severity == Grave

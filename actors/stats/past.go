@@ -22,6 +22,10 @@ type Past struct {
 	Restarts  int64
 	Restarted time.Duration // time since the last one
 	Growing   string        // the step whose state has grown most; "" if none has
+	// AsOf is the latest time as of which the committed results were known to be complete, or zero.
+	AsOf time.Time
+	// OutputAged and LagGrew are the times for which [Job.UncommittedAge] and [Job.SourceLag] have kept growing.
+	OutputAged, LagGrew time.Duration
 }
 
 // A Waiter is a step that waits for the watermarks of sources.
@@ -31,9 +35,12 @@ type Waiter struct {
 	// Stood and Peaked are the times for which the lowest and the highest watermark of their splits have not changed.
 	// One that crawls counts as standing; see [pace].
 	Stood, Peaked time.Duration
+	// Holder is a step in between that has withheld a due watermark for the time Held, or "".
+	Holder string
+	Held   time.Duration
 }
 
-// A Drop is the recent part of one of the [LeftOutCounters].
+// A Drop is the recent part of a counter of input that is left out.
 type Drop struct {
 	Step, Name string
 	Count      int64
@@ -57,13 +64,16 @@ type Tracker struct {
 	rooms     map[roomKey]*series
 	states    map[string]*series
 	commits   latencyWindow
+	ages      ages
 	hasBefore bool // Observe has been called
 }
 
 type trackedWaiter struct {
 	Waiter
-	lowest  pace
-	highest series
+	lowest   pace
+	highest  series
+	upstream []string // the steps whose watermarks reach it
+	held     pace
 }
 
 // A pace tells for how long a watermark has stood, or has crawled without reaching its step's due time. It crawls
@@ -103,9 +113,23 @@ func (t *Tracker) SetGraph(g *plan.Graph) {
 			}
 		}
 		if w.Sources != nil {
-			t.waiters = append(t.waiters, trackedWaiter{Waiter: w})
+			t.waiters = append(t.waiters, trackedWaiter{Waiter: w, upstream: upstreamOf(g, i)})
 		}
 	}
+}
+
+// upstreamOf returns the names of the steps whose records reach a step.
+func upstreamOf(g *plan.Graph, step int) (names []string) {
+	reaches := make([]bool, step+1)
+	reaches[step] = true
+	for i, s := range slices.Backward(g.Steps[:step+1]) {
+		for _, in := range s.RecordInputs() {
+			if reaches[i] && !reaches[in.From] {
+				reaches[in.From], names = true, append(names, g.Steps[in.From].Name)
+			}
+		}
+	}
+	return names
 }
 
 // Observe takes the stats of the job at a time, and sets their Past, [Commits.Recent] and the growth of their Rooms. It
@@ -124,10 +148,12 @@ func (t *Tracker) Observe(now time.Time, s *Job) {
 		f := s.frontOf(w.Waiter)
 		stood := w.lowest.add(t.now, min(f.lowest.Watermark, f.highest.Watermark), s.dueOf(w.Step))
 		w.highest.add(t.now, int64(f.highest.Watermark))
-		s.Past.Waiters = append(s.Past.Waiters, Waiter{w.Step, w.Sources, stood, w.highest.stood()})
+		holder, held := w.observeHolder(t.now, s)
+		s.Past.Waiters = append(s.Past.Waiters, Waiter{w.Step, w.Sources, stood, w.highest.stood(), holder, held})
 	}
 	t.observeDrops(s)
 	t.observeGrowth(s)
+	t.ages.observe(t.now, s)
 	s.Commits.Recent = t.commits.add(t.now, s.Commits.Latency)
 	t.hasBefore = true
 }
@@ -137,7 +163,7 @@ const failedCalls = "failed"
 
 func (t *Tracker) observeDrops(s *Job) {
 	for _, k := range slices.SortedFunc(maps.Keys(s.Counters), CounterKey.compare) {
-		isDrop, n := slices.Contains(LeftOutCounters, k.Name), s.Counters[k]
+		isDrop, n := s.IsLeftOut(k), s.Counters[k]
 		if !isDrop && k.Name != failedCalls {
 			continue
 		}
@@ -149,7 +175,7 @@ func (t *Tracker) observeDrops(s *Job) {
 		if rise := counts.rise(); rise > 0 && isDrop {
 			s.Past.Drops = append(s.Past.Drops, Drop{k.Step, k.Name, rise, counts.stood()})
 		}
-		if slices.Contains(recordCounters, k.Name) {
+		if s.countsRecords(k) {
 			p := entry(&t.periods, k)
 			p.add(t.now, n, s.inputOf(k.Step))
 			if p.isLoss() && counts.stood() < lossTime {
@@ -240,6 +266,22 @@ func (s *series) rate() (rate float64) {
 		}
 	}
 	return rate
+}
+
+// rateOver returns the rise in a second over at least some time, if the points reach so far. It is 0 if the number has
+// stood for that time.
+func (s *series) rateOver(window time.Duration) float64 {
+	from := s.points[0]
+	for _, p := range s.points {
+		if s.latest.at.Sub(p.at) >= window {
+			from = p
+		}
+	}
+	d := s.latest.at.Sub(from.at)
+	if d < time.Second || s.stood() >= window {
+		return 0
+	}
+	return float64(s.latest.value-from.value) / d.Seconds()
 }
 
 // A period compares a counter with the input of its step, over at least pointTime and minLoss records.

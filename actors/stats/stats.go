@@ -23,6 +23,10 @@ const (
 	Ended      Phase = "ended"
 )
 
+// StandingBy is the phase of a process that runs no task until it gets the job's lease. [Job.Failure] says who leads,
+// and [Job.Trouble], if it is set, why the process could not take over.
+const StandingBy Phase = "standing by"
+
 // Job is a snapshot of a job. All counts begin with the process and include earlier attempts.
 type Job struct {
 	Flow    string
@@ -65,6 +69,12 @@ type Job struct {
 	Gauges map[CounterKey]float64
 	// Waits lists the sources and sinks that wait for something outside the flow, the longest wait first.
 	Waits []Wait
+	// Troubles lists the problems that steps report, the oldest first.
+	Troubles []Trouble
+	// LeftOut lists the counters that steps have declared as those of input that they leave out.
+	LeftOut []LeftOut
+	// IsAlone is set if the job runs in a single process, outside a cluster.
+	IsAlone bool
 	// Tuning describes the tuner. It is nil if that has never been on.
 	Tuning *tune.Status
 	// Filling is set while the attempt fills changed steps with stored rows.
@@ -147,6 +157,9 @@ type Task struct {
 	Due      []operator.Timestamp // the watermark for which it waits; MaxTimestamp for none
 	Splits   *Splits              // nil unless it is a source with event times
 	Hang     *Hang                // nil unless code of the task does not return
+	Held     []Held               // the steps that hold the watermark back
+	// Uncommitted is the age of the oldest output that waits for a durable barrier, or 0.
+	Uncommitted time.Duration
 }
 
 // name returns the name of the task for users, for example "count[1] on b".
@@ -229,10 +242,10 @@ type Checkpoint struct {
 }
 
 // PartTime is the time that one part of a checkpoint took: to become durable, or to be committed by a sink. A part is
-// the state of a task, the output of a sink, or the list of all parts.
+// the state of a task, the output of a sink, or the manifest.
 type PartTime struct {
 	Took    time.Duration
-	Vertex  string // "" for the list of all parts
+	Vertex  string // "" for the manifest
 	Subtask int
 	Step    string // the sink; "" for the state of the task
 }

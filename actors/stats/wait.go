@@ -11,6 +11,7 @@ type Wait struct {
 	Step   string
 	Host   string // empty if there is only one host
 	For    string // the missing thing, in words
+	Remedy string // "" if the step has given none
 	Normal bool   // the wait does not indicate a problem
 	Since  time.Time
 	Lasted time.Duration // until the stats were taken

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -14,6 +15,8 @@ type Splits struct {
 	Highest Split         // of all, including ended ones
 	Silent  int           // splits that are not idle, and have had no record for [MinStand]
 	Idle    time.Duration // the option of the source
+	// Remedy says what moves the watermark while the source is quiet. It is "" if the option Advance does.
+	Remedy string
 }
 
 // A Split is a split of a source.
@@ -205,13 +208,17 @@ func silentSplitText(v view) (evidence, remedy string) {
 			" for %q; after its %s the watermark goes on by itself",
 			v.Step, lasting(idle))
 	}
-	return evidence, fmt.Sprintf("if the split may be silent, the option "+
-		say("dataflow.Idle or dataflow.Advance")+" for %q; otherwise a look at what writes to it", v.Step)
+	option := say("dataflow.Idle or dataflow.Advance")
+	if v.task.Splits.Remedy != "" {
+		option = say("dataflow.Idle")
+	}
+	return evidence, fmt.Sprintf("if the split may be silent, the option %s for %q; otherwise a look at what writes "+
+		"to it", option, v.Step)
 }
 
 func quietInputText(v view) (evidence, remedy string) {
-	return "No records come. " + v.standing(), fmt.Sprintf("nothing if results may wait for the next records; "+
-		"otherwise the option "+say("dataflow.Advance")+" for %q", v.Step)
+	remedy = cmp.Or(v.task.Splits.Remedy, fmt.Sprintf("the option %s for %q", say("dataflow.Advance"), v.Step))
+	return "No records come. " + v.standing(), "nothing if results may wait for the next records; otherwise " + remedy
 }
 
 func frozenTimeText(v view) (evidence, remedy string) {

@@ -341,7 +341,7 @@ func TestWhySlowCheckpoints(t *testing.T) {
 		{"a sink's disk", withDisk(last, PartTime{7 * time.Second, "out", 0, "files"}), CauseDisk,
 			"checkpoint 4 took 8s of an interval of 10s, 88% of it to write the output of files in out[0] to disk"},
 		{"a task's state", withDisk(last, PartTime{7 * time.Second, "work", 1, ""}), CauseDisk, "the state of work[1]"},
-		{"the list", withDisk(last, PartTime{Took: 7 * time.Second}), CauseDisk, "its list of parts"},
+		{"the list", withDisk(last, PartTime{Took: 7 * time.Second}), CauseDisk, "its manifest"},
 		{"not the disk", withDisk(last, PartTime{Took: time.Second}), "", ""},
 		{"seldom", Checkpoints{
 			Interval: time.Minute, Last: withDisk(last, PartTime{Took: 7 * time.Second}).Last,
@@ -389,7 +389,7 @@ func TestWhyStuckCheckpoint(t *testing.T) {
 			"the Commit of files in out[0]"},
 		{"a disk", waitIn(2, PendingCall{Call: "write"}), []int{1, 2}, CauseDisk, "",
 			"the state of work[1] to be written"},
-		{"the list", nil, nil, CauseDisk, "", "its list of parts"},
+		{"the list", nil, nil, CauseDisk, "", "its manifest"},
 		{"a step", func(s *Job) { s.Tasks[2].Lately.Working = 0 }, []int{0, 1, 2, 3}, CauseCheckpoint, "score",
 			"waits for work[0]. score takes"},
 		{"a source that waits for credit", slowSink, []int{0}, CauseCheckpoint, "files",

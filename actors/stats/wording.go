@@ -34,8 +34,11 @@ var predicates = map[Verdict]string{
 	VerdictKeepsUp: "keeps up", VerdictBehind: "is behind", VerdictWaiting: "is waiting",
 	VerdictRestarting: "is restarting", VerdictFailed: "has failed", VerdictStopped: "is stopped",
 	VerdictEnded: "has ended", VerdictStarting: "is starting", VerdictUnknown: "cannot be reached",
-	VerdictStopping: "is stopping",
+	VerdictStopping: "is stopping", VerdictStandingBy: "is standing by",
 }
+
+// harmless lists the verdicts that no finding causes.
+var harmless = []Verdict{VerdictKeepsUp, VerdictStarting, VerdictStopped, VerdictEnded, VerdictStandingBy}
 
 // Sentence puts a judgment of the job into a sentence, such as: Job shop is behind: the sink "orders" is slow.
 func (s Job) Sentence(name string, j Judgment) string {
@@ -45,7 +48,7 @@ func (s Job) Sentence(name string, j Judgment) string {
 	}
 	switch f := j.Findings[0]; {
 	case f.Severity == Note || f.Kind == JobFailed && f.Step == "": // its title adds nothing
-	case slices.Contains([]Verdict{VerdictKeepsUp, VerdictStarting, VerdictStopped, VerdictEnded}, j.Verdict):
+	case slices.Contains(harmless, j.Verdict):
 		text += ", but " + s.Words(f).Title
 	default:
 		text += ": " + s.Words(f).Title
@@ -257,7 +260,7 @@ var wordings = [endOfKinds]wording{
 			v.commitRemedy("a faster destination, or " + v.fewerCheckpoints())
 	}},
 	PendingManifest: {CauseDisk, diskTitle, func(v view) (string, string) {
-		return v.pending("its list of parts to be written to disk"), diskRemedy
+		return v.pending("its manifest to be written to disk"), diskRemedy
 	}},
 	PendingOutage: {CauseOutside, titled("the service of %q holds checkpoints up"), func(v view) (string, string) {
 		return v.pending("%s, which waits for %s", v.Step, v.Wait.For), v.waitRemedy()
@@ -337,6 +340,15 @@ var wordings = [endOfKinds]wording{
 	QuietInput:        {CauseWatermark, titled("the watermark waits for more input of %q"), quietInputText},
 	FrozenTime:        {CauseWatermark, titled("the event time of %q stands still or crawls"), frozenTimeText},
 	WatermarkAhead:    {CauseFuture, aheadTitle, aheadText},
+	StepTrouble:       {CauseTrouble, troubleTitle, troubleText},
+	HeldWatermark:     {CauseWatermark, titled("the step %q holds the watermark back"), heldText},
+	AgingOutput:       {CauseStale, plain("its output is not being committed"), agingOutputText},
+	GrowingLag:        {CauseStale, titled("the lag of %q keeps growing"), growingLagText},
+	AwaitsStart: {CauseOutside, plain("it cannot start yet"),
+		quoting("nothing if this makes progress; otherwise a look at what it names. The job then starts by itself")},
+	StandsBy: {CauseStandby, plain("it waits for the lease"), quoting("")},
+	CannotTakeOver: {CauseStandby, plain("it cannot take over"),
+		quoting("remove this cause before the leader stops; the process keeps trying")},
 }
 
 func waitTitle(v view) string {
@@ -349,10 +361,10 @@ func waitTitle(v view) string {
 	return fmt.Sprintf("the service of %q is unavailable", v.Step)
 }
 
-// waitRemedy returns the remedy for a [Wait]. Its text names the missing service.
+// waitRemedy returns the remedy for a [Wait]. Unless the step has its own, a service is taken to be down.
 func (v view) waitRemedy() string {
-	if v.Wait.Normal {
-		return ""
+	if v.Wait.Normal || v.Wait.Remedy != "" {
+		return v.Wait.Remedy
 	}
 	return fmt.Sprintf("bring back what %q waits for, or correct its address or credentials in the flow; the job goes "+
 		"on by itself, and loses nothing", v.Wait.Step)
@@ -462,7 +474,7 @@ func (v view) took(format string, args ...any) string {
 }
 
 func slowDiskText(v view) (evidence, remedy string) {
-	part, remedy := "its list of parts", "a faster disk"
+	part, remedy := "its manifest", "a faster disk"
 	switch {
 	case v.Step != "":
 		part = fmt.Sprintf("the output of %s in %s[%d]", v.Step, v.Vertex, v.Subtask)

@@ -146,6 +146,8 @@ type Runtime struct {
 	// Log is the log of the flow. Its records name the flow, the step and the subtask.
 	// It may be nil in tests.
 	Log *slog.Logger
+	// Report is as in [Site].
+	Report func(Trouble) (end func())
 	// Trace is as in [Site].
 	Trace Tracer
 	// Background runs goroutines for the operator. It is nil in the stages of package

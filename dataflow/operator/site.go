@@ -50,11 +50,14 @@ type Site struct {
 	Gauge func(name string, value func() float64)
 	// Wait reports that the step is waiting for something outside the flow, such as
 	// "broker1:9092, which does not answer", until done is called. The console,
-	// the command why and /readyz show it.
+	// the command why and /readyz show it. [Site.WaitFor] adds a remedy.
 	Wait func(what string) (done func())
 	// Idle is like Wait for a normal situation, such as an open transaction of
 	// another program. /readyz does not show it.
 	Idle func(what string) (done func())
+	// Report takes the reports of [Site.Trouble], [Site.WaitFor] and [Site.LeaveOut], which connectors call instead.
+	// It is nil without an engine. A test may set it.
+	Report func(Trouble) (end func())
 	// Refuse reports a record that the service does not accept to the flow's
 	// policy. If Refuse returns nil, the writer must continue without the record.
 	// Otherwise the writer must return the error.

@@ -1,7 +1,7 @@
 // Package connector starts the sources and sinks of a flow on one host, and observes them during an attempt.
 //
 //   - [Start] gives each connector an [operator.Site], before any other function of the connector is called.
-//   - A [Set] has the counters and gauges of the connectors, and the services for which they wait.
+//   - A [Set] has the counters and gauges of the connectors, their troubles, and the services for which they wait.
 //   - [TryReaders] lets sources without a check show that they can resume.
 //   - [Expiry] limits the time between checkpoints for sinks whose transactions expire.
 //
@@ -52,6 +52,7 @@ const maxLogged = 10
 type Set struct {
 	Counters *meter.Counters // of the connectors and operators
 	Drops    *probe.Drops    // the same
+	troubles *troubles
 	cfg      Config
 	ctx      context.Context // of the connectors
 	cancel   context.CancelFunc
@@ -71,6 +72,7 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 	s := &Set{
 		cfg: cfg, Counters: meter.NewCounters(), Drops: probe.NewDrops(), ctx: attempt, cancel: cancel,
 		gauges: map[stats.CounterKey]func() float64{}, waits: map[*stats.Wait]bool{},
+		troubles: newTroubles(cfg),
 	}
 
 	for _, step := range cfg.Graph.Steps {
@@ -180,8 +182,21 @@ func (s *Set) newSite(step *plan.Step) operator.Site {
 	}
 	site.Wait = func(what string) func() { return s.addWait(stats.Wait{Step: step.Name, For: what}) }
 	site.Idle = func(what string) func() { return s.addWait(stats.Wait{Step: step.Name, For: what, Normal: true}) }
+	site.Report = func(t operator.Trouble) func() { return s.Take(step.Name, t) }
 	site.Refuse = func(record any, err error) error { return s.refuse(step, record, err) }
 	return site
+}
+
+// Take implements [operator.Site.Report] for a step, which may also be an operator.
+func (s *Set) Take(step string, t operator.Trouble) (end func()) {
+	switch {
+	case t.Counter != "":
+		s.troubles.declare(stats.LeftOut{Step: step, Name: t.Counter, Remedy: t.Remedy})
+		return func() {}
+	case t.IsWait:
+		return s.addWait(stats.Wait{Step: step, For: t.What, Remedy: t.Remedy})
+	}
+	return s.troubles.begin(troubleKey{step, t.What, t.Remedy})
 }
 
 // addWait records that a connector waits, until the returned function is called.
@@ -224,7 +239,7 @@ func (s *Set) refuse(step *plan.Step, record any, err error) error {
 	return nil
 }
 
-// Report adds the waits, counters and gauges to a report. It also logs waits that have become long.
+// Report adds the waits, troubles, counters and gauges to a report. It also logs waits that have become long.
 func (s *Set) Report(r *message.Report) {
 	s.mu.Lock()
 	gauges := maps.Clone(s.gauges)
@@ -237,6 +252,7 @@ func (s *Set) Report(r *message.Report) {
 	}
 	s.mu.Unlock()
 	slices.SortFunc(r.Waits, stats.Wait.Compare)
+	s.troubles.report(r)
 
 	r.Counters, r.Gauges = s.Counters.Snapshot(), make(map[stats.CounterKey]float64, len(gauges))
 	for k, value := range gauges { // without the lock, because the function belongs to the connector

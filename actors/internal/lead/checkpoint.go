@@ -39,6 +39,7 @@ type checkpoint struct {
 	changed    map[string]int // of a commit: bytes of changes, by host
 	work       time.Duration  // of a commit: the longest of a task
 	waits      []waitSample
+	written    int64 // records that it commits
 
 	isChanged bool // see unchanged.go
 	outline   outline
@@ -155,6 +156,10 @@ func (l *Leader) addPart(p *checkpoint, m *message.Acked) {
 	now := l.mono()
 	for _, w := range m.Waits {
 		p.waits = append(p.waits, waitSample{now - w.Age, w.Records})
+	}
+	if !m.IsOverlapped {
+		p.written += m.Written
+		l.reportUncommitted(m.Uncommitted)
 	}
 }
 

@@ -146,6 +146,19 @@ func (l *Leader) abortBarrier() {
 	}
 }
 
+// reportUncommitted reports the age of some output that the barrier under way commits, unless that is 0.
+func (l *Leader) reportUncommitted(age time.Duration) {
+	if age == 0 {
+		return
+	}
+	at := l.cfg.Clock.Wall().Add(-age)
+	l.reportCommits(func(s *stats.Commits) {
+		if s.Oldest.IsZero() || at.Before(s.Oldest) {
+			s.Oldest = at
+		}
+	})
+}
+
 // endBarrier is called when the checkpoint or commit under way is over, if there is one.
 func (l *Leader) endBarrier() {
 	l.reportCourse(nil)
@@ -154,6 +167,7 @@ func (l *Leader) endBarrier() {
 		return
 	}
 	l.reportCommits(func(s *stats.Commits) {
+		s.Oldest, s.Records = time.Time{}, s.Records+p.written
 		for _, w := range p.waits {
 			s.Latency.Add(now-w.arrived, w.records)
 		}

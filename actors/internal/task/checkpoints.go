@@ -44,6 +44,7 @@ type checkpoints struct {
 
 	// These have the records that wait for any barrier, for the one of a checkpoint, and for the end of the latest.
 	forCommit, forCheckpoint, prepared waitSample
+	uncommitted                        uncommitted
 
 	alignBegan int64 // monotonic
 	alignTime  int64 // nanoseconds from the first barrier to the last
@@ -219,6 +220,7 @@ func (c *checkpoints) prepareOutput(p *part, b message.Barrier) error {
 	p.publication, p.isConfirmed = t.chain.publication(), b.IsConfirmed
 	p.hasNewInput = t.source != nil && update(&c.records, t.Meter.RecordsIn.Load()) > 0 ||
 		slices.ContainsFunc(p.readers, acknowledgement.isOwed)
+	c.uncommitted.prepare(t)
 	c.prepared.take(&c.forCommit)
 	if !b.Interim {
 		c.prepared.take(&c.forCheckpoint)
@@ -295,6 +297,7 @@ func (c *checkpoints) acknowledge(result *persisted) {
 		Acknowledges: len(p.readers) > 0 || p.isConfirmed, Unsent: p.unsent, Publication: p.publication,
 		IsAwaited:    slices.ContainsFunc(p.readers, acknowledgement.isAwaited),
 		IsOverlapped: p.isOverlapped, Changed: p.changed, Work: p.work, Waits: c.prepared.ages(t.env.Clock.Now()),
+		Uncommitted: c.uncommitted.preparedAge(t), Written: c.uncommitted.written - c.uncommitted.durable,
 	})
 }
 
@@ -339,6 +342,7 @@ func (c *checkpoints) commit(checkpoint, uncopied uint64) error {
 		return fmt.Errorf("checkpoint %d was published without this task's part", checkpoint)
 	}
 	c.logged, c.durable, c.prepared = nil, checkpoint, waitSample{}
+	c.uncommitted.settle(t)
 	if !p.isLogged {
 		c.completeState()
 	}

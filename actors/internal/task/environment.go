@@ -65,6 +65,7 @@ type Environment struct {
 	Counters     *meter.Counters
 	Taps         *probe.Taps
 	Drops        *probe.Drops
+	Report       func(step string, t operator.Trouble) (end func()) // see [operator.Site.Report]; may be nil
 	Conditions   *meter.Conditions
 	Loaded       *Loaded
 	Channels     int             // of the latest assignment, with an end on this host
@@ -96,3 +97,12 @@ func (e *Environment) Go(f func()) { e.goroutines.Go(f) }
 
 // Wait waits until all goroutines that Go started have returned.
 func (e *Environment) Wait() { e.goroutines.Wait() }
+
+// siteOf returns a site through which the engine reports the troubles of a step.
+func (e *Environment) siteOf(step string) operator.Site {
+	site := operator.Site{Log: e.Log, Count: func(name string, n int64) { e.Counters.Add(step, name, n) }}
+	if e.Report != nil {
+		site.Report = func(t operator.Trouble) func() { return e.Report(step, t) }
+	}
+	return site
+}

@@ -15,6 +15,9 @@ func (t *Task) recordProgress() {
 	p := &meter.Progress{Received: make([]int64, n), Due: make([]operator.Timestamp, n)}
 	for i, s := range t.chain.stages {
 		p.Received[i], p.Due[i] = s.received, s.due()
+		if s.holder != nil && s.announced < s.watermark {
+			p.Held = append(p.Held, s.describeHold())
+		}
 		if s.caller != nil {
 			s.service.SetLoad(s.caller.Load())
 		}
@@ -37,6 +40,30 @@ func (s *stage) due() operator.Timestamp {
 		return s.watermark.Add(1)
 	}
 	return operator.MaxTimestamp
+}
+
+// describeHold describes a step that has passed on a lower watermark than it has received. Its operator may give the
+// reason with a method ExplainHold.
+func (s *stage) describeHold() stats.Held {
+	h := stats.Held{Step: s.step.Name, In: s.watermark, Out: s.announced, Alarm: operator.MaxTimestamp}
+	if s.alarm != nil {
+		h.Alarm = s.alarm.Next()
+	}
+	if e, ok := s.op.(interface{ ExplainHold() (by, remedy string) }); ok {
+		h.By, h.Remedy = e.ExplainHold()
+	}
+	return h
+}
+
+// quietRemedy returns [stats.Splits.Remedy]. A source may have its own, with a method AdviseOnQuiet.
+func (s *source) quietRemedy() string {
+	if p, ok := operator.As[operator.Poller](s.spec.Source); ok && p.Polls() {
+		return ""
+	}
+	if a, ok := operator.As[interface{ AdviseOnQuiet() string }](s.spec.Source); ok {
+		return a.AdviseOnQuiet()
+	}
+	return "heartbeat records with the present time, because the clock cannot advance this source"
 }
 
 // A namedSplit keeps the name of a split, which is needed in each control period and seldom changes.
@@ -105,6 +132,7 @@ func (s *source) surveySplits() *stats.Splits {
 		return nil
 	}
 
+	all.Remedy = s.quietRemedy()
 	if lowest != nil {
 		s.extremes.lowest.set(lowest.Split.Split)
 		all.Lowest.Name = s.nameOf(&s.extremes.lowest)

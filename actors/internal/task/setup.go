@@ -162,7 +162,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 		Step: s.step.Name, Subtask: t.subtask, Parallelism: t.parallelism(),
 		State: s.state, Watermark: s.watermark, Groups: s.groups, Now: e.Clock.Now,
 		Log:   e.Log.With("flow", e.Flow, "step", s.step.Name, "subtask", t.subtask),
-		Trace: e.tracerOf(s.step.Name), Background: background{t, s},
+		Trace: e.tracerOf(s.step.Name), Background: background{t, s}, Report: e.siteOf(s.step.Name).Report,
 		Stopped: func() error {
 			select {
 			case <-t.stop:

@@ -43,6 +43,9 @@ func (t *Task) Stats() stats.Task {
 	}
 	s.Costs = t.Meter.Calls.Costs(len(s.Steps))
 	s.Backlog = t.Meter.Backlog(t.env.Clock.Mono(), max(0, s.Queued-1)) // one of them is being processed
+	if at, isOn := t.Meter.Uncommitted.Since(); isOn {
+		s.Uncommitted = time.Duration(max(0, t.env.Clock.Mono()-at))
+	}
 	s.Hang = t.findHang(&s)
 	return s
 }

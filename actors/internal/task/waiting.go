@@ -47,6 +47,7 @@ func (s *stage) noteWaiting(records int) {
 	if s.completeness == message.Loading && s.holdsResults() { // the end of the load asks for a barrier
 		return
 	}
+	c.uncommitted.add(s.task)
 	if !s.startsCommits {
 		if s.env.LogBytes == 0 { // otherwise the waits in open files would hide the latency of commits
 			c.forCheckpoint.add(s.task.arrival, int64(records))

@@ -69,10 +69,11 @@ func jobCollectors(m *nodev1.Status) []prometheus.Collector {
 	return []prometheus.Collector{report.JobCollector(m), verdictCollector{m}}
 }
 
-// ledVerdicts are the verdicts that a job with a leader may have.
+// ledVerdicts are the verdicts that a job may have in the process that leads it or stands by.
 var ledVerdicts = []nodev1.Verdict{
 	nodev1.Verdict_VERDICT_STARTING, nodev1.Verdict_VERDICT_KEEPS_UP, nodev1.Verdict_VERDICT_BEHIND,
 	nodev1.Verdict_VERDICT_WAITING, nodev1.Verdict_VERDICT_RESTARTING, nodev1.Verdict_VERDICT_STOPPED,
+	nodev1.Verdict_VERDICT_STANDING_BY, nodev1.Verdict_VERDICT_FAILED,
 }
 
 // A verdictCollector collects the metrics of a job's overview, so that alerts and the console agree.

@@ -11,7 +11,8 @@ import (
 var urgency = []nodev1.Verdict{
 	nodev1.Verdict_VERDICT_FAILED, nodev1.Verdict_VERDICT_UNKNOWN, nodev1.Verdict_VERDICT_RESTARTING,
 	nodev1.Verdict_VERDICT_WAITING, nodev1.Verdict_VERDICT_BEHIND, nodev1.Verdict_VERDICT_STARTING,
-	nodev1.Verdict_VERDICT_KEEPS_UP, nodev1.Verdict_VERDICT_STOPPED, nodev1.Verdict_VERDICT_ENDED,
+	nodev1.Verdict_VERDICT_KEEPS_UP, nodev1.Verdict_VERDICT_STANDING_BY, nodev1.Verdict_VERDICT_STOPPED,
+	nodev1.Verdict_VERDICT_ENDED,
 }
 
 // Cluster sums up all jobs and nodes.

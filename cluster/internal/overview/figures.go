@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/flyball-stream/flyball/actors/stats"
-	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -96,7 +95,7 @@ func tilesOf(m *nodev1.Status) *nodev1.Tiles {
 		t.CheckpointAgeSeconds = since(at, m.Time)
 	}
 	for _, c := range s.GetCounters() {
-		if c.Value > 0 && report.IsLeftOut(c.Name) {
+		if c.Value > 0 && isLeftOut(s, c) {
 			t.Dropped, t.Drops = t.Dropped+c.Value, append(t.Drops, c)
 		}
 	}
@@ -106,6 +105,12 @@ func tilesOf(m *nodev1.Status) *nodev1.Tiles {
 		addPresent(t, m)
 	}
 	return t
+}
+
+// isLeftOut is [stats.Job.IsLeftOut] for messages.
+func isLeftOut(s *nodev1.JobStats, c *nodev1.JobStats_Counter) bool {
+	declares := func(l *nodev1.JobStats_LeftOut) bool { return l.Step == c.Step && l.Name == c.Name }
+	return slices.Contains(stats.PolicyCounters, c.Name) || slices.ContainsFunc(s.LeftOut, declares)
 }
 
 // addPresent adds the figures that only a running job has.
@@ -197,7 +202,7 @@ func vertexFigures(m *nodev1.Status, v *nodev1.Plan_Vertex) *nodev1.VertexFigure
 	tasks := tasksOf(m, v)
 	f := &nodev1.VertexFigures{Name: v.Name, Parallelism: v.Parallelism, Watermark: watermarkOf(tasks)}
 	for _, c := range m.Stats.Counters {
-		if report.IsLeftOut(c.Name) && hasStep(m.Plan, v, c.Step) {
+		if isLeftOut(m.Stats, c) && hasStep(m.Plan, v, c.Step) {
 			f.Dropped += max(0, c.Value)
 		}
 	}

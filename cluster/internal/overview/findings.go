@@ -21,6 +21,7 @@ var verdicts = map[stats.Verdict]nodev1.Verdict{
 	stats.VerdictEnded:      nodev1.Verdict_VERDICT_ENDED,
 	stats.VerdictStarting:   nodev1.Verdict_VERDICT_STARTING,
 	stats.VerdictUnknown:    nodev1.Verdict_VERDICT_UNKNOWN,
+	stats.VerdictStandingBy: nodev1.Verdict_VERDICT_STANDING_BY,
 }
 
 // addJudgment adds the verdict, the sentence and the findings of [stats.Job.Judge].
@@ -76,7 +77,8 @@ func encodeFinding(s *stats.Job, p *nodev1.Plan, f stats.Finding) *nodev1.Findin
 	for _, task := range f.Path {
 		m.Path = append(m.Path, s.Tasks[task].Vertex)
 	}
-	isMarked := cause == stats.CauseFailure || f.Kind == stats.Lag || f.Severity == stats.Grave && !f.IsLimit()
+	isMarked := cause == stats.CauseFailure || f.Kind == stats.Lag || f.Kind == stats.StepTrouble ||
+		f.Severity == stats.Grave && !f.IsLimit()
 	if m.Vertex != "" && isMarked { // the console marks the end of a path
 		m.Path = []string{m.Vertex}
 	}

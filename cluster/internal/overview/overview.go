@@ -52,14 +52,21 @@ func Of(m *nodev1.Status) *nodev1.Overview {
 	s := status.Stats(m)
 	if isRunning(m) {
 		addCommits(o, &s)
+		if source, lag := s.SourceLag(); source != "" {
+			o.Tiles.SourceLagSeconds = new(round(lag.Seconds()))
+		}
 	}
 	addJudgment(o, m, &s)
 	return o
 }
 
-// addCommits adds the pace of commits, and the latency until the commit where a goal would count that.
+// addCommits adds the pace and the output of commits, and the latency until the commit where a goal would count that.
 func addCommits(o *nodev1.Overview, s *stats.Job) {
 	o.Commits = report.DescribeCommits(*s)
+	if o.Commits != "" && (s.Commits.Records > 0 || s.UncommittedAge() > 0) { // an earlier release has neither
+		o.Tiles.CommittedPerSecond = new(round(s.Commits.Rate))
+		o.Tiles.UncommittedSeconds = new(round(s.UncommittedAge().Seconds()))
+	}
 	if h := s.Commits.Recent; s.Commits.AreBetweenCheckpoints() && h.Records() > 0 {
 		o.Tiles.CommitLatency = &nodev1.Tiles_Latency{P50Seconds: h.Quantile(0.5), P99Seconds: h.Quantile(0.99)}
 	}

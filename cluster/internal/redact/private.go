@@ -30,7 +30,10 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.JobEvent.detail":                     nil,
 	"node.v1.JobStats.Hold.cause":                 marked,
 	"node.v1.JobStats.Hold.example":               nil,
+	"node.v1.JobStats.StepTrouble.remedy":         marked,
+	"node.v1.JobStats.StepTrouble.what":           marked,
 	"node.v1.JobStats.Wait.for":                   always("something outside the flow"),
+	"node.v1.JobStats.Wait.remedy":                marked,
 	"node.v1.JobStats.failure":                    marked,
 	"node.v1.JobStats.trouble":                    marked,
 	"node.v1.ListCheckpointRunsResponse.warnings": marked,
@@ -64,7 +67,7 @@ func restateFailure(m proto.Message, mark string) {
 	case *nodev1.Job:
 		restate(&m.Reason, m.Failure)
 	case *nodev1.JobStats:
-		if stats.Phase(m.Phase) != stats.Waiting { // the text is then what the job waits for
+		if p := stats.Phase(m.Phase); p != stats.Waiting && p != stats.StandingBy { // the text is then what the job waits for
 			restate(&m.Failure, m.LastFailure)
 		}
 		if m.Recovering {

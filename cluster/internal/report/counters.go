@@ -16,23 +16,24 @@ import (
 // maxOtherCounters limits the length of a summary, because a flow may make up any number of names.
 const maxOtherCounters = 20
 
-// counterTotals returns the sums of the steps' counters by name, without those that are 0.
-func counterTotals(s stats.Job) map[string]int64 {
+// counterTotals returns the sums by name of the counters of left-out input, or of the others. It omits zeros.
+func counterTotals(s stats.Job, isLeftOut bool) map[string]int64 {
 	totals := map[string]int64{}
 	for key, n := range s.Counters {
-		if n != 0 {
+		if n != 0 && s.IsLeftOut(key) == isLeftOut {
 			totals[key.Name] += n
 		}
 	}
 	return totals
 }
 
-// leftOut returns the [stats.LeftOutCounters] that are not 0, with their values.
+// leftOut returns the counters of left-out input that are not 0, with their values.
 func leftOut(s stats.Job) (counts []string) {
-	totals := counterTotals(s)
-	for _, name := range stats.LeftOutCounters {
+	totals := counterTotals(s, true)
+	for _, name := range slices.Concat(stats.PolicyCounters, slices.Sorted(maps.Keys(totals))) {
 		if n, ok := totals[name]; ok {
-			counts = append(counts, name+" "+humanize.Comma(n))
+			counts = append(counts, printable(name)+" "+humanize.Comma(n))
+			delete(totals, name)
 		}
 	}
 	return counts
@@ -41,11 +42,9 @@ func leftOut(s stats.Job) (counts []string) {
 // otherCounters returns the remaining counters. A processor or connector of the user's may count the records that it
 // leaves out under any name, so the summary has them all.
 func otherCounters(s stats.Job) (counts []string) {
-	totals := counterTotals(s)
+	totals := counterTotals(s, false)
 	for _, name := range slices.Sorted(maps.Keys(totals)) {
-		if !slices.Contains(stats.LeftOutCounters, name) {
-			counts = append(counts, printable(name)+" "+humanize.Comma(totals[name]))
-		}
+		counts = append(counts, printable(name)+" "+humanize.Comma(totals[name]))
 	}
 	if n := len(counts) - maxOtherCounters; n > 0 {
 		counts = append(counts[:maxOtherCounters], fmt.Sprintf("and %d more in the metrics", n))
@@ -60,6 +59,3 @@ func printable(name string) string {
 	}
 	return name
 }
-
-// IsLeftOut reports whether a counter is one of input that contributes to no result.
-func IsLeftOut(counter string) bool { return slices.Contains(stats.LeftOutCounters, counter) }

@@ -20,10 +20,14 @@ func FindingCollector(s stats.Job, r stats.Record) prometheus.Collector {
 			send(m, "job_finding", "Severity of the findings with a cause: 0 none, 1 note, 2 warning, 3 error.",
 				int(severities[cause]))
 		}
+		if age, ok := s.ResultAge(); ok {
+			m.labels = prometheus.Labels{"flow": s.Flow}
+			send(m, "result_age_seconds", "Time by which the committed results are behind the input.", age)
+		}
 		for _, w := range s.Past.Waiters {
 			m.labels = prometheus.Labels{"flow": s.Flow, "step": w.Step}
 			send(m, "watermark_stalled_seconds", "Time for which the watermark before a step has not moved.",
-				w.Stood.Truncate(time.Second))
+				max(w.Stood, w.Held).Truncate(time.Second))
 		}
 		for _, room := range s.Rooms {
 			m.labels = prometheus.Labels{"flow": s.Flow, "limit": string(room.Limit), "host": room.Host}

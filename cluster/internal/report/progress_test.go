@@ -103,6 +103,7 @@ func TestCountersInSummary(t *testing.T) {
 		{Step: "a", Name: "dropped"}: 1000, {Step: "b", Name: "dropped"}: 3, {Step: "b", Name: "tied"}: 2,
 		{Step: "c", Name: "late"}: 1, {Step: "c", Name: "refused"}: 0, {Step: "c", Name: "bad\nrows"}: 5,
 	}}
+	s.Declare([]stats.LeftOut{{Step: "b", Name: "tied"}})
 	const end = `, late 1, dropped 1,003, tied 2, "bad\nrows" 5`
 	if got := Summary(s, "ended", time.Second); !strings.HasSuffix(got, end) {
 		t.Errorf("got %q, want it to end with %q", got, end)

@@ -45,21 +45,24 @@ const (
 	Verdict_VERDICT_STARTING Verdict = 8
 	// Its leader does not answer.
 	Verdict_VERDICT_UNKNOWN Verdict = 9
+	// The process runs no task, and takes the job over when its leader is gone.
+	Verdict_VERDICT_STANDING_BY Verdict = 10
 )
 
 // Enum value maps for Verdict.
 var (
 	Verdict_name = map[int32]string{
-		0: "VERDICT_UNSPECIFIED",
-		1: "VERDICT_KEEPS_UP",
-		2: "VERDICT_BEHIND",
-		3: "VERDICT_WAITING",
-		4: "VERDICT_RESTARTING",
-		5: "VERDICT_FAILED",
-		6: "VERDICT_STOPPED",
-		7: "VERDICT_ENDED",
-		8: "VERDICT_STARTING",
-		9: "VERDICT_UNKNOWN",
+		0:  "VERDICT_UNSPECIFIED",
+		1:  "VERDICT_KEEPS_UP",
+		2:  "VERDICT_BEHIND",
+		3:  "VERDICT_WAITING",
+		4:  "VERDICT_RESTARTING",
+		5:  "VERDICT_FAILED",
+		6:  "VERDICT_STOPPED",
+		7:  "VERDICT_ENDED",
+		8:  "VERDICT_STARTING",
+		9:  "VERDICT_UNKNOWN",
+		10: "VERDICT_STANDING_BY",
 	}
 	Verdict_value = map[string]int32{
 		"VERDICT_UNSPECIFIED": 0,
@@ -72,6 +75,7 @@ var (
 		"VERDICT_ENDED":       7,
 		"VERDICT_STARTING":    8,
 		"VERDICT_UNKNOWN":     9,
+		"VERDICT_STANDING_BY": 10,
 	}
 )
 
@@ -851,7 +855,7 @@ type Finding struct {
 	Severity Finding_Severity       `protobuf:"varint,1,opt,name=severity,proto3,enum=node.v1.Finding_Severity" json:"severity,omitempty"`
 	// A cause as in the JSON of the command why, such as "sink" or "hot key", or one of "failure", "checkpoint failure",
 	// "dropped", "preload", "leader", "replicas", "watermark", "future", "all dropped", "limit", "stuck", "restarts",
-	// "fill", "load", "bad rows" and "quorum".
+	// "fill", "load", "bad rows", "quorum", "trouble", "stale" and "standby".
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Where it is; empty if it concerns the whole job. Subtask and host are set only with vertex.
 	Step    string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
@@ -1012,8 +1016,14 @@ type Tiles struct {
 	// Recent time from the arrival of input until its result was committed, without a vertex. It is unset unless the job
 	// commits between checkpoints and has recently committed such a result.
 	CommitLatency *Tiles_Latency `protobuf:"bytes,22,opt,name=commit_latency,json=commitLatency,proto3" json:"commit_latency,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Records a second that sinks commit, and the age of the oldest output that waits for that. They are unset unless the
+	// job has output that waits for commits.
+	CommittedPerSecond *float64 `protobuf:"fixed64,23,opt,name=committed_per_second,json=committedPerSecond,proto3,oneof" json:"committed_per_second,omitempty"`
+	UncommittedSeconds *float64 `protobuf:"fixed64,24,opt,name=uncommitted_seconds,json=uncommittedSeconds,proto3,oneof" json:"uncommitted_seconds,omitempty"`
+	// Age of the oldest input that a source has not read, if any of them reports that in a gauge "lag_seconds".
+	SourceLagSeconds *float64 `protobuf:"fixed64,25,opt,name=source_lag_seconds,json=sourceLagSeconds,proto3,oneof" json:"source_lag_seconds,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Tiles) Reset() {
@@ -1198,6 +1208,27 @@ func (x *Tiles) GetCommitLatency() *Tiles_Latency {
 		return x.CommitLatency
 	}
 	return nil
+}
+
+func (x *Tiles) GetCommittedPerSecond() float64 {
+	if x != nil && x.CommittedPerSecond != nil {
+		return *x.CommittedPerSecond
+	}
+	return 0
+}
+
+func (x *Tiles) GetUncommittedSeconds() float64 {
+	if x != nil && x.UncommittedSeconds != nil {
+		return *x.UncommittedSeconds
+	}
+	return 0
+}
+
+func (x *Tiles) GetSourceLagSeconds() float64 {
+	if x != nil && x.SourceLagSeconds != nil {
+		return *x.SourceLagSeconds
+	}
+	return 0
 }
 
 // VertexFigures sums up the subtasks of a vertex.
@@ -2993,7 +3024,8 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSEVERITY_NOTE\x10\x01\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x02\x12\x12\n" +
-	"\x0eSEVERITY_ERROR\x10\x03\"\xe2\b\n" +
+	"\x0eSEVERITY_ERROR\x10\x03\"\xca\n" +
+	"\n" +
 	"\x05Tiles\x12&\n" +
 	"\x0fread_per_second\x18\x01 \x01(\x01R\rreadPerSecond\x12,\n" +
 	"\x12written_per_second\x18\x02 \x01(\x01R\x10writtenPerSecond\x12!\n" +
@@ -3022,7 +3054,10 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\alatency\x18\x13 \x01(\v2\x16.node.v1.Tiles.LatencyR\alatency\x12#\n" +
 	"\rahead_seconds\x18\x14 \x01(\x01R\faheadSeconds\x12*\n" +
 	"\x04room\x18\x15 \x01(\v2\x16.node.v1.JobStats.RoomR\x04room\x12=\n" +
-	"\x0ecommit_latency\x18\x16 \x01(\v2\x16.node.v1.Tiles.LatencyR\rcommitLatency\x1ac\n" +
+	"\x0ecommit_latency\x18\x16 \x01(\v2\x16.node.v1.Tiles.LatencyR\rcommitLatency\x125\n" +
+	"\x14committed_per_second\x18\x17 \x01(\x01H\x03R\x12committedPerSecond\x88\x01\x01\x124\n" +
+	"\x13uncommitted_seconds\x18\x18 \x01(\x01H\x04R\x12uncommittedSeconds\x88\x01\x01\x121\n" +
+	"\x12source_lag_seconds\x18\x19 \x01(\x01H\x05R\x10sourceLagSeconds\x88\x01\x01\x1ac\n" +
 	"\aLatency\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x1f\n" +
 	"\vp50_seconds\x18\x02 \x01(\x01R\n" +
@@ -3031,7 +3066,10 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"p99SecondsB\x0e\n" +
 	"\f_lag_secondsB\x0e\n" +
 	"\f_lag_recordsB\x19\n" +
-	"\x17_checkpoint_age_seconds\"\xbc\x03\n" +
+	"\x17_checkpoint_age_secondsB\x17\n" +
+	"\x15_committed_per_secondB\x16\n" +
+	"\x14_uncommitted_secondsB\x15\n" +
+	"\x13_source_lag_seconds\"\xbc\x03\n" +
 	"\rVertexFigures\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\x03R\vparallelism\x12\"\n" +
@@ -3165,7 +3203,7 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\v2\r.node.v1.NodeR\x04node\x12\x14\n" +
 	"\x05tasks\x18\x02 \x01(\x03R\x05tasks\x12\x14\n" +
 	"\x05leads\x18\x03 \x03(\tR\x05leads\x12\x12\n" +
-	"\x04jobs\x18\x04 \x03(\tR\x04jobs*\xe0\x01\n" +
+	"\x04jobs\x18\x04 \x03(\tR\x04jobs*\xf9\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10VERDICT_KEEPS_UP\x10\x01\x12\x12\n" +
@@ -3176,7 +3214,9 @@ const file_node_v1_console_proto_rawDesc = "" +
 	"\x0fVERDICT_STOPPED\x10\x06\x12\x11\n" +
 	"\rVERDICT_ENDED\x10\a\x12\x14\n" +
 	"\x10VERDICT_STARTING\x10\b\x12\x13\n" +
-	"\x0fVERDICT_UNKNOWN\x10\t2\xbc\x04\n" +
+	"\x0fVERDICT_UNKNOWN\x10\t\x12\x17\n" +
+	"\x13VERDICT_STANDING_BY\x10\n" +
+	"2\xbc\x04\n" +
 	"\x0eConsoleService\x12B\n" +
 	"\tGetAccess\x12\x19.node.v1.GetAccessRequest\x1a\x1a.node.v1.GetAccessResponse\x12<\n" +
 	"\aGetPlan\x12\x17.node.v1.GetPlanRequest\x1a\x18.node.v1.GetPlanResponse\x12H\n" +

@@ -361,7 +361,7 @@ func (x *Failure) GetAt() string {
 type JobStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Flow  string                 `protobuf:"bytes,1,opt,name=flow,proto3" json:"flow,omitempty"`
-	// starting, running, restarting, waiting, stopping or ended.
+	// starting, running, restarting, waiting, stopping, ended or "standing by".
 	Phase string `protobuf:"bytes,2,opt,name=phase,proto3" json:"phase,omitempty"`
 	// 1 for the first.
 	Attempt int64 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
@@ -411,7 +411,12 @@ type JobStats struct {
 	// Why results are held back, as of the latest checkpoint.
 	Holds []*JobStats_Hold `protobuf:"bytes,28,rep,name=holds,proto3" json:"holds,omitempty"`
 	// Unset if the leader runs an earlier release.
-	Commits       *CommitStats `protobuf:"bytes,29,opt,name=commits,proto3" json:"commits,omitempty"`
+	Commits *CommitStats `protobuf:"bytes,29,opt,name=commits,proto3" json:"commits,omitempty"`
+	// Oldest first.
+	Troubles []*JobStats_StepTrouble `protobuf:"bytes,30,rep,name=troubles,proto3" json:"troubles,omitempty"`
+	LeftOut  []*JobStats_LeftOut     `protobuf:"bytes,31,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	// Set if the job runs in a single process, outside a cluster.
+	IsAlone       bool `protobuf:"varint,32,opt,name=is_alone,json=isAlone,proto3" json:"is_alone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -649,6 +654,27 @@ func (x *JobStats) GetCommits() *CommitStats {
 	return nil
 }
 
+func (x *JobStats) GetTroubles() []*JobStats_StepTrouble {
+	if x != nil {
+		return x.Troubles
+	}
+	return nil
+}
+
+func (x *JobStats) GetLeftOut() []*JobStats_LeftOut {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *JobStats) GetIsAlone() bool {
+	if x != nil {
+		return x.IsAlone
+	}
+	return false
+}
+
 // ProcessStats tells how a process has recently used CPUs.
 type ProcessStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -822,9 +848,12 @@ type TaskStats struct {
 	// Unset unless it is a source with event times.
 	Splits *TaskStats_Splits `protobuf:"bytes,42,opt,name=splits,proto3" json:"splits,omitempty"`
 	// Unset unless code of the task does not return.
-	Hang          *TaskStats_Hang `protobuf:"bytes,43,opt,name=hang,proto3" json:"hang,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Hang *TaskStats_Hang   `protobuf:"bytes,43,opt,name=hang,proto3" json:"hang,omitempty"`
+	Held []*TaskStats_Held `protobuf:"bytes,44,rep,name=held,proto3" json:"held,omitempty"`
+	// Age of the oldest output that waits for a durable barrier; 0 for none.
+	UncommittedNanos int64 `protobuf:"varint,45,opt,name=uncommitted_nanos,json=uncommittedNanos,proto3" json:"uncommitted_nanos,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TaskStats) Reset() {
@@ -1158,6 +1187,20 @@ func (x *TaskStats) GetHang() *TaskStats_Hang {
 	return nil
 }
 
+func (x *TaskStats) GetHeld() []*TaskStats_Held {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
+func (x *TaskStats) GetUncommittedNanos() int64 {
+	if x != nil {
+		return x.UncommittedNanos
+	}
+	return 0
+}
+
 // RecentStats tells how a task has spent the time JobStats.measured_nanos, in shares of it.
 type RecentStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1420,7 +1463,12 @@ type CommitStats struct {
 	// A source that starts commits at its own pace, and its option for that; empty if there is none.
 	Urger string `protobuf:"bytes,12,opt,name=urger,proto3" json:"urger,omitempty"`
 	// Sinks that publish only at checkpoints, although the job commits in between.
-	KeptOpen      []string `protobuf:"bytes,13,rep,name=kept_open,json=keptOpen,proto3" json:"kept_open,omitempty"`
+	KeptOpen []string `protobuf:"bytes,13,rep,name=kept_open,json=keptOpen,proto3" json:"kept_open,omitempty"`
+	// Time of the oldest output that tasks have prepared and sinks have not committed; unset for none.
+	Oldest *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=oldest,proto3" json:"oldest,omitempty"`
+	// Committed records of all sinks, and their recent number in a second.
+	Records       int64   `protobuf:"varint,15,opt,name=records,proto3" json:"records,omitempty"`
+	Rate          float64 `protobuf:"fixed64,16,opt,name=rate,proto3" json:"rate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1544,6 +1592,27 @@ func (x *CommitStats) GetKeptOpen() []string {
 		return x.KeptOpen
 	}
 	return nil
+}
+
+func (x *CommitStats) GetOldest() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Oldest
+	}
+	return nil
+}
+
+func (x *CommitStats) GetRecords() int64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *CommitStats) GetRate() float64 {
+	if x != nil {
+		return x.Rate
+	}
+	return 0
 }
 
 // StateStats describes one state of a step in one task.
@@ -2290,6 +2359,145 @@ func (x *TunerStatus) GetMaxParallelism() int64 {
 	return 0
 }
 
+// StepTrouble is a lasting problem that a step reports. Its texts need the right to inspect.
+type JobStats_StepTrouble struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Host          string                 `protobuf:"bytes,2,opt,name=host,proto3" json:"host,omitempty"`
+	What          string                 `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
+	Remedy        string                 `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_StepTrouble) Reset() {
+	*x = JobStats_StepTrouble{}
+	mi := &file_node_v1_stats_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_StepTrouble) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_StepTrouble) ProtoMessage() {}
+
+func (x *JobStats_StepTrouble) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_StepTrouble.ProtoReflect.Descriptor instead.
+func (*JobStats_StepTrouble) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+}
+
+func (x *JobStats_StepTrouble) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_StepTrouble) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *JobStats_StepTrouble) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *JobStats_StepTrouble) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *JobStats_StepTrouble) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+// LeftOut is a counter that its step has declared as one of input that contributes to no result. The counters late,
+// dropped and refused need no declaration.
+type JobStats_LeftOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Remedy        string                 `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobStats_LeftOut) Reset() {
+	*x = JobStats_LeftOut{}
+	mi := &file_node_v1_stats_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStats_LeftOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStats_LeftOut) ProtoMessage() {}
+
+func (x *JobStats_LeftOut) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStats_LeftOut.ProtoReflect.Descriptor instead.
+func (*JobStats_LeftOut) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
+}
+
+func (x *JobStats_LeftOut) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *JobStats_LeftOut) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobStats_LeftOut) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // Hold is a source that loads its tables, or a step with bad rows.
 type JobStats_Hold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2306,7 +2514,7 @@ type JobStats_Hold struct {
 
 func (x *JobStats_Hold) Reset() {
 	*x = JobStats_Hold{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2526,7 @@ func (x *JobStats_Hold) String() string {
 func (*JobStats_Hold) ProtoMessage() {}
 
 func (x *JobStats_Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2539,7 @@ func (x *JobStats_Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Hold.ProtoReflect.Descriptor instead.
 func (*JobStats_Hold) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
 }
 
 func (x *JobStats_Hold) GetStep() string {
@@ -2379,7 +2587,7 @@ type JobStats_Room struct {
 
 func (x *JobStats_Room) Reset() {
 	*x = JobStats_Room{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2391,7 +2599,7 @@ func (x *JobStats_Room) String() string {
 func (*JobStats_Room) ProtoMessage() {}
 
 func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2404,7 +2612,7 @@ func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Room.ProtoReflect.Descriptor instead.
 func (*JobStats_Room) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
 }
 
 func (x *JobStats_Room) GetLimit() string {
@@ -2454,14 +2662,19 @@ type JobStats_Past struct {
 	// Time since the last of them.
 	RestartedNanos int64 `protobuf:"varint,6,opt,name=restarted_nanos,json=restartedNanos,proto3" json:"restarted_nanos,omitempty"`
 	// Step whose state has grown most; empty if none has.
-	Growing       string `protobuf:"bytes,7,opt,name=growing,proto3" json:"growing,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Growing string `protobuf:"bytes,7,opt,name=growing,proto3" json:"growing,omitempty"`
+	// Latest time as of which the committed results were known to be complete.
+	AsOf *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=as_of,json=asOf,proto3" json:"as_of,omitempty"`
+	// Times for which the age of uncommitted output and the lag of sources have kept growing.
+	OutputAgedNanos int64 `protobuf:"varint,9,opt,name=output_aged_nanos,json=outputAgedNanos,proto3" json:"output_aged_nanos,omitempty"`
+	LagGrewNanos    int64 `protobuf:"varint,10,opt,name=lag_grew_nanos,json=lagGrewNanos,proto3" json:"lag_grew_nanos,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobStats_Past) Reset() {
 	*x = JobStats_Past{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2473,7 +2686,7 @@ func (x *JobStats_Past) String() string {
 func (*JobStats_Past) ProtoMessage() {}
 
 func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2486,7 +2699,7 @@ func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Past.ProtoReflect.Descriptor instead.
 func (*JobStats_Past) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
 }
 
 func (x *JobStats_Past) GetTime() *timestamppb.Timestamp {
@@ -2538,21 +2751,45 @@ func (x *JobStats_Past) GetGrowing() string {
 	return ""
 }
 
+func (x *JobStats_Past) GetAsOf() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AsOf
+	}
+	return nil
+}
+
+func (x *JobStats_Past) GetOutputAgedNanos() int64 {
+	if x != nil {
+		return x.OutputAgedNanos
+	}
+	return 0
+}
+
+func (x *JobStats_Past) GetLagGrewNanos() int64 {
+	if x != nil {
+		return x.LagGrewNanos
+	}
+	return 0
+}
+
 // Waiter is a step that waits for the watermarks of sources.
 type JobStats_Waiter struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Step    string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
 	Sources []string               `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
 	// Times for which the lowest and the highest watermark of their splits have not changed.
-	StoodNanos    int64 `protobuf:"varint,3,opt,name=stood_nanos,json=stoodNanos,proto3" json:"stood_nanos,omitempty"`
-	PeakedNanos   int64 `protobuf:"varint,4,opt,name=peaked_nanos,json=peakedNanos,proto3" json:"peaked_nanos,omitempty"`
+	StoodNanos  int64 `protobuf:"varint,3,opt,name=stood_nanos,json=stoodNanos,proto3" json:"stood_nanos,omitempty"`
+	PeakedNanos int64 `protobuf:"varint,4,opt,name=peaked_nanos,json=peakedNanos,proto3" json:"peaked_nanos,omitempty"`
+	// A step in between that withholds a due watermark, and for how long it has done so.
+	Holder        string `protobuf:"bytes,5,opt,name=holder,proto3" json:"holder,omitempty"`
+	HeldNanos     int64  `protobuf:"varint,6,opt,name=held_nanos,json=heldNanos,proto3" json:"held_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobStats_Waiter) Reset() {
 	*x = JobStats_Waiter{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2801,7 @@ func (x *JobStats_Waiter) String() string {
 func (*JobStats_Waiter) ProtoMessage() {}
 
 func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2814,7 @@ func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Waiter.ProtoReflect.Descriptor instead.
 func (*JobStats_Waiter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 6}
 }
 
 func (x *JobStats_Waiter) GetStep() string {
@@ -2608,6 +2845,20 @@ func (x *JobStats_Waiter) GetPeakedNanos() int64 {
 	return 0
 }
 
+func (x *JobStats_Waiter) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *JobStats_Waiter) GetHeldNanos() int64 {
+	if x != nil {
+		return x.HeldNanos
+	}
+	return 0
+}
+
 // Drop is the recent part of a counter of records that were left out.
 type JobStats_Drop struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2622,7 +2873,7 @@ type JobStats_Drop struct {
 
 func (x *JobStats_Drop) Reset() {
 	*x = JobStats_Drop{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2885,7 @@ func (x *JobStats_Drop) String() string {
 func (*JobStats_Drop) ProtoMessage() {}
 
 func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2647,7 +2898,7 @@ func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Drop.ProtoReflect.Descriptor instead.
 func (*JobStats_Drop) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 7}
 }
 
 func (x *JobStats_Drop) GetStep() string {
@@ -2691,7 +2942,7 @@ type JobStats_Loss struct {
 
 func (x *JobStats_Loss) Reset() {
 	*x = JobStats_Loss{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2954,7 @@ func (x *JobStats_Loss) String() string {
 func (*JobStats_Loss) ProtoMessage() {}
 
 func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +2967,7 @@ func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Loss.ProtoReflect.Descriptor instead.
 func (*JobStats_Loss) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 8}
 }
 
 func (x *JobStats_Loss) GetStep() string {
@@ -2759,7 +3010,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2771,7 +3022,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2784,7 +3035,7 @@ func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Schedule.ProtoReflect.Descriptor instead.
 func (*JobStats_Schedule) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 9}
 }
 
 func (x *JobStats_Schedule) GetIntervalNanos() int64 {
@@ -2821,7 +3072,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +3084,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +3097,7 @@ func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Spill.ProtoReflect.Descriptor instead.
 func (*JobStats_Spill) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 10}
 }
 
 func (x *JobStats_Spill) GetUsed() int64 {
@@ -2874,7 +3125,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +3137,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +3150,7 @@ func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Counter.ProtoReflect.Descriptor instead.
 func (*JobStats_Counter) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 11}
 }
 
 func (x *JobStats_Counter) GetStep() string {
@@ -2934,7 +3185,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +3197,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2959,7 +3210,7 @@ func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Gauge.ProtoReflect.Descriptor instead.
 func (*JobStats_Gauge) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 10}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 12}
 }
 
 func (x *JobStats_Gauge) GetStep() string {
@@ -2991,16 +3242,18 @@ type JobStats_Wait struct {
 	// The missing thing, for people.
 	For string `protobuf:"bytes,3,opt,name=for,proto3" json:"for,omitempty"`
 	// Set if the wait is no problem.
-	Normal        bool                   `protobuf:"varint,4,opt,name=normal,proto3" json:"normal,omitempty"`
-	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
-	LastedNanos   int64                  `protobuf:"varint,6,opt,name=lasted_nanos,json=lastedNanos,proto3" json:"lasted_nanos,omitempty"`
+	Normal      bool                   `protobuf:"varint,4,opt,name=normal,proto3" json:"normal,omitempty"`
+	Since       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	LastedNanos int64                  `protobuf:"varint,6,opt,name=lasted_nanos,json=lastedNanos,proto3" json:"lasted_nanos,omitempty"`
+	// Empty if the step has given none. It needs the right to inspect.
+	Remedy        string `protobuf:"bytes,7,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3012,7 +3265,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3025,7 +3278,7 @@ func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStats_Wait.ProtoReflect.Descriptor instead.
 func (*JobStats_Wait) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 11}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{1, 13}
 }
 
 func (x *JobStats_Wait) GetStep() string {
@@ -3070,6 +3323,101 @@ func (x *JobStats_Wait) GetLastedNanos() int64 {
 	return 0
 }
 
+func (x *JobStats_Wait) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+// Held is a step that holds the watermark back.
+type TaskStats_Held struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// Watermarks that it has received and passed on.
+	InNanos  int64 `protobuf:"varint,2,opt,name=in_nanos,json=inNanos,proto3" json:"in_nanos,omitempty"`
+	OutNanos int64 `protobuf:"varint,3,opt,name=out_nanos,json=outNanos,proto3" json:"out_nanos,omitempty"`
+	// Processing time at which it next acts; the highest int64 for none.
+	AlarmNanos int64 `protobuf:"varint,4,opt,name=alarm_nanos,json=alarmNanos,proto3" json:"alarm_nanos,omitempty"`
+	// What holds the watermark, and what to do; empty if the step does not say.
+	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	Remedy        string `protobuf:"bytes,6,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskStats_Held) Reset() {
+	*x = TaskStats_Held{}
+	mi := &file_node_v1_stats_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskStats_Held) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskStats_Held) ProtoMessage() {}
+
+func (x *TaskStats_Held) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskStats_Held.ProtoReflect.Descriptor instead.
+func (*TaskStats_Held) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+}
+
+func (x *TaskStats_Held) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *TaskStats_Held) GetInNanos() int64 {
+	if x != nil {
+		return x.InNanos
+	}
+	return 0
+}
+
+func (x *TaskStats_Held) GetOutNanos() int64 {
+	if x != nil {
+		return x.OutNanos
+	}
+	return 0
+}
+
+func (x *TaskStats_Held) GetAlarmNanos() int64 {
+	if x != nil {
+		return x.AlarmNanos
+	}
+	return 0
+}
+
+func (x *TaskStats_Held) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *TaskStats_Held) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // Splits tells how far the splits of a source have come in event time.
 type TaskStats_Splits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3079,14 +3427,16 @@ type TaskStats_Splits struct {
 	// Number of silent splits that are not idle.
 	Silent int64 `protobuf:"varint,3,opt,name=silent,proto3" json:"silent,omitempty"`
 	// Option Idle of the source.
-	IdleNanos     int64 `protobuf:"varint,4,opt,name=idle_nanos,json=idleNanos,proto3" json:"idle_nanos,omitempty"`
+	IdleNanos int64 `protobuf:"varint,4,opt,name=idle_nanos,json=idleNanos,proto3" json:"idle_nanos,omitempty"`
+	// What moves the watermark while the source is quiet; empty if the option Advance does.
+	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TaskStats_Splits) Reset() {
 	*x = TaskStats_Splits{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3098,7 +3448,7 @@ func (x *TaskStats_Splits) String() string {
 func (*TaskStats_Splits) ProtoMessage() {}
 
 func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3111,7 +3461,7 @@ func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Splits.ProtoReflect.Descriptor instead.
 func (*TaskStats_Splits) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
 }
 
 func (x *TaskStats_Splits) GetLowest() *TaskStats_Split {
@@ -3142,6 +3492,13 @@ func (x *TaskStats_Splits) GetIdleNanos() int64 {
 	return 0
 }
 
+func (x *TaskStats_Splits) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 type TaskStats_Split struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// It needs the right to inspect.
@@ -3154,7 +3511,7 @@ type TaskStats_Split struct {
 
 func (x *TaskStats_Split) Reset() {
 	*x = TaskStats_Split{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3166,7 +3523,7 @@ func (x *TaskStats_Split) String() string {
 func (*TaskStats_Split) ProtoMessage() {}
 
 func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3179,7 +3536,7 @@ func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Split.ProtoReflect.Descriptor instead.
 func (*TaskStats_Split) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
 }
 
 func (x *TaskStats_Split) GetName() string {
@@ -3219,7 +3576,7 @@ type TaskStats_Hang struct {
 
 func (x *TaskStats_Hang) Reset() {
 	*x = TaskStats_Hang{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3231,7 +3588,7 @@ func (x *TaskStats_Hang) String() string {
 func (*TaskStats_Hang) ProtoMessage() {}
 
 func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3244,7 +3601,7 @@ func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Hang.ProtoReflect.Descriptor instead.
 func (*TaskStats_Hang) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 3}
 }
 
 func (x *TaskStats_Hang) GetStep() string {
@@ -3301,7 +3658,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3670,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3683,7 @@ func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Timing.ProtoReflect.Descriptor instead.
 func (*TaskStats_Timing) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 4}
 }
 
 func (x *TaskStats_Timing) GetRecords() int64 {
@@ -3384,7 +3741,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3753,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3766,7 @@ func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_PendingCall.ProtoReflect.Descriptor instead.
 func (*TaskStats_PendingCall) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 5}
 }
 
 func (x *TaskStats_PendingCall) GetStep() string {
@@ -3436,7 +3793,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3805,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3818,7 @@ func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Output.ProtoReflect.Descriptor instead.
 func (*TaskStats_Output) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 6}
 }
 
 func (x *TaskStats_Output) GetTasks() []int64 {
@@ -3484,7 +3841,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3496,7 +3853,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3509,7 +3866,7 @@ func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Cost.ProtoReflect.Descriptor instead.
 func (*TaskStats_Cost) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 6}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 7}
 }
 
 func (x *TaskStats_Cost) GetCallNanos() int64 {
@@ -3551,7 +3908,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3920,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3933,7 @@ func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskStats_Backlog.ProtoReflect.Descriptor instead.
 func (*TaskStats_Backlog) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{3, 8}
 }
 
 func (x *TaskStats_Backlog) GetStep() int64 {
@@ -3632,7 +3989,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3644,7 +4001,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +4067,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +4079,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +4139,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3794,7 +4151,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +4197,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4209,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4299,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3954,7 +4311,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4003,7 +4360,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4015,7 +4372,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4097,7 +4454,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4109,7 +4466,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4537,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4192,7 +4549,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4245,7 +4602,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4614,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4692,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4347,7 +4704,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4398,7 +4755,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4767,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4482,7 +4839,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4494,7 +4851,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4901,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +4913,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[46]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +4973,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4628,7 +4985,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4742,7 +5099,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4754,7 +5111,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +5198,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +5210,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4914,7 +5271,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4926,7 +5283,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5366,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5378,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5103,7 +5460,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5115,7 +5472,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5565,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5577,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5307,7 +5664,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5319,7 +5676,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5384,7 +5741,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[55]
+	mi := &file_node_v1_stats_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5396,7 +5753,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[55]
+	mi := &file_node_v1_stats_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5459,7 +5816,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06values\x18\x04 \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1a\n" +
 	"\bstopping\x18\x06 \x01(\bR\bstopping\x12\x0e\n" +
-	"\x02at\x18\a \x01(\tR\x02at\"\xb8\x14\n" +
+	"\x02at\x18\a \x01(\tR\x02at\"\xf8\x18\n" +
 	"\bJobStats\x12\x12\n" +
 	"\x04flow\x18\x01 \x01(\tR\x04flow\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x18\n" +
@@ -5492,10 +5849,23 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x05rooms\x18\x1a \x03(\v2\x16.node.v1.JobStats.RoomR\x05rooms\x12*\n" +
 	"\x04past\x18\x1b \x01(\v2\x16.node.v1.JobStats.PastR\x04past\x12,\n" +
 	"\x05holds\x18\x1c \x03(\v2\x16.node.v1.JobStats.HoldR\x05holds\x12.\n" +
-	"\acommits\x18\x1d \x01(\v2\x14.node.v1.CommitStatsR\acommits\x1aS\n" +
+	"\acommits\x18\x1d \x01(\v2\x14.node.v1.CommitStatsR\acommits\x129\n" +
+	"\btroubles\x18\x1e \x03(\v2\x1d.node.v1.JobStats.StepTroubleR\btroubles\x124\n" +
+	"\bleft_out\x18\x1f \x03(\v2\x19.node.v1.JobStats.LeftOutR\aleftOut\x12\x19\n" +
+	"\bis_alone\x18  \x01(\bR\aisAlone\x1aS\n" +
 	"\x0eProcessesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
-	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1ae\n" +
+	"\x05value\x18\x02 \x01(\v2\x15.node.v1.ProcessStatsR\x05value:\x028\x01\x1a\x93\x01\n" +
+	"\vStepTrouble\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
+	"\x04what\x18\x03 \x01(\tR\x04what\x12\x16\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\x120\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x1aI\n" +
+	"\aLeftOut\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06remedy\x18\x03 \x01(\tR\x06remedy\x1ae\n" +
 	"\x04Hold\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x19\n" +
 	"\bbad_rows\x18\x02 \x01(\x03R\abadRows\x12\x18\n" +
@@ -5506,7 +5876,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
 	"\x04used\x18\x03 \x01(\x03R\x04used\x12\x12\n" +
 	"\x04free\x18\x04 \x01(\x03R\x04free\x12\x16\n" +
-	"\x06growth\x18\x05 \x01(\x01R\x06growth\x1a\xa7\x02\n" +
+	"\x06growth\x18\x05 \x01(\x01R\x06growth\x1a\xaa\x03\n" +
 	"\x04Past\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x122\n" +
 	"\awaiters\x18\x02 \x03(\v2\x18.node.v1.JobStats.WaiterR\awaiters\x12,\n" +
@@ -5514,13 +5884,20 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06losses\x18\x04 \x03(\v2\x16.node.v1.JobStats.LossR\x06losses\x12\x1a\n" +
 	"\brestarts\x18\x05 \x01(\x03R\brestarts\x12'\n" +
 	"\x0frestarted_nanos\x18\x06 \x01(\x03R\x0erestartedNanos\x12\x18\n" +
-	"\agrowing\x18\a \x01(\tR\agrowing\x1az\n" +
+	"\agrowing\x18\a \x01(\tR\agrowing\x12/\n" +
+	"\x05as_of\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x04asOf\x12*\n" +
+	"\x11output_aged_nanos\x18\t \x01(\x03R\x0foutputAgedNanos\x12$\n" +
+	"\x0elag_grew_nanos\x18\n" +
+	" \x01(\x03R\flagGrewNanos\x1a\xb1\x01\n" +
 	"\x06Waiter\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x18\n" +
 	"\asources\x18\x02 \x03(\tR\asources\x12\x1f\n" +
 	"\vstood_nanos\x18\x03 \x01(\x03R\n" +
 	"stoodNanos\x12!\n" +
-	"\fpeaked_nanos\x18\x04 \x01(\x03R\vpeakedNanos\x1aa\n" +
+	"\fpeaked_nanos\x18\x04 \x01(\x03R\vpeakedNanos\x12\x16\n" +
+	"\x06holder\x18\x05 \x01(\tR\x06holder\x12\x1d\n" +
+	"\n" +
+	"held_nanos\x18\x06 \x01(\x03R\theldNanos\x1aa\n" +
 	"\x04Drop\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5545,14 +5922,15 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x05Gauge\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\x01R\x05value\x1a\xad\x01\n" +
+	"\x05value\x18\x03 \x01(\x01R\x05value\x1a\xc5\x01\n" +
 	"\x04Wait\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x10\n" +
 	"\x03for\x18\x03 \x01(\tR\x03for\x12\x16\n" +
 	"\x06normal\x18\x04 \x01(\bR\x06normal\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12!\n" +
-	"\flasted_nanos\x18\x06 \x01(\x03R\vlastedNanos\"\xc8\x01\n" +
+	"\flasted_nanos\x18\x06 \x01(\x03R\vlastedNanos\x12\x16\n" +
+	"\x06remedy\x18\a \x01(\tR\x06remedy\"\xc8\x01\n" +
 	"\fProcessStats\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x01R\x04used\x12\x19\n" +
 	"\bmax_cpus\x18\x02 \x01(\x03R\amaxCpus\x12\x16\n" +
@@ -5560,7 +5938,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\amachine\x18\x04 \x01(\x01R\amachine\x12!\n" +
 	"\fmachine_cpus\x18\x05 \x01(\x03R\vmachineCpus\x12\x1c\n" +
 	"\tcollector\x18\x06 \x01(\x01R\tcollector\x12\x16\n" +
-	"\x06memory\x18\a \x01(\x03R\x06memory\"\xd9\x12\n" +
+	"\x06memory\x18\a \x01(\x03R\x06memory\"\xe9\x14\n" +
 	"\tTaskStats\x12\x16\n" +
 	"\x06vertex\x18\x01 \x01(\tR\x06vertex\x12\x14\n" +
 	"\x05steps\x18\x02 \x03(\tR\x05steps\x12\x14\n" +
@@ -5612,13 +5990,24 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\breceived\x18( \x03(\x03R\breceived\x12\x1b\n" +
 	"\tdue_nanos\x18) \x03(\x03R\bdueNanos\x121\n" +
 	"\x06splits\x18* \x01(\v2\x19.node.v1.TaskStats.SplitsR\x06splits\x12+\n" +
-	"\x04hang\x18+ \x01(\v2\x17.node.v1.TaskStats.HangR\x04hang\x1a\xa5\x01\n" +
+	"\x04hang\x18+ \x01(\v2\x17.node.v1.TaskStats.HangR\x04hang\x12+\n" +
+	"\x04held\x18, \x03(\v2\x17.node.v1.TaskStats.HeldR\x04held\x12+\n" +
+	"\x11uncommitted_nanos\x18- \x01(\x03R\x10uncommittedNanos\x1a\x9b\x01\n" +
+	"\x04Held\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x19\n" +
+	"\bin_nanos\x18\x02 \x01(\x03R\ainNanos\x12\x1b\n" +
+	"\tout_nanos\x18\x03 \x01(\x03R\boutNanos\x12\x1f\n" +
+	"\valarm_nanos\x18\x04 \x01(\x03R\n" +
+	"alarmNanos\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12\x16\n" +
+	"\x06remedy\x18\x06 \x01(\tR\x06remedy\x1a\xbd\x01\n" +
 	"\x06Splits\x120\n" +
 	"\x06lowest\x18\x01 \x01(\v2\x18.node.v1.TaskStats.SplitR\x06lowest\x122\n" +
 	"\ahighest\x18\x02 \x01(\v2\x18.node.v1.TaskStats.SplitR\ahighest\x12\x16\n" +
 	"\x06silent\x18\x03 \x01(\x03R\x06silent\x12\x1d\n" +
 	"\n" +
-	"idle_nanos\x18\x04 \x01(\x03R\tidleNanos\x1ai\n" +
+	"idle_nanos\x18\x04 \x01(\x03R\tidleNanos\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x1ai\n" +
 	"\x05Split\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
 	"\x0fwatermark_nanos\x18\x02 \x01(\x03R\x0ewatermarkNanos\x12#\n" +
@@ -5688,7 +6077,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
 	"\tLatencies\x12\x16\n" +
 	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
-	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\x98\x03\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xfa\x03\n" +
 	"\vCommitStats\x12\x1f\n" +
 	"\vleast_nanos\x18\x01 \x01(\x03R\n" +
 	"leastNanos\x12\x1a\n" +
@@ -5704,7 +6093,10 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	" \x01(\v2\x12.node.v1.LatenciesR\alatency\x12*\n" +
 	"\x06recent\x18\v \x01(\v2\x12.node.v1.LatenciesR\x06recent\x12\x14\n" +
 	"\x05urger\x18\f \x01(\tR\x05urger\x12\x1b\n" +
-	"\tkept_open\x18\r \x03(\tR\bkeptOpen\"\xb3\x02\n" +
+	"\tkept_open\x18\r \x03(\tR\bkeptOpen\x122\n" +
+	"\x06oldest\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\x12\x18\n" +
+	"\arecords\x18\x0f \x01(\x03R\arecords\x12\x12\n" +
+	"\x04rate\x18\x10 \x01(\x01R\x04rate\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
@@ -5988,7 +6380,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -6007,139 +6399,148 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*CheckpointStats)(nil),           // 14: node.v1.CheckpointStats
 	(*TunerStatus)(nil),               // 15: node.v1.TunerStatus
 	nil,                               // 16: node.v1.JobStats.ProcessesEntry
-	(*JobStats_Hold)(nil),             // 17: node.v1.JobStats.Hold
-	(*JobStats_Room)(nil),             // 18: node.v1.JobStats.Room
-	(*JobStats_Past)(nil),             // 19: node.v1.JobStats.Past
-	(*JobStats_Waiter)(nil),           // 20: node.v1.JobStats.Waiter
-	(*JobStats_Drop)(nil),             // 21: node.v1.JobStats.Drop
-	(*JobStats_Loss)(nil),             // 22: node.v1.JobStats.Loss
-	(*JobStats_Schedule)(nil),         // 23: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 24: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 25: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 26: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 27: node.v1.JobStats.Wait
-	(*TaskStats_Splits)(nil),          // 28: node.v1.TaskStats.Splits
-	(*TaskStats_Split)(nil),           // 29: node.v1.TaskStats.Split
-	(*TaskStats_Hang)(nil),            // 30: node.v1.TaskStats.Hang
-	(*TaskStats_Timing)(nil),          // 31: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 32: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 33: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 34: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 35: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 36: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 37: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 38: node.v1.RecentStats.Output
-	(*GovernorStats_Reason)(nil),      // 39: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 40: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 41: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 42: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 43: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 44: node.v1.WorkloadStats.Partition
-	nil,                               // 45: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 46: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 47: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 48: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 49: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 50: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 51: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 52: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 53: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 54: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 55: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 56: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 57: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 58: node.v1.TunerStatus.Rejection
-	nil,                               // 59: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 60: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 61: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 62: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 63: google.protobuf.Timestamp
+	(*JobStats_StepTrouble)(nil),      // 17: node.v1.JobStats.StepTrouble
+	(*JobStats_LeftOut)(nil),          // 18: node.v1.JobStats.LeftOut
+	(*JobStats_Hold)(nil),             // 19: node.v1.JobStats.Hold
+	(*JobStats_Room)(nil),             // 20: node.v1.JobStats.Room
+	(*JobStats_Past)(nil),             // 21: node.v1.JobStats.Past
+	(*JobStats_Waiter)(nil),           // 22: node.v1.JobStats.Waiter
+	(*JobStats_Drop)(nil),             // 23: node.v1.JobStats.Drop
+	(*JobStats_Loss)(nil),             // 24: node.v1.JobStats.Loss
+	(*JobStats_Schedule)(nil),         // 25: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 26: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 27: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 28: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 29: node.v1.JobStats.Wait
+	(*TaskStats_Held)(nil),            // 30: node.v1.TaskStats.Held
+	(*TaskStats_Splits)(nil),          // 31: node.v1.TaskStats.Splits
+	(*TaskStats_Split)(nil),           // 32: node.v1.TaskStats.Split
+	(*TaskStats_Hang)(nil),            // 33: node.v1.TaskStats.Hang
+	(*TaskStats_Timing)(nil),          // 34: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 35: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 36: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 37: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 38: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 39: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 40: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 41: node.v1.RecentStats.Output
+	(*GovernorStats_Reason)(nil),      // 42: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 43: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 44: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 45: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 46: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 47: node.v1.WorkloadStats.Partition
+	nil,                               // 48: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 49: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 50: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 51: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 52: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 53: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 54: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 55: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 56: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 57: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 58: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 59: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 60: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 61: node.v1.TunerStatus.Rejection
+	nil,                               // 62: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 63: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 64: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 65: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 66: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
 	13, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
 	14, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	23, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	25, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
 	16, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	24, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	25, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	26, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	27, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	26, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	27, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	28, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	29, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
 	15, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	18, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
-	19, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
-	17, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
+	20, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
+	21, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
+	19, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
 	9,  // 15: node.v1.JobStats.commits:type_name -> node.v1.CommitStats
-	10, // 16: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	11, // 17: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
-	7,  // 18: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	12, // 19: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	31, // 20: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	32, // 21: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	33, // 22: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	34, // 23: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	35, // 24: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
-	8,  // 25: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
-	28, // 26: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
-	30, // 27: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
-	37, // 28: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	38, // 29: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	36, // 30: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
-	8,  // 31: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
-	8,  // 32: node.v1.CommitStats.latency:type_name -> node.v1.Latencies
-	8,  // 33: node.v1.CommitStats.recent:type_name -> node.v1.Latencies
-	39, // 34: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	40, // 35: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	41, // 36: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	42, // 37: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	41, // 38: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	41, // 39: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	43, // 40: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	44, // 41: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	45, // 42: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	51, // 43: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	52, // 44: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	50, // 45: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	49, // 46: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	53, // 47: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	54, // 48: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	55, // 49: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	57, // 50: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	58, // 51: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 52: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	63, // 53: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
-	20, // 54: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
-	21, // 55: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
-	22, // 56: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
-	1,  // 57: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 58: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	63, // 59: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	29, // 60: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
-	29, // 61: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
-	0,  // 62: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 63: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 64: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	46, // 65: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	47, // 66: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	48, // 67: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	63, // 68: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	52, // 69: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	63, // 70: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	59, // 71: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	60, // 72: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	56, // 73: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	56, // 74: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	63, // 75: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	63, // 76: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	61, // 77: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	62, // 78: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	79, // [79:79] is the sub-list for method output_type
-	79, // [79:79] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	17, // 16: node.v1.JobStats.troubles:type_name -> node.v1.JobStats.StepTrouble
+	18, // 17: node.v1.JobStats.left_out:type_name -> node.v1.JobStats.LeftOut
+	10, // 18: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	11, // 19: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	7,  // 20: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
+	12, // 21: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	34, // 22: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	35, // 23: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	36, // 24: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	37, // 25: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	38, // 26: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	8,  // 27: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
+	31, // 28: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
+	33, // 29: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
+	30, // 30: node.v1.TaskStats.held:type_name -> node.v1.TaskStats.Held
+	40, // 31: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	41, // 32: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	39, // 33: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	8,  // 34: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
+	8,  // 35: node.v1.CommitStats.latency:type_name -> node.v1.Latencies
+	8,  // 36: node.v1.CommitStats.recent:type_name -> node.v1.Latencies
+	66, // 37: node.v1.CommitStats.oldest:type_name -> google.protobuf.Timestamp
+	42, // 38: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	43, // 39: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	44, // 40: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	45, // 41: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	44, // 42: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	44, // 43: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	46, // 44: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	47, // 45: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	48, // 46: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	54, // 47: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	55, // 48: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	53, // 49: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	52, // 50: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	56, // 51: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	57, // 52: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	58, // 53: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	60, // 54: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	61, // 55: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 56: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	66, // 57: node.v1.JobStats.StepTrouble.since:type_name -> google.protobuf.Timestamp
+	66, // 58: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
+	22, // 59: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
+	23, // 60: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
+	24, // 61: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
+	66, // 62: node.v1.JobStats.Past.as_of:type_name -> google.protobuf.Timestamp
+	1,  // 63: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 64: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	66, // 65: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	32, // 66: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
+	32, // 67: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
+	0,  // 68: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 69: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 70: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	49, // 71: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	50, // 72: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	51, // 73: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	66, // 74: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	55, // 75: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	66, // 76: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	62, // 77: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	63, // 78: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	59, // 79: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	59, // 80: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	66, // 81: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	66, // 82: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	64, // 83: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	65, // 84: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	85, // [85:85] is the sub-list for method output_type
+	85, // [85:85] is the sub-list for method input_type
+	85, // [85:85] is the sub-list for extension type_name
+	85, // [85:85] is the sub-list for extension extendee
+	0,  // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -6153,7 +6554,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   60,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

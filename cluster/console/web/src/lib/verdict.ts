@@ -13,6 +13,7 @@ const verdicts: Record<VerdictJson, { word: string; tone: Tone }> = {
 	VERDICT_STOPPED: { word: 'Stopped', tone: 'quiet' },
 	VERDICT_ENDED: { word: 'Ended', tone: 'quiet' },
 	VERDICT_STARTING: { word: 'Starting', tone: 'quiet' },
+	VERDICT_STANDING_BY: { word: 'Standing by', tone: 'good' },
 	VERDICT_UNKNOWN: { word: 'No answer', tone: 'bad' },
 };
 
