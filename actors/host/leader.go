@@ -41,7 +41,7 @@ func (h *Host) Disconnect() {
 func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.Set, error) {
 	at := operator.Site{
 		Flow: h.graph.Flow, State: order.State, Generation: uint64(order.Generation), Kept: order.Kept,
-		Host: h.Name, Interval: h.Interval, Rereads: order.Rereads, Job: order.Job,
+		Host: h.Name, Interval: h.Interval, Rereads: order.Rereads, Job: order.Job, Bucket: h.BucketURL,
 	}
 	if order.Restored != nil {
 		at.Restored = order.Restored.ID

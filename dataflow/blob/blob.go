@@ -1,8 +1,8 @@
 // Package blob defines the stores in which Flyball keeps checkpoints that outlive all disks, such as the buckets of an
 // object store.
 //
-// [OpenDir] opens a directory, for file:// URLs. The module dataflow/objects opens s3:// URLs. To add another kind,
-// implement [Store], and test it with package blobtest.
+// [OpenDir] opens a directory, for file:// URLs. The module dataflow/objects opens s3:// URLs, and
+// dataflow/postgres postgres:// URLs. To add another kind, implement [Store], and test it with package blobtest.
 package blob
 
 import (
@@ -27,6 +27,9 @@ import (
 // A store retries little, and returns as soon as the context ends. Its caller retries, and gives up a request when no
 // bytes pass through its body or its reader. Errors that no retry mends, such as a wrong key or a missing bucket, are
 // marked with [operator.Permanent] and name a remedy. A Put or Delete that has failed may still take effect.
+//
+// A store that takes hundreds of small writes in a second says so as an [operator.CommitCoster]. A flow in one process
+// then also puts the commits between its checkpoints there.
 type Store interface {
 	// Put stores the first size bytes of body durably, whole or not at all. It replaces an object of that name. It
 	// may read body more than once, but not after it has returned.
@@ -42,6 +45,24 @@ type Store interface {
 
 	// Delete removes objects. Missing objects are no error.
 	Delete(ctx context.Context, names []string) error
+}
+
+// A Shared is a [Store] whose URL names a place for many jobs, such as a database.
+type Shared interface {
+	// ForJob returns the part of the store for a job, and the prefix that sets it apart. That is the name of the job,
+	// unless the URL has a prefix.
+	ForJob(name string) (_ Store, prefix string)
+}
+
+// A Leaser is a [Store] with a register for the lease by which replicas elect their leader. In other stores the lease
+// is an object, which two replicas may both write before one of them gives way.
+//
+// The value need not survive a crash of the store.
+type Leaser interface {
+	// ReadLease returns the value of the register, which is empty at first.
+	ReadLease(ctx context.Context) (string, error)
+	// SwapLease atomically replaces the value if it is old or empty, and reports whether it has.
+	SwapLease(ctx context.Context, old, value string) (swapped bool, err error)
 }
 
 // An Object is an entry of a listing.

@@ -27,6 +27,8 @@ type Site struct {
 	Fill Fill
 	// Host is the name of the host, or empty if there is only one.
 	Host string
+	// Bucket is the URL to which checkpoints are copied, without secrets, or empty.
+	Bucket string
 	// Interval is the requested time between checkpoints, or 0 if the flow takes
 	// none before its end.
 	Interval time.Duration

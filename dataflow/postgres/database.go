@@ -80,12 +80,9 @@ func (d Database) config() (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, operator.Permanent(err)
 	}
-	config, err := pgx.ParseConfig(text)
-	if parse, ok := errors.AsType[*pgconn.ParseConfigError](err); ok && text != d.URL {
-		parse.ConnString = d.URL // the text is a secret
-	}
+	config, err := parseConfig(text, d.URL)
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("the URL of the database: %w", err))
+		return nil, err
 	}
 	if d.Password != "" {
 		if config.Password, err = d.Password.Value(); err != nil {
@@ -93,11 +90,23 @@ func (d Database) config() (*pgx.ConnConfig, error) {
 		}
 	}
 
-	dropClientSettings(config)
 	for name := range sessionSettings {
 		maps.DeleteFunc(config.RuntimeParams, func(key, _ string) bool { return strings.EqualFold(key, name) })
 	}
 	maps.Copy(config.RuntimeParams, sessionSettings)
+	return config, nil
+}
+
+// parseConfig returns the configuration for a connection string, which may be a secret. Errors have shown instead.
+func parseConfig(text, shown string) (*pgx.ConnConfig, error) {
+	config, err := pgx.ParseConfig(text)
+	if parse, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
+		parse.ConnString = shown
+	}
+	if err != nil {
+		return nil, operator.Permanent(fmt.Errorf("the URL of the database: %w", err))
+	}
+	dropClientSettings(config)
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "flyball")
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.DialFunc = (&net.Dialer{Timeout: config.ConnectTimeout, KeepAliveConfig: keepAlive}).DialContext

@@ -77,7 +77,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 			continue
 		case err == nil:
 			r.pauses.Reset()
-			if r.catchUp() || in.Len() > 0 || r.at.Head != before || r.at.Edits != edits {
+			if r.catchUp() || in.Len() > 0 || r.hasMoved(before) || r.at.Edits != edits {
 				return nil
 			}
 			continue

@@ -1,0 +1,134 @@
+//go:build linux
+
+package blobs_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/blobs"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+)
+
+func open(t *testing.T, address string) *blobs.Store {
+	t.Helper()
+	u, err := url.Parse(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := postgres.Blobs(u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.(*blobs.Store).CloseIdleConnections)
+	return s.(*blobs.Store)
+}
+
+func put(t *testing.T, s blob.Store, data []byte) error {
+	return s.Put(t.Context(), "a", bytes.NewReader(data), int64(len(data)))
+}
+
+// strict has defaults that no request may depend on.
+const strict = "?default_transaction_isolation=serializable&bytea_output=escape&synchronous_commit=off&pool_max_conns=1"
+
+func TestConformance(t *testing.T) {
+	db := pgtest.New(t)
+	t.Run("without tables", func(t *testing.T) { blobtest.Conformance(t, open(t, db.URL+strict)) })
+	if err := put(t, open(t, db.URL+"?prefix=other"), nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("beside another job", func(t *testing.T) { blobtest.Conformance(t, open(t, db.URL+"?prefix=o'ther")) })
+	if got := db.Value("SELECT prefix FROM flyball_blobs"); got != "other" {
+		t.Errorf("left are the prefixes %q", got)
+	}
+}
+
+func TestRangesOfParts(t *testing.T) {
+	const part = 1 << 20
+	s := open(t, pgtest.New(t).URL)
+	for _, size := range []int64{2*part + 5, part, 0} { // each replaces a longer one
+		data := make([]byte, size)
+		rand.NewChaCha8([32]byte{byte(size)}).Read(data)
+		if err := put(t, s, data); err != nil {
+			t.Fatal(err)
+		}
+		for _, offset := range []int64{0, part - 1, part, 2*part + 1, 1 << 40} {
+			for _, n := range []int64{-1, 0, 2, part + 2} {
+				want := data[min(offset, size):]
+				if n >= 0 {
+					want = want[:min(n, int64(len(want)))]
+				}
+				r, err := s.Get(t.Context(), "a", offset, n)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("%d bytes from %d of %d: got %d, %v", n, offset, size, len(got), err)
+				}
+				r.Close()
+			}
+		}
+	}
+}
+
+// TestOneSwapWins also lets all rivals create the tables at once.
+func TestOneSwapWins(t *testing.T) {
+	s := open(t, pgtest.New(t).URL+strict)
+	for round := range 5 {
+		old, err := s.ReadLease(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var all sync.WaitGroup
+		var winners atomic.Int64
+		for i := range 4 {
+			all.Go(func() {
+				if swapped, err := s.SwapLease(t.Context(), old, fmt.Sprint(round, i)); err != nil {
+					t.Error(err)
+				} else if swapped {
+					winners.Add(1)
+				}
+			})
+		}
+		all.Wait()
+		if winners.Load() != 1 {
+			t.Errorf("round %d has %d winners", round, winners.Load())
+		}
+	}
+}
+
+// TestPrivileges follows the remedies for a role that may not create the tables, and for one that may not use them.
+func TestPrivileges(t *testing.T) {
+	db := pgtest.New(t, "REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+	web, _ := db.User()
+	db.Exec("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC, " + web)
+	for range 2 {
+		_, address := db.User()
+		s := open(t, address+"?password="+pgtest.Password)
+		err := put(t, s, nil)
+		_, remedy, ok := strings.Cut(fmt.Sprint(err), " run: ")
+		if !ok || !operator.IsPermanent(err) {
+			t.Fatalf("got %v, want a remedy", err)
+		}
+		db.Exec(remedy)
+		if _, err := s.SwapLease(t.Context(), "", "x"); err != nil || put(t, s, nil) != nil {
+			t.Errorf("after the remedy: %v", err)
+		}
+	}
+	for _, table := range []string{"flyball_blobs", "flyball_leases"} {
+		if db.Value("SELECT has_table_privilege($1, $2, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')", web, table) != "f" {
+			t.Errorf("%s is open to another role", table)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+// Package blobs keeps the objects of a [blob.Store] and its lease in two tables.
+//
+// flyball_blobs has a row for each MiB of an object, so that neither side holds a whole one in memory.
+//
+// flyball_leases is unlogged. A renewal therefore waits neither for a disk nor for a synchronous standby, and no
+// publication has it. A crash of the server empties the table, and the holder writes its row again.
+//
+// No request depends on the session of another, so the store works behind a pooler in transaction mode.
+package blobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+)
+
+// partBytes is the size of all parts of an object but the last. Stored objects depend on it.
+const partBytes = 1 << 20
+
+// A Store has the objects with one prefix. It creates its tables at the first write.
+type Store struct {
+	prefix   string
+	pool     pool
+	classify func(error) error
+}
+
+var _ interface {
+	blob.Store
+	blob.Leaser
+	blob.Shared
+	operator.CommitCoster
+} = (*Store)(nil)
+
+// New returns a store. Classify marks the errors of the server that are permanent.
+func New(prefix string, connect func(context.Context) (*pgx.Conn, error), classify func(error) error) *Store {
+	return &Store{prefix: prefix, pool: pool{connect: connect}, classify: classify}
+}
+
+// ForJob implements [blob.Shared].
+func (s *Store) ForJob(name string) (_ blob.Store, prefix string) {
+	prefix = cmp.Or(s.prefix, name)
+	return New(prefix, s.pool.connect, s.classify), prefix
+}
+
+// CommitCost says that the store takes the commits between checkpoints.
+func (*Store) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// CloseIdleConnections is called at the end of a run.
+func (s *Store) CloseIdleConnections() { s.pool.closeIdle() }
+
+// ifCreated calls f, and takes missing tables for empty ones.
+func (s *Store) ifCreated(ctx context.Context, f func(*pgx.Conn) error) error {
+	if err := s.pool.use(ctx, f); !isMissingTable(err) {
+		return s.explain(err)
+	}
+	return nil
+}
+
+// write calls f, and once more if it had to create the tables.
+func (s *Store) write(ctx context.Context, f func(*pgx.Conn) error) error {
+	err := s.pool.use(ctx, f)
+	if isMissingTable(err) {
+		if err = s.pool.use(ctx, func(conn *pgx.Conn) error { return createTables(ctx, conn) }); err == nil {
+			err = s.pool.use(ctx, f)
+		}
+	}
+	return s.explain(err)
+}
+
+// explain classifies an error, which may be nil.
+func (s *Store) explain(err error) error {
+	switch {
+	case err == nil || operator.IsPermanent(err):
+		return err
+	case errors.Is(err, fs.ErrNotExist): // of a socket or a certificate, which must not pass for a missing object
+		return errors.New(err.Error())
+	}
+	return s.classify(err)
+}
+
+// begin returns a batch that starts a transaction, whatever the defaults of the database are. The commit is durable,
+// and the server ends the transaction of a process that hangs, which would hold up vacuum and new slots.
+func begin() *pgx.Batch {
+	var b pgx.Batch
+	b.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
+	b.Queue(`SELECT set_config('statement_timeout', '0', true),
+		set_config('idle_in_transaction_session_timeout', '30s', true),
+		CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`)
+	return &b
+}
+
+// Put implements [blob.Store]. An object of one part takes one round trip. The lock on the first part orders two calls
+// with one name.
+func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	if err := blob.CheckName(name); err != nil {
+		return err
+	}
+	key, buffer := []byte(name), make([]byte, min(size, partBytes))
+	return s.write(ctx, func(conn *pgx.Conn) error {
+		b, r := begin(), io.NewSectionReader(body, 0, size)
+		for part, left := 0, size; ; part, b = part+1, new(pgx.Batch) {
+			data := buffer[:min(left, partBytes)]
+			if _, err := io.ReadFull(r, data); err != nil {
+				return fmt.Errorf("read the body of %s: %w", name, err)
+			}
+			b.Queue(`INSERT INTO flyball_blobs (prefix, name, part, data) VALUES ($1, $2, $3, $4)
+				ON CONFLICT (prefix, name, part) DO UPDATE SET data = excluded.data`, s.prefix, key, part, data)
+			if left -= int64(len(data)); left == 0 {
+				b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = $2 AND part > $3", s.prefix, key, part)
+				b.Queue("COMMIT")
+			}
+			if err := conn.SendBatch(ctx, b).Close(); err != nil || left == 0 {
+				return err
+			}
+		}
+	})
+}
+
+// List implements [blob.Store].
+func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, error] {
+	return func(yield func(blob.Object, error) bool) {
+		var all []blob.Object
+		if err := s.ifCreated(ctx, func(conn *pgx.Conn) (err error) {
+			rows, _ := conn.Query(ctx, `SELECT name, sum(octet_length(data)) FROM flyball_blobs
+				WHERE prefix = $1 AND name >= $2 AND name < $3 GROUP BY name`,
+				s.prefix, []byte(prefix), []byte(prefix+"\xff")) // no name has that byte
+			var name []byte
+			var size int64
+			_, err = pgx.ForEachRow(rows, []any{&name, &size}, func() error {
+				all = append(all, blob.Object{Name: string(name), Size: size})
+				return nil
+			})
+			return err
+		}); err != nil {
+			yield(blob.Object{}, err)
+			return
+		}
+		for _, o := range all {
+			if !yield(o, nil) {
+				return
+			}
+		}
+	}
+}
+
+// Delete implements [blob.Store].
+func (s *Store) Delete(ctx context.Context, names []string) error {
+	var keys [][]byte
+	for _, name := range names {
+		if err := blob.CheckName(name); err != nil {
+			return err
+		}
+		keys = append(keys, []byte(name))
+	}
+	return s.ifCreated(ctx, func(conn *pgx.Conn) error {
+		b := begin()
+		b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = ANY($2)", s.prefix, keys)
+		b.Queue("COMMIT")
+		return conn.SendBatch(ctx, b).Close()
+	})
+}
+
+// ReadLease implements [blob.Leaser].
+func (s *Store) ReadLease(ctx context.Context) (value string, err error) {
+	err = s.ifCreated(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, "SELECT coalesce((SELECT value FROM flyball_leases WHERE prefix = $1), '')", s.prefix).
+			Scan(&value)
+	})
+	return value, err
+}
+
+// SwapLease implements [blob.Leaser].
+func (s *Store) SwapLease(ctx context.Context, old, value string) (swapped bool, err error) {
+	err = s.write(ctx, func(conn *pgx.Conn) error {
+		tag, err := conn.Exec(ctx, `INSERT INTO flyball_leases AS l (prefix, value) VALUES ($1, $2)
+			ON CONFLICT (prefix) DO UPDATE SET value = excluded.value WHERE l.value IN ($3, '')`, s.prefix, value, old)
+		swapped = tag.RowsAffected() == 1
+		if catalog.SQLState(err) == serializationFailure { // a rival was faster, and the default isolation is strict
+			return nil
+		}
+		return err
+	})
+	return swapped, err
+}

@@ -1,0 +1,67 @@
+package blobs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+)
+
+// Codes of errors.
+const (
+	invalidSchema         = "3F000"
+	serializationFailure  = "40001"
+	insufficientPrivilege = "42501"
+	undefinedTable        = "42P01"
+)
+
+func isMissingTable(err error) bool { return catalog.SQLState(err) == undefinedTable }
+
+// definitions creates the tables in the first schema of the search path.
+//
+// Names are bytes, so their order depends on no encoding or collation. Rows are short-lived beside much stored state, so
+// vacuum does not wait for a share of the table. Nor does it truncate, whose lock would hold up commits.
+//
+// The last statement takes back the default privileges of other roles, such as the anonymous one of a REST gateway.
+// Checkpoints have the data of all tables that the flow reads.
+const definitions = `
+CREATE TABLE IF NOT EXISTS flyball_blobs (
+	prefix text COLLATE "C", name bytea, part int, data bytea NOT NULL, PRIMARY KEY (prefix, name, part)
+) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 1000, vacuum_truncate = false);
+ALTER TABLE flyball_blobs ALTER data SET STORAGE EXTERNAL;
+CREATE UNLOGGED TABLE IF NOT EXISTS flyball_leases (prefix text COLLATE "C" PRIMARY KEY, value text NOT NULL);
+DO $$ DECLARE r text; BEGIN
+	FOR r IN SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
+		FROM pg_catalog.pg_class, aclexplode(relacl)
+		WHERE oid IN ('flyball_blobs'::regclass, 'flyball_leases'::regclass) AND grantee <> relowner
+	LOOP EXECUTE 'REVOKE ALL ON flyball_blobs, flyball_leases FROM ' || r; END LOOP;
+END $$`
+
+// createTables runs the definitions in one transaction. Without the lock, one of two replicas that start together would
+// fail in spite of IF NOT EXISTS.
+func createTables(ctx context.Context, conn *pgx.Conn) error {
+	_, err := conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_blobs'));"+definitions)
+	if code := catalog.SQLState(err); code == insufficientPrivilege || code == invalidSchema {
+		return operator.Permanent(fmt.Errorf("create the tables for checkpoints: %w; let the owner of a schema in the "+
+			"role's search_path run: %s; %s", err, strings.Join(strings.Fields(definitions), " "), grantStatement(conn)))
+	}
+	return err
+}
+
+// grantStatement returns the statement that lets the role of a connection use the tables.
+func grantStatement(conn *pgx.Conn) string {
+	return "GRANT SELECT, INSERT, UPDATE, DELETE ON flyball_blobs, flyball_leases TO " +
+		pgx.Identifier{conn.Config().User}.Sanitize()
+}
+
+// explainDenied adds the remedy to an error, which may be nil, if the role of a connection may not use the tables.
+func explainDenied(conn *pgx.Conn, err error) error {
+	if catalog.SQLState(err) != insufficientPrivilege || operator.IsPermanent(err) {
+		return err
+	}
+	return operator.Permanent(fmt.Errorf("%w; let the owner of the tables run: %s", err, grantStatement(conn)))
+}
