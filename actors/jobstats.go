@@ -36,6 +36,7 @@ type jobStats struct {
 	left   map[int]bool // indexes of the hosts that have left the running attempt
 	halted map[int]bool // indexes of the hosts whose report is their last one
 
+	isReleasing  bool      // sinks commit results that were held back
 	hasProgress  bool      // of a checkpoint since the last call of takeProgress
 	lastFailure  string    // error of the latest failed attempt; a wait overwrites it in job.Failure
 	pendingSince time.Time // start of the checkpoint under way
@@ -200,6 +201,7 @@ func (j *jobStats) Failed(checkpoint uint64, err error) {
 func (j *jobStats) Holding(holds []stats.Hold) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.isReleasing = j.isReleasing || len(j.job.Holds) > 0 && len(holds) == 0
 	j.job.Holds = holds
 }
 
@@ -215,6 +217,15 @@ func (j *jobStats) updateCommits(update func(*stats.Commits)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	update(&j.job.Commits)
+	j.isReleasing = j.isReleasing && !j.job.Commits.Oldest.IsZero()
+}
+
+// HasPublished reports whether sinks have committed the results that a job no longer holds back. Its stats show the end
+// of a load earlier, when that is durable.
+func HasPublished(j *Job) bool {
+	j.stats.mu.Lock()
+	defer j.stats.mu.Unlock()
+	return !j.stats.isReleasing || j.stats.job.Commits.Oldest.IsZero()
 }
 
 func (j *jobStats) setMoving(groups int) {

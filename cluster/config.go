@@ -23,7 +23,8 @@ type Config struct {
 	Name string `flag:"-"`
 	// Logger gets the log of the job and of its processors, with the attribute job. Default none.
 	Logger *slog.Logger `flag:"-"`
-	// Registerer gets the job's metrics while it runs, with the label job_name. Default none.
+	// Registerer gets the job's metrics while it runs, with the label job_name. Those of a failed job stay until another
+	// job with its name starts. Default none.
 	Registerer prometheus.Registerer `flag:"-"`
 	// TracerProvider gets spans of checkpoints, of calls, and of POSTs. Default none.
 	TracerProvider trace.TracerProvider `flag:"-"`
@@ -33,7 +34,8 @@ type Config struct {
 	// goal of the whole process.
 	ControlGC bool `flag:"-"`
 
-	// State is the directory for checkpoints. The job resumes from the latest one. Without it no state is kept.
+	// State is the directory for checkpoints. The job resumes from the latest one. Without it no state is kept,
+	// except at CopiesURL.
 	State string
 	// Parallelism is the number of subtasks of each step that does not set its own. Default 1.
 	Parallelism int
@@ -64,8 +66,12 @@ type Config struct {
 	// LowerWatermarks lowers later watermarks of the checkpoint to this time.
 	LowerWatermarks time.Time
 
-	// CopiesURL names a bucket for checkpoints, such as s3://bucket/prefix.
+	// CopiesURL names a bucket for checkpoints, such as s3://bucket/prefix, or a database, such as
+	// postgres://app@db/shop. It may be env:NAME or @FILE, the place of a URL, which may then have a password.
 	CopiesURL string
+	// Standby lets the replicas that have the same CopiesURL and Name take turns: one runs the flow, and the others take
+	// over when it stops or fails. They need no State.
+	Standby bool
 	// CopiesLag lets uploads run in the background, at most this far behind the output.
 	CopiesLag time.Duration
 	// AllowRepeats resumes from a bucket that was behind, and writes some output again.

@@ -14,9 +14,9 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/runner"
+	"github.com/flyball-stream/flyball/cluster/internal/standby"
 	"github.com/flyball-stream/flyball/cluster/internal/tracing"
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Job is a flow that runs inside a service. [Start] makes one. Any goroutine may call its methods.
@@ -38,8 +38,10 @@ func runnerOf(j *Job) *runner.Runner { return j.runner.(*runner.Runner) }
 // tag default says. [SetDefaults] fills such fields in, and nil stands for all defaults. Tags want are checked. Fields
 // may have any type, such as *sql.DB.
 //
-// Start returns when the flow has passed its checks and has opened its state and sinks, or has begun to wait or to
-// retry for a service that is away. After an error nothing is left running.
+// Start returns when the flow has passed its checks, or has begun to wait for a service that is away. It allows the
+// flow three more seconds to open its state and sinks, so that their errors usually come from Start, too. With
+// [Config.Standby] it also returns when another replica leads. [Job.Status] tells the rest. After an error nothing is
+// left running.
 //
 // Start changes nothing that belongs to the process: it handles no signals, sets no defaults of other packages, prints
 // nothing, reads no variables of Flyball, and leaves the garbage collector alone. Any number of jobs may run at the
@@ -56,15 +58,12 @@ func Start(ctx context.Context, flow *dataflow.Flow, params any, c Config) (*Job
 	}
 	zeros := c.takeZeros()
 	e, err := command.Embed(command.Embedding{
-		Flow: flow, Params: params, Settings: &c, Zeros: zeros, Blobs: c.Blobs, ControlsGC: c.ControlGC,
+		Flow: flow, Name: c.Name, Params: params, Settings: &c, Zeros: zeros, Blobs: c.Blobs, ControlsGC: c.ControlGC,
 	})
 	if err != nil {
 		return refuse(err)
 	}
 
-	if c.Name != "" {
-		e.Run.Engine.Identity = operator.Job{Name: c.Name}
-	}
 	c.Name = cmp.Or(c.Name, flow.Name())
 	j, err := start(ctx, e, &c)
 	if err != nil {
@@ -103,9 +102,9 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 
 	e.Guard.AnyHost = true
 	server := r.NewServer(api.Config{Guard: e.Guard, IsEmbedded: true, Annotate: withFields})
-	unregister := func() {}
+	var metrics *api.Registration
 	if c.Registerer != nil {
-		if unregister, err = server.Register(c.Registerer); errors.Is(err, api.ErrNameTaken) {
+		if metrics, err = server.Register(c.Registerer); errors.Is(err, api.ErrNameTaken) {
 			err = fmt.Errorf("job %q: %w; give each its own Config.Name", c.Name, err)
 		}
 	}
@@ -128,10 +127,10 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 	r.Start()
 	go func() {
 		defer close(j.over)
-		defer unregister()
 		if err := r.Wait(); err != nil {
 			j.err = withRemedy(e, err)
 		}
+		metrics.End(r.HasStarted(), j.err)
 	}()
 	if err := r.AwaitStart(); err != nil {
 		<-j.over
@@ -140,8 +139,9 @@ func start(ctx context.Context, e command.Embedded, c *Config) (*Job, error) {
 	return j, nil
 }
 
-// Wait waits until the job is over, and has released its state directory and its metrics. It returns nil if the flow
-// has read all its input, or has stopped with a final checkpoint. The flow can then be started again.
+// Wait waits until the job is over, and has released its state directory and its lease. It returns nil if the flow
+// has read all its input, has stopped with a final checkpoint, or stood by when it was stopped. The flow can then be
+// started again.
 //
 // If a function of the flow does not return, Wait gives up with an error 8 s after the StopTimeout of a stop. The
 // state directory may then stay locked.
@@ -164,18 +164,22 @@ func (j *Job) Wait() error {
 func (j *Job) Handler() http.Handler { return j.handler }
 
 // Savepoint takes a checkpoint that is kept until it is deleted, and returns its number, for the From of a [Config].
-// Lists show the label.
+// Lists show the label. A standby returns [ErrStandby].
 func (j *Job) Savepoint(ctx context.Context, label string) (uint64, error) {
-	if err := report.CheckLabel(label); err != nil {
+	job, err := runnerOf(j).Job()
+	if err = cmp.Or(report.CheckLabel(label), err); err != nil {
 		return 0, fmt.Errorf("take savepoint: %w", err)
 	}
-	return runnerOf(j).Job().Savepoint(ctx, label)
+	return job.Savepoint(ctx, label)
 }
 
 // Drain ends the input of the flow: open windows and timers fire, results are committed, and the flow is finished, also
-// for later starts. It returns like [Job.Wait], or when ctx ends; the drain then goes on.
+// for later starts. It returns like [Job.Wait], or when ctx ends; the drain then goes on. A standby returns
+// [ErrStandby].
 func (j *Job) Drain(ctx context.Context) error {
-	runnerOf(j).Drain()
+	if err := runnerOf(j).Drain(); err != nil {
+		return fmt.Errorf("drain: %w", err)
+	}
 	select {
 	case <-j.over:
 		return j.err
@@ -184,19 +188,27 @@ func (j *Job) Drain(ctx context.Context) error {
 	}
 }
 
-// ErrUnavailable is in the error of [Job.Row] if the job is over, or restarts for longer than Row waits.
+// ErrUnavailable is in the error of [Job.Row] if the job is over, stands by, or restarts for longer than Row waits.
 var ErrUnavailable = actors.ErrNoAnswer
+
+// ErrStandby is in the errors of the methods that need the flow to run in this process, while another replica leads.
+var ErrStandby = standby.ErrStandsBy
 
 // Row looks up a key in a table that the flow passes to [dataflow.Serve], as of the latest commit. Key
 // has the type of the table's keys, and row points to a value of the type of its rows, which is set if the key has a
-// row. During a restart Row waits for up to 5 s.
+// row. During a restart Row waits for up to 5 s. Only the leader has the rows, so replicas read a table that the
+// flow writes to a database instead.
 //
 //	var total Total
 //	found, err := job.Row(ctx, "totals", "alice", &total)
 func (j *Job) Row(ctx context.Context, table string, key, row any) (found bool, err error) {
+	job, err := runnerOf(j).Job()
+	if err != nil {
+		return false, fmt.Errorf("read a row of table %q: %w: %w", table, ErrUnavailable, err)
+	}
 	waiting, cancel := context.WithTimeout(ctx, api.RowTime)
 	defer cancel()
-	found, err = actors.InspectorOf(runnerOf(j).Job().(*actors.Job)).ReadValue(waiting, table, key, row)
+	found, err = actors.InspectorOf(job.(*actors.Job)).ReadValue(waiting, table, key, row)
 	if err != nil && ctx.Err() != nil {
 		return false, ctx.Err()
 	}

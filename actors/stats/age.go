@@ -18,7 +18,7 @@ func (s *Job) ResultAge() (age time.Duration, known bool) {
 	switch {
 	case s.Phase == StandingBy:
 		return 0, false
-	case s.isPublishing():
+	case s.IsPublishing():
 		return s.presentAge(), true
 	case s.Past.AsOf.IsZero():
 		return 0, false
@@ -26,8 +26,8 @@ func (s *Job) ResultAge() (age time.Duration, known bool) {
 	return s.Past.Time.Sub(s.Past.AsOf), true
 }
 
-// isPublishing reports whether the measurements of the attempt tell the age of the results.
-func (s *Job) isPublishing() bool {
+// IsPublishing reports whether the measurements of the attempt tell the age of the results.
+func (s *Job) IsPublishing() bool {
 	return s.Phase == Running && !s.Recovering && !s.Filling && len(s.Holds) == 0 && len(s.Tasks) > 0 &&
 		!slices.ContainsFunc(s.Tasks, func(t Task) bool { return !t.Opened || t.AwaitsPreload })
 }
@@ -139,7 +139,7 @@ type ages struct {
 
 func (a *ages) observe(now time.Time, s *Job) {
 	// A job learns of a load only at its first barrier.
-	if s.isPublishing() && s.Checkpoints.Completed+s.Commits.Completed > 0 {
+	if s.IsPublishing() && s.Checkpoints.Completed+s.Commits.Completed > 0 {
 		a.asOf = now.Add(-s.presentAge())
 	}
 	_, lag := s.SourceLag()

@@ -31,7 +31,7 @@ func (a *app) needCheckpointsOr(other string) error {
 
 // survey lists the bucket. It does not claim the bucket.
 func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error) {
-	store, url, err := a.openBlobs(a.settings.CopiesURL)
+	store, url, err := a.openBlobs(a.settings.CopiesURL, a.jobName())
 	if err != nil {
 		return nil, nil, usagef("-copies-url: %w", err)
 	}
@@ -41,7 +41,7 @@ func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error
 	switch {
 	case err != nil:
 	case s.IsEmpty():
-		err = fmt.Errorf("%s holds no checkpoints; name the prefix that the flow ran with", url)
+		err = fmt.Errorf("%s holds no checkpoints; name the prefix that the flow ran with, or its -job", url)
 	case s.IsBehind():
 		a.warn("the bucket is written behind, so sinks may have the output of later checkpoints")
 	}

@@ -28,12 +28,12 @@ func (a *app) checkpointsCommand() *cli.Command {
 	command := func(call, usage string, action cli.ActionFunc) *cli.Command {
 		name, args, _ := strings.Cut(call, " ")
 		return &cli.Command{
-			Name: name, ArgsUsage: args, Usage: usage, Flags: a.flags("state", "copies-url"), Action: action,
+			Name: name, ArgsUsage: args, Usage: usage, Flags: a.flags("state", "copies-url", "job"), Action: action,
 		}
 	}
 	return &cli.Command{
 		Name: "checkpoints", Usage: "list, show, keep, verify, delete, export or import checkpoints",
-		Flags: append(a.flags("state", "copies-url"), hideFlags(flags(a.clusterFlags, ""))...),
+		Flags: append(a.flags("state", "copies-url", "job"), hideFlags(flags(a.clusterFlags, ""))...),
 		Commands: []*cli.Command{
 			a.acceptJob(command("list", "list the complete checkpoints", a.listCheckpoints), a.listJobCheckpoints),
 			a.acceptJob(command("show ID", "show what a checkpoint holds",

@@ -14,7 +14,8 @@ import (
 // An Embedding is a run that a service asks for with values in place of a command line.
 type Embedding struct {
 	Flow   *dataflow.Flow
-	Params any // a value of the flow's parameter struct, or nil for its defaults
+	Name   string // of the job, as for the flag -job
+	Params any    // a value of the flow's parameter struct, or nil for its defaults
 	// Settings points to a struct whose fields that are not zero set the flags with their names. Zeros names the flags
 	// that are set to 0.
 	Settings   any
@@ -39,7 +40,7 @@ func Embed(e Embedding) (r Embedded, err error) {
 	if a.invocation, err = newInvocation(nil, func(string) string { return "" }); err != nil {
 		return r, err
 	}
-	a.flow = e.Flow
+	a.flow, a.settings.Job = e.Flow, e.Name
 	a.settings.setDefaultGoals(e.Flow.Goals())
 	if a.params, r.Unset, err = paramsFrom(e.Flow, e.Params); err != nil {
 		return r, err

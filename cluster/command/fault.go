@@ -42,7 +42,7 @@ func (a *app) printError(err error) int {
 func (a *app) describeError(err error) (cause, advice string, code int) {
 	cause = err.Error()
 	if errors.Is(err, actors.ErrUnfinished) {
-		return cause + "; " + runner.NextStart(a.settings.State), "; -stop-timeout allows more time", ExitAborted
+		return cause + "; " + runner.NextStart(a.settings.keepsState()), "; -stop-timeout allows more time", ExitAborted
 	}
 	if errors.Is(err, errAborted) {
 		return cause, "", ExitAborted

@@ -16,7 +16,7 @@ import (
 // flags of the flow, because they name the services.
 func (a *app) forgetCommand() *cli.Command {
 	return &cli.Command{
-		Name: "forget", Usage: "release what services keep for -state DIR, and delete its checkpoints",
+		Name: "forget", Usage: "release what services keep for -state or -copies-url, and delete its checkpoints",
 		Flags:  slices.Concat(a.invocation.flags(), a.yieldingFlags(paramsIn(&a.confirmFlags), "Forget")),
 		Action: a.forget,
 	}
@@ -26,6 +26,9 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 	p, err := a.compile(cmd)
 	if err != nil {
 		return err
+	}
+	if a.inBucket() {
+		return a.forgetBucket(ctx, p.Graph)
 	}
 	if err := a.needState(); err != nil {
 		return err
@@ -47,7 +50,8 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 		return fmt.Errorf("forget %s: %w", dir, err)
 	}
 	if a.settings.CopiesURL != "" {
-		a.warn("the copies at -copies-url stay; delete them, or the next run resumes from them")
+		a.warn("the copies at -copies-url stay, and the next run resumes from them; to delete them, repeat this " +
+			"command without -state")
 	}
 	_, err = fmt.Fprintf(a.Stdout, "the state of flow %s in %s is forgotten\n", flow, dir)
 	return err

@@ -19,7 +19,7 @@ const general = "Other"
 var flagTopics = []topic{
 	{"Running", "state http parallelism interval flow job"},
 	{"Checkpoints", "retain timeout from drop-state reread lower-watermarks copies-url copies-lag allow-repeats"},
-	{"Failures", "restart-attempts restart-backoff stop-timeout"},
+	{"Failures", "restart-attempts restart-backoff stop-timeout standby"},
 	{"Goals", "latency recovery memory disk spill-dir"},
 	{"Speed", "governor balance credits credit-bytes linger batch batch-checkpoint"},
 	{"Tuner", "tune tune-also tune-processors tune-max-parallelism"},

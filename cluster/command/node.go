@@ -175,7 +175,7 @@ func (a *app) buildJob(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Con
 	cfg.Logger, cfg.Faults = log, a.faults
 	tracing.Add(&cfg, a.TracerProvider, j.Flow, j.Name)
 	if err == nil {
-		cfg.Bucket, err = i.settings.bucket(&a.Options)
+		cfg.Bucket, err = i.settings.bucket(&a.Options, j.Name)
 	}
 	return g, cfg, err
 }

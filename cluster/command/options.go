@@ -37,7 +37,8 @@ type Options struct {
 	// Commands are added to Flyball's. Connectors have some.
 	Commands []Command
 	// Blobs opens the stores that -copies-url may name, by the scheme of the URL.
-	// Package objects has one for "s3", and "file" is built in.
+	// Package objects has one for "s3", package postgres for "postgres", and
+	// "file" is built in.
 	Blobs map[string]blob.Opener
 	// TracerProvider gets spans of checkpoints, of calls, and of POSTs, also on nodes.
 	// Default none. [Main] does not shut it down, and exiting loses buffered spans.

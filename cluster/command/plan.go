@@ -68,7 +68,7 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 	if a.settings.CopiesURL != "" {
 		describeRequests(&more, p.Graph)
 	}
-	if err == nil && (a.settings.State != "" || a.settings.CopiesURL != "") {
+	if err == nil && a.settings.keepsState() {
 		start, err = a.describeResumption(&more, p)
 	}
 	switch format {
@@ -87,8 +87,9 @@ func (a *app) plan(_ context.Context, cmd *cli.Command) error {
 // planCommits says when a run would commit its output. It returns nil if no output waits for commits.
 func (a *app) planCommits(g *plan.Graph) *report.Commits {
 	cfg := a.config()
-	if a.settings.CopiesURL != "" {
-		cfg.Bucket = new(actors.Bucket) // only its presence counts
+	var err error
+	if cfg.Bucket, err = a.settings.bucket(&a.Options, a.jobName()); err != nil { // describeResumption reports it
+		cfg.Bucket = new(actors.Bucket)
 	}
 	s := stats.Job{Commits: actors.CommitsOf(g, cfg), LatencyGoal: cfg.Goals.Latency}
 	if cfg.MicroBatch == nil && !cfg.Adaptive {
@@ -140,7 +141,7 @@ func (a *app) describeResumption(w io.Writer, p *plan.Plan) (*actors.Resumption,
 	cfg := a.config()
 	cfg.Logger = a.logger()
 	var err error
-	if cfg.Bucket, err = a.settings.bucket(&a.Options); err != nil {
+	if cfg.Bucket, err = a.settings.bucket(&a.Options, a.jobName()); err != nil {
 		return nil, &usageError{err}
 	}
 	r, err := actors.Resume(p.Graph, cfg)

@@ -45,7 +45,7 @@ func (a *app) compile(cmd *cli.Command) (*plan.Plan, error) {
 
 // compileFlow checks the settings and compiles the flow.
 func (a *app) compileFlow() (*plan.Plan, error) {
-	if a.settings.From != 0 && a.settings.State == "" && a.settings.CopiesURL == "" {
+	if a.settings.From != 0 && !a.settings.keepsState() {
 		return nil, usagef("-from %d: needs the state directory, -state DIR", a.settings.From)
 	}
 
@@ -66,7 +66,7 @@ func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	if err := m.CheckGoal(c.Engine.Goals.Memory); err != nil {
 		return c, &usageError{err}
 	}
-	if c.Engine.Bucket, err = a.settings.bucket(&a.Options); err != nil {
+	if c.Engine.Bucket, err = a.settings.bucket(&a.Options, a.jobName()); err != nil {
 		return c, &usageError{err}
 	}
 	c.Engine.Faults = a.faults
@@ -154,7 +154,7 @@ func (a *app) await(r *runner.Runner, interrupts <-chan os.Signal) error {
 				firstInterrupt = now
 				r.Stop("stopping with a final checkpoint; interrupt again to abort at once")
 			} else if now.Sub(firstInterrupt) >= sameRequest {
-				return fmt.Errorf("%w; %s", errAborted, runner.NextStart(a.settings.State))
+				return fmt.Errorf("%w; %s", errAborted, runner.NextStart(a.settings.keepsState()))
 			}
 		}
 	}

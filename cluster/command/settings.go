@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -39,9 +40,10 @@ type settings struct {
 	Reread          []string  `help:"tables that sources read again at this start, or all"`
 	LowerWatermarks time.Time `help:"take watermarks from the future back to this time, once"`
 
-	CopiesURL    string        `flag:"copies-url" help:"bucket for checkpoints, such as s3://bucket/prefix"`
+	CopiesURL    string        `flag:"copies-url" help:"bucket or database for checkpoints, such as s3://bucket/prefix"`
 	CopiesLag    time.Duration `want:"0 or more" help:"upload to -copies-url in the background, at most this late"`
 	AllowRepeats bool          `help:"resume from a bucket that was behind, and write some output again"`
+	Standby      bool          `help:"take turns with the replicas that share -copies-url: one leads, the others wait"`
 
 	RestartAttempts int           `default:"10" want:"0 or more" help:"restarts in a row before the flow fails"`
 	RestartBackoff  time.Duration `default:"100ms" want:"more than 0" help:"wait before a restart; doubles up to 10s"`
@@ -108,8 +110,11 @@ func (s *settings) check() error {
 	if s.CopiesLag > 0 && s.CopiesURL == "" {
 		return fmt.Errorf("-copies-lag %v: name the bucket with -copies-url", s.CopiesLag)
 	}
-	return s.checkTuning()
+	return cmp.Or(s.checkStandby(), s.checkTuning())
 }
+
+// keepsState reports whether checkpoints outlast the run.
+func (s *settings) keepsState() bool { return s.State != "" || s.CopiesURL != "" }
 
 // goals returns the goals that are set.
 func (s *settings) goals() governor.Goals {

@@ -160,7 +160,7 @@ func (a *app) tierPlaces(ctx context.Context, f *tiersFlags) (all []tiers.Place,
 // bucketPlace returns the place at a URL, whose checkpoints pass through a local directory.
 func (a *app) bucketPlace(address, local string) (b tiers.Bucket, err error) {
 	b.Local = local
-	if b.Store, b.URL, err = a.openBlobs(address); err != nil {
+	if b.Store, b.URL, err = a.openBlobs(address, "tiers"); err != nil {
 		return b, err
 	}
 	if u, err := url.Parse(address); err == nil && u.Scheme == "file" && a.Blobs["file"] == nil {

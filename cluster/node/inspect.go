@@ -6,6 +6,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
@@ -27,7 +28,9 @@ func inspect[Q interface{ GetName() string }, A any](
 ) (A, error) {
 	ctx, cancel := context.WithTimeout(ctx, api.RowTime)
 	defer cancel()
-	a, err := askRunning(ctx, n, q, ask, func(e *epoch) (A, error) { return here(api.Inspection{Job: e.flow}, ctx, q) })
+	a, err := askRunning(ctx, n, q, ask, func(e *epoch) (A, error) {
+		return here(api.Inspection{Job: func() *actors.Job { return e.flow }}, ctx, q)
+	})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
 		err = connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("job %s is led by node %s, whose release of "+
 			"Flyball shows neither records nor state; update the nodes of the job", q.GetName(),

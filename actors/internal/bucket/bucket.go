@@ -42,6 +42,16 @@ type Config struct {
 	IsLeased bool
 }
 
+// CloseIdleConnections calls that method of the store, if it has one. The configuration may be nil.
+func (c *Config) CloseIdleConnections() {
+	if c == nil {
+		return
+	}
+	if s, ok := c.Store.(interface{ CloseIdleConnections() }); ok {
+		s.CloseIdleConnections()
+	}
+}
+
 // Job is what this package needs of a job.
 type Job struct {
 	Graph   *plan.Graph

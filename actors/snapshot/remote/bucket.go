@@ -214,6 +214,20 @@ func (b *Bucket) putFrom(ctx context.Context, name string, size int64, open func
 	return err
 }
 
+// deleteBatch is the most objects that one request to S3 deletes.
+const deleteBatch = 1000
+
+// delete removes objects.
+func (b *Bucket) delete(ctx context.Context, names []string) error {
+	for batch := range slices.Chunk(names, deleteBatch) {
+		remove := func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, batch) }
+		if err := b.repeat(ctx, "delete "+batch[0], remove); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 type readerAt func(p []byte, offset int64) (int, error)
 
 func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }

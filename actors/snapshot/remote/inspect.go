@@ -108,9 +108,28 @@ func (b *Bucket) DeleteSavepoint(ctx context.Context, s *Survey, number uint64, 
 	case !force:
 		return fmt.Errorf("it is the savepoint %q; force the deletion, with -force", k.Info.Label)
 	}
-	return b.repeat(ctx, "delete "+k.Version.String(), func(ctx context.Context, _ func()) error {
-		return b.store.Delete(ctx, []string{k.Version.String()})
-	})
+	return b.delete(ctx, []string{k.Version.String()})
+}
+
+// Erase deletes the objects of the flow. The head goes last, so that a call that has failed can be repeated.
+func (b *Bucket) Erase(ctx context.Context) error {
+	for _, dir := range []string{packsDir, logDir, savepointsDir, ownersDir, checkpointsDir} {
+		objects, err := b.list(ctx, dir)
+		if err != nil {
+			return err
+		}
+		var names []string
+		for _, o := range objects {
+			if isOwnName(dir, o.Name) {
+				names = append(names, o.Name)
+			}
+		}
+		slices.Sort(names)
+		if err := b.delete(ctx, names); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Survey) findSavepoint(number uint64) (kept, bool) {

@@ -79,3 +79,11 @@ func parseEntryName(name string) (n entryName, ok bool) {
 func (n entryName) compare(m entryName) int {
 	return cmp.Or(cmp.Compare(n.generation, m.generation), cmp.Compare(n.id, m.id))
 }
+
+// isOwnName reports whether a flow could have written an object in one of the directories.
+func isOwnName(dir, name string) bool {
+	_, isStamp := parseStamp(dir, name)
+	_, isVersion := parseVersion(name)
+	_, isEntry := parseEntryName(name)
+	return isStamp || isVersion || isEntry
+}

@@ -280,7 +280,6 @@ func (w *Writer) findGarbage() {
 
 // Collect deletes the objects that no kept checkpoint needs. It tries once; after an error the next call tries again.
 func (w *Writer) Collect(ctx context.Context) error {
-	const batch = 1000 // the most that one request to S3 deletes
 	w.mu.Lock()
 	names := w.garbage
 	w.garbage = nil
@@ -288,7 +287,7 @@ func (w *Writer) Collect(ctx context.Context) error {
 
 	slices.Sort(names)
 	for len(names) > 0 {
-		n := min(batch, len(names))
+		n := min(deleteBatch, len(names))
 		remove := func(ctx context.Context, _ func()) error { return w.bucket.store.Delete(ctx, names[:n]) }
 		if err := w.bucket.try(ctx, remove, func() {}); err != nil {
 			w.mu.Lock()

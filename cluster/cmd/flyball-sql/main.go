@@ -21,12 +21,16 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/kafka/transactions"
 	"github.com/flyball-stream/flyball/dataflow/objects"
+	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/sql"
 )
 
 func main() {
 	adviseSQL()
-	o := cluster.Options{Blobs: map[string]blob.Opener{"s3": objects.Blobs}, Commands: transactions.Commands()}
+	o := cluster.Options{
+		Blobs:    map[string]blob.Opener{"s3": objects.Blobs, "postgres": postgres.Blobs},
+		Commands: transactions.Commands(),
+	}
 	cluster.MainWith(command.WithLanguage(o, command.Language{
 		Name:  "sql", // stored in each state directory
 		Usage: "run SQL on files, Kafka, PostgreSQL, object stores and HTTP, exactly once",

@@ -23,13 +23,15 @@ const stateTime = RowTime - 500*time.Millisecond
 
 // An Inspection answers the requests of the InspectService about one job that this process leads. It ignores their
 // names.
-type Inspection struct{ Job *actors.Job }
+type Inspection struct {
+	Job func() *actors.Job // a replica has another one in each term
+}
 
 // ListInspectable lists the steps.
 func (x Inspection) ListInspectable(
 	context.Context, *nodev1.ListInspectableRequest,
 ) (*nodev1.ListInspectableResponse, error) {
-	return Inspectables(actors.InspectorOf(x.Job).Steps()), nil
+	return Inspectables(actors.InspectorOf(x.Job()).Steps()), nil
 }
 
 // Inspectables converts the descriptions of steps.
@@ -53,7 +55,7 @@ func Inspectables(steps []*peek.Step) *nodev1.ListInspectableResponse {
 // Tap reads a tap.
 func (x Inspection) Tap(ctx context.Context, q *nodev1.TapRequest) (*nodev1.TapResponse, error) {
 	tap := message.Tap{Step: q.Step, Key: q.GetKey(), HasKey: q.Key != nil, Text: q.Text}
-	s, err := actors.InspectorOf(x.Job).Tap(ctx, tap, q.Cursor)
+	s, err := actors.InspectorOf(x.Job()).Tap(ctx, tap, q.Cursor)
 	if err != nil {
 		return nil, inspectionError(err)
 	}
@@ -75,7 +77,7 @@ func (x Inspection) Tap(ctx context.Context, q *nodev1.TapRequest) (*nodev1.TapR
 func (x Inspection) ListDropped(
 	ctx context.Context, q *nodev1.ListDroppedRequest,
 ) (*nodev1.ListDroppedResponse, error) {
-	records, notes, err := actors.InspectorOf(x.Job).Dropped(ctx, q.Step)
+	records, notes, err := actors.InspectorOf(x.Job()).Dropped(ctx, q.Step)
 	if err != nil {
 		return nil, inspectionError(err)
 	}
@@ -94,7 +96,7 @@ func (x Inspection) ListDropped(
 func (x Inspection) GetState(ctx context.Context, q *nodev1.GetStateRequest) (*nodev1.GetStateResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateTime)
 	defer cancel()
-	return GetState(ctx, actors.InspectorOf(x.Job).State(), q)
+	return GetState(ctx, actors.InspectorOf(x.Job()).State(), q)
 }
 
 // ListStateKeys lists keys.
@@ -103,7 +105,7 @@ func (x Inspection) ListStateKeys(
 ) (*nodev1.ListStateKeysResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateTime)
 	defer cancel()
-	return ListStateKeys(ctx, actors.InspectorOf(x.Job).State(), q)
+	return ListStateKeys(ctx, actors.InspectorOf(x.Job()).State(), q)
 }
 
 // GetState answers a request for the state of a key.

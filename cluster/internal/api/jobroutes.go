@@ -113,6 +113,10 @@ const (
 )
 
 func (j runningJob) servePhase(w http.ResponseWriter, _ *http.Request) {
+	if j.status.Job.GetState() == nodev1.Job_STATE_FAILED { // a service outlives its job
+		write(w, http.StatusServiceUnavailable, plainText, "failed\n")
+		return
+	}
 	write(w, http.StatusOK, plainText, j.status.Stats.Phase+"\n")
 }
 

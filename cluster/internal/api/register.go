@@ -14,9 +14,10 @@ import (
 // ErrNameTaken says that a registerer has the metrics of another job with the same name.
 var ErrNameTaken = errors.New("the registerer has the metrics of a running job with that name")
 
-// Register adds the metrics of the server's job to a service's registerer, until unregister is called.
-func (s *Server) Register(r prometheus.Registerer) (unregister func(), err error) {
-	set := &jobSet{Collector: report.BuildInfo(), jobs: map[string]Process{}}
+// Register adds the metrics of the server's job to a service's registerer. They replace those of a failed job with
+// the same name.
+func (s *Server) Register(r prometheus.Registerer) (_ *Registration, err error) {
+	set := &jobSet{Collector: report.BuildInfo(), jobs: map[string]*Registration{}}
 	if err = r.Register(set); err == nil {
 		err = r.Register(uncheckedJobs{set})
 	} else if taken, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
@@ -30,15 +31,41 @@ func (s *Server) Register(r prometheus.Registerer) (unregister func(), err error
 
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	if set.jobs[s.Name] != nil {
+	earlier := set.jobs[s.Name]
+	if earlier != nil && !earlier.hasFailed {
 		return nil, ErrNameTaken
 	}
-	set.jobs[s.Name] = s.Process
-	return func() {
-		set.mu.Lock()
-		defer set.mu.Unlock()
-		delete(set.jobs, s.Name)
-	}, nil
+	set.jobs[s.Name] = &Registration{set: set, name: s.Name, process: s.Process, replaced: earlier}
+	return set.jobs[s.Name], nil
+}
+
+// A Registration has the metrics of one job in a registerer. Its methods do nothing for nil.
+type Registration struct {
+	set     *jobSet
+	name    string
+	process Process
+
+	// The lock of the set guards these.
+	replaced  *Registration // of a failed job, or nil
+	hasFailed bool
+}
+
+// End says that the job is over. The metrics of a failed job stay, so that alerts can fire. If its start was refused,
+// those of the failed job before it return.
+func (r *Registration) End(hasStarted bool, err error) {
+	if r == nil {
+		return
+	}
+	r.set.mu.Lock()
+	defer r.set.mu.Unlock()
+	switch {
+	case err != nil && hasStarted:
+		r.hasFailed, r.replaced = true, nil
+	case err != nil && r.replaced != nil:
+		r.set.jobs[r.name] = r.replaced
+	default:
+		delete(r.set.jobs, r.name)
+	}
 }
 
 // A jobSet has the jobs of one registerer.
@@ -50,10 +77,10 @@ type jobSet struct {
 	prometheus.Collector
 
 	mu   sync.Mutex
-	jobs map[string]Process // by name
+	jobs map[string]*Registration // by name
 }
 
-func (s *jobSet) current() map[string]Process {
+func (s *jobSet) current() map[string]*Registration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.jobs)
@@ -74,8 +101,8 @@ func (uncheckedJobs) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends the metrics, with the label "job_name".
 func (c uncheckedJobs) Collect(ch chan<- prometheus.Metric) {
-	for name, p := range c.set.current() {
-		for _, collector := range jobCollectors(p.LedJobs()[0]) {
+	for name, job := range c.set.current() {
+		for _, collector := range jobCollectors(job.process.LedJobs()[0]) {
 			prometheus.WrapCollectorWith(prometheus.Labels{"job_name": name}, collector).Collect(ch)
 		}
 	}

@@ -83,7 +83,7 @@ func (p *Pace) updateRate(read int64, now time.Time) {
 		if p.rate == 0 {
 			weight = 1 // the first measurement has no average to join
 		}
-		p.rate += weight * (float64(read-p.read)/passed.Seconds() - p.rate)
+		p.rate += weight * (float64(max(0, read-p.read))/passed.Seconds() - p.rate)
 	}
 	p.last, p.read = now, read
 }

@@ -33,6 +33,9 @@ func (t *Trend) Add(s stats.Job, now time.Time) {
 		t.totals = slices.Delete(t.totals, 0, 1)
 	}
 	total := s.Total()
+	if n := len(t.totals); n > 0 && total.Read < t.totals[n-1].read { // a replica's term has ended
+		t.totals = nil
+	}
 	t.totals = append(t.totals, trendTotal{now, total.Read, total.Written})
 }
 

@@ -143,7 +143,7 @@ func (r *Runner) summarize(took time.Duration, err error) {
 // findUnreadInput returns a warning about the input that a drain left unread, judged by the job's last checkpoint. It
 // returns "" if everything was read, or if the job was not drained.
 func (r *Runner) findUnreadInput() string {
-	j, ok := r.job.(interface{ Store() *snapshot.Store })
+	j, ok := jobAs[interface{ Store() *snapshot.Store }](r)
 	if !ok || !r.drained.Load() {
 		return ""
 	}
@@ -169,9 +169,9 @@ func (r *Runner) StaleTables() (warnings []string) {
 	return warnings
 }
 
-// NextStart describes where the next run with a state directory starts if this one could not save its work.
-func NextStart(dir string) string {
-	if dir == "" {
+// NextStart describes where the next run starts if this one could not save its work.
+func NextStart(keepsState bool) string {
+	if !keepsState {
 		return "the next run starts from the beginning, as without -state no checkpoint is kept"
 	}
 	return "the next run resumes from the previous checkpoint"

@@ -12,17 +12,19 @@ import (
 )
 
 // prepareHistory lets a job with a configuration record its history: in the state directory, or else in memory for
-// its server. Nothing is written before the job has locked the directory and passed the checks of its start.
-func (r *Runner) prepareHistory(cfg *actors.Config) {
+// its server. Nothing is written before release is called, when the job has locked the directory and passed the checks
+// of its start.
+func (r *Runner) prepareHistory(cfg *actors.Config) (release func()) {
 	c := history.Config{Log: cfg.Logger, FreeBytes: spill.FreeBytes}
 	if cfg.Dir != "" {
 		c.Dir = filepath.Join(cfg.Dir, snapshot.HistoryDir)
 	} else if !r.IsServed {
-		return
+		return func() {}
 	}
 	r.history = history.Open(c)
-	cfg.Events.Checked = r.history.Hold()
+	release = r.history.Hold()
 	r.recorder = history.NewRecorder(r.history, &cfg.Events)
+	return release
 }
 
 // startRecording samples the job until stop is called with its error.

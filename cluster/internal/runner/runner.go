@@ -31,18 +31,24 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/history"
 	"github.com/flyball-stream/flyball/cluster/internal/journal"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/standby"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// A Job is an [actors.Job], or a fake of it in tests.
-type Job interface {
+// An execution is a [Job], or a [standby.Replica].
+type execution interface {
 	Run(ctx context.Context) error
-	Drain()
 	Close() error
 	Stats() stats.Job
 	IsResting() bool
 	Bound() actors.Bound
+}
+
+// A Job is an [actors.Job], or a fake of it in tests.
+type Job interface {
+	execution
+	Drain()
 	Savepoint(ctx context.Context, label string) (uint64, error)
 	Rescale(ctx context.Context, parallelism int) (actors.Rescaled, error)
 	Balance(ctx context.Context) (report string, err error)
@@ -69,7 +75,9 @@ type Config struct {
 // A Runner runs a job once. Any goroutine may call its methods.
 type Runner struct {
 	Config
-	job      Job
+	job      execution
+	replica  *standby.Replica // the same; nil without standbys
+	health   healthCache
 	began    time.Time
 	isNew    bool                         // there was no state directory before
 	restored atomic.Uint64                // the checkpoint that the run started from; 0 for none
@@ -78,12 +86,15 @@ type Runner struct {
 	trend    atomic.Pointer[report.Trend] // replaced, never changed; nil unless IsServed
 	history  *history.Store               // nil without a state directory and a server
 	recorder *history.Recorder
+	// inspected is the job for which a request has last passed CheckInspection. Its term may have ended since.
+	inspected atomic.Pointer[actors.Job]
 
 	running context.Context // ends when the job is to stop
 	cancel  context.CancelFunc
 	detach  func() bool // from the context of New
 
-	started     chan struct{} // see AwaitStart
+	checked     atomic.Pointer[time.Time] // when the job first passed its checks
+	started     chan struct{}             // see AwaitStart
 	markStarted func()
 
 	// These are final when over is closed.
@@ -109,11 +120,15 @@ func New(ctx context.Context, c Config) (_ *Runner, err error) {
 	}
 	cfg.Events.Downloading, cfg.Events.Restored = r.sayDownloading, r.noteRestored
 	cfg.SkipUnchanged = true
-	r.prepareHistory(&cfg)
+	releaseHistory := r.prepareHistory(&cfg)
+	cfg.Events.Checked = sync.OnceFunc(func() {
+		releaseHistory()
+		r.checked.Store(new(time.Now()))
+	})
 
 	_, err = snapshot.Owner(cfg.Dir) // before the job creates the directory
 	r.isNew = errors.Is(err, fs.ErrNotExist)
-	if r.job, err = c.NewJob(c.Plan.Graph, cfg); err != nil {
+	if r.job, err = r.open(cfg); err != nil {
 		return nil, err
 	}
 	r.running, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
@@ -123,9 +138,6 @@ func New(ctx context.Context, c Config) (_ *Runner, err error) {
 
 // name returns the name of the job.
 func (r *Runner) name() string { return cmp.Or(r.Name, r.Plan.Graph.Flow) }
-
-// Job returns the job.
-func (r *Runner) Job() Job { return r.job }
 
 // NewServer returns a server of the job. It sets the fields of c that concern the job.
 func (r *Runner) NewServer(c api.Config) *api.Server {
@@ -161,26 +173,38 @@ func (r *Runner) run() error {
 	r.summarize(r.Now().Sub(began), err)
 
 	err = cmp.Or(err, r.job.Close())
+	r.Engine.Bucket.CloseIdleConnections()
 	if r.stopped {
 		err = cmp.Or(err, r.memoryShort)
 	}
 	return err
 }
 
-// AwaitStart returns nil when all tasks have opened their state and sinks, or when the job has met trouble that it
-// waits out. If the job ends before, AwaitStart is Wait.
+// AwaitStart returns nil when all tasks have opened their state and sinks or have had openingTime for it, when the job
+// has met trouble that it waits out, or when it stands by. If the job ends before, AwaitStart is Wait.
 func (r *Runner) AwaitStart() error {
 	select {
 	case <-r.started:
 		return nil
 	case <-r.running.Done():
 	}
-	err := r.Wait()
-	select {
-	case <-r.started:
-		return nil
-	default:
+	if err := r.Wait(); !r.HasStarted() {
 		return err
+	}
+	return nil
+}
+
+// HasStarted reports whether AwaitStart would return nil at once.
+func (r *Runner) HasStarted() bool { return isClosed(r.started) }
+
+func (r *Runner) isOver() bool { return isClosed(r.over) }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -198,7 +222,8 @@ func (r *Runner) Wait() error {
 	case <-r.over:
 		return r.err
 	case <-time.After(limit):
-		return fmt.Errorf("%w: the flow did not stop within %v; %s", ErrAborted, limit, NextStart(r.Engine.Dir))
+		return fmt.Errorf("%w: the flow did not stop within %v; %s", ErrAborted, limit,
+			NextStart(r.Engine.Dir != "" || r.Engine.Bucket != nil))
 	}
 }
 
@@ -207,27 +232,32 @@ func (r *Runner) WasStopped() bool { return r.stopped }
 
 // Stop stops the job with a final checkpoint. It tells the reason unless the job is stopping already.
 func (r *Runner) Stop(reason string) {
+	if _, err := r.Job(); err != nil {
+		reason = "no longer standing by"
+	}
 	if r.running.Err() == nil {
 		r.say(reason, "event", "stop")
 	}
 	r.cancel()
 }
 
-// Drain ends the input of a job that is not stopping.
-func (r *Runner) Drain() {
-	if r.running.Err() == nil {
+// Drain ends the input of a job that is not stopping. It fails on a standby.
+func (r *Runner) Drain() error {
+	job, err := r.Job()
+	if err == nil && r.running.Err() == nil {
 		r.drained.Store(true)
-		r.job.Drain()
+		job.Drain()
 		r.say("drain requested: ending the input here", "event", "drain")
 	}
+	return err
 }
 
 // stopAndWait stops or drains the job on request, and returns its error when it is over.
 func (r *Runner) stopAndWait(ctx context.Context, drain bool) error {
-	if drain {
-		r.Drain()
-	} else {
+	if !drain {
 		r.Stop("stop requested: stopping with a final checkpoint")
+	} else if err := r.Drain(); err != nil {
+		return service{r}.refuseChange(err)
 	}
 	select {
 	case <-r.over:

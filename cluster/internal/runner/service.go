@@ -46,9 +46,7 @@ func (s service) describe(now stats.Job) *nodev1.Job {
 		Submitted: timestamppb.New(s.began), Moving: uint32(now.Moving),
 		Figures: status.AddFigures(&nodev1.Figures{Since: timestamppb.New(s.began)}, &now),
 	}
-	select {
-	case <-s.over:
-	default:
+	if !s.isOver() {
 		status.SetTrouble(r, &now)
 		return r
 	}
@@ -75,17 +73,19 @@ func (s service) Status(_ context.Context, q *nodev1.GetStatusRequest, _ bool) (
 }
 
 // LedJobs returns the status of the job.
-func (s service) LedJobs() []*nodev1.Status {
-	now, p := s.job.Stats(), s.Plan
-	if j, ok := s.job.(interface{ Plan() *plan.Plan }); ok { // a rescale changes the plan
+func (s service) LedJobs() []*nodev1.Status { return []*nodev1.Status{s.statusOf(s.job.Stats())} }
+
+func (s service) statusOf(now stats.Job) *nodev1.Status {
+	p := s.Plan
+	if j, ok := jobAs[interface{ Plan() *plan.Plan }](s.Runner); ok { // a rescale changes the plan
 		p = j.Plan()
 	}
-	return []*nodev1.Status{status.New(s.describe(now), &now, p, s.job.Bound(), s.Now())}
+	return status.New(s.describe(now), &now, p, s.job.Bound(), s.Now())
 }
 
 // Manifest returns a checkpoint of the job.
 func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snapshot.Manifest, error) {
-	if j, ok := s.job.(interface{ Store() *snapshot.Store }); ok {
+	if j, ok := jobAs[interface{ Store() *snapshot.Store }](s.Runner); ok {
 		return j.Store().Load(checkpoint)
 	}
 	return nil, snapshot.ErrNotFound
@@ -94,11 +94,14 @@ func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snap
 // Graph returns the graph of the job.
 func (s service) Graph(context.Context, string) (*plan.Graph, error) { return s.Plan.Graph, nil }
 
-// Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint.
+// Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint. A standby that
+// could take over is ready, or a rolling deploy would wait for ever.
 func (s service) Readiness() (warning string, err error) {
 	switch now := s.job.Stats(); {
 	case now.Trouble != "":
 		return "", fmt.Errorf("flow %s: %s", now.Flow, now.Trouble)
+	case now.Phase == stats.StandingBy:
+		return "standing by: " + now.Failure, s.NodeReady()
 	case now.Phase != stats.Running:
 		return "", fmt.Errorf("flow %s is %s", now.Flow, now.Phase)
 	}
@@ -123,6 +126,8 @@ func (s service) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1
 		if dir := s.Engine.Dir; dir != "" {
 			remedy = "stop it (stop -http ADDRESS), then run the program on its machine with forget -state " +
 				report.Quote(dir) + " and the flags of the flow"
+		} else if s.Engine.Bucket != nil {
+			remedy = "stop all its processes, then run the program with forget, its -copies-url and the flags of the flow"
 		}
 		return nil, connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf(
 			"flow %s runs alone there and goes on, because only a cluster can forget a running job; %s",
@@ -138,13 +143,21 @@ func (s service) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1
 func (s service) TakeSavepoint(
 	ctx context.Context, q *nodev1.TakeSavepointRequest,
 ) (*nodev1.TakeSavepointResponse, error) {
-	id, err := s.job.Savepoint(ctx, q.Label)
+	job, err := s.Job()
+	if err != nil {
+		return nil, s.refuseChange(err)
+	}
+	id, err := job.Savepoint(ctx, q.Label)
 	return &nodev1.TakeSavepointResponse{Checkpoint: id}, err
 }
 
 // RescaleJob changes the parallelism of the job. It goes on if the client stops waiting.
 func (s service) RescaleJob(_ context.Context, q *nodev1.RescaleJobRequest) (*nodev1.RescaleJobResponse, error) {
-	r, err := s.job.Rescale(s.running, int(q.Parallelism))
+	job, err := s.Job()
+	if err != nil {
+		return nil, s.refuseChange(err)
+	}
+	r, err := job.Rescale(s.running, int(q.Parallelism))
 	if err != nil {
 		return nil, s.refuseChange(err)
 	}
@@ -154,7 +167,11 @@ func (s service) RescaleJob(_ context.Context, q *nodev1.RescaleJobRequest) (*no
 
 // BalanceJob balances the job once. It goes on if the client stops waiting.
 func (s service) BalanceJob(context.Context, *nodev1.BalanceJobRequest) (*nodev1.BalanceJobResponse, error) {
-	summary, err := s.job.Balance(s.running)
+	job, err := s.Job()
+	if err != nil {
+		return nil, s.refuseChange(err)
+	}
+	summary, err := job.Balance(s.running)
 	if err != nil {
 		return nil, s.refuseChange(err)
 	}
@@ -174,7 +191,11 @@ func (s service) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.G
 	if name := s.name(); q.Name != "" && q.Name != name {
 		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", q.Name, name))
 	}
-	j, ok := s.job.(api.RowReader)
+	job, err := s.Job()
+	if err != nil {
+		return nil, connect.NewError(connect.CodeUnavailable, err)
+	}
+	j, ok := job.(api.RowReader)
 	if !ok {
 		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no table %q", q.Table))
 	}
@@ -192,7 +213,11 @@ func (s service) ListCheckpoints(
 	context.Context, *nodev1.ListCheckpointsRequest,
 ) (*nodev1.ListCheckpointsResponse, error) {
 	a := &nodev1.ListCheckpointsResponse{}
-	j, ok := s.job.(interface{ Store() *snapshot.Store })
+	job, err := s.Job()
+	if err != nil {
+		a.Warnings = append(a.Warnings, err.Error())
+	}
+	j, ok := job.(interface{ Store() *snapshot.Store })
 	if !ok {
 		return a, nil
 	}
@@ -219,7 +244,11 @@ func (s service) ListCheckpoints(
 
 // TuneJob controls the tuner of the job.
 func (s service) TuneJob(_ context.Context, q *nodev1.TuneJobRequest) (*nodev1.TuneJobResponse, error) {
-	j, ok := s.job.(*actors.Job)
+	job, err := s.Job()
+	if err != nil {
+		return nil, s.refuseChange(err)
+	}
+	j, ok := job.(*actors.Job)
 	if !ok {
 		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no tuner"))
 	}
@@ -230,7 +259,11 @@ func (s service) TuneJob(_ context.Context, q *nodev1.TuneJobRequest) (*nodev1.T
 func (s service) RereadTables(
 	ctx context.Context, q *nodev1alpha.RereadTablesRequest,
 ) (*nodev1alpha.RereadTablesResponse, error) {
-	j, ok := s.job.(*actors.Job)
+	job, err := s.Job()
+	if err != nil {
+		return nil, s.refuseChange(err)
+	}
+	j, ok := job.(*actors.Job)
 	if !ok {
 		return nil, connect.NewError(connect.CodeUnimplemented, errors.New("the job has no sources"))
 	}
@@ -243,8 +276,7 @@ func (s service) RereadTables(
 
 // InspectService implements [api.Inspectable].
 func (s service) InspectService() nodev1connect.InspectServiceHandler {
-	j, _ := s.job.(*actors.Job)
-	return api.Inspection{Job: j}
+	return api.Inspection{Job: s.inspected.Load}
 }
 
 // CheckInspection implements [api.Inspectable].
@@ -252,8 +284,14 @@ func (s service) CheckInspection(name string) error {
 	if own := s.name(); name != "" && name != own {
 		return connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", name, own))
 	}
-	if _, ok := s.job.(*actors.Job); !ok {
+	job, err := s.Job()
+	if err != nil {
+		return s.refuseChange(err)
+	}
+	j, ok := job.(*actors.Job)
+	if !ok {
 		return connect.NewError(connect.CodeFailedPrecondition, errors.New("the job shows neither records nor state"))
 	}
+	s.inspected.Store(j)
 	return nil
 }

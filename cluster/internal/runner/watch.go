@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/memory"
+	"github.com/flyball-stream/flyball/actors/stats"
 )
 
 // WatchPeriod is the time between two looks at the stats of a running job.
@@ -17,6 +18,10 @@ const restingPeriods = 10
 
 // tasksPerPeriod is the number of tasks that adds a period between two looks, whose cost grows with them.
 const tasksPerPeriod = 64
+
+// openingTime is how long a start waits, after its checks, for errors of opening the state and the sinks. A download or a
+// sink that recovers may take any time.
+const openingTime = 3 * time.Second
 
 // watch looks at the job periodically, and once more when stop is called.
 func (r *Runner) watch() (stop func()) {
@@ -47,7 +52,9 @@ func (r *Runner) watch() (stop func()) {
 func (r *Runner) look() (tasks int) {
 	s, now := r.job.Stats(), r.Now()
 	total := s.Total()
-	if total.Opened || s.Trouble != "" && r.running.Err() == nil {
+	checked := r.checked.Load()
+	isSlow := checked != nil && time.Since(*checked) >= openingTime && s.Phase != stats.Ended
+	if total.Opened || (isSlow || s.Trouble != "") && r.running.Err() == nil {
 		r.markStarted()
 	}
 	if before := r.trend.Load(); before != nil {

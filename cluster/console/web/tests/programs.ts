@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** The examples shop and service, or the flows in test/system/console/odd. */
+/** The example shop, or a program in test/system/console. */
 export type Program = 'shop' | 'service' | 'odd';
 
 /** The password of the service's login. */

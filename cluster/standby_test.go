@@ -1,0 +1,302 @@
+package cluster_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/flyball-stream/flyball/cluster"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/virtual"
+)
+
+// A cable connects one replica to the store. While it is cut, requests wait, and take effect later.
+type cable struct {
+	blob.Store
+	isCut   atomic.Bool
+	hasLost atomic.Bool // requests for the lease fail
+	cost    operator.CommitCost
+}
+
+func (c *cable) CommitCost() operator.CommitCost { return c.cost }
+
+func (c *cable) await(ctx context.Context) {
+	for c.isCut.Load() && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func (c *cable) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	c.await(ctx)
+	return c.Store.Put(ctx, name, body, size)
+}
+
+func (c *cable) Get(ctx context.Context, name string, offset, n int64) (io.ReadCloser, error) {
+	if name == "lease" && c.hasLost.Load() {
+		return nil, errors.New("connection refused")
+	}
+	c.await(ctx)
+	return c.Store.Get(ctx, name, offset, n)
+}
+
+func (c *cable) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, error] {
+	c.await(ctx)
+	return c.Store.List(ctx, prefix)
+}
+
+func (c *cable) config() cluster.Config {
+	return cluster.Config{
+		CopiesURL: "mem://store", Standby: true, Interval: 2 * time.Second, Latency: 200 * time.Millisecond,
+		Blobs: map[string]blob.Opener{"mem": func(*url.URL) (blob.Store, error) { return c, nil }},
+	}
+}
+
+type replica struct {
+	*cluster.Job
+	*cable
+	stop func() error
+}
+
+// startReplica starts the flow sums. Step names its state.
+func startReplica(t *testing.T, store blob.Store, step string, changes ...func(*cable, *cluster.Config)) (*replica, error) {
+	c := &cable{Store: store, cost: operator.Cheap}
+	config := c.config()
+	for _, change := range changes {
+		change(c, &config)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	job, err := cluster.Start(ctx, sums, sumParams{Count: -1, Keys: 3, State: step}, config)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	r := &replica{job, c, func() error { cancel(); return job.Wait() }}
+	t.Cleanup(func() { _ = r.stop() })
+	return r, nil
+}
+
+func mustStart(t *testing.T, store blob.Store, changes ...func(*cable, *cluster.Config)) *replica {
+	t.Helper()
+	r, err := startReplica(t, store, "sum", changes...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// within waits for a condition in virtual time.
+func within(t *testing.T, limit time.Duration, what string, ok func() bool) {
+	t.Helper()
+	for end := time.Now().Add(limit); !ok(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("waited %v for %s", limit, what)
+		}
+	}
+}
+
+func (r *replica) leads() bool { s := r.Status(); return s.Leads && s.Ready }
+
+// TestReplicasTakeTurns checks that each new leader begins with all that the one before has shown.
+func TestReplicasTakeTurns(t *testing.T) {
+	for seed := range uint64(long.Cases(2, 4, 100)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { virtual.Test(t, func(t *testing.T) { takeTurns(t, seed) }) })
+	}
+}
+
+func takeTurns(t *testing.T, seed uint64) {
+	rnd, store := rand.New(rand.NewPCG(seed, 1)), blobtest.NewMemory()
+	draw := func(c *cable, config *cluster.Config) {
+		if seed%4 == 1 {
+			c.cost = operator.Costly
+		}
+		if rnd.IntN(2) == 0 {
+			config.State = t.TempDir()
+		}
+	}
+	leader := mustStart(t, store, draw)
+	standbys := []*replica{mustStart(t, store, draw), mustStart(t, store, draw)}
+	for range 5 {
+		time.Sleep(time.Duration(rnd.IntN(4000)) * time.Millisecond)
+		old, shown, limit := leader, awaitCount(t, leader.Job, 3, 0), 5*time.Second
+		fault := rnd.IntN(3)
+		switch fault {
+		case 0:
+			limit = 2 * time.Second
+			if err := old.stop(); err != nil {
+				t.Fatal(err)
+			}
+		case 1:
+			old.isCut.Store(true)
+		case 2: // it commits until it meets the fence
+			old.hasLost.Store(true)
+		}
+		within(t, limit, "a successor", func() bool { return slices.ContainsFunc(standbys, (*replica).leads) })
+		i := slices.IndexFunc(standbys, (*replica).leads)
+		leader, standbys[i] = standbys[i], old
+		if got := awaitCount(t, leader.Job, 3, -1); got < shown {
+			t.Fatalf("after fault %d the count falls from %d to %d", fault, shown, got)
+		}
+
+		old.isCut.Store(false)
+		within(t, 3*time.Second, "the end of the old term", func() bool { return !old.Status().Leads })
+		old.hasLost.Store(false)
+		if fault == 0 {
+			standbys[i] = mustStart(t, store, draw)
+		}
+		within(t, 5*time.Second, "a standby that is well", func() bool {
+			s := standbys[i].Status()
+			return !s.Leads && s.Ready && s.Err == nil && len(s.Findings) == 0 && time.Since(s.AsOf) < 4*time.Second
+		})
+	}
+}
+
+func TestStandby(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		leader, standby := mustStart(t, store), mustStart(t, store)
+		awaitCount(t, leader.Job, 3, 50)
+
+		_, rowErr := standby.Row(t.Context(), "totals", int64(0), new(total))
+		_, saveErr := standby.Savepoint(t.Context(), "x")
+		for _, err := range []error{rowErr, saveErr, standby.Drain(t.Context())} {
+			if !errors.Is(err, cluster.ErrStandby) || !strings.Contains(err.Error(), leader.Status().Leader+" leads") {
+				t.Errorf("got %v, want an error that names the leader", err)
+			}
+		}
+		if !errors.Is(rowErr, cluster.ErrUnavailable) {
+			t.Errorf("Row: got %v, want ErrUnavailable", rowErr)
+		}
+		for request, want := range map[string]int{
+			"GET /readyz": 200, "GET /healthz": 200, "GET /why": 200, "GET /metrics": 200, "GET /tables/totals/0": 503,
+		} {
+			if got := ask(standby.Handler(), request); got.Code != want {
+				t.Errorf("%s: got %d %s, want %d", request, got.Code, got.Body, want)
+			}
+		}
+
+		if _, err := startReplica(t, store, "renamed"); err == nil || !strings.Contains(err.Error(), `"sum"`) {
+			t.Errorf("a build that would lose state: got %v", err)
+		}
+		if owners := objectsIn(store, "owners/"); !leader.leads() || len(owners) != 1 {
+			t.Errorf("after a refused start: %+v, %v", leader.Status(), owners)
+		}
+		if err := errors.Join(leader.Drain(t.Context()), standby.Wait()); err != nil { // the end is for all replicas
+			t.Error(err)
+		}
+	})
+}
+
+// TestRefusedTakeover lets a standby fall behind the release that has led last.
+func TestRefusedTakeover(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		first, old := mustStart(t, store), mustStart(t, store)
+		old.isCut.Store(true)
+		_ = first.stop()
+		for range 2 {
+			next, err := startReplica(t, store, "renamed", func(_ *cable, c *cluster.Config) { c.DropState = true })
+			if err != nil {
+				t.Fatal(err)
+			}
+			within(t, 5*time.Second, "the new release", next.leads)
+			hasRow := func() bool {
+				found, _ := next.Row(t.Context(), "totals", int64(0), new(total))
+				return found
+			}
+			within(t, 5*time.Second, "a row", hasRow)
+			if err := next.stop(); err != nil {
+				t.Fatal(err)
+			}
+			old.isCut.Store(false)
+			within(t, 5*time.Second, "a finding", func() bool {
+				s := old.Status()
+				return !s.Leads && !s.Ready && s.Err == nil && strings.Contains(fmt.Sprint(s.Findings), `"renamed"`)
+			})
+		}
+	})
+}
+
+func objectsIn(store *blobtest.Memory, dir string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(store.Objects())), func(name string) bool {
+		return !strings.HasPrefix(name, dir)
+	})
+}
+
+// TestLostCommits follows the remedies for a log in a store that is damaged or left out.
+func TestLostCommits(t *testing.T) {
+	for _, fault := range []string{"missing", "rotten", "left out"} {
+		t.Run(fault, func(t *testing.T) { virtual.Test(t, func(t *testing.T) { loseCommits(t, fault) }) })
+	}
+}
+
+func loseCommits(t *testing.T, fault string) {
+	store, dir := blobtest.NewMemory(), t.TempDir()
+	alone := func(_ *cable, c *cluster.Config) { c.Standby, c.State, c.Interval = false, dir, time.Hour }
+	r := mustStart(t, store, alone)
+	awaitCount(t, r.Job, 3, 20)
+	r.isCut.Store(true)
+	time.Sleep(time.Second)
+	if r.stop() == nil {
+		t.Fatal("the stop was clean")
+	}
+	var from uint64
+	switch entry := objectsIn(store, "log/")[2]; fault {
+	case "missing":
+		_ = store.Delete(t.Context(), []string{entry})
+	case "rotten":
+		_ = store.Put(t.Context(), entry, bytes.NewReader(make([]byte, 50)), 50)
+	}
+	next := func(_ *cable, c *cluster.Config) {
+		c.From, c.AllowRepeats = from, from != 0
+		if fault == "left out" {
+			c.CopiesURL = ""
+		}
+	}
+	_, err := startReplica(t, store, "sum", alone, next)
+	_, remedy, _ := strings.Cut(fmt.Sprint(err), "again with ")
+	if _, scanErr := fmt.Sscanf(remedy, "-from %d", &from); scanErr != nil {
+		t.Fatalf("got %v, want a refusal with -from", err)
+	}
+	awaitCount(t, mustStart(t, store, alone, next).Job, 3, 30)
+}
+
+func TestForgetStore(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		r := mustStart(t, store)
+		awaitCount(t, r.Job, 3, 20)
+		flow := dataflow.Define("sums", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+			defineSums(g, sumParams{Count: -1, Keys: 3})
+		})
+		forget := func() string {
+			var out strings.Builder
+			cluster.Run(t.Context(), cluster.Options{
+				Flows: []*dataflow.Flow{flow}, Blobs: r.config().Blobs, Stdout: &out, Stderr: &out,
+				Args: []string{"sums", "forget", "-copies-url", "mem://store", "-yes"},
+			})
+			return out.String()
+		}
+		if got := forget(); !strings.Contains(got, "stop all replicas") {
+			t.Errorf("beside a leader: %s", got)
+		}
+		_ = r.stop()
+		if got := forget(); !strings.Contains(got, "is forgotten") || len(store.Objects()) > 0 {
+			t.Errorf("%s; left are %v", got, objectsIn(store, ""))
+		}
+	})
+}
