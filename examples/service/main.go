@@ -1,15 +1,14 @@
-// Command service is an ordinary HTTP service with a flow inside. It has its own flags, signals, log, routes, login and
-// metrics. docs/guides/embedding.md explains it.
+// Command service meters usage. It is an ordinary HTTP service with a flow inside, and needs nothing but its PostgreSQL.
+// Start as many replicas as you like: one runs the flow, and all answer requests. README.md has a tour.
 //
-//	ADMIN_PASSWORD=secret go run ./examples/service
-//	curl localhost:8080/visits/home
-//
-// The console is at http://localhost:8080/admin/flows/, for the user admin.
+//	DATABASE_URL=postgres://app@localhost/shop go run . -listen localhost:8080
+//	curl -d units=120 localhost:8080/usage/ann
+//	curl localhost:8080/usage/ann
 package main
 
 import (
 	"context"
-	"crypto/subtle"
+	_ "embed"
 	"errors"
 	"flag"
 	"fmt"
@@ -21,73 +20,97 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/flyball-stream/flyball/cluster"
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/postgres"
 )
 
+//go:embed schema.sql
+var schema string
+
+const database = "env:DATABASE_URL"
+
+var blobs = map[string]blob.Opener{"postgres": postgres.Blobs}
+
 func main() {
-	address := flag.String("listen", "localhost:8080", "address of the service")
-	state := flag.String("state", "state", "directory for the state of the flow")
-	flag.Parse()
+	flags := flag.NewFlagSet("service", flag.ExitOnError)
+	address := flags.String("listen", "localhost:8080", "address of the service")
+	_ = flags.Parse(os.Args[1:]) // it exits on an error
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := serve(ctx, *address, *state, os.Getenv("ADMIN_PASSWORD")); err != nil {
+	if flags.NArg() > 0 {
+		os.Exit(administer(ctx, flags.Args()))
+	}
+	if err := serve(ctx, *address); err != nil {
 		slog.Error("the service has failed", "err", err)
 		os.Exit(1)
 	}
 }
 
-// serve answers requests until ctx ends or the flow does.
-func serve(ctx context.Context, address, state, password string) error {
-	if password == "" {
-		return errors.New("set the variable ADMIN_PASSWORD")
+// administer runs a command of Flyball that needs the flow: plan checks a release, and forget retires the flow.
+func administer(ctx context.Context, command []string) (exitCode int) {
+	args := append([]string{"service"}, command...)
+	args = append(args, "-copies-url", database, "-standby", "-job", "meter",
+		"-postgres-url", database, "-webhook-url", os.Getenv("WEBHOOK_URL"))
+	return cluster.Run(ctx, cluster.Options{Flows: []*dataflow.Flow{Meter}, Blobs: blobs, Args: args})
+}
+
+// serve answers requests until ctx ends. It outlasts a failure of the flow, which shows in the log and the metrics.
+func serve(ctx context.Context, address string) error {
+	db, err := connect(ctx)
+	if err != nil {
+		return err
 	}
+	defer db.Close()
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return err
 	}
 	defer l.Close()
 
-	job, err := cluster.Start(ctx, Visits, Params{Rate: 100}, cluster.Config{
-		State: state, Interval: time.Second, Logger: slog.Default(), Registerer: prometheus.DefaultRegisterer,
+	params := Params{Postgres: postgres.Database{URL: database}}
+	params.Webhook.URL = os.Getenv("WEBHOOK_URL")
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	job, err := cluster.Start(ctx, Meter, params, cluster.Config{
+		Name: "meter", CopiesURL: database, Blobs: blobs, Standby: true,
+		Latency: 50 * time.Millisecond, Logger: slog.Default(), Registerer: prometheus.DefaultRegisterer,
 	})
 	if err != nil {
 		return err
 	}
-	mux := http.NewServeMux()
-	mux.Handle("/admin/flows/", login(password, job.Handler()))
-	mux.Handle("GET /metrics", promhttp.Handler())
-	mux.HandleFunc("GET /visits/{page}", func(w http.ResponseWriter, req *http.Request) {
-		var visits int64
-		if _, err := job.Row(req.Context(), "visits", req.PathValue("page"), &visits); err != nil {
-			http.Error(w, "try again later", http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, visits)
-	})
 
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	go func() { slog.Info("no longer serving", "why", server.Serve(l)) }()
+	server := &http.Server{Handler: routes(db, job, os.Getenv("ADMIN_PASSWORD")), ReadHeaderTimeout: 5 * time.Second}
+	go func() {
+		slog.Info("no longer serving", "why", server.Serve(l))
+		stop()
+	}()
 	slog.Info("serving", "url", "http://"+l.Addr().String()+"/")
-	err = job.Wait()
+	<-ctx.Done()
 
 	last, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	_ = server.Shutdown(last) // the exit ends the requests that remain
-	return err
+	return job.Wait()
 }
 
-// login passes on the requests of the user admin.
-func login(password string, h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		user, given, _ := req.BasicAuth()
-		if user != "admin" || subtle.ConstantTimeCompare([]byte(given), []byte(password)) != 1 {
-			w.Header().Set("WWW-Authenticate", `Basic realm="service"`)
-			http.Error(w, "log in as admin", http.StatusUnauthorized)
-			return
-		}
-		h.ServeHTTP(w, req)
-	})
+// connect opens the database, and creates the tables that it lacks.
+func connect(ctx context.Context) (*pgxpool.Pool, error) {
+	url := os.Getenv("DATABASE_URL")
+	if url == "" {
+		return nil, errors.New("set the variable DATABASE_URL, such as postgres://app@localhost/shop")
+	}
+	db, err := pgxpool.New(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := db.Exec(ctx, schema); err != nil {
+		db.Close()
+		return nil, fmt.Errorf("create the tables: %w", err)
+	}
+	return db, nil
 }

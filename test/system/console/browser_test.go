@@ -40,7 +40,7 @@ func TestBrowser(t *testing.T) {
 		cmd.Args = append(cmd.Args, "embedded.test.ts", "records.test.ts", "safety.test.ts")
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = web, t.Output(), t.Output()
-	cmd.Env = append(os.Environ(), "CHROMIUM="+browser, "SERVICE="+program.Build(t, "examples/service"),
+	cmd.Env = append(os.Environ(), "CHROMIUM="+browser, "SERVICE="+program.Build(t, "test/system/console/service"),
 		"SHOP="+program.Build(t, "examples/shop"), "ODD="+program.Build(t, "test/system/console/odd"))
 
 	// The flows never end. Those that a broken run leaves behind are in its process group.
