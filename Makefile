@@ -209,10 +209,15 @@ TAGS := system
 stress/%: TAGS := system,invariants
 SEARCH = go test -tags $(TAGS) -count=1 -timeout 0
 E2E = $(SEARCH) -v ./test/system/e2e -seed=$(SEED)
+SERVICE = programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); \
+	POSTGRES_PROGRAMS="$$programs" go test -C examples/service -count=1 -timeout 0 .
 MANY = $(or $(N),500)
 
 stress/crash: ## Kill a running flow N (500) times and compare its output with the oracle
 	$(E2E) -run 'TestCrash$$' -trials=$(MANY) -spread=3 $(FLAGS)
+
+stress/replicas: ## Take three replicas of examples/service through 50 deploys, kills and outages; needs micromamba
+	$(SERVICE) -tags $(TAGS) -v -long -seed=$(SEED) $(FLAGS)
 
 stress/endure: ## Kill a running flow again and again for TIME (10m)
 	$(E2E) -run 'TestCrash$$' -crash.time=$(or $(TIME),10m) $(FLAGS)
@@ -354,6 +359,11 @@ measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB a
 
 measure/failover: ## Kill one of three nodes N (20) times, and measure the time until new output is committed
 	$(E2E) -run 'TestFailover$$' -long -trials=$(or $(N),20) -failover.keys=100000 $(FLAGS)
+
+measure/replicas: ## Measure latency, handovers with N (10) MB of state, and the WAL of examples/service (5 minutes)
+	$(SERVICE) -run '^$$' -bench Latency -benchtime 500x -count 3 $(FLAGS)
+	$(SERVICE) -run '^$$' -bench Handover -benchtime 5x -mb $(or $(N),10) $(FLAGS)
+	$(SERVICE) -run '^$$' -bench Idle -benchtime 1x $(FLAGS)
 
 measure/wide: ## Run parallelism 256 on three nodes, and compare the CPU time at 64 with that at 6 and 2 (5 minutes)
 	$(E2E) -run 'TestWide' -long -wide.tasks=256 -wide.rounds=300

@@ -167,7 +167,7 @@ deep/long-node:
 PARTS += long-connectors
 about.long-connectors := Crash a broker, play a month on PostgreSQL, and run each test of objects on both stores
 paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres cluster/cmd/flyball-transfer examples/orders \
-	test/lake
+	examples/service test/lake
 deep/long-connectors:
 	$(WITH_SERVERS) $(call all_cases,$(call long,$(patsubst %,./%/...,$(CONNECTORS) $(SQL))))
 

@@ -1,7 +1,8 @@
 // Package postgres reads and writes the tables of PostgreSQL. It is a Go module of its own.
 //
 // A [Database] says how to connect. [Follow] reads its changes, of which [ReadTable], [ReadEvents] and [ReadChanges]
-// choose tables. [Write] and [WriteTable] are sinks, and [Lookup] finds a row for each record.
+// choose tables. [Write] and [WriteTable] are sinks, and [Lookup] finds a row for each record. [Blobs] keeps the
+// checkpoints of a flow in a database.
 //
 // # Rows
 //

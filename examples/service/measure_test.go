@@ -71,7 +71,8 @@ func BenchmarkLatency(b *testing.B) {
 func BenchmarkHandover(b *testing.B) {
 	f := newFleet(b, stock...)
 	f.sql(`CREATE TABLE ballast AS SELECT i::int8 AS id, md5(i || 'a') || encode(sha512(int4send(i)), 'hex') ||
-		md5(i || 'b') AS data FROM generate_series(1, %d) i; ALTER TABLE ballast ADD PRIMARY KEY (id)`, *megabytes*5000)
+		md5(i || 'b') AS data FROM generate_series(1, %d) i; ALTER TABLE ballast ADD PRIMARY KEY (id)`,
+		*megabytes*2500) // two steps store each row
 	f.sql("VACUUM FREEZE ANALYZE")
 	wal := f.wal()
 	f.add(3, "heavy")
