@@ -165,6 +165,29 @@ func takeTurns(t *testing.T, seed uint64) {
 	}
 }
 
+// TestCommitsMeetTheFence has neither a lease nor a checkpoint that could stop the first process.
+func TestCommitsMeetTheFence(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		alone := func(_ *cable, c *cluster.Config) { c.Standby, c.Interval = false, time.Hour }
+		first := mustStart(t, store, alone)
+		awaitCount(t, first.Job, 3, 20)
+		first.isCut.Store(true)
+		time.Sleep(time.Second) // a commit is on its way
+		shown := awaitCount(t, first.Job, 3, 0)
+		second := mustStart(t, store, alone)
+		first.isCut.Store(false)
+		within(t, time.Second, "the fence", func() bool {
+			var got total
+			if _, err := first.Row(t.Context(), "totals", int64(0), &got); err == nil && got.Count != shown {
+				t.Fatalf("a fenced process has committed %d after %d", got.Count, shown)
+			}
+			return first.Status().Err != nil
+		})
+		awaitCount(t, second.Job, 3, shown)
+	})
+}
+
 func TestStandby(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := blobtest.NewMemory()

@@ -1,12 +1,14 @@
 package runner
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/overview"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/standby"
@@ -53,6 +55,7 @@ type healthCache struct {
 type role struct {
 	term   *actors.Job // of a replica
 	leader string
+	note   string
 	isOver bool
 }
 
@@ -62,23 +65,27 @@ func (r *Runner) Health() Health {
 	if r.replica != nil {
 		view = r.replica.View()
 	}
-	c, now, is := &r.health, r.Now(), role{view.Job, view.Leader, r.isOver()}
+	c, now, is := &r.health, r.Now(), role{view.Job, view.Leader, string(view.Note), r.isOver()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if is != c.role || now.Sub(c.at) >= WatchPeriod {
-		h := r.measureHealth(view, is.isOver)
-		if h.AsOf.Before(c.health.AsOf) && !(h.Ready && h.Leads) { // the age is unknown, or that of an earlier note
-			h.AsOf = c.health.AsOf
-		}
-		c.health, c.at, c.role = h, now, is
+		c.health, c.at, c.role = r.measureHealth(view, is.isOver), now, is
 	}
 	return c.health
 }
 
+// lagTime is the time that the sources of a resumed job get to learn how far they are behind. Until then they seem to be
+// current.
+const lagTime = 2 * time.Second
+
+// measureHealth returns the present health. The caller holds the lock of the cache.
 func (r *Runner) measureHealth(view standby.View, isOver bool) Health {
 	var leader Health
 	_ = json.Unmarshal(view.Note, &leader) // there may be none
-	h, s := Health{AsOf: leader.AsOf}, r.job.Stats()
+	h, s := Health{AsOf: r.health.health.AsOf}, r.job.Stats()
+	if view.Job == nil && !leader.AsOf.IsZero() {
+		h.AsOf = leader.AsOf
+	}
 	for _, f := range overview.Of(service{r}.statusOf(s)).Findings {
 		if f.Severity >= nodev1.Finding_SEVERITY_WARNING {
 			h.Findings = append(h.Findings, Finding{
@@ -90,7 +97,11 @@ func (r *Runner) measureHealth(view standby.View, isOver bool) Health {
 
 	job, leads := jobAs[*actors.Job](r)
 	isPublished := leads && actors.HasPublished(job)
-	if age, isKnown := s.ResultAge(); isKnown && isPublished {
+	switch age, isKnown := s.ResultAge(); {
+	case !isKnown || !isPublished:
+	case r.restored.Load() != 0 && s.Phase == stats.Running && s.Measured < lagTime:
+		h.AsOf = cmp.Or(h.AsOf, *r.restoredAt.Load())
+	default:
 		h.AsOf = r.Now().Add(-age)
 	}
 	switch {

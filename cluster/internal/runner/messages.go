@@ -93,6 +93,7 @@ func (r *Runner) sayDownloading(checkpoint uint64, bytes int64) {
 }
 
 func (r *Runner) noteRestored(checkpoint uint64, taken time.Time) {
+	r.restoredAt.Store(&taken)
 	r.restored.Store(checkpoint)
 	r.say(fmt.Sprintf("restoring checkpoint %d, taken %s ago", checkpoint, report.Duration(r.Now().Sub(taken))),
 		"event", "restore", "checkpoint", checkpoint, "taken", taken)

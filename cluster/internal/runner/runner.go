@@ -75,17 +75,18 @@ type Config struct {
 // A Runner runs a job once. Any goroutine may call its methods.
 type Runner struct {
 	Config
-	job      execution
-	replica  *standby.Replica // the same; nil without standbys
-	health   healthCache
-	began    time.Time
-	isNew    bool                         // there was no state directory before
-	restored atomic.Uint64                // the checkpoint that the run started from; 0 for none
-	drained  atomic.Bool                  // the input was ended on request
-	journal  *journal.Journal             // nil unless IsServed
-	trend    atomic.Pointer[report.Trend] // replaced, never changed; nil unless IsServed
-	history  *history.Store               // nil without a state directory and a server
-	recorder *history.Recorder
+	job        execution
+	replica    *standby.Replica // the same; nil without standbys
+	health     healthCache
+	began      time.Time
+	isNew      bool                         // there was no state directory before
+	restored   atomic.Uint64                // the checkpoint that the run started from; 0 for none
+	restoredAt atomic.Pointer[time.Time]    // when that was taken
+	drained    atomic.Bool                  // the input was ended on request
+	journal    *journal.Journal             // nil unless IsServed
+	trend      atomic.Pointer[report.Trend] // replaced, never changed; nil unless IsServed
+	history    *history.Store               // nil without a state directory and a server
+	recorder   *history.Recorder
 	// inspected is the job for which a request has last passed CheckInspection. Its term may have ended since.
 	inspected atomic.Pointer[actors.Job]
 

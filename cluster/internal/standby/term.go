@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
@@ -69,12 +70,12 @@ func (r *Replica) lead(ctx context.Context, isFirst bool) (t term) {
 // runJob runs a new job, which stops when ctx ends, and is canceled when held does.
 func (r *Replica) runJob(ctx, held context.Context, isFirst bool) term {
 	cfg := r.cfg.Engine
-	cfg.Resumes = !isFirst
+	cfg.Resumes, cfg.Since = !isFirst, math.MaxUint64 // only its label makes From act once
 	job, err := actors.New(r.cfg.Graph, cfg)
 	if err != nil {
 		return term{err: err}
 	}
-	r.update(func(v *View) { v.Job, v.Leader, v.refusal = job, r.name, nil })
+	r.update(func(v *View) { *v = View{Job: job, Leader: r.name, hasStoodBy: v.hasStoodBy} })
 	defer context.AfterFunc(held, job.Cancel)()
 
 	err = job.Run(ctx)
