@@ -34,7 +34,7 @@ func TestStatusOfStuckSink(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var to gate
 		flow := dataflow.Define("gated", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-			numbers := gen.Sequence(g, "numbers", -1, gen.Rate[int64](5))
+			numbers := gen.Sequence(g, "numbers", -1, gen.Rate[int64](5), gen.Splits[int64](1))
 			dataflow.Write(numbers, "out", outbox.Sink(&to, format.JSON[int64]().Append))
 		})
 		config := cluster.Config{State: t.TempDir(), Interval: time.Second}
