@@ -179,6 +179,7 @@ func (a *attempt) lead(stop context.Context, start message.Start, next uint64) l
 		return lead.Outcome{Err: err, Kind: message.KindOf(err, message.Network), Retriable: true}
 	}
 	close(a.started)
+	a.watchBacklogs()
 	return a.awaitOutcome(stop)
 }
 
@@ -196,6 +197,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
 		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub, Commits: a.commitConfig(),
+		IsTemporary: j.temp != "" && j.bucket == nil,
 	}
 	switch {
 	case cfg.Adaptive:

@@ -91,7 +91,7 @@ func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.
 	g := l.plan.Graph
 	v.add(bucket.CheckLogIsReachable(cfg.Bucket, p.manifest, cfg.From))
 	if cfg.Bucket != nil && cfg.Bucket.IsLeased && !p.isOwned { // a leader commits its output before it hands over
-		p.manifest = p.manifest.Committed()
+		p.manifest = p.manifest.AfterStop()
 	}
 	r, err := restore.New(p.manifest, p.store, g, cfg.DropState)
 	if err != nil {

@@ -23,6 +23,7 @@ type checkpoints struct {
 	ownStores map[string]string // the hosts by the identities of their own state directories
 	uploads   *bucket.Uploader  // nil without a bucket
 	saved     setting           // of the latest save
+	last      uint64            // the checkpoint of that save
 	log       *commits.Writer
 	isLogCut  bool // no host has a commit log
 
@@ -36,7 +37,7 @@ type checkpoints struct {
 // Save makes a checkpoint durable. First the other hosts save its manifest, then this host, and then the cluster
 // confirms the checkpoint. A bucket gets the segments before all that, and the manifest after it.
 func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint64, err error) {
-	c.saved = c.setting()
+	c.saved, c.last = c.setting(), m.ID
 	err = c.save(m, isAwaited)
 	return c.uploads.Uncopied(), err
 }
@@ -76,8 +77,10 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 func (c *checkpoints) settle() {
 	ctx, cancel := c.job.lastWords()
 	defer cancel()
-	if err := errors.Join(c.settleOnHosts(ctx), c.uploads.Settle(ctx)); err != nil {
+	if err := errors.Join(c.settleBacklogs(ctx), c.settleOnHosts(ctx), c.uploads.Settle(ctx)); err != nil {
 		c.job.warnOfUnsettled(err)
+	} else if !c.uploads.IsBehind() {
+		releaseSpilled(c.job)
 	}
 }
 

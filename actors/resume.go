@@ -313,10 +313,12 @@ func (j *Job) awaitConnectors(stop context.Context, f func(context.Context) erro
 }
 
 // endAtRecovery ends an attempt that runs no task, because the flow is finished or its sinks have failed to recover.
-func (j *Job) endAtRecovery(err error) {
+func (j *Job) endAtRecovery(failure error) {
 	j.stats.addCounters(j.host.ConnectorReport())
-	if err := j.bucket.SettleRecovery(err); err != nil {
+	if err := j.bucket.SettleRecovery(failure); err != nil {
 		j.warnOfUnsettled(err)
+	} else if failure == nil {
+		releaseSpilled(j)
 	}
 }
 

@@ -188,7 +188,7 @@ func (c *comparison) refuseOrphans() {
 // checkTokens refuses prepared output that the sink of a step cannot commit.
 func (c *comparison) checkTokens(s *plan.Step) {
 	sink, ok := operator.As[operator.TokenChecker](s.Sink)
-	if !ok {
+	if c.refuseQueued(s) || !ok {
 		return
 	}
 	for _, token := range c.manifest.TokensOf(s.Name) {

@@ -31,6 +31,7 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
 		previous, _ := previousOutput(m, s.Name)
 		o := operator.Output{
 			Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous, Fill: FillOf(m, s.Name),
+			MayQueue: m.HasQueued(s.Name),
 		}
 		if i := slices.IndexFunc(m.Progress, func(p snapshot.Progress) bool { return p.Step == s.Name }); i >= 0 {
 			o.Progress = m.Progress[i].Data

@@ -18,12 +18,14 @@ func (m *Manifest) OpenTokens() (tokens [][]byte) {
 }
 
 // Committed returns the manifest for a checkpoint that sinks have committed. It has tokens only for the output that
-// stays open, which the attempt that resumes from it must finish.
+// stays open or is queued, which the attempt that resumes from it must finish.
 func (m *Manifest) Committed() *Manifest {
 	return m.withCommits(func(all []PendingCommit) (left []PendingCommit) {
 		for i, c := range all { // the last token of a writer names all its open output
 			isLast := !slices.ContainsFunc(all[i+1:], func(later PendingCommit) bool { return later.Step == c.Step })
-			if isLast && len(c.Open) > 0 {
+			if c.IsQueued {
+				left = append(left, c)
+			} else if isLast && len(c.Open) > 0 {
 				c.Token, c.IsEmpty = c.Open, true
 				left = append(left, c)
 			}
@@ -32,9 +34,24 @@ func (m *Manifest) Committed() *Manifest {
 	})
 }
 
-// Recovered returns the manifest for a checkpoint by which an attempt has recovered its sinks. It has no tokens.
+// AfterStop returns the manifest with the tokens that a clean stop of the running flow would probably leave.
+func (m *Manifest) AfterStop() *Manifest {
+	return m.Committed().withCommits(func(all []PendingCommit) []PendingCommit {
+		return slices.DeleteFunc(slices.Clone(all), func(c PendingCommit) bool { return c.IsQueued && !c.IsOverdue })
+	})
+}
+
+// Recovered returns the manifest for a checkpoint by which an attempt has recovered its sinks. It has tokens only for
+// queued output.
 func (m *Manifest) Recovered() *Manifest {
-	return m.withCommits(func([]PendingCommit) []PendingCommit { return nil })
+	return m.withCommits(func(all []PendingCommit) (left []PendingCommit) {
+		for _, c := range all {
+			if c.IsQueued {
+				left = append(left, c)
+			}
+		}
+		return left
+	})
 }
 
 // withCommits returns a manifest in which each task has a part of its tokens.
@@ -47,6 +64,11 @@ func (m *Manifest) withCommits(keep func([]PendingCommit) []PendingCommit) *Mani
 	for i := range c.Tasks {
 		c.Tasks[i].Commits = keep(c.Tasks[i].Commits)
 	}
+	for _, p := range m.Progress {
+		if c.HasQueued(p.Step) {
+			c.Progress = append(c.Progress, p)
+		}
+	}
 	for i, o := range c.PreviousOutputs { // a sink can still notice that its service has lost the output
 		if m.HasTokens(o.Step) && !c.HasTokens(o.Step) {
 			c.PreviousOutputs[i].Checkpoint = m.ID
@@ -57,6 +79,11 @@ func (m *Manifest) withCommits(keep func([]PendingCommit) []PendingCommit) *Mani
 
 // HasTokens reports whether the checkpoint has tokens of a step.
 func (m *Manifest) HasTokens(step string) bool { return m.TokensOf(step) != nil }
+
+// HasQueued reports whether a step may have unsent output although the checkpoint is committed.
+func (m *Manifest) HasQueued(step string) bool {
+	return slices.ContainsFunc(m.commits(), func(c PendingCommit) bool { return c.Step == step && c.IsQueued })
+}
 
 // TokensOf returns the tokens of a step, in the order of the tasks.
 func (m *Manifest) TokensOf(step string) (tokens [][]byte) {

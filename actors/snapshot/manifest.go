@@ -89,6 +89,9 @@ type PendingCommit struct {
 	Host    string // the only host that can commit it; empty if any host can
 	Open    []byte // a token for the output that stays open after the commit; nil for none
 	IsEmpty bool   // a run that has Open need not commit Token
+	// IsQueued says that the output may be unsent after its commit, so a run always needs Token.
+	IsQueued  bool
+	IsOverdue bool // see operator.Backlog
 }
 
 // StateSnapshot is one state of one subtask: the segments to restore, in order.

@@ -42,6 +42,12 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 
+	latest, _, _ := store.Latest(nil) // damage is no reason to keep anything
+	for _, s := range p.Graph.Steps {
+		if latest.HasQueued(s.Name) {
+			a.warn(fmt.Sprintf("step %q may have unsent records, which would be lost; a run would send them", s.Name))
+		}
+	}
 	err = a.confirm(fmt.Sprintf("Delete all checkpoints and savepoints of flow %s in %s?", flow, dir))
 	if err == nil {
 		err = actors.Forget(ctx, p.Graph, store, dir)

@@ -33,8 +33,9 @@
 //     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
 //     [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
 //   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], and a method Origin() Origin
-//   - sink: [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter], [GroupCommitter],
-//     [GroupMember], [Keeper], [Located], [Progressor], [ResourceWriter], [Sharded], [Starter], [TokenChecker]
+//   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],
+//     [GroupCommitter], [GroupMember], [Keeper], [Located], [Progressor], [ResourceWriter], [Sharded], [Starter],
+//     [TokenChecker]
 //   - writer: [BarrierPreparer], [Filler]
 //   - transaction: [Remainder]
 //   - format: [Checker], [Starter], and format.Checker

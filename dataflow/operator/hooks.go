@@ -73,6 +73,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Urger](), RoleReader},
 	{reflect.TypeFor[originReader](), RoleReader},
 
+	{reflect.TypeFor[Backlogger](), RoleSink},
 	{reflect.TypeFor[Claimer](), RoleSink},
 	{reflect.TypeFor[CommitCoster](), RoleSink},
 	{reflect.TypeFor[Expirer](), RoleSink},

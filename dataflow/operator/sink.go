@@ -243,6 +243,10 @@ type Output struct {
 	Fill Fill
 	// Superseded is the Fill that the checkpoint had when it was taken. It is set only if Fill.IsFirst.
 	Superseded Fill
+	// MayQueue lets a [Backlogger] return before the output is sent. Otherwise it must send its backlog, too.
+	MayQueue bool
+	// IsLast says that the attempt ends with this checkpoint.
+	IsLast bool
 }
 
 // A Progressor is a [GroupCommitter] whose commit may take longer than a run. It keeps its

@@ -41,6 +41,8 @@ type Site struct {
 	// path. It is in the state directory and just as durable, but it is not
 	// replicated to other hosts.
 	Dir func() (string, error)
+	// Spill stores output that tokens only name. It is nil without an engine.
+	Spill Spill
 	// Log is the log of the flow. Its records name the step.
 	Log *slog.Logger
 	// Trace records spans of the step. It is nil unless the program has a provider of

@@ -19,6 +19,7 @@ type checkpoint struct {
 	parts      map[message.TaskID]snapshot.TaskSnapshot
 	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
 	outcome    restore.Outcome
+	backlogs   restore.Backlogs
 	badRows    []stats.Hold
 	manifest   *snapshot.Manifest // nil until it has all parts
 	runs       snapshot.Runs      // the state with this checkpoint's changes, once it has all parts
@@ -81,6 +82,7 @@ func (l *Leader) injectBarriers(c inject) {
 		outcome: restore.Outcome{Unsent: map[string][]int{}, EndsFill: c.Final && l.filling.isDone},
 		changed: map[string]int{}, hasWaiting: l.pace.isWaiting || c.IsEarly, timeline: timeline{isReported: c.Logged},
 	}
+	l.captureBacklogs()
 	l.pace.isWaiting = false
 	l.pace.Start(l.mono())
 	if c.Logged && !c.Interim {
@@ -205,6 +207,7 @@ func (l *Leader) manifest() *snapshot.Manifest {
 		markPreloaded(m, g)
 	}
 	markReserved(m, g)
+	p.backlogs.AddTo(m, l.mayQueue())
 	if !p.Logged && l.opensLog(p, m) {
 		m.Log = &snapshot.Log{}
 	}

@@ -20,6 +20,8 @@ type Config struct {
 	Began  time.Time      // start of the attempt
 	// CaptureAll makes the first checkpoint contain all state that tasks have read from other stores, changed or not.
 	CaptureAll bool
+	// IsTemporary says that no later run can resume from the checkpoints.
+	IsTemporary bool
 
 	Checkpoints CheckpointConfig
 	Commits     CommitConfig

@@ -20,6 +20,7 @@ type groupCommits struct {
 	previous []snapshot.PreviousOutput // for the next manifest
 	running  int                       // calls that have not returned
 	kept     []message.Committed
+	release  pendingRelease
 }
 
 // groupCommitted says that a call of CommitAll has succeeded.
@@ -32,12 +33,13 @@ type groupCommitted struct {
 func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 	g := l.cfg.Plan.Graph
 	l.groups.previous = restore.OutputsUpTo(g, m)
+	l.releaseSpilled()
 	for _, group := range restore.CommitGroups(g, m) {
 		if !group.HasWork() {
 			continue
 		}
 		for i := range group {
-			group[i].Uncopied = uncopied
+			group[i].Uncopied, group[i].IsLast = uncopied, l.pending.Final
 		}
 		l.groups.running++
 		order := l.cfg.Deploy

@@ -27,15 +27,16 @@ var maxSkipTime = failpoint.NewThreshold("lead.max-skip-time", time.Hour)
 
 var skipPoint = failpoint.New("lead.skip")
 
-// An outline is the part of a checkpoint that can change without a segment or a token.
+// An outline is the part of a checkpoint that can change without a segment or a writer's token.
 type outline struct {
 	tasks      []snapshot.TaskSnapshot
 	steps      []snapshot.StepRecord
+	backlogs   [][]byte
 	isProgress bool
 }
 
 func outlineOf(m *snapshot.Manifest, isProgress bool) outline {
-	o := outline{slices.Clone(m.Tasks), m.Steps, isProgress}
+	o := outline{tasks: slices.Clone(m.Tasks), steps: m.Steps, isProgress: isProgress}
 	for i := range o.tasks {
 		t := &o.tasks[i]
 		t.States, t.Commits, t.Memory, t.Costs = nil, nil, 0, nil // the last two are hints
@@ -64,6 +65,7 @@ func (l *Leader) saveOrSkip() {
 	p, b := l.pending, &l.baseline
 	if l.cfg.Verify != nil {
 		p.outline = outlineOf(p.manifest, l.isProgress(p))
+		p.outline.backlogs = p.backlogs.Tokens()
 		p.isChanged = p.isChanged || !l.isRoutine(p) || !reflect.DeepEqual(p.outline, b.outline)
 	}
 	if l.cfg.Verify == nil || p.isChanged || !b.isSettled || p.started.Sub(b.At) >= maxSkipTime.Get() {

@@ -28,6 +28,7 @@
 //	packs/GENERATION-ULID                   segments, one after the other; up to 64 MiB
 //	checkpoints/GENERATION-NUMBER-SEQUENCE  a manifest, the places of its segments, and the objects that are kept
 //	savepoints/GENERATION-NUMBER-SEQUENCE   a manifest, and the places of its segments
+//	spill/NAME                              unsent output, which sinks put and delete; see [Spill]
 //	log/GENERATION-NUMBER                   a commit after the head, in a store with cheap writes; see log.go
 //
 // GENERATION is that of the writer. No name is written twice with different bytes, so a request that arrives late does
