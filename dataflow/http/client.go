@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -64,29 +65,26 @@ type refusal struct {
 func (e refusal) Unwrap() error { return e.error }
 
 // post repeats a request until it is accepted, it is refused, or ctx ends.
-func (c *client) post(ctx context.Context, m *message) error {
+func (c *client) post(ctx context.Context, m *message, turn outbox.Turn) error {
 	if err := m.target.check(); err != nil {
 		return refusal{error: err}
 	}
-	shown, end := "", func() {}
-	defer func() { end() }()
 	for pauses := (remote.Backoff{Max: maxPause}); ; {
-		token, err := c.admit(ctx)
+		token, err := c.admit(turn.Context())
 		if err == nil {
+			if err := turn.Begin(); err != nil {
+				return err
+			}
 			err = c.try(ctx, m, token)
 		}
 		if err == nil || errors.As(err, new(refusal)) || isFinal(err) {
 			return err
 		}
-		if ctx.Err() != nil {
-			return ctx.Err()
+		if err := turn.Context().Err(); err != nil {
+			return err
 		}
 		c.site.Count("retries", 1)
-		if what := err.Error(); what != shown {
-			end()
-			shown, end = what, c.outage.Begin(what)
-		}
-		if err := pauses.Pause(ctx); err != nil {
+		if err := turn.Pause(err.Error(), pauses.Next()); err != nil {
 			return err
 		}
 	}

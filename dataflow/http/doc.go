@@ -32,12 +32,16 @@
 // The statuses 301, 302 and 303 are retried, because following them would turn POST into GET. With [RateLimit],
 // Retry-After holds back all requests. With [AtOnce], an outage longer than -timeout fails checkpoints.
 //
-// A dead letter is safe before the next record of its key is sent. While it cannot be stored, the flow waits.
+// A request that fails holds back the later ones of its key. With [Batch], it holds back the keys that share its
+// requests: one in [Concurrency] of all. With a concurrency of 1, it holds back all records. After a change of these
+// options, new records wait for all older ones.
+//
+// A dead letter is safe before the next record of its key is sent. While it cannot be stored, that key waits.
 //
 // After a crash, a refused record may be sent again, so it can end up both delivered and a dead letter.
 //
 // While the receiver denies new OAuth tokens, renewal slows down to one a minute. While the token server is down or
-// refuses the client, the old token serves until it expires, and then the flow waits.
+// refuses the client, the old token serves until it expires, and then requests wait.
 //
 // The sink's counters are requests, retries, refused and tokens. A signed request has its idempotency key as
 // Webhook-Id.

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"iter"
 	"net/http"
@@ -32,6 +33,26 @@ func (l layout) encode() []byte {
 func parseLayout(header []byte) (l layout, ok bool) {
 	ok = json.Unmarshal(header, &l) == nil && json.Unmarshal(header, &extendedLayout{&l}) == nil
 	return l, ok && l.Lanes > 0 && l.Batch > 0
+}
+
+// parseRecord returns the hash of the key and the other parts of an encoded record.
+func (l layout) parseRecord(index int, record []byte) (key uint32, r numbered) {
+	r = numbered{index: index, body: record[keyBytes:]}
+	if l.IsRouted {
+		r.target, r.body = cutTarget(r.body)
+	}
+	return binary.LittleEndian.Uint32(record), r
+}
+
+// byLane distributes the encoded records of a piece.
+func (l layout) byLane(records iter.Seq2[int, []byte]) [][]numbered {
+	lanes := make([][]numbered, l.Lanes)
+	for i, record := range records {
+		key, r := l.parseRecord(i, record)
+		lane := key % uint32(l.Lanes)
+		lanes[lane] = append(lanes[lane], r)
+	}
+	return lanes
 }
 
 // requests yields the records of each request.

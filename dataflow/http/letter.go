@@ -46,7 +46,7 @@ func DeadLetters(dir string) PostOption {
 }
 
 // DeadLetterFunc passes each refused record to keep and goes on. Keep must return nil only when the letter is safe. It
-// is repeated after an error, while the flow waits, unless that is marked by [operator.Permanent]. Several goroutines
+// is repeated after an error, while its key waits, unless that is marked by [operator.Permanent]. Several goroutines
 // call it at the same time.
 func DeadLetterFunc(keep func(context.Context, DeadLetter) error) PostOption {
 	return postOption(func(p *poster) {

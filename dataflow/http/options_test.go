@@ -184,7 +184,7 @@ func TestRateLimit(t *testing.T) {
 // The outbox hides from the source that the flow makes more records than the limit lets out.
 func TestBehindRateLimit(t *testing.T) {
 	long.Gate(t)
-	for perSecond, want := range map[int]stats.Verdict{4: stats.VerdictBehind, 50: stats.VerdictKeepsUp} {
+	for perSecond, isBehind := range map[int]bool{4: true, 50: false} {
 		virtual.Test(t, func(t *testing.T) {
 			cfg := slow("")
 			cfg.CheckpointInterval = 10 * time.Second
@@ -198,8 +198,8 @@ func TestBehindRateLimit(t *testing.T) {
 					s.Tasks[i].Lately.Readers = 0
 				}
 				got := s.Judge(stats.Record{})
-				if got.Verdict != want || want == stats.VerdictBehind &&
-					!strings.Contains(s.Words(got.Findings[0]).Remedy, "RateLimit") {
+				warns := len(got.Findings) > 0 && strings.Contains(s.Words(got.Findings[0]).Remedy, "RateLimit")
+				if warns != isBehind || got.Verdict != stats.VerdictKeepsUp { // the outbox has room
 					t.Fatalf("with %d a second: %s %+v", perSecond, s.Sentence("j", got), s.Checkpoints)
 				}
 			}

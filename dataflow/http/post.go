@@ -25,8 +25,9 @@ import (
 // PostJSON posts each record as JSON when its checkpoint is durable. Records with the same key are sent in order, each
 // after the answer to the one before. After a failure a request may be repeated, with the same Idempotency-Key.
 //
-// While the receiver is away, the flow waits. A record that is answered with 400, 413 or 422 goes to the policy of
-// [dataflow.OnRefused], or to [DeadLetters]. The sink has the parallelism of the step that makes s, which keeps the
+// While the receiver is slow or away, up to 16 MiB of requests wait in the backlog of package outbox, and the flow goes
+// on. Beyond that, and on a cluster, the flow waits. A record that is answered with 400, 413 or 422 goes to the policy
+// of [dataflow.OnRefused], or to [DeadLetters]. The sink has the parallelism of the step that makes s, which keeps the
 // order.
 func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T) string, opts ...PostOption) {
 	if !s.Graph().Need(name, "function", key) {
@@ -55,7 +56,7 @@ func PostJSON[T any](s dataflow.Stream[T], name string, to Endpoint, key func(T)
 		dataflow.Write(s, name, directSink[T]{direct{p}, encode}, others...)
 		return
 	}
-	dataflow.Write(s, name, outbox.Sink(committed{p}, encode), others...)
+	dataflow.Write(s, name, outbox.QueuedSink(committed{p}, encode), others...)
 }
 
 //go:noinline
@@ -102,7 +103,7 @@ func BatchLines(n int) PostOption {
 }
 
 // RateLimit spaces the requests of the step evenly, so that at most n begin in a period. Repetitions count, too. While
-// records come faster, they wait, and the flow slows down. It cannot be combined with [AtOnce].
+// records come faster, they fill the outbox, and then the flow slows down. It cannot be combined with [AtOnce].
 func RateLimit(n int, period time.Duration) PostOption {
 	return postOption(func(p *poster) {
 		if n < 1 || period <= 0 {

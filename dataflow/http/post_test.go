@@ -456,15 +456,15 @@ func TestLongOutage(t *testing.T) {
 	})
 }
 
-func TestWhyNamesReceiverAtOnce(t *testing.T) {
+func TestTroubleNamesReceiverAtOnce(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r, cfg := new(receiver), slow("")
 		r.isAway.Store(true)
 		cfg.CheckpointInterval = time.Minute
 		j := start(t, cfg, r.post(-1, inMemory))
 		time.Sleep(70 * time.Second)
-		if why := j.Stats().Why().Checkpoint; why == nil || !strings.Contains(why.Why, "receiver.test") {
-			t.Errorf("why says %+v", why)
+		if got := j.Stats().Troubles; len(got) != 1 || !strings.Contains(got[0].What, "receiver.test") {
+			t.Errorf("got the troubles %+v", got)
 		}
 	})
 }

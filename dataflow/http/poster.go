@@ -3,7 +3,6 @@ package http
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -118,8 +117,7 @@ func (p committed) Send(ctx context.Context, _ uint64, batches []outbox.Batch) e
 	}
 	l, ok := parseLayout(pieces[0].Header) // one attempt has written all pieces
 	if !ok {
-		return operator.Permanent(errors.New("the checkpoint has output of another kind of sink; " +
-			remedy.Say("give the step another name") + ", and start once with -drop-state"))
+		return errOtherSink()
 	}
 	d := p.client.newDelivery(ctx, l, batches[0])
 	for _, piece := range pieces {
@@ -135,6 +133,11 @@ func (p committed) Send(ctx context.Context, _ uint64, batches []outbox.Batch) e
 		_ = d.progress.save() // otherwise the next attempt repeats more
 	}
 	return err
+}
+
+func errOtherSink() error {
+	return operator.Permanent(errors.New("the checkpoint has output of another kind of sink; " +
+		remedy.Say("give the step another name") + ", and start once with -drop-state"))
 }
 
 // A delivery sends pieces of records on the lanes of a layout.
@@ -172,16 +175,7 @@ func (c *client) newDelivery(ctx context.Context, l layout, b outbox.Batch) *del
 
 // add distributes the encoded records of a piece to the lanes.
 func (d *delivery) add(piece string, records iter.Seq2[int, []byte]) {
-	byLane := make([][]numbered, len(d.lanes))
-	for i, record := range records {
-		lane := binary.LittleEndian.Uint32(record) % uint32(len(d.lanes))
-		r := numbered{index: i, body: record[keyBytes:]}
-		if d.layout.IsRouted {
-			r.target, r.body = cutTarget(r.body)
-		}
-		byLane[lane] = append(byLane[lane], r)
-	}
-	for i, records := range byLane {
+	for i, records := range d.layout.byLane(records) {
 		if len(records) == 0 {
 			continue
 		}
@@ -206,7 +200,9 @@ func (d *delivery) run(lane int, shares <-chan share) {
 				skip--
 				continue
 			}
-			err := d.send(share{s.piece, records})
+			turn := &blockingTurn{ctx: d.ctx, outage: d.client.outage, end: func() {}}
+			err := d.client.send(d.ctx, d.layout, share{s.piece, records}, turn)
+			turn.end()
 			if err == nil {
 				err = d.progress.advance(lane)
 			}
@@ -220,24 +216,24 @@ func (d *delivery) run(lane int, shares <-chan share) {
 
 // send posts records in one request, or in halves if that is refused. Within a layout, the first record and the number
 // of records determine the body, so they make the idempotency key.
-func (d *delivery) send(s share) error {
-	n, site := len(s.records), d.client.site
+func (c *client) send(ctx context.Context, l layout, s share, turn outbox.Turn) error {
+	n := len(s.records)
 	m := &message{id: fmt.Sprintf("%s-%x-%x", s.piece, s.records[0].index, n), target: s.records[0].target}
-	m.contentType, m.body = d.layout.body(s.records)
-	err := d.client.post(d.ctx, m)
+	m.contentType, m.body = l.body(s.records)
+	err := c.post(ctx, m, turn)
 	switch cause, isRefused := errors.AsType[refusal](err); {
 	case err == nil:
-		site.Count("requests", 1)
+		c.site.Count("requests", 1)
 		return nil
 	case !isRefused:
 		return err
 	case n == 1:
-		return d.client.refuse(d.ctx, m, s.records[0].body, cause)
+		return c.refuse(ctx, m, s.records[0].body, cause)
 	}
-	if err := d.send(share{s.piece, s.records[:n/2]}); err != nil {
+	if err := c.send(ctx, l, share{s.piece, s.records[:n/2]}, turn); err != nil {
 		return err
 	}
-	return d.send(share{s.piece, s.records[n/2:]})
+	return c.send(ctx, l, share{s.piece, s.records[n/2:]}, turn)
 }
 
 // wait returns when all records have been sent, or the first error.

@@ -78,8 +78,11 @@ type Piece struct {
 }
 
 // Peek returns a piece with the State, Step and Header of a token, and no records. It is for a destination that is an
-// [operator.Checker].
+// [operator.Checker]. For the backlog of a [QueuedSink] these are empty.
 func Peek(token []byte) (Piece, error) {
+	if isBacklogToken(token) {
+		return Piece{data: []byte{}}, nil
+	}
 	x, err := parseToken(token)
 	if err != nil {
 		return Piece{}, err
@@ -125,11 +128,15 @@ func (r Records) All() iter.Seq2[int, []byte] {
 // Encode appends a record to dst. All subtasks call it at the same time, after the destination has started. If it
 // returns an error, the record goes to the flow's policy; see [dataflow.OnRefused].
 func Sink[T any](to Destination, encode func(dst []byte, record *T) ([]byte, error)) dataflow.Sink[T] {
-	return typedSink[T]{&sink{
+	return typedSink[T]{newSink(to, encode)}
+}
+
+func newSink[T any](to Destination, encode func(dst []byte, record *T) ([]byte, error)) *sink {
+	return &sink{
 		to:     to,
 		encode: func(dst []byte, record unsafe.Pointer) ([]byte, error) { return encode(dst, (*T)(record)) },
 		value:  func(record unsafe.Pointer) any { return *(*T)(record) },
-	}}
+	}
 }
 
 type typedSink[T any] struct{ sinkMethods }

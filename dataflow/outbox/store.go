@@ -35,15 +35,27 @@ func appendChecksum(data []byte) []byte {
 	return binary.LittleEndian.AppendUint32(data, crc32.Checksum(data, castagnoli))
 }
 
+// cutChecksum undoes appendChecksum. It returns nil and false if the checksum is wrong.
+func cutChecksum(data []byte) ([]byte, bool) {
+	n := len(data) - crc32.Size
+	if n < 0 || binary.LittleEndian.Uint32(data[n:]) != crc32.Checksum(data[:n], castagnoli) {
+		return nil, false
+	}
+	return data[:n], true
+}
+
 // loadSpilled reads a piece and checks it.
 func loadSpilled(ctx context.Context, store Store, id string) ([]byte, error) {
 	data, err := store.Get(ctx, id)
-	switch n := len(data) - crc32.Size; {
+	switch data, ok := cutChecksum(data); {
 	case errors.Is(err, fs.ErrNotExist):
+		if _, ok := store.(*spill); ok {
+			err = fmt.Errorf("%w (if the last run had another -state or -copies-url, run with that)", err)
+		}
 	case err != nil:
 		return nil, err
-	case n >= 0 && binary.LittleEndian.Uint32(data[n:]) == crc32.Checksum(data[:n], castagnoli):
-		return data[:n], nil
+	case ok:
+		return data, nil
 	default:
 		err = errors.New("its checksum is wrong")
 	}
@@ -98,14 +110,18 @@ func (f *files) setLastSent(state string, checkpoint uint64) error {
 	return durable.WriteFile(f.sentPath(state), formatSent(checkpoint), 0o600)
 }
 
-// overwriteLastSent is setLastSent without a sync. It writes in place, because some file systems flush a file that is
-// truncated or renamed.
+// overwriteLastSent is setLastSent without a sync.
 func (f *files) overwriteLastSent(state string, checkpoint uint64) error {
-	file, err := os.OpenFile(f.sentPath(state), os.O_WRONLY|os.O_CREATE, 0o600)
+	return overwrite(f.sentPath(state), formatSent(checkpoint))
+}
+
+// overwrite writes in place, because some file systems flush a file that is truncated or renamed.
+func overwrite(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(formatSent(checkpoint))
+	_, err = file.Write(data)
 	return errors.Join(err, file.Close())
 }
 
@@ -124,3 +140,21 @@ func (f *files) setProgress(b []byte) error { return durable.WriteFile(f.progres
 
 // removeProgress ignores errors, because a file that stays belongs to no later pieces.
 func (f *files) removeProgress() { _ = os.Remove(f.progressPath()) }
+
+func (f *files) positionPath() string { return filepath.Join(f.dir, "outbox-position") }
+
+// position returns the saved position of a backlog, or nil if it does not know.
+func (f *files) position() []byte {
+	b, _ := os.ReadFile(f.positionPath())
+	if len(b) < lengthBytes {
+		return nil
+	}
+	size := min(uint64(binary.LittleEndian.Uint32(b)), uint64(len(b)-lengthBytes))
+	b, _ = cutChecksum(b[lengthBytes:][:size])
+	return b
+}
+
+// overwritePosition saves a position without a sync. Its checksum shows if a power cut has torn it.
+func (f *files) overwritePosition(b []byte) error {
+	return overwrite(f.positionPath(), appendPart(nil, nil, appendChecksum(b)))
+}

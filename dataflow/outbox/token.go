@@ -32,8 +32,13 @@ const tokenMagic = "outbox 1\n"
 
 // attemptID begins the IDs of all pieces of a step in an attempt. Those of later attempts sort after them.
 func attemptID(state, step string, generation uint64) string {
+	return fmt.Sprintf("%s%016x", stepID(state, step), generation)
+}
+
+// stepID begins the IDs of all attempts of a step.
+func stepID(state, step string) string {
 	sum := sha256.Sum256([]byte(state + "/" + step))
-	return fmt.Sprintf("%x-%016x", sum[:8], generation)
+	return fmt.Sprintf("%x-", sum[:8])
 }
 
 func (x *transaction) id() string {

@@ -191,6 +191,8 @@ func (r *run) copyState(x *image) error {
 			return err
 		case e.IsDir():
 			return os.Mkdir(to, 0o700)
+		case x.kind == ofSavepoint && strings.HasPrefix(e.Name(), "outbox-"):
+			return nil // it notes later requests, which the stand-in lacks
 		default:
 			return copyFile(path, to)
 		}

@@ -34,6 +34,9 @@ func (m *mirror) destination(w Words) *Destination {
 // standIn returns a destination in memory that begins with the output of d, which has just committed a checkpoint.
 // IsInterim says that it was a commit between checkpoints, at which files stay open.
 func (d *Destination) standIn(w Words, checkpoint uint64, isInterim bool) *Destination {
+	if d.clone != nil {
+		return d.clone()
+	}
 	m := &mirror{committed: checkpoint, isStandIn: true}
 	other := m.destination(w)
 	if d.mirror != nil {

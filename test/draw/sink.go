@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -45,6 +47,7 @@ type Destination struct {
 	mirror    *mirror
 	memory    dataflow.Sink[Event]
 	directory *Directory
+	clone     func() *Destination // makes the stand-in of a sink whose committed output may be unsent
 }
 
 // A Gate is the way to the servers of sinks. It is closed during an outage, and for a process that has been killed.
@@ -91,28 +94,39 @@ var requests = Sink{
 	},
 	Open: func(t *testing.T, w Words, gate *Gate) *Destination {
 		r := &receiver{words: w, seen: map[string]bool{}}
-		to := post.Endpoint{URL: gate.Serve(t, r)}
-		var opts []post.PostOption
-		for word, option := range map[string]post.PostOption{
-			"AtOnce": post.AtOnce(), "Batch": post.Batch(w.Int("Batch")), "Concurrency": post.Concurrency(1),
-			"Header": post.Header("X-Run", "drawn"), "RefuseOn": post.RefuseOn(http.StatusConflict),
-			"OnRefused": dataflow.OnRefused(dataflow.Drop), "AcceptOn": post.AcceptOn(http.StatusConflict),
-		} {
-			if w.Has(word) {
-				opts = append(opts, option)
-			}
-		}
-		return &Destination{
-			Write: func(s events, name string) {
-				post.PostJSON(s, name, to, func(e Event) string { return string(rune('a' + e.Key)) }, opts...)
-			},
-			Read: r.read, AtLeastOnce: w.Has("AtOnce"),
-			Remedy: func(err error) bool {
-				opts = append(opts, post.AllowRepeats())
-				return bytes.Contains([]byte(err.Error()), []byte("AllowRepeats"))
-			},
-		}
+		return r.destination(t, gate)
 	},
+}
+
+// destination serves the receiver.
+func (r *receiver) destination(t *testing.T, gate *Gate, opts ...post.PostOption) *Destination {
+	w := r.words
+	to := post.Endpoint{URL: gate.Serve(t, r)}
+	for word, option := range map[string]post.PostOption{
+		"AtOnce": post.AtOnce(), "Batch": post.Batch(w.Int("Batch")), "Concurrency": post.Concurrency(1),
+		"Header": post.Header("X-Run", "drawn"), "RefuseOn": post.RefuseOn(http.StatusConflict),
+		"OnRefused": dataflow.OnRefused(dataflow.Drop), "AcceptOn": post.AcceptOn(http.StatusConflict),
+	} {
+		if w.Has(word) {
+			opts = append(opts, option)
+		}
+	}
+	return &Destination{
+		Write: func(s events, name string) {
+			post.PostJSON(s, name, to, func(e Event) string { return string(rune('a' + e.Key)) }, opts...)
+		},
+		Read: r.read, AtLeastOnce: w.Has("AtOnce"),
+		clone: func() *Destination {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			other := &receiver{words: w, seen: maps.Clone(r.seen), events: slices.Clone(r.events)}
+			return other.destination(t, new(Gate), post.AllowRepeats())
+		},
+		Remedy: func(err error) bool {
+			opts = append(opts, post.AllowRepeats())
+			return bytes.Contains([]byte(err.Error()), []byte("AllowRepeats"))
+		},
+	}
 }
 
 // A receiver takes requests, and knows repeated ones by their idempotency keys.

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,6 +71,7 @@ type judge struct {
 	flags   []string
 	stop    context.CancelFunc
 	sending sync.WaitGroup
+	isAway  atomic.Bool
 
 	mu                 sync.Mutex
 	accepted, received [senders]int
@@ -113,7 +115,11 @@ func (j *judge) send(ctx context.Context, address string, sender int) {
 	}
 }
 
-func (j *judge) ServeHTTP(_ nethttp.ResponseWriter, q *nethttp.Request) {
+func (j *judge) ServeHTTP(w nethttp.ResponseWriter, q *nethttp.Request) {
+	if j.isAway.Load() {
+		w.WriteHeader(nethttp.StatusInternalServerError)
+		return
+	}
 	var e event
 	if json.NewDecoder(q.Body).Decode(&e) != nil {
 		panic(nethttp.ErrAbortHandler)
@@ -178,6 +184,34 @@ func TestKills(t *testing.T) {
 			j.finish(p)
 			kill(t, p)
 			return
+		}
+		<-time.After(time.Duration(random.IntN(30_000)) * time.Microsecond)
+		kill(t, p)
+	}
+}
+
+// TestKillsWithBacklog gives each process a new directory. Webhooks are accepted also while the receiver fails.
+func TestKillsWithBacklog(t *testing.T) {
+	j, bucket, random := newJudge(t), "file://"+t.TempDir(), rand.New(rand.NewPCG(*seed, 0))
+	accepted := func() int {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return j.accepted[0]
+	}
+	for i := 0; ; i++ {
+		j.isAway.Store(true)
+		p := process.Start(t, append([]string{"-state", t.TempDir(), "-copies-url", bucket}, j.flags...), timeout)
+		before := accepted()
+		p.Await(t, "accepted webhooks", func() bool { return accepted() > before+12 })
+		if i == *kills {
+			j.isAway.Store(false)
+			j.finish(p)
+			kill(t, p)
+			return
+		}
+		if i%2 == 1 {
+			j.isAway.Store(false)
+			j.awaitMore(p)
 		}
 		<-time.After(time.Duration(random.IntN(30_000)) * time.Microsecond)
 		kill(t, p)
