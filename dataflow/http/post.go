@@ -180,6 +180,7 @@ func newPoster(
 			others = append(others, o.Adjust)
 		}
 	}
+	p.encodedLayout = p.layout.encode()
 	if err := errors.Join(to.check(), to.checkOAuth(), p.mistake, p.checkOptions()); err != nil {
 		g.Fail(name, err)
 	}

@@ -21,6 +21,7 @@ import (
 type poster struct {
 	options
 	layout        layout
+	encodedLayout []byte
 	route         any // of [Route]
 	isAtOnce      bool
 	allowsRepeats bool
@@ -93,7 +94,7 @@ var _ interface {
 	outbox.Headed
 } = committed{}
 
-func (p committed) Header() []byte { return p.layout.encode() }
+func (p committed) Header() []byte { return p.encodedLayout }
 
 func (p committed) Claim(context.Context, operator.Recovery) error { return p.claim(p.client.site) }
 

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"time"
@@ -49,7 +50,10 @@ func (p committed) Split(header []byte, records outbox.Records) (messages []outb
 }
 
 func (p committed) Deliver(ctx context.Context, m outbox.Message, turn outbox.Turn) error {
-	l, ok := parseLayout(m.Header)
+	l, ok := p.layout, true
+	if !bytes.Equal(m.Header, p.encodedLayout) {
+		l, ok = parseLayout(m.Header)
+	}
 	if !ok {
 		return errOtherSink()
 	}

@@ -86,6 +86,9 @@ func (q *queue) update(f func()) {
 
 // await waits until a condition holds, ctx ends or the sender does. The caller holds the lock.
 func (q *queue) await(ctx context.Context, holds func() bool) error {
+	if holds() {
+		return nil
+	}
 	defer context.AfterFunc(ctx, func() { q.update(func() {}) })()
 	for !holds() {
 		if err := cmp.Or(ctx.Err(), context.Cause(q.sending)); err != nil {

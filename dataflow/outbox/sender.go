@@ -101,6 +101,8 @@ func (q *queue) openLanes() {
 	var lanes sync.WaitGroup
 	defer close(q.lanesEnded)
 	defer lanes.Wait()
+	idle := make(chan *turn) // goroutines are reused, because a new one must grow its stack
+	defer close(idle)
 	for {
 		t := &turn{queue: q}
 		q.mu.Lock()
@@ -112,7 +114,16 @@ func (q *queue) openLanes() {
 		if err != nil || t.takeSlot() != nil {
 			return
 		}
-		lanes.Go(t.run)
+		select {
+		case idle <- t:
+		default:
+			lanes.Go(func() {
+				t.run()
+				for t := range idle {
+					t.run()
+				}
+			})
+		}
 	}
 }
 
