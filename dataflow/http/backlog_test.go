@@ -444,13 +444,14 @@ func TestBacklogGoesBack(t *testing.T) {
 // A sleeper is the bucket and the network of a process that is paused at one of its requests to the bucket.
 type sleeper struct {
 	blob.Store
-	receiver *receiver
-	left     atomic.Int64 // requests until the pause
-	awake    chan struct{}
+	receiver   *receiver
+	left       atomic.Int64 // requests until the pause
+	isCounting atomic.Bool  // from the recovery of the sink on
+	awake      chan struct{}
 }
 
 func (s *sleeper) pass(n int64) {
-	if s.left.Add(-n) < 0 {
+	if s.isCounting.Load() && s.left.Add(-n) < 0 {
 		<-s.awake
 	}
 }
@@ -466,6 +467,9 @@ func (s *sleeper) Delete(ctx context.Context, names []string) error {
 }
 
 func (s *sleeper) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, error] {
+	if strings.HasPrefix(prefix, "spill/") {
+		s.isCounting.Store(true)
+	}
 	s.pass(1)
 	return s.Store.List(ctx, prefix)
 }
@@ -477,7 +481,7 @@ func (s *sleeper) RoundTrip(q *nethttp.Request) (*nethttp.Response, error) {
 
 // TestPausedLeader wakes a process while its successor has a backlog, which a third one must then send.
 func TestPausedLeader(t *testing.T) {
-	for request := 12; request < 72; request += long.Cases(20, 7, 1) {
+	for request := 0; request < 60; request += long.Cases(21, 11, 1) {
 		t.Run(fmt.Sprint(request), func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				r, cfg, f := &receiver{takes: 800 * time.Millisecond}, single(t), small
