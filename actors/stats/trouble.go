@@ -31,15 +31,18 @@ func (j *judge) findTroubles() {
 	}
 }
 
-func troubleTitle(v view) string {
+// subject names the step of a finding with its role.
+func (v view) subject() string {
 	role := "step"
 	if v.IsSource {
 		role = "source"
 	} else if v.IsSink {
 		role = "sink"
 	}
-	return fmt.Sprintf("the %s %q needs attention", role, v.Step)
+	return fmt.Sprintf("the %s %q", role, v.Step)
 }
+
+func troubleTitle(v view) string { return v.subject() + " needs attention" }
 
 func troubleText(v view) (evidence, remedy string) {
 	t := v.Troubles[v.Other]

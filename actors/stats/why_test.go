@@ -175,7 +175,7 @@ var whyTests = []whyTest{
 		s.Tasks[1].Lately.Working, s.Tasks[2].Lately.Working = 0.5, 0.5
 	}, "in work", CauseWindow, "score", "Yet its senders wait for credit", "-credits"},
 	{"a slow source", func(s *Job) { readOnly(s, 0.02) }, "in", CauseInput, "in",
-		"waits for its readers 90% of the time, which use 0.02 CPUs: all is well", ""},
+		"is idle 90% of the time: all is well", ""},
 	{"a slow source on a machine that others keep busy", func(s *Job) {
 		readOnly(s, 0.02)
 		s.Process.Machine = 1
@@ -239,7 +239,7 @@ var whyTests = []whyTest{
 		s.Process.Collector = 0.5
 	}, "in", CauseCollector, "in", "Garbage collection takes 50%", "more memory"},
 	{"readers that cannot be measured", func(s *Job) { readOnly(s, -1) }, "in", CauseInput, "in",
-		"waits for its readers 90% of the time", "if its input brings no more"},
+		"is idle 90% of the time", "if its input brings no more"},
 	{"far ahead of other sources", func(s *Job) {
 		readOnly(s, 0)
 		s.Tasks[0].Lately.PausedByDrift = 0.8

@@ -3,6 +3,7 @@ package stats
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -217,13 +218,13 @@ var wordings = [endOfKinds]wording{
 				v.moreSubtasks()
 	}},
 	UnknownReaders: {CauseInput, noTitle, func(v view) (string, string) {
-		return v.reading(), "nothing if its input brings no more; otherwise a cheaper parse, or more splits"
+		return v.idling(), "nothing if its input brings no more; otherwise a cheaper parse, or more splits"
 	}},
 	NoInput: {CauseInput, noTitle, func(v view) (string, string) {
-		return v.reading() + ": the source brings no more", ""
+		return v.idling() + ": the source brings no more", ""
 	}},
 	AllWell: {CauseInput, noTitle, func(v view) (string, string) {
-		return v.reading() + ": all is well, the source brings no more", ""
+		return v.idling() + ": all is well, the source brings no more", ""
 	}},
 	BurstyInput: {CauseWindow, creditTitle, func(v view) (string, string) {
 		return v.describeSteps() + " Yet its senders wait for credit: its records come in bursts.",
@@ -353,6 +354,8 @@ var wordings = [endOfKinds]wording{
 
 func waitTitle(v view) string {
 	switch {
+	case v.Wait.Remedy != "": // its service is not just down
+		return v.subject() + " is blocked"
 	case v.IsSink:
 		return fmt.Sprintf("the destination of %q is unavailable", v.Step)
 	case v.IsSource:
@@ -437,6 +440,15 @@ func (v view) reading() string {
 		text += fmt.Sprintf(", which use %.2f CPUs", cpus)
 	}
 	return text
+}
+
+// idling describes a source whose readers have nothing to do.
+func (v view) idling() string {
+	if v.Rate == 0 {
+		return "is idle"
+	}
+	return fmt.Sprintf("reads %s records a second and is idle %s of the time", Number(math.Round(10*v.Rate)/10),
+		Percent(v.Share))
 }
 
 // describeReaders describes the work of readers while their source waits for them.

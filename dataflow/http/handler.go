@@ -82,15 +82,21 @@ func (r *reader) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	if a := taken.answer; a.Status >= http.StatusBadRequest {
 		r.report(reject(a.Status, string(a.Body)))
+	} else if q.Method == http.MethodPost { // the probes of a load balancer say nothing about senders
+		r.noteAccepted()
 	}
 	taken.answer.write(w)
 	_ = control.Flush()
 }
 
-// report counts a rejection, and logs one of each status in a minute. Few senders show the answer to anyone.
+// report counts a rejection, and logs one of each status in a minute.
 func (r *reader) report(e *rejection) {
 	r.source.site.Count("answered_"+strconv.Itoa(e.status), 1)
-	if e != errAbsent && r.mayLog(e.status) {
+	if e == errAbsent {
+		return
+	}
+	r.noteRefused(e)
+	if r.mayLog(e.status) {
 		r.source.site.Log.Warn("a webhook is turned away", "status", e.status, "why", fmt.Sprintf("%.200s", e.reason))
 	}
 }
@@ -128,9 +134,10 @@ func (r *reader) receive(w http.ResponseWriter, raw *http.Request, into *request
 	}
 	c, err := s.readCredentials(&s.sender)
 	if err != nil {
-		r.unusable.Do(func() { s.site.Log.Warn("webhooks are turned away", "err", err) })
+		r.troubles.Renew(s.site, "secret", "webhooks are turned away: "+err.Error(), "restore the secret")
 		return reject(http.StatusServiceUnavailable, "the flow cannot read its secret")
 	}
+	r.troubles.End("secret")
 	e := s.checkHeaders(raw, c)
 	if e == nil {
 		q.Body, e = r.readBody(http.MaxBytesReader(w, raw.Body, s.MaxBody), into, "the body is incomplete")
@@ -240,7 +247,8 @@ func (r *reader) checkID(id string, h http.Header, body []byte) *rejection {
 	}
 	if id == "" {
 		if s.IDHeader == "" && h.Get(shopifyID) != "" && r.mayLog(shopifyID) {
-			s.site.Log.Warn("repeated webhooks of Shopify are not dropped; set IDHeader to " + shopifyID)
+			r.troubles.Renew(s.site, shopifyID, "repeated webhooks of Shopify are not dropped",
+				"set IDHeader to "+shopifyID)
 		}
 		return nil
 	}
@@ -256,8 +264,9 @@ func (r *reader) checkID(id string, h http.Header, body []byte) *rejection {
 		return reject(http.StatusUnprocessableEntity, fmt.Sprintf("the ID %q has come with another body", id))
 	}
 	if r.mayLog("reused") {
-		s.site.Log.Warn("a webhook has a known ID and another body, and is dropped; to tell its sender, set "+
-			"RefuseReusedIDs", "id", id)
+		what := fmt.Sprintf("a webhook has the known ID %q and another body, and is dropped", id)
+		r.troubles.Renew(s.site, "reused", what, "have its sender give each event its own ID; to tell it, set "+
+			"RefuseReusedIDs")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -48,8 +49,9 @@ type reader struct {
 	arrived  chan struct{}
 	decoding chan struct{} // has an element for each body that is being decompressed or decoded
 	pending  atomic.Int64  // bytes of the requests that are being received, queued or taken
-	unusable sync.Once     // logs a secret that cannot be read
-	logged   sync.Map      // for each topic, such as a status, the minute of its last line in the log
+	troubles trouble.Set
+	refusals refusals
+	logged   sync.Map // for each topic, such as a status, the minute of its last line in the log
 
 	// Only the goroutine of Read uses these.
 	notBefore time.Time // of the next batch
@@ -223,6 +225,7 @@ func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
 
 // Close turns the other requests away. The address stays open for the next attempt, unless the split has left.
 func (r *reader) Close() error {
+	defer r.troubles.EndAll()
 	r.route.detach(r)
 	r.mu.Lock()
 	defer r.mu.Unlock()

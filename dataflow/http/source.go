@@ -126,14 +126,17 @@ func (s *source) Check(ctx context.Context, t operator.Trial) error {
 // open waits for an address that is in use, because another node on this machine may have had the split.
 func (s *source) open(ctx context.Context, offset []byte) (*reader, error) {
 	var to *route
-	err := remote.NewOutage(s.site.Wait).Retry(ctx, func() (err error) {
+	err := remote.NewOutageFor(s.site.WaitFor).RetryFor(ctx, func() (err error) {
 		to, err = holdRoute(&s.Listener)
 		return err
-	}, func(err error) string {
+	}, func(err error) remote.Cause {
 		if errors.Is(err, syscall.EADDRINUSE) {
-			return "the address " + s.Address + ", which is in use"
+			return remote.Cause{
+				What:   "the address " + s.Address + ", which is in use",
+				Remedy: "stop the program that listens there, or give the source another address",
+			}
 		}
-		return ""
+		return remote.Cause{}
 	})
 	if err != nil {
 		return nil, err

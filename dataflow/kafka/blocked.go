@@ -41,7 +41,7 @@ func (c *consumer) watch() {
 	c.site.gauge("lag", c.lag)
 	w := watcher{
 		consumer: c, misses: map[string]int{}, blockers: waitSet{begin: c.site.idle},
-		leaders:  waitSet{begin: c.site.wait},
+		leaders:  waitSet{begin: c.site.awaitReplicas},
 		blockade: blockade{after: c.stuckAfter, stuck: map[topicPartition]stuckEnd{}},
 	}
 	defer w.blockers.report(nil)

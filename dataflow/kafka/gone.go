@@ -90,8 +90,14 @@ func (c *consumer) countDeleted(f *feed) {
 	c.mu.Lock()
 	unread := max(0, c.ends[f.partition.key()]-f.reached())
 	c.mu.Unlock()
-	c.site.count("deleted_partitions", 1)
-	c.site.count("expired", unread)
+	c.site.LeaveOut("deleted_partitions", 1, deletedRemedy)
+	c.site.LeaveOut("expired", unread, expiredRemedy)
 	c.site.log().Warn("continues without a partition whose topic was deleted",
 		"partition", f.partition.String(), "at", f.position())
 }
+
+// Remedies for records that are gone before they are read.
+const (
+	deletedRemedy = "delete topics only when they have been read; the log names the partitions"
+	expiredRemedy = "keep records for longer (retention.ms, retention.bytes); the log names the lost offsets"
+)

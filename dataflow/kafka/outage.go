@@ -132,19 +132,21 @@ func (o *outage) markUnreachable(address string, seed bool, took time.Duration, 
 
 	a.expiry.Reset(forgetAfter)
 	if a.done == nil && time.Since(a.since) >= reportAfter {
-		a.done = o.site.wait(describeAbsence(address, err))
+		a.done = o.site.WaitFor(describeAbsence(address, err))
 	}
 }
 
-// describeAbsence describes a broker that a client cannot use.
-func describeAbsence(address string, err error) string {
+// describeAbsence describes a broker that a client cannot use. One that is down needs no remedy of its own.
+func describeAbsence(address string, err error) (what, remedy string) {
 	if token, ok := errors.AsType[*tokenError](err); ok {
-		return fmt.Sprintf("a token for broker %s: %v", address, token)
+		return fmt.Sprintf("a token for broker %s: %v", address, token),
+			"check the issuer of tokens, and the client's credentials there"
 	}
 	if isUnreachable(err) {
-		return fmt.Sprintf("broker %s, which does not answer", address)
+		return fmt.Sprintf("broker %s, which does not answer", address), ""
 	}
-	return fmt.Sprintf("broker %s, which accepts no connection: %v", address, err)
+	return fmt.Sprintf("broker %s, which accepts no connection: %v", address, err),
+		"check the credentials and the TLS settings of the flow against those of the broker"
 }
 
 // expire ends an absence that no client has confirmed for forgetAfter.

@@ -135,7 +135,7 @@ func (r *reader[T]) skipExpired(e *expiredError) error {
 	c.remove(r.feed)
 	r.at = position{to, -1}
 	r.feed = c.open(r.partition, r.at)
-	c.site.count("expired", to-e.at)
+	c.site.LeaveOut("expired", to-e.at, expiredRemedy)
 	c.site.log().Warn("skipped records that have expired", "partition", e.partition.String(), "from", e.at, "to", to)
 	return nil
 }

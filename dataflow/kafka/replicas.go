@@ -70,7 +70,7 @@ func (w *replicaWatch) waitingTopics() []string {
 func (w *replicaWatch) start(ctx context.Context, admin *kadm.Client) {
 	go func() {
 		defer admin.Close()
-		shown := waitSet{begin: w.outage.site.wait}
+		shown := waitSet{begin: w.outage.site.awaitReplicas}
 		defer shown.report(nil)
 		next := time.NewTicker(watchInterval)
 		defer next.Stop()
@@ -134,11 +134,10 @@ func describeShortage(t kadm.TopicDetail, required int, isStalled bool) string {
 	for _, p := range t.Partitions.Sorted() {
 		switch {
 		case p.Leader < 0:
-			return fmt.Sprintf("partition %s/%d, which has no leader; start a broker that has a replica of it",
-				t.Topic, p.Partition)
+			return fmt.Sprintf("partition %s/%d, which has no leader", t.Topic, p.Partition)
 		case len(p.ISR) < required && (isStalled || len(p.ISR) < len(p.Replicas)):
-			return fmt.Sprintf("partition %s/%d, which has %d of %d required replicas in sync (NOT_ENOUGH_REPLICAS); "+
-				"start the missing brokers, or lower min.insync.replicas", t.Topic, p.Partition, len(p.ISR), required)
+			return fmt.Sprintf("partition %s/%d, which has %d of %d required replicas in sync (NOT_ENOUGH_REPLICAS)",
+				t.Topic, p.Partition, len(p.ISR), required)
 		}
 	}
 	return ""

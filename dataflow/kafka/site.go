@@ -10,15 +10,13 @@ import (
 // A site is an operator.Site whose functions may be missing, as in tests without an engine.
 type site struct{ operator.Site }
 
-// wait shows that the step waits for something until done is called.
-func (s site) wait(what string) (done func()) {
-	if s.Wait == nil {
-		return func() {}
-	}
-	return s.Wait(what)
+// awaitReplicas shows that the step waits for the replicas of a partition until done is called.
+func (s site) awaitReplicas(what string) (done func()) {
+	return s.WaitFor(what, "start the brokers that have its replicas; if it has a leader, a lower "+
+		"min.insync.replicas helps, too")
 }
 
-// idle is wait for a reason that is not a problem.
+// idle shows a wait that is not a problem.
 func (s site) idle(what string) (done func()) {
 	if s.Idle == nil {
 		return func() {}

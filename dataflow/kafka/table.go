@@ -104,11 +104,11 @@ func ReadTableFunc[K comparable, V any](
 			}
 			return &c.Row, len(c.Unchanged) > 0
 		},
-		Complete: func(c *Change[K, V], stored *V, count func(string, int)) error {
+		Complete: func(c *Change[K, V], stored *V, leaveOut func(string, int, string)) error {
 			kept, err := copyColumns(cmp.Or(stored, new(V)), &c.Row, c.Unchanged)
 			if err == nil && stored == nil && len(kept) > 0 {
 				if zeroUnavailable {
-					count("unavailable", 1)
+					leaveOut("unavailable", 1, "REPLICA IDENTITY FULL for the table, and a new snapshot of it")
 				} else {
 					err = unavailableError(kept)
 				}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -26,9 +27,10 @@ type writer[T any] struct {
 	previous  *transaction // the latest prepared transaction
 	record    Record       // the record that is being encoded
 	allocator recordAllocator
-	limits    limits // of topic
-	topic     string // of the latest record
-	warned    bool   // a warning about expired records was logged
+	limits    limits    // of topic
+	topic     string    // of the latest record
+	warned    time.Time // of the latest report of expired records
+	troubles  trouble.Set
 
 	// The sink's lock protects these fields.
 	idle       []*transaction // their producers may begin another transaction
@@ -210,15 +212,15 @@ func (w *writer[T]) checkLimits(ctx context.Context, r *kgo.Record, now time.Tim
 	return w.limits.check(r, now)
 }
 
-// warnExpired logs the first record that the topic will not keep.
+// warnExpired reports records that the topic will not keep.
 func (w *writer[T]) warnExpired(r *kgo.Record, now time.Time) {
-	if w.warned || !w.limits.isExpired(r, now) {
+	if !w.limits.isExpired(r, now) || now.Sub(w.warned) < time.Minute {
 		return
 	}
-	w.warned = true
-	w.site.log().Warn("the broker will soon delete records, because their times are older than the topic keeps them; "+
-		"raise its retention.ms, or set its message.timestamp.type to LogAppendTime",
-		"topic", r.Topic, "time", r.Timestamp, "kept", millis(w.limits.retention))
+	w.warned = now
+	what := fmt.Sprintf("the broker will soon delete records, because their times are older than the %v for which "+
+		"topic %s keeps them", millis(w.limits.retention), r.Topic)
+	w.troubles.Renew(w.site, r.Topic, what, "raise its retention.ms, or set its message.timestamp.type to LogAppendTime")
 }
 
 // Prepare is PrepareAt for a checkpoint.

@@ -38,7 +38,7 @@ func (l *listing) audit(ctx context.Context, p *progress, now time.Time) error {
 		return operator.Permanent(fmt.Errorf("list %v: %w", l, errUnordered))
 	}
 
-	s.site.Count("overdue", int64(len(overdue)))
+	s.site.LeaveOut("overdue", int64(len(overdue)), "copy the objects that the log names to keys with the present date")
 	for _, key := range overdue[:min(len(overdue), maxOverdue)] {
 		s.site.Log.Warn("an object is not read, because it was written after its period was closed; copy it to a key "+
 			"with the present date, and raise the lateness of objects.ByDate", "key", key, "found", len(overdue))
@@ -47,8 +47,11 @@ func (l *listing) audit(ctx context.Context, p *progress, now time.Time) error {
 		return nil
 	}
 	if a.Undated > 0 {
-		s.site.Log.Warn("objects are not read, because their keys do not have the layout of objects.ByDate; correct "+
-			"it, or leave them out with objects.Match", "objects", a.Undated, "first", a.Example, "layout", l.Subject())
+		what := fmt.Sprintf("%d objects, such as %s, are not read, because their keys do not have the layout %s",
+			a.Undated, a.Example, l.Subject())
+		s.troubles.Begin(s.site, "undated", what, "correct objects.ByDate, or leave them out with objects.Match")
+	} else {
+		s.troubles.End("undated")
 	}
 	p.endAudit()
 	p.audited = now

@@ -49,7 +49,7 @@ func (s *sink) Commit(ctx context.Context, b []byte) error {
 		return c.lostError(missing)
 	}
 	for _, f := range missing {
-		c.site.Count("lost", 1)
+		c.site.LeaveOut("lost", 1, expiredRemedy)
 		c.site.Log.Warn("left out a file whose upload has expired", "file", f.Path, "version", f.Version)
 	}
 	return session.ledger.add(k)
@@ -195,3 +195,6 @@ func (c *commit) lostError(files []transfer.File) error {
 		len(files), len(c.token.Objects), c.token.Checkpoint, c.bucket, strings.Join(paths, ", "),
 		remedy.Say(remedy.SkipLost)))
 }
+
+// expiredRemedy is the remedy for output that the store has removed before its commit.
+const expiredRemedy = "a lifecycle rule that keeps incomplete uploads for longer; the log names the lost objects"

@@ -89,7 +89,7 @@ func (s *recordSink) Start(ctx context.Context, site operator.Site) error {
 				"on without its records, "+remedy.Say("use the option objects.SkipLost"),
 				s.files.bucket, key, answer))
 		}
-		site.Count("lost", 1)
+		site.LeaveOut("lost", 1, "a look at the log, which has the objects and the answers of the store")
 		site.Log.Warn("left out an object that the store refuses", "key", key, "err", answer)
 		return nil
 	}
@@ -302,7 +302,7 @@ func (s *recordSink) finishOpen(ctx context.Context, session *session, k *record
 		}
 		err := s.finishObject(ctx, session, k, o)
 		if errors.Is(err, errLost) && s.files.skipsLost {
-			session.site.Count("lost", 1)
+			session.site.LeaveOut("lost", 1, expiredRemedy)
 			session.site.Log.Warn("left out an object whose pieces are gone", "key", o.Key)
 		} else if errors.Is(err, errLost) {
 			return operator.Permanent(lostPiecesError(o, session.bucket))

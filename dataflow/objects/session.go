@@ -18,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -29,6 +30,7 @@ type session struct {
 	bucket          Bucket
 	client          *client
 	outage          *remote.Outage
+	troubles        trouble.Set
 	smallLimit      int64 // of smallBytes
 	ledger          *ledger
 	abortOldUploads func() // aborts the uploads of earlier attempts; only its first call has an effect
@@ -57,8 +59,9 @@ func startSession(ctx context.Context, site operator.Site, o options) (*session,
 	}
 	context.AfterFunc(ctx, client.http.CloseIdleConnections)
 	s := &session{
-		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutage(site.Wait), smallLimit: maxSmall,
-		fileSlots: make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
+		ctx: ctx, site: site, bucket: b, client: client, outage: remote.NewOutageFor(site.WaitFor),
+		smallLimit: maxSmall,
+		fileSlots:  make(chan struct{}, maxRequests), partSlots: make(chan struct{}, maxRequests), refuse: site.Refuse,
 	}
 	if site.Buffers > 0 {
 		s.smallLimit = (site.Buffers - requestBytes) / smallCopies
@@ -98,30 +101,39 @@ const maxFaults = 30
 // reached, the status of the step says that it waits.
 func (s *session) do(ctx context.Context, request func() error) error {
 	faults := 0
-	return s.outage.Retry(ctx, request, func(err error) string {
+	return s.outage.RetryFor(ctx, request, func(err error) remote.Cause {
+		const renew = "check what provides or renews these keys; the job goes on by itself"
+		keys := s.client.keys
 		if operator.IsUnavailable(err) { // only the source of keys returns such errors
-			return fmt.Sprintf("the keys of %s, which are unavailable", s.client.keys.origin)
+			return remote.Cause{What: fmt.Sprintf("the keys of %s, which are unavailable", keys.origin), Remedy: renew}
 		}
-		if keys := s.client.keys; codeOf(err) == "ExpiredToken" && keys.changes {
-			return fmt.Sprintf("the next keys of %s, because the store says that they have expired", keys.origin)
+		if codeOf(err) == "ExpiredToken" && keys.changes {
+			what := fmt.Sprintf("the next keys of %s, because the store says that they have expired", keys.origin)
+			return remote.Cause{What: what, Remedy: renew}
 		}
 		if !isUnavailable(err) {
 			faults++
 			if faults > maxFaults || !isFault(err) {
-				return ""
+				return remote.Cause{}
 			}
 		}
-		switch endpoint := s.bucket.Store.Endpoint; {
-		case codeOf(err) != "":
-			return fmt.Sprintf("the store %s, which answers: %s", endpoint, codeOf(err))
-		case err == errOtherVersion:
-			return fmt.Sprintf("the store %s, which lists another version of an object than it sends", endpoint)
-		case statusOf(err) != 0:
-			return fmt.Sprintf("the store %s, in whose place something else answers: %d", endpoint, statusOf(err))
-		default:
-			return fmt.Sprintf("the store %s, which does not answer", endpoint)
-		}
+		state, advice := describeFault(err)
+		return remote.Cause{What: fmt.Sprintf("the store %s, %s", s.bucket.Store.Endpoint, state), Remedy: advice}
 	})
+}
+
+// describeFault describes a store whose request has failed. One that is down needs no advice of its own.
+func describeFault(err error) (state, advice string) {
+	switch {
+	case codeOf(err) != "":
+		return "which answers: " + codeOf(err), "check the health, the space and the rate limits of the store"
+	case err == errOtherVersion:
+		return "which lists another version of an object than it sends", "check for a cache before the store"
+	case statusOf(err) != 0:
+		return fmt.Sprint("in whose place something else answers: ", statusOf(err)),
+			"check the endpoint, and any proxy before the store"
+	}
+	return "which does not answer", ""
 }
 
 // reserve reserves memory for a small file. It returns false if writers have collected too many

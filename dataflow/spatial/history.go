@@ -118,7 +118,7 @@ func (h *historian[K, V]) Process(_ int, b operator.Batch, out operator.Outbox) 
 	in.Release()
 
 	h.lates.flush(h.clock.rt, "late")
-	h.tie.flush(h.clock.rt, "tied")
+	h.tie.flushLeftOut(h.clock.rt, "tied", "another ID or event time for each record; the log names some")
 	if err := h.out.flush(out); err != nil {
 		return err
 	}

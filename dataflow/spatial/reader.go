@@ -80,9 +80,9 @@ func (r *reader) Process(_ int, b operator.Batch, out operator.Outbox) error {
 	}
 	b.Release()
 
-	r.outside.flush(r.rt, "outside")
+	r.outside.flushLeftOut(r.rt, "outside", "a space that covers these points, or a look at the order of coordinates")
 	r.guessed.flush(r.rt, "ambiguous")
-	r.refused.flush(r.rt, "invalid")
+	r.refused.flushLeftOut(r.rt, "invalid", "a look at the stream of spatial.Invalid, which has these records")
 	return r.ports.flush(out)
 }
 

@@ -125,6 +125,14 @@ func (c *counter) flush(rt *operator.Runtime, name string) {
 	*c = 0
 }
 
+// flushLeftOut is flush for records that need the user's attention.
+func (c *counter) flushLeftOut(rt *operator.Runtime, name, remedy string) {
+	if *c > 0 {
+		rt.LeaveOut(name, int(*c), remedy)
+	}
+	*c = 0
+}
+
 // A clock is the event time of an operator. After a restore, some key groups may be ahead of the others.
 type clock struct {
 	rt        *operator.Runtime

@@ -94,7 +94,6 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	if found && (id.Version < complete.Version || id == complete) {
 		c.Count("chunks repeated", 1)
 		if id != complete && k.Index == k.Count-1 {
-			c.Count("versions outdated", 1)
 			c.Emit(piece{Chunk: Chunk{Path: k.Path, Version: k.Version}, IsLate: true})
 		}
 		return nil

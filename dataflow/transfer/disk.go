@@ -9,16 +9,17 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // waitForSpace calls write, and calls it again while the volume is full. Meanwhile the status of the
 // step names the file at path.
 func (s *store) waitForSpace(ctx context.Context, path string, write func() error) error {
-	return s.outage.Retry(ctx, write, func(err error) string {
+	return s.outage.RetryFor(ctx, write, func(err error) remote.Cause {
 		if !isFull(err) {
-			return ""
+			return remote.Cause{}
 		}
-		return "space for " + path + " in " + s.dir
+		return remote.Cause{What: "space for " + path + " in " + s.dir, Remedy: "make room on that volume"}
 	})
 }
 

@@ -304,11 +304,11 @@ func (s *sender) finish() {
 func (s *sender) giveUp(in *operator.Intake[Chunk], err error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		s.site.Count("vanished", 1)
+		s.site.LeaveOut("vanished", 1, "keep files until they have been sent, or exclude temporary ones")
 	case errors.Is(err, errChanged), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		s.site.Count("changed", 1)
 	default:
-		s.site.Count("unreadable", 1)
+		s.site.LeaveOut("unreadable", 1, "make the files that the log names readable; they are tried again")
 		s.site.Log.Warn("a file cannot be read; it is tried again", "err", err)
 		s.scanner.Fail(s.entry.Path, err)
 	}

@@ -44,7 +44,7 @@ var _ interface {
 
 // Start is called on each host of the flow.
 func (s *store) Start(_ context.Context, site operator.Site) error {
-	s.site, s.outage = site, remote.NewOutage(site.Wait)
+	s.site, s.outage = site, remote.NewOutageFor(site.WaitFor)
 	s.hidden = filepath.Join(s.dir, hiddenDir, site.State+"-"+nameOf(site.Step))
 	own, err := site.Dir()
 	if err != nil {

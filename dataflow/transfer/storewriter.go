@@ -126,6 +126,7 @@ func (w *storeWriter) finish(name string, p *piece, reason error) (file File, is
 const maxLogged = 10
 
 func (w *storeWriter) logLate(p *piece) {
+	w.store.site.LeaveOut("versions outdated", 1, "nothing after a restart of a sender; otherwise check its clock")
 	w.logged++
 	if w.logged <= maxLogged {
 		w.store.site.Log.Warn("left out a version of a file, because a later one has been stored. Either its sender "+

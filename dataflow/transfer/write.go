@@ -46,7 +46,7 @@ func WhenStored(f func(context.Context, []File) error) WriteOption {
 // version. While the volume is full, the step waits. If .flyball has vanished, the flow takes dir for
 // a mount point without its volume, and stores nothing until it is back.
 //
-// The step name/chunks counts "versions outdated": those that come after a later version of their file.
+// The step counts "versions outdated": those that come after a later version of their file.
 //
 // The result has a record for each file that appears, with its path in Location. A sink that writes
 // these receipts shows them with the same checkpoint as the file. The stream need not be used.

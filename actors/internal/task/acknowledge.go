@@ -18,9 +18,10 @@ const acknowledgeTimeout = 10 * time.Second
 // batch that the task has emitted. So it may outlive its split by one checkpoint.
 type acknowledger struct {
 	// turn holds the reader between calls. Acknowledge and Close take it out, so they do not overlap.
-	turn      chan operator.Acknowledger
-	release   context.CancelFunc // lets the reader close once it has stopped reading
-	hasFailed atomic.Bool        // the latest call of Acknowledge
+	turn       chan operator.Acknowledger
+	release    context.CancelFunc     // lets the reader close once it has stopped reading
+	hasFailed  atomic.Bool            // the latest call of Acknowledge
+	endTrouble atomic.Pointer[func()] // nil unless calls keep failing
 
 	// Only the task uses these.
 	offset   []byte // behind the latest emitted batch
@@ -139,7 +140,8 @@ func (s *source) acknowledge(all []acknowledgement) func() {
 		defer cancel()
 		for _, x := range all {
 			err := x.send(ctx)
-			x.to.hasFailed.Store(err != nil)
+			isRepeated := x.to.hasFailed.Swap(err != nil) && err != nil
+			s.showFailures(x.to, isRepeated && !last[x.to] && s.lifetime.Err() == nil)
 			if err != nil && s.lifetime.Err() == nil {
 				s.env.Log.Warn("reader could not acknowledge a durable checkpoint", "step", s.step.Name, "err", err)
 			}
@@ -157,4 +159,16 @@ func (x acknowledgement) send(ctx context.Context) error {
 	}
 	defer func() { x.to.turn <- reader }()
 	return operator.Call(func() error { return reader.Acknowledge(ctx, slices.Clone(x.offset)) })
+}
+
+// showFailures begins or ends the trouble of a reader whose acknowledgements keep failing.
+func (s *source) showFailures(a *acknowledger, areFailing bool) {
+	var next *func()
+	if areFailing {
+		next = new(s.env.siteOf(s.step.Name).Trouble("acknowledgements to the source's service keep failing",
+			"remove the cause of the error in the log; until then the service keeps the input, and may repeat it"))
+	}
+	if end := a.endTrouble.Swap(next); end != nil {
+		(*end)()
+	}
 }

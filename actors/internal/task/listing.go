@@ -164,7 +164,7 @@ func (l *lister) warn(unlisted operator.Unlisted) {
 		if text := err.Error(); !l.logged[text] {
 			l.logged[text] = true
 			l.env.Log.Warn("input needs attention", "step", l.step.Name, "err", err)
-			l.env.Counters.Add(l.step.Name, "unlisted", 1)
+			l.env.siteOf(l.step.Name).LeaveOut("unlisted", 1, "a look at the log, which names this input and its error")
 		}
 	}
 }

@@ -75,7 +75,9 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"the option dataflow.SplitHotKeys for step %q", "a finer key for step %q, with a second GROUP BY behind it"},
 	{"a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: %s)",
 		"a finer key, or a GROUP BY before it%.0s"},
-	{"the step's verb or connector", "the function or connector"},
+	{"give the table the option postgres.Reread with a new label, which acts once and may stay, or ", ""},
+	{"the option postgres.CommitTime for the feed, which follows the server's clock, with a disorder in Retime that " +
+		"covers the time until a row is committed; or ", ""},
 	{"an OnTimer that sets no timer which is due already, or fewer timers at a time", "fewer windows for each row"},
 	{"an end to the loop in this code, which may be a timer that sets itself again",
 		"a join or a function that makes fewer rows of each row"},

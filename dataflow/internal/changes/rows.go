@@ -23,9 +23,9 @@ type Rules[C, V any] struct {
 	// Row returns the new row within the change, or nil if the change deletes the row. It also reports whether the new
 	// row lacks values, which have not changed.
 	Row func(change *C) (row *V, isPartial bool)
-	// Complete copies these values from the stored row, which is nil if there is none. Count adds to a counter of the
+	// Complete copies these values from the stored row, which is nil if there is none. LeaveOut is that of the
 	// step. An error other than [ErrIgnore] stops the flow for good.
-	Complete func(change *C, stored *V, count func(name string, n int)) error
+	Complete func(change *C, stored *V, leaveOut func(counter string, n int, remedy string)) error
 	// Mark returns the part that a change has in a sweep. It is nil if the source has no sweeps. Otherwise the step
 	// that gives the changes their keys needs the option [Route].
 	Mark func(change unsafe.Pointer) Mark
@@ -46,8 +46,8 @@ func Table[K comparable, C, V any](
 			row, isPartial := r.Row((*C)(change))
 			return unsafe.Pointer(row), isPartial
 		},
-		complete: func(change, stored unsafe.Pointer, count func(string, int)) error {
-			return r.Complete((*C)(change), (*V)(stored), count)
+		complete: func(change, stored unsafe.Pointer, leaveOut func(string, int, string)) error {
+			return r.Complete((*C)(change), (*V)(stored), leaveOut)
 		},
 	})
 	return dataflow.TableOf(updates)
@@ -71,7 +71,7 @@ func addRows(g *dataflow.Graph, name string, aliases []string, from, to any, mod
 type rows struct {
 	in       operator.View
 	rowOf    func(change unsafe.Pointer) (row unsafe.Pointer, isPartial bool)
-	complete func(change, stored unsafe.Pointer, count func(string, int)) error
+	complete func(change, stored unsafe.Pointer, leaveOut func(string, int, string)) error
 	mark     func(change unsafe.Pointer) Mark
 
 	row   *raw.Type
@@ -162,7 +162,7 @@ func (r *rows) apply(
 	}
 	before := r.load(key, hash)
 	if isPartial {
-		if err := r.complete(change, before, r.rt.Count); err == ErrIgnore {
+		if err := r.complete(change, before, r.rt.LeaveOut); err == ErrIgnore {
 			return nil
 		} else if err != nil {
 			v := r.in.Value.Value(change)

@@ -117,7 +117,7 @@ func (r *reader) read(ctx context.Context, in intake, slot func() unsafe.Pointer
 	case !isUnreadable(err):
 		return err
 	case r.source.SkipsUnreadable:
-		r.site.Count("unreadable", 1)
+		r.site.LeaveOut("unreadable", 1, "repair the files that the log names, and store them under new names")
 		r.site.Log.Warn("left out the rest of a file", "file", name, "err", err)
 		return io.EOF
 	default:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"maps"
 	"reflect"
 	"slices"
@@ -36,7 +35,7 @@ type Watch struct {
 
 	mu             sync.Mutex
 	root           *object // nil after the end
-	log            *slog.Logger
+	site           operator.Site
 	records, bytes int
 }
 
@@ -87,7 +86,7 @@ func (w *Watch) Start(site operator.Site) {
 	if w.root == nil || site.Log == nil || site.AtEnd == nil {
 		return
 	}
-	w.log = site.Log
+	w.site = site
 	w.isOn.Store(true)
 	site.AtEnd(func() {
 		w.mu.Lock()
@@ -163,18 +162,28 @@ func (w *Watch) report(o *object, isStrict bool) {
 			if key != "" {
 				key = fmt.Sprintf("; if the key %q is meant, give the column that name", key)
 			}
-			w.log.Warn(fmt.Sprintf("no record so far has the column %q, so it is NULL%s", f.name, key),
+			w.site.Log.Warn(fmt.Sprintf("no record so far has the column %q, so it is NULL%s", f.name, key),
 				"records", w.records)
 		} else if key != "" {
-			w.log.Warn(fmt.Sprintf("no record so far has set the field %s, but the input has the key %s; if that is "+
-				"meant, name that key in the field's json tag", f.path, key), "records", w.records)
+			w.reportSimilar(f, key, isStrict && !f.isOptional)
 		} else if isStrict && !f.isOptional {
 			others = append(others, f.path)
 		}
 	}
 	if len(others) > 0 {
-		w.log.Warn("no record so far has set some fields; name their keys in json tags, or add omitempty to the tags "+
+		w.site.Log.Warn("no record so far has set some fields; name their keys in json tags, or add omitempty to the tags "+
 			"if the input may lack them", "fields", strings.Join(others, ", "), "records", w.records)
+	}
+}
+
+// reportSimilar reports a field whose key seems to be misspelled. That is a trouble if the field needs a value.
+func (w *Watch) reportSimilar(f *watched, key string, isNeeded bool) {
+	const advice = "if that is meant, name that key in the field's json tag"
+	what := fmt.Sprintf("no record so far has set the field %s, but the input has the key %s", f.path, key)
+	if isNeeded {
+		w.site.Trouble(what, advice+"; otherwise add omitempty") // only another program ends it
+	} else {
+		w.site.Log.Warn(what+"; "+advice, "records", w.records)
 	}
 }
 

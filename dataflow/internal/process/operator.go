@@ -150,6 +150,7 @@ func (m *Operator) Open(rt *operator.Runtime) error {
 		s.stopped = func() error { return nil }
 	}
 
+	s.leaveOut = rt.LeaveOut
 	s.Count, s.Log = rt.Count, cmp.Or(rt.Log, slog.New(slog.DiscardHandler))
 	if o, ok := m.User.(operator.Opener); ok {
 		if err := o.Open(rt); err != nil {
@@ -387,6 +388,12 @@ func (m *Operator) fire(t timer, at operator.Timestamp, f func(time.Time) error)
 // Holds returns the earliest event time at which a pending processing-time timer was set.
 func (m *Operator) Holds() operator.Timestamp {
 	return m.s.processingClock.timers.earliestHold()
+}
+
+// ExplainHold says why the operator holds the watermark back, and what to do about it.
+func (m *Operator) ExplainHold() (by, remedy string) {
+	return "a processing timer that has not fired", "an event-time timer (SetTimer) in place of SetProcessingTimer, " +
+		"or dataflow.ProcessingTTL to expire state; timers that are set stay until DeleteProcessingTimer"
 }
 
 // Next returns the time of the next processing-time timer or expiry.

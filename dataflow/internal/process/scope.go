@@ -16,10 +16,11 @@ import (
 // Scope is the part of a dataflow.Context that does not depend on its types. Handles and timers
 // use it.
 type Scope struct {
-	step  string
-	keys  *keySpace
-	whole *entryKeys // of the tables with one entry for each key; see entry and fetch
-	Count func(name string, n int)
+	step     string
+	keys     *keySpace
+	whole    *entryKeys // of the tables with one entry for each key; see entry and fetch
+	Count    func(name string, n int)
+	leaveOut func(counter string, n int, remedy string)
 
 	// The key and the time of the record or timer in progress.
 	key      key            // its memory is reused for the next record
@@ -148,7 +149,7 @@ func (s *Scope) flush() error {
 // SetEventTimer implements dataflow.Context.SetTimer.
 func (s *Scope) SetEventTimer(at time.Time) {
 	if s.Ended && s.At > s.finalWatermark {
-		s.Count("timers dropped", 1)
+		s.dropTimer()
 		return
 	}
 	s.setTimer(&s.eventClock, "OnTimer", at)
@@ -157,10 +158,15 @@ func (s *Scope) SetEventTimer(at time.Time) {
 // SetProcessingTimer implements dataflow.Context.SetProcessingTimer.
 func (s *Scope) SetProcessingTimer(at time.Time) {
 	if s.Ended {
-		s.Count("timers dropped", 1)
+		s.dropTimer()
 		return
 	}
 	s.setTimer(&s.processingClock, "OnProcessingTimer", at)
+}
+
+// dropTimer counts a timer that is set after the end of the input.
+func (s *Scope) dropTimer() {
+	s.leaveOut("timers dropped", 1, "a processor that emits its results at once when the input has ended")
 }
 
 // DeleteEventTimer implements dataflow.Context.DeleteTimer.

@@ -42,6 +42,9 @@ func (e *every) Open(rt *operator.Runtime) error {
 // Derives reports that the operator reads all entries of the key groups that it gets; see [operator.Derives].
 func (e *every) Derives() bool { return true }
 
+// ExplainHold says why the operator holds the watermark back, and what to do about it.
+func (e *every) ExplainHold() (by, remedy string) { return heldBy, heldRemedy }
+
 func (e *every) schedule() {
 	if e.rt.State.Entries() > 0 {
 		e.due = min(e.due, e.rt.Now().Add(e.delay))

@@ -90,6 +90,14 @@ func (l *latest[K, T]) Process(_ int, b operator.Batch, _ operator.Outbox) error
 // Holds returns a lower bound of the event times of the held records.
 func (l *latest[K, T]) Holds() operator.Timestamp { return l.keys.earliest }
 
+// ExplainHold says why the operator holds the watermark back, and what to do about it.
+func (l *latest[K, T]) ExplainHold() (by, remedy string) { return heldBy, heldRemedy }
+
+const (
+	heldBy     = "records that wait for their release"
+	heldRemedy = "an earlier release, such as dataflow.Every with a short time"
+)
+
 // HoldsUntilBarrier reports whether Barrier emits records.
 func (l *latest[K, T]) HoldsUntilBarrier() bool { return l.atBarrier }
 

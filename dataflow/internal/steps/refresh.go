@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -33,7 +34,8 @@ type refresher struct {
 
 // A hostTable is the table that the subtasks of a host share.
 type hostTable struct {
-	rows atomic.Pointer[any] // nil until a load has succeeded
+	rows     atomic.Pointer[any] // nil until a load has succeeded
+	troubles trouble.Set
 
 	turn    chan struct{} // a semaphore for loads and the fields below
 	due     time.Time
@@ -98,7 +100,8 @@ const minOverdue = time.Minute
 // awaitReload reloads the table in another goroutine, which takes over the turn. Load has no context, and a stop must
 // not wait for it.
 func (r *refresher) awaitReload(ctx context.Context) {
-	done, began := make(chan struct{}), time.Now()
+	done := make(chan struct{})
+	defer r.table.troubles.End("overdue")
 	go func() {
 		defer close(done)
 		defer func() { <-r.table.turn }()
@@ -112,13 +115,13 @@ func (r *refresher) awaitReload(ctx context.Context) {
 			return
 		case <-time.After(limit):
 			r.rt.Count("reloads overdue", 1)
-			r.rt.Log.Warn("loading the table has not ended, and the old one stays; give Load a timeout",
-				"after", time.Since(began).Round(time.Second))
+			r.table.troubles.Begin(r.rt, "overdue", "loading the table has not ended, and the old one stays",
+				"give Load a timeout")
 		}
 	}
 }
 
-// reload loads the table again. It logs a failure unless the one before was the same.
+// reload loads the table again. A failure is a trouble until a load succeeds.
 func (r *refresher) reload() {
 	t := r.table
 	var rows any
@@ -131,7 +134,9 @@ func (r *refresher) reload() {
 		r.rt.Count("reloads failed", 1)
 		if text := err.Error(); text != t.failure {
 			t.failure = text
-			r.rt.Log.Warn("the old table stays until a load succeeds", "err", err)
+			t.troubles.End("failure")
+			t.troubles.Begin(r.rt, "failure", "the old table stays until a load succeeds: "+text,
+				"remove the cause of the error; the step keeps trying")
 		}
 		return
 	}
@@ -140,6 +145,7 @@ func (r *refresher) reload() {
 	r.rt.Count("reloads", 1)
 	if t.failure != "" {
 		t.failure = ""
+		t.troubles.End("failure")
 		r.rt.Log.Info("loaded the table again")
 	}
 }

@@ -236,6 +236,11 @@ func (o *caller) Holds() operator.Timestamp {
 	return at
 }
 
+// ExplainHold says why the operator holds the watermark back, and what to do about it.
+func (o *caller) ExplainHold() (by, remedy string) {
+	return "a call that has not returned", "a service that answers, or a shorter dataflow.Timeout"
+}
+
 // Next has no time for a call that lacks room. It goes on filling, and the return of another one wakes the task.
 func (o *caller) Next() operator.Timestamp {
 	switch {

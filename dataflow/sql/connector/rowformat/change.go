@@ -58,7 +58,7 @@ func Store(s dataflow.Stream[Change], t *connector.Table) connector.Source {
 			}
 			return &c.Row, isPartial(c.Row)
 		},
-		Complete: func(c *Change, stored *row.Row, _ func(string, int)) error {
+		Complete: func(c *Change, stored *row.Row, _ func(string, int, string)) error {
 			if stored == nil {
 				return errPartial
 			}

@@ -140,7 +140,7 @@ func (l *listing) visit(ctx context.Context, file string, e fs.DirEntry) {
 		l.Journal.Note(latest)
 	case !info.Mode().IsRegular():
 		l.add(now)
-		l.Site.Count("omitted", 1)
+		l.Site.LeaveOut("omitted", 1, "only regular files are sent, so replace or exclude links and special files")
 	case l.isFirst && l.NewOnly && !isResent:
 		l.add(now)
 	default:

@@ -109,7 +109,8 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 	}
 	if err != nil {
 		if s.endWait == nil {
-			s.endWait = s.Site.Wait(fmt.Sprintf("the directory %q, which cannot be read: %v", s.Dir, err))
+			s.endWait = s.Site.WaitFor(fmt.Sprintf("the directory %q, which cannot be read: %v", s.Dir, err),
+				"mount the directory, or make it readable for this program")
 		}
 		return maxPause, s.Journal.Commit()
 	}
