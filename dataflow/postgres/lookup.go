@@ -133,7 +133,7 @@ func (c *lookupClient) Start(ctx context.Context, site operator.Site) error {
 	cache := lookup.NewCache(c.index.CacheFor, cmp.Or(site.Buffers, most))
 	site.Gauge("cache_bytes", func() float64 { return float64(cache.Bytes()) })
 	c.site, c.cache = site, cache
-	c.sessions = newSessions(ctx, db, db.Connect, remote.NewOutage(site.Wait), lookupConnections)
+	c.sessions = newSessions(ctx, db, db.Connect, remote.NewOutageFor(site.WaitFor), lookupConnections)
 	return c.sessions.inspect(ctx, func(conn *pgx.Conn) (err error) {
 		c.query, err = lookup.NewQuery(ctx, conn, c.index.Table, c.key, c.row)
 		return err

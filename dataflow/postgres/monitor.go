@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // A monitor does the work of a reader that must go on while the reader waits for the server or the flow. It looks at
@@ -37,7 +38,7 @@ type monitor struct {
 	firstSerial       uint64    // positions with a lower one are of a slot that was lost
 	wasLoading        bool
 	awaitsTransaction bool
-	awaited           string // what the step is shown to wait for
+	awaited           remote.Cause // what the step is shown to wait for
 	endWait           func()
 }
 
@@ -150,17 +151,23 @@ func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// findObstacle returns what the server waits for before it answers the reader, or "".
-func (m *monitor) findObstacle(ctx context.Context, conn *pgx.Conn, awaitsTransaction bool) (string, error) {
-	find, format := catalog.AbsentStandby, "the standby with the slot %s, which synchronized_standby_slots of %s names"
+// findObstacle returns what the server waits for before it answers the reader, if anything.
+func (m *monitor) findObstacle(ctx context.Context, conn *pgx.Conn, awaitsTransaction bool) (c remote.Cause, _ error) {
 	if awaitsTransaction {
-		find, format = catalog.OldestTransaction, "the end of the open transaction of %s in %s"
+		name, pid, err := catalog.OldestTransaction(ctx, conn)
+		if name != "" {
+			c.What = fmt.Sprintf("the end of the open transaction of %s in %s", name, m.db.address())
+			c.Remedy = endRemedy(pid)
+		}
+		return c, err
 	}
-	name, err := find(ctx, conn)
-	if name == "" {
-		return "", err
+	const setting = "synchronized_standby_slots"
+	slot, err := catalog.AbsentStandby(ctx, conn)
+	if slot != "" {
+		c.What = fmt.Sprintf("the standby with the slot %s, which %s of %s names", slot, setting, m.db.address())
+		c.Remedy = fmt.Sprintf(standbyRemedy, setting)
 	}
-	return fmt.Sprintf(format, name, m.db.address()), err
+	return c, err
 }
 
 // nameTransactions says whether the oldest open transaction is to be shown as what the step waits for.
@@ -169,26 +176,26 @@ func (m *monitor) nameTransactions(awaits bool) {
 	defer m.mu.Unlock()
 	if m.awaitsTransaction != awaits {
 		m.awaitsTransaction = awaits
-		m.showAwaited("")
+		m.showAwaited(remote.Cause{})
 	}
 }
 
 // showAwaited replaces what the step is shown to wait for. The caller holds the lock.
-func (m *monitor) showAwaited(name string) {
-	if name == m.awaited {
+func (m *monitor) showAwaited(c remote.Cause) {
+	if c == m.awaited {
 		return
 	}
 	m.endWait()
-	m.awaited, m.endWait = name, func() {}
-	if name != "" {
-		m.endWait = m.site.Wait(name)
+	m.awaited, m.endWait = c, func() {}
+	if c.What != "" {
+		m.endWait = m.site.WaitFor(c.What, c.Remedy)
 	}
 }
 
 func (m *monitor) clearAwaited() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.showAwaited("")
+	m.showAwaited(remote.Cause{})
 }
 
 func (m *monitor) setStream(stream *wal.Conn, timeline int32, firstSerial uint64) {

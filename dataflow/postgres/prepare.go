@@ -11,7 +11,6 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // prepare compares the server of a new session with the position, and creates what is missing. The order matters: the
@@ -51,8 +50,8 @@ func (r *reader) checkClock() error {
 	err := r.session.conn.QueryRow(r.session.ctx, "SELECT now()").Scan(&now)
 	if was := time.Unix(0, r.at.Time); err == nil && r.isTimed && was.Sub(now) > time.Hour {
 		r.at.Time = now.UnixNano()
-		r.site.Log.Warn("the server's clock has gone back, so changes are late until the flow starts with "+
-			"-lower-watermarks", "from", was.UTC())
+		what := fmt.Sprintf("the server's clock has gone back from %v, so changes are late", was.UTC())
+		r.troubles.Begin(r.site, "clock", what, "start the flow once with -lower-watermarks")
 	}
 	return err
 }
@@ -119,6 +118,8 @@ func (r *reader) withdraw() error {
 
 func (r *reader) alterPublication(statement string) error {
 	defer r.site.Idle("the locks to publish the tables")()
+	r.troubles.BeginAfter(longLock, r.site, "publication", "the publication waits for a lock on a table", lockRemedy)
+	defer r.troubles.End("publication")
 	if _, err := r.session.conn.Exec(r.session.ctx, statement); err != nil {
 		return fmt.Errorf("publish the tables: %w", err)
 	}
@@ -237,13 +238,12 @@ func (r *reader) keepShape(b *binding, v verdict) {
 	if v.suspect != "" {
 		t.IsSuspect = true
 		r.site.Count("suspect_tables", 1)
-		advice := "; to read it again, run the command reread, or " +
-			remedy.Say("give the feed the option postgres.AutoReread") + b.repeatNotice()
-		if r.cannotReread(b.followed) {
-			advice = "; to go on without those rows, " + acceptGapRemedy + ". " + b.recountRemedy()
-		}
-		r.site.Log.Warn("the flow's rows may differ from a table's: "+v.suspect+advice,
-			"table", b.table.SQL, "name", b.step)
+		r.showSuspicion(b, v.suspect)
+	} else if !t.IsSuspect {
+		r.troubles.End(suspicionOf(b.step))
+	}
+	if t.Done { // a TRUNCATE ends a snapshot without a further range
+		r.noteLock(b, false)
 	}
 	if v.counting.IsPruned {
 		r.notePruned(t)

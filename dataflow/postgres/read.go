@@ -105,7 +105,7 @@ func tableOf[K comparable, V any](
 			}
 			return &c.Row, len(c.Unchanged) > 0
 		},
-		Complete: func(c *Change[K, V], stored *V, _ func(string, int)) error {
+		Complete: func(c *Change[K, V], stored *V, _ func(string, int, string)) error {
 			if stored == nil {
 				return t.missingRow((*changeHead)(unsafe.Pointer(c)))
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -22,6 +23,7 @@ type reader struct {
 	pauses   remote.Backoff // after a session has broken
 	monitor  *monitor
 	requests *requests
+	troubles trouble.Set
 
 	firstEnd    position.LSN // of the WAL when the first session began
 	firstSerial uint64       // of the positions in the present slot
@@ -52,7 +54,7 @@ var _ interface {
 func newReader(s *source, slot string, at *position.Position) *reader {
 	r := &reader{
 		survey: survey{source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto},
-		site:   s.site, outage: remote.NewOutage(s.site.Wait), requests: &requests{},
+		site:   s.site, outage: remote.NewOutageFor(s.site.WaitFor), requests: &requests{},
 		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
 	}
 	r.monitor.durable.Store(at.Serial)
@@ -64,7 +66,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 	r.in, r.bytes, r.isUrgent = in, 0, false
 	before, edits := r.at.Head, r.at.Edits
 	for ctx.Err() == nil {
-		err := r.outage.Retry(ctx, func() error { return r.during(ctx, r.start) }, r.awaited)
+		err := r.outage.RetryFor(ctx, func() error { return r.during(ctx, r.start) }, r.causeOf)
 		if err == nil && !r.hasBegun { // results wait for the first offset
 			r.hasBegun = true
 			return nil
@@ -240,6 +242,7 @@ func (r *reader) Acknowledge(_ context.Context, offset []byte) error {
 func (r *reader) Close() error {
 	r.disconnect()
 	r.monitor.stop()
+	r.troubles.EndAll()
 	r.source.requests.CompareAndSwap(r.requests, nil)
 	r.requests.close()
 	return nil

@@ -21,6 +21,7 @@ func (r *reader) restart(f *followed, from position.LSN, why string) {
 	if t.IsSuspect || f.resetsAtGap() && r.lost == nil { // a loss has its own gap
 		r.addGap(f, from)
 	}
+	r.troubles.End(suspicionOf(f.step))
 	if !t.IsUntouched() {
 		r.site.Count("rereads", 1)
 		r.site.Log.Warn("reading a table again", "table", f.name, "why", why)

@@ -109,6 +109,7 @@ func (r *reader) readRange(b *binding) error {
 		s.room = int(min(max(r.site.Buffers-streamBytes, minRangeBytes), maxRangeBytes))
 	}
 	snapshot, err := r.fetch(s)
+	r.noteLock(b, catalog.SQLState(err) == "55P03")
 	switch code := catalog.SQLState(err); {
 	case code == "55P03":
 		return r.putOff(b, "a lock on table "+b.table.SQL)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -70,12 +71,15 @@ func (s *sessions) closeIdle() {
 // do calls f with a connection. It repeats that, with a new one, while the server is unavailable or another
 // transaction is in the way.
 func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
-	return markLasting(s.outage.Retry(ctx, func() error { return s.try(ctx, f) }, func(err error) string {
+	return markLasting(s.outage.RetryFor(ctx, func() error { return s.try(ctx, f) }, func(err error) remote.Cause {
 		switch catalog.SQLState(err) {
 		case "40001", "40P01", "55P03", "57014":
-			return "another session of the database " + s.db.address() + ", which holds a lock or cancels statements"
+			return remote.Cause{
+				What:   "another session of the database " + s.db.address() + ", which holds a lock or cancels statements",
+				Remedy: lockRemedy + ", or raise statement_timeout",
+			}
 		}
-		return s.db.awaited(err)
+		return s.db.causeOf(err)
 	}))
 }
 
@@ -106,9 +110,13 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	socket, pid := b.conn.PgConn().Conn(), b.pid
-	defer time.AfterFunc(slowRequest, func() { s.watch(ctx, socket, pid) }).Stop()
+	var seen atomic.Pointer[remote.Cause]
+	defer time.AfterFunc(slowRequest, func() { s.watch(ctx, socket, pid, &seen) }).Stop()
 	err = f(b.conn)
 	isSound = err == nil
+	if c := seen.Load(); c != nil && c.What != "" && errors.Is(err, context.DeadlineExceeded) {
+		return &blockedError{err, *c}
+	}
 	return err
 }
 
@@ -127,21 +135,21 @@ func (s *sessions) open(ctx context.Context) (b backend, err error) {
 // slowRequest is the time after which the server is asked about a request, and between such questions.
 const slowRequest = 3 * time.Second
 
-// describeWait names the wait of the process $1. It has no row if that has ended, or has long waited for its client.
+// describeWait returns the process whose lock the process $1 waits for, and whether it waits for a standby. It has no
+// row if the process has ended, or has long waited for its client.
 const describeWait = `
-SELECT concat(CASE
-	WHEN wait_event_type = 'Lock' THEN 'a lock of process ' || (pg_blocking_pids(pid))[1] || ' in'
-	WHEN wait_event = 'SyncRep' THEN 'a synchronous standby of' END)
+SELECT CASE WHEN wait_event_type = 'Lock' THEN (pg_blocking_pids(pid))[1] END, (wait_event = 'SyncRep') IS TRUE
 FROM pg_catalog.pg_stat_activity
 WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interval '3 minutes') IS NOT TRUE`
 
 // watch reports the cause of a slow request, until ctx ends. It closes the socket if the server does not work on the
-// request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit.
-func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32) {
+// request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit. It
+// keeps the latest cause in seen.
+func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32, seen *atomic.Pointer[remote.Cause]) {
 	end := func() {}
 	defer func() { end() }()
 	for pauses := (remote.Backoff{First: slowRequest, Max: slowRequest}); ctx.Err() == nil; _ = pauses.Pause(ctx) {
-		what, err := s.askAbout(ctx, pid)
+		cause, err := s.askAbout(ctx, pid)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -149,29 +157,37 @@ func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32) {
 			_ = socket.Close()
 			return
 		case err != nil:
-			what = s.db.awaited(err)
-		case what != "":
-			what += " the database " + s.db.address()
+			cause = s.db.causeOf(err)
 		}
+		seen.Store(&cause)
 		next := func() {}
-		if what != "" {
-			next = s.outage.Begin(what)
+		if cause.What != "" {
+			next = s.outage.BeginFor(cause)
 		}
 		end()
 		end = next
 	}
 }
 
-func (s *sessions) askAbout(ctx context.Context, pid int32) (what string, err error) {
+func (s *sessions) askAbout(ctx context.Context, pid int32) (c remote.Cause, err error) {
 	conn, err := s.connect(ctx)
 	if err != nil {
-		return "", err
+		return c, err
 	}
 	defer hangUp(conn)
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	err = conn.QueryRow(ctx, describeWait, pid).Scan(&what)
-	return what, err
+	var blocker *int32
+	var awaitsStandby bool
+	err = conn.QueryRow(ctx, describeWait, pid).Scan(&blocker, &awaitsStandby)
+	if blocker != nil {
+		c.What = fmt.Sprintf("a lock of process %d in the database %s", *blocker, s.db.address())
+		c.Remedy = endRemedy(*blocker)
+	} else if awaitsStandby {
+		c.What = "a synchronous standby of the database " + s.db.address()
+		c.Remedy = fmt.Sprintf(standbyRemedy, "synchronous_standby_names")
+	}
+	return c, err
 }
 
 // inspect calls f once, for the checks at the start of an attempt. It does not wait for a server that is unavailable,

@@ -65,7 +65,7 @@ func (s *sink) CommitGroup() string {
 }
 
 func (s *sink) Start(ctx context.Context, site operator.Site) error {
-	db, outage := s.target.Database, remote.NewOutage(site.Wait)
+	db, outage := s.target.Database, remote.NewOutageFor(site.WaitFor)
 	s.site = site
 	s.commits = newSessions(ctx, db, db.connectDurably, outage, 1)
 	s.aside = newSessions(ctx, db, db.connectDurably, outage, 1)

@@ -52,16 +52,19 @@ func CurrentSnapshot(ctx context.Context, conn *pgx.Conn) (position.Snapshot, er
 }
 
 const oldestTransaction = `
-SELECT coalesce((SELECT name FROM (
+SELECT name, pid FROM (
 	SELECT format('process %s (%s)', pid, concat_ws(', ', usename, datname, nullif(application_name, ''))),
-		age(backend_xid)
+		pid, age(backend_xid)
 	FROM pg_catalog.pg_stat_activity WHERE backend_xid IS NOT NULL
 	UNION ALL
-	SELECT format('PREPARE TRANSACTION %L', gid), age(transaction) FROM pg_catalog.pg_prepared_xacts
-) AS open (name, age) ORDER BY age DESC LIMIT 1), '')`
+	SELECT format('PREPARE TRANSACTION %L', gid), 0, age(transaction) FROM pg_catalog.pg_prepared_xacts
+	UNION ALL
+	SELECT '', 0, NULL
+) AS open (name, pid, age) ORDER BY age DESC NULLS LAST LIMIT 1`
 
-// OldestTransaction names the oldest open transaction that has written, in any database, or returns "".
-func OldestTransaction(ctx context.Context, conn *pgx.Conn) (name string, err error) {
-	err = conn.QueryRow(ctx, oldestTransaction).Scan(&name)
-	return name, err
+// OldestTransaction names the oldest open transaction that has written, in any database, or returns "". Its process is
+// 0 if it is prepared.
+func OldestTransaction(ctx context.Context, conn *pgx.Conn) (name string, pid int32, err error) {
+	err = conn.QueryRow(ctx, oldestTransaction).Scan(&name, &pid)
+	return name, pid, err
 }
