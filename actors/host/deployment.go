@@ -38,6 +38,7 @@ type deployment struct {
 	listed      atomic.Pointer[plan.Graph] // the build of the flow whose sources the host lists and notifies
 	listing     sync.WaitGroup
 	stopListing context.CancelFunc
+	unnotified  sync.Map // for each source whose latest notification has failed, a func that ends its trouble
 
 	cancel  context.CancelFunc
 	halt    chan struct{} // closed to wake tasks that wait for credit

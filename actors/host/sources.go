@@ -117,12 +117,21 @@ func (d *deployment) notifySources(ctx context.Context, checkpoint uint64) error
 func (d *deployment) notifySource(ctx context.Context, s source, m *snapshot.Manifest) {
 	splits := d.order().SplitsOn(d.env.Host, m.SplitsOf(s.Name))
 	committer, _ := operator.As[operator.Committer](s.Source.Source)
-	if err := operator.Call(func() error {
-		return committer.Committed(ctx, m.ID, message.CommittedOf(splits))
-	}); err != nil {
-		d.env.Log.Warn("source could not acknowledge a durable checkpoint; the next one covers it",
-			"step", s.Name, "err", err)
+	err := operator.Call(func() error { return committer.Committed(ctx, m.ID, message.CommittedOf(splits)) })
+	endEarlier, hasFailedBefore := d.unnotified.LoadAndDelete(s.Name)
+	if hasFailedBefore {
+		defer endEarlier.(func())()
 	}
+	if err == nil {
+		return
+	}
+	d.env.Log.Warn("source could not acknowledge a durable checkpoint; the next one covers it",
+		"step", s.Name, "err", err)
+	end := func() {}
+	if hasFailedBefore {
+		end = d.env.ReportUnacknowledged(s.Name)
+	}
+	d.unnotified.Store(s.Name, end)
 }
 
 // reread passes a request to a source, and waits for it as long as the attempt runs.

@@ -110,14 +110,17 @@ const (
 	maxLook = 2 * time.Second
 	// minClimb is by how much an age must have grown.
 	minClimb = 10 * time.Second
+	// jitter is by how much an age may rise and fall without a meaning.
+	jitter = 3 * time.Second
 )
 
 // add takes the next age. A climb ends when the age has lost half of its growth, or has had no peak for [MinStand].
 func (c *climb) add(now time.Time, age time.Duration) (lasted time.Duration) {
 	step := min(now.Sub(c.at), maxLook)
 	switch {
-	case c.at.IsZero() || age <= c.from+(c.peak-c.from)/2 || c.flat >= MinStand:
+	case c.at.IsZero() || age <= c.from || c.peak-age > max(jitter, (c.peak-c.from)/2) || c.flat >= MinStand:
 		*c = climb{from: age, peak: age}
+	case age < c.from+jitter:
 	case age > c.peak:
 		c.peak, c.flat, c.lasted = age, 0, c.lasted+step
 	default:

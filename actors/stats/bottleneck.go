@@ -38,7 +38,7 @@ func (s Job) findLimits() (paths []Finding, checkpoint *Finding) {
 	}
 	slices.SortStableFunc(paths, func(p, q Finding) int { return cmp.Compare(q.rank(), p.rank()) })
 	slow := Finding{Task: -1}
-	if slow.Kind = s.limitOfCheckpoints(&slow); slow.Kind != 0 {
+	if slow.Kind = s.limitOfCheckpoints(&slow); slow.Kind != 0 && !s.isNoise(&slow) {
 		checkpoint = &slow
 	}
 	if slow.Kind >= PendingBacklog && slices.ContainsFunc(s.Tasks, func(t Task) bool { return s.hangOf(&t) != 0 }) {

@@ -18,13 +18,16 @@ type Held struct {
 	By, Remedy string
 }
 
-// holderAmong returns the hold of some steps that keeps the watermark furthest from a due one that they have received,
-// and its task or -1.
-func (s *Job) holderAmong(steps []string, due operator.Timestamp) (lowest Held, task int) {
-	task = -1
+// holderAmong returns the hold of some steps that keeps the watermark furthest from one that they have received, and
+// for which a waiter waits. It also returns its task, or -1. A waiter that has had no record waits for any watermark,
+// because its records may be the ones that are held.
+func (s *Job) holderAmong(steps []string, waiter string) (lowest Held, task int) {
+	due, task := s.dueOf(waiter), -1
+	isStarved := due == operator.MaxTimestamp && s.inputOf(waiter) == 0
 	for i := range s.Tasks {
 		for _, h := range s.Tasks[i].Held {
-			if h.Out < due && due <= h.In && slices.Contains(steps, h.Step) && (task < 0 || h.Out < lowest.Out) {
+			withholds := isStarved || h.Out < due && due <= h.In
+			if withholds && slices.Contains(steps, h.Step) && (task < 0 || h.Out < lowest.Out) {
 				lowest, task = h, i
 			}
 		}
@@ -34,13 +37,12 @@ func (s *Job) holderAmong(steps []string, due operator.Timestamp) (lowest Held, 
 
 // observeHolder returns the step that withholds the watermark for which w waits, and for how long it has done so.
 func (w *trackedWaiter) observeHolder(now time.Time, s *Job) (holder string, held time.Duration) {
-	due := s.dueOf(w.Step)
-	h, task := s.holderAmong(w.upstream, due)
-	if task < 0 || due == operator.MaxTimestamp {
+	h, task := s.holderAmong(w.upstream, w.Step)
+	if task < 0 {
 		w.held = pace{}
 		return "", 0
 	}
-	return h.Step, w.held.add(now, h.Out, due)
+	return h.Step, w.held.add(now, h.Out, s.dueOf(w.Step))
 }
 
 // shortHold is the time for which a step may withhold results without a warning, if it acts by then.
@@ -49,15 +51,20 @@ const shortHold = time.Minute
 // findHolders finds the steps that keep the watermark of the sources from a step that waits for it.
 func (j *judge) findHolders() {
 	for i, w := range j.Past.Waiters {
-		h, task := j.holderAmong([]string{w.Holder}, j.dueOf(w.Step))
+		h, task := j.holderAmong([]string{w.Holder}, w.Step)
 		if task < 0 || w.Held < MinStand || j.Filling || len(j.Holds) > 0 || j.isExplained(h.Step) {
 			continue
 		}
 		f := j.about(HeldWatermark, task, h.Step)
 		f.Other = i
-		if j.ahead(h.Alarm) <= shortHold-w.Held+maxLook {
+		switch {
+		case j.Verdict == VerdictBehind: // a backlog may end before anyone needs results
 			j.addOnce(noVerdict, Note, f)
-		} else {
+		case j.ahead(h.Alarm) <= shortHold-w.Held+maxLook:
+			j.addOnce(noVerdict, Note, f)
+		case j.dueOf(w.Step) == operator.MaxTimestamp: // it is unknown whether results would be due
+			j.addOnce(noVerdict, Warning, f)
+		default:
 			j.addOnce(VerdictWaiting, Grave, f)
 		}
 	}
@@ -65,8 +72,8 @@ func (j *judge) findHolders() {
 
 func heldText(v view) (evidence, remedy string) {
 	w := v.Past.Waiters[v.Other]
-	h, _ := v.holderAmong([]string{w.Holder}, v.dueOf(w.Step))
-	return fmt.Sprintf("%q has the watermark %s, but holds it back for %s. Results of %q have been due for %s.",
+	h, _ := v.holderAmong([]string{w.Holder}, w.Step)
+	return fmt.Sprintf("%q has the watermark %s, but holds it back for %s. %q has waited for it for %s.",
 			v.Step, timeOf(h.In), cmp.Or(h.By, "records that it has not emitted"), w.Step, lasting(w.Held)),
 		cmp.Or(h.Remedy, "a step that emits its records sooner") +
 			fmt.Sprintf("; or let %q read the stream before %q", w.Step, v.Step)

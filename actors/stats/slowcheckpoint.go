@@ -2,6 +2,7 @@ package stats
 
 import (
 	"slices"
+	"time"
 )
 
 // limitOfCheckpoints returns why checkpoints are slow, and sets the place and the measurements of the finding. It
@@ -27,7 +28,8 @@ func (s Job) limitOfCheckpoints(f *Finding) Kind {
 		return SlowUpload
 	case c.InProgress != 0 && c.Pending > 2*max(c.Interval, last.Duration+c.Commit.Took):
 		return s.limitOfPending(f)
-	case c.Commit.Took >= last.Disk.Took && 4*c.Commit.Took >= c.Interval:
+	case c.Commit.Took >= last.Disk.Took && 4*c.Commit.Took >= c.Interval,
+		s.Commits.AreBetweenCheckpoints() && min(c.Commit.Took, s.UncommittedAge()) >= longCommit:
 		s.locate(f, c.Commit)
 		return SlowCommit
 	case last.ID == 0 || 4*last.Duration < c.Interval || 2*last.Disk.Took < last.Duration:
@@ -36,6 +38,29 @@ func (s Job) limitOfCheckpoints(f *Finding) Kind {
 	s.locate(f, last.Disk)
 	f.Share = Share(int64(last.Disk.Took), int64(last.Duration))
 	return SlowDisk
+}
+
+// longCommit is the time from which on commits between checkpoints are slow, if the next output waits as long.
+const longCommit = 2 * time.Second
+
+// isNoise reports whether the time behind a finding about checkpoints may have been a wait for a CPU. The clock of a
+// write cannot tell that from a slow disk or destination.
+func (s Job) isNoise(f *Finding) bool {
+	c, p := &s.Checkpoints, &s.Process
+	if !s.cpusBusy() && p.Waited < max(p.Used, onlyWaits) {
+		return false
+	}
+	switch f.Kind {
+	case SlowDisk:
+		return c.Last.Disk.Took < MinReportedWait
+	case SlowUpload:
+		return c.Bucket.Waited < time.Second
+	case SlowCommit:
+		return c.Commit.Took < time.Second
+	case PendingManifest, PendingDisk, PendingSink, PendingCommit, PendingTasks:
+		return c.Pending < MinReportedWait
+	}
+	return false
 }
 
 // locate sets the step and the task of a finding to those of a part.

@@ -256,6 +256,10 @@ var wordings = [endOfKinds]wording{
 	SlowDisk: {CauseDisk, diskTitle, slowDiskText},
 	SlowCommit: {CauseSink, commitTitle, func(v view) (string, string) {
 		c := &v.Checkpoints
+		if v.Commits.AreBetweenCheckpoints() && c.Commit.Took >= longCommit {
+			return fmt.Sprintf("%s takes %v to commit its output", v.Step, c.Commit.Took.Round(time.Millisecond)),
+				v.commitRemedy("a faster destination; in a database, a look at the table's triggers and indexes")
+		}
 		return fmt.Sprintf("%s in %s[%d] takes %v of an interval of %v between checkpoints to commit its output",
 				v.Step, v.Vertex, v.Subtask, c.Commit.Took.Round(time.Millisecond), c.Interval.Round(time.Millisecond)),
 			v.commitRemedy("a faster destination, or " + v.fewerCheckpoints())

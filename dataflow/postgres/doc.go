@@ -48,7 +48,7 @@
 // latest checkpoint. flush_lsn is NULL if synchronous_standby_names could mean the flow, because commits would then
 // wait for checkpoints.
 //
-// The gauge lag_seconds stays below about two seconds while nothing changes. The latency since arrival counts from each
+// The gauge lag_seconds is 0 while the reader is within about two seconds. The latency since arrival counts from each
 // commit, and leaves out snapshots. The counters rereads and gaps count those events, and swept of the step NAME/rows
 // counts the rows that a reread deletes.
 //

@@ -49,7 +49,10 @@ type mark struct {
 	got  time.Time // by this host's clock
 }
 
-const monitorPeriod = time.Second
+const (
+	monitorPeriod = time.Second
+	markSlack     = monitorPeriod * 3 / 2 // covers the time from one mark to the next
+)
 
 func startMonitor(s *source, slot string, isLoading bool) *monitor {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -66,10 +69,14 @@ func startMonitor(s *source, slot string, isLoading bool) *monitor {
 	return m
 }
 
-// lag returns the age of the oldest change that the reader may lack.
+// lag returns the age of the oldest change that the reader may lack. The reader takes up to a period to confirm a
+// mark, so it has no lag if it has reached the mark before a recent one.
 func (m *monitor) lag() float64 {
 	now, reached := m.mark.Load(), m.reached.Load()
 	if now == nil || reached == 0 {
+		return 0
+	}
+	if isRecent := time.Since(now.got) < 2*monitorPeriod; isRecent && reached >= now.time.Add(-markSlack).UnixNano() {
 		return 0
 	}
 	return max(0, now.time.Add(time.Since(now.got)).Sub(time.Unix(0, reached)).Seconds())

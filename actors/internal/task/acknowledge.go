@@ -165,10 +165,15 @@ func (x acknowledgement) send(ctx context.Context) error {
 func (s *source) showFailures(a *acknowledger, areFailing bool) {
 	var next *func()
 	if areFailing {
-		next = new(s.env.siteOf(s.step.Name).Trouble("acknowledgements to the source's service keep failing",
-			"remove the cause of the error in the log; until then the service keeps the input, and may repeat it"))
+		next = new(s.env.ReportUnacknowledged(s.step.Name))
 	}
 	if end := a.endTrouble.Swap(next); end != nil {
 		(*end)()
 	}
+}
+
+// ReportUnacknowledged reports the trouble of a source whose acknowledgements keep failing.
+func (e *Environment) ReportUnacknowledged(source string) (end func()) {
+	return e.siteOf(source).Trouble("acknowledgements to the source's service keep failing",
+		"remove the cause of the error in the log; until then the service keeps the input, and may repeat it")
 }

@@ -118,6 +118,8 @@ func (p *point) addJob(now observation) {
 	}
 	if t.LagSeconds != nil {
 		p.set("lag", "", *t.LagSeconds)
+	} else if t.SourceLagSeconds != nil {
+		p.set("lag", "", *t.SourceLagSeconds)
 	}
 	if t.LagRecords != nil {
 		p.set("backlog", "", *t.LagRecords)

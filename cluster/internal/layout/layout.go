@@ -101,7 +101,7 @@ func newGrid(p *nodev1.Plan) *grid {
 	g := &grid{}
 	for i, column := range columnsOf(p) {
 		v := p.Vertices[i]
-		g.boxes = append(g.boxes, g.add(column, padding+lineHeight*len(v.Steps)+footHeight))
+		g.boxes = append(g.boxes, g.add(column, padding+lineHeight*countLines(p, v)+footHeight))
 		for _, step := range v.Steps {
 			letters := min(max(utf8.RuneCountInString(p.Steps[step].Name), minLetters), maxLetters)
 			g.widths[column] = max(g.widths[column], 3*padding+letterWidth*letters)
@@ -248,4 +248,18 @@ func (g *grid) line(edge int) *nodev1.PlanLayout_Line {
 	}
 	l.Path, l.Label = path.String(), &nodev1.PlanLayout_Point{X: (a.X + b.X) / 2, Y: (a.Y + b.Y) / 2}
 	return l
+}
+
+// countLines returns the number of lines in the box of a vertex. A step and its parts share one.
+func countLines(p *nodev1.Plan, v *nodev1.Plan_Vertex) int {
+	lines, owners := 0, map[string]bool{} // owners has those in other vertices
+	for _, i := range v.Steps {
+		owner := p.Steps[i].PartOf
+		if owner == "" {
+			lines++
+		} else if !slices.ContainsFunc(v.Steps, func(k int64) bool { return p.Steps[k].Name == owner }) {
+			owners[owner] = true
+		}
+	}
+	return lines + len(owners)
 }

@@ -129,6 +129,17 @@ var situations = []struct {
 		s.Measured, s.Recovering, s.LastFailure = 0, true, &stats.Failure{Step: "s1", Cause: secret}
 	},
 		`Job j is restarting: the step "s1" had an error.`, "failure"},
+	{func(s *sample) { s.Phase, s.Failure, s.IsAlone = stats.Waiting, secret, true },
+		"Job j is waiting: it cannot start yet.", "outside"},
+	{func(s *sample) { s.Troubles = []stats.Trouble{{Step: "s0", What: secret, Remedy: secret}} },
+		`Job j keeps up, but the source "s0" needs attention.`, "trouble"},
+	{func(s *sample) {
+		s.Waits = []stats.Wait{{Step: "s1", For: secret, Remedy: secret, Lasted: time.Minute}}
+	},
+		`Job j is waiting: the sink "s1" is blocked.`, "outside"},
+	{func(s *sample) { s.Job = stats.Job{Phase: stats.StandingBy, Failure: secret} }, "Job j is standing by.", "standby"},
+	{func(s *sample) { s.Job = stats.Job{Phase: stats.StandingBy, Trouble: secret} },
+		"Job j is standing by, but it cannot take over.", "standby, standby"},
 	{(*sample).silentSplit, `Job j is waiting: a silent split of "s0" holds the watermark back.`, "watermark"},
 	{func(s *sample) { s.Phase = stats.Stopping }, "Job j is stopping.", ""},
 	{func(s *sample) { s.record.State, s.record.Reason = nodev1.Job_STATE_FAILED, secret },

@@ -72,7 +72,11 @@ func writeTiles(b *strings.Builder, o *nodev1.Overview) {
 	defer rows.end()
 	records := fmt.Sprintf("%s read, %s written", report.Number(t.RecordsRead), report.Number(t.RecordsWritten))
 	if o.MeasuredSeconds > 0 {
-		rows.row("a second", perSecond(t.ReadPerSecond)+" read, "+perSecond(t.WrittenPerSecond)+" written")
+		rates := perSecond(t.ReadPerSecond) + " read, " + perSecond(t.WrittenPerSecond) + " written"
+		if t.CommittedPerSecond != nil {
+			rates += ", " + perSecond(*t.CommittedPerSecond) + " committed"
+		}
+		rows.row("a second", rates)
 	}
 	if o.PlanVersion != "" || t.Dropped > 0 { // the record of a job that is over does not count them
 		records += ", " + report.Number(t.Dropped) + " dropped"
@@ -151,6 +155,9 @@ func lagOf(t *nodev1.Tiles) string {
 	var parts []string
 	if t.LagRecords != nil {
 		parts = append(parts, report.Number(math.Round(*t.LagRecords))+" records")
+	}
+	if t.SourceLagSeconds != nil {
+		parts = append(parts, duration(*t.SourceLagSeconds)+" behind its source")
 	}
 	if t.AheadSeconds > 0 {
 		parts = append(parts, duration(t.AheadSeconds)+" ahead in event time")

@@ -84,10 +84,14 @@ func Bound(m *nodev1.Status) (b actors.Bound) {
 // encodePlan leaves out the functions of a plan, and replaces its pointers by indexes.
 func encodePlan(p *plan.Plan) *nodev1.Plan {
 	m := &nodev1.Plan{Fingerprint: p.Fingerprint, Guarantee: p.Graph.Guarantee, KeyGroups: int64(p.Graph.Groups)}
+	positions := map[string]plan.Position{}
+	for _, s := range p.Graph.Steps {
+		positions[s.Name] = s.At
+	}
 	for _, s := range p.Graph.Steps {
 		step := &nodev1.Plan_Step{
 			Name: validUTF8(s.Name), Kind: validUTF8(s.Kind), At: encode(&s.At, &nodev1.Plan_Position{}),
-			Source: s.Source != nil, Sink: s.Sink != nil,
+			Source: s.Source != nil, Sink: s.Sink != nil, PartOf: validUTF8(ownerOf(s, positions)),
 		}
 		for _, alias := range s.Aliases {
 			step.Aliases = append(step.Aliases, validUTF8(alias))
@@ -110,6 +114,21 @@ func encodePlan(p *plan.Plan) *nodev1.Plan {
 		m.Warnings = append(m.Warnings, encode(&w, &nodev1.Plan_Warning{}))
 	}
 	return m
+}
+
+// ownerOf returns the step of which s is a part, or "". A part comes from the same call as its owner, and has its name
+// with a suffix: one behind a slash, or one of the two of a source of webhooks.
+func ownerOf(s *plan.Step, positions map[string]plan.Position) string {
+	for i, r := range s.Name {
+		owner, suffix := s.Name[:i], s.Name[i:]
+		if r != '/' && suffix != "-ids" && suffix != "-once" {
+			continue
+		}
+		if at, ok := positions[owner]; ok && at == s.At {
+			return owner
+		}
+	}
+	return ""
 }
 
 // typeOf returns the name of the type of some records.

@@ -13,7 +13,7 @@ groups:
           summary: '{{ $labels.instance }} does not answer.'
           description: Look at its log, or at its past with the command history -state DIR.
       - alert: FlyballJobFailed
-        expr: 'max by (job) (flyball_cluster_jobs{state="failed"}) > 0'
+        expr: 'max by (job) (flyball_cluster_jobs{state="failed"} or flyball_job_verdict{verdict="failed"}) > 0'
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -152,3 +152,10 @@ groups:
         annotations:
           summary: 'Job {{ or $labels.exported_job $labels.job_name $labels.flow }} misses a goal, or is limited by one.'
           description: The command why names the step.
+      - alert: FlyballStepTrouble
+        expr: 'max by (job, job_name, flow, exported_job) (flyball_job_finding{cause="trouble"}) >= 2'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A step of job {{ or $labels.exported_job $labels.job_name $labels.flow }} needs attention.'
+          description: The console and the log have its problem and a remedy.

@@ -289,3 +289,16 @@ tests:
             exp_annotations:
               summary: Job shop misses a goal, or is limited by one.
               description: The command why names the step.
+  - interval: 1m
+    input_series:
+      - series: 'flyball_job_finding{job="flyball", instance="a:7400", flow="shop", cause="trouble"}'
+        values: 0x39 2x40
+    alert_rule_test:
+      - {alertname: FlyballStepTrouble, eval_time: 45m}
+      - alertname: FlyballStepTrouble
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {job: flyball, flow: shop, severity: warning}
+            exp_annotations:
+              summary: A step of job shop needs attention.
+              description: The console and the log have its problem and a remedy.

@@ -106,6 +106,10 @@ func byParity(in dataflow.Stream[click]) dataflow.Keyed[int, click] {
 	return dataflow.KeyBy(in, "by-parity", func(c click) int { return c.N % 2 })
 }
 
+func zerosOf[T any](all dataflow.Stream[T]) dataflow.Stream[int] {
+	return dataflow.Map(all, "zeros", func(T) int { return 0 })
+}
+
 func write[T any](s scene, results dataflow.Stream[T]) {
 	dataflow.Write(dataflow.Map(results, "zero", func(T) int { return 0 }), "out", s.out.Sink())
 }
@@ -139,6 +143,36 @@ func (l looper) OnTimer(c *dataflow.Context[int, int], at time.Time) error {
 		}
 	}
 	return nil
+}
+
+// A reminder sets one timer for tomorrow.
+type reminder struct {
+	scene
+	at dataflow.Value[time.Time]
+}
+
+func (r *reminder) Process(c *dataflow.Context[int, click], v click) error {
+	c.Emit(v)
+	at, isSet, err := r.at.Lookup(c)
+	if isSet && r.isFixed {
+		c.DeleteProcessingTimer(at)
+		c.SetTimer(at)
+	}
+	if err != nil || v.N != 1 {
+		return err
+	}
+	c.SetProcessingTimer(v.At.Add(24 * time.Hour))
+	return r.at.Set(c, v.At.Add(24*time.Hour))
+}
+
+func (*reminder) OnTimer(*dataflow.Context[int, click], time.Time) error           { return nil }
+func (*reminder) OnProcessingTimer(*dataflow.Context[int, click], time.Time) error { return nil }
+
+// countLatest counts the clicks that Latest releases.
+func (s scene) countLatest(every time.Duration) {
+	clicks := s.read("clicks", feed{east, nil})
+	latest := dataflow.Latest(clicks, "latest", func(c click) int { return c.N }, dataflow.Every(every))
+	s.countEach(time.Second, latest)
 }
 
 // A hungSink does not open.
@@ -260,6 +294,34 @@ var problems = []struct {
 				return 0
 			}))
 		}},
+	{name: "processing timer", kind: stats.HeldWatermark, says: []string{`"remind" holds`, "processing timer", "SetTimer"},
+		build: func(s scene) {
+			all := dataflow.KeyBy(s.read("clicks", feed{east, nil}), "all", func(click) int { return 0 })
+			s.countEach(time.Second, dataflow.Process(all, "remind", func() *reminder {
+				return &reminder{s, dataflow.NewValue[time.Time]("at")}
+			}))
+		}},
+	{name: "late release", kind: stats.HeldWatermark, says: []string{`"latest" holds`, "dataflow.Every"},
+		build: func(s scene) { s.countLatest(map[bool]time.Duration{false: time.Hour, true: time.Second}[s.isFixed]) }},
+	{name: "failing calls", kind: stats.AllDropped, says: []string{`all calls of "ask" fail`}, build: func(s scene) {
+		answers, failed := dataflow.Call(s.read("clicks", feed{east, nil}), "ask",
+			func(context.Context, click) (int, error) {
+				if s.isFixed {
+					return 0, nil
+				}
+				return 0, operator.Permanent(errors.New("no such account"))
+			})
+		write(s, dataflow.Union(answers, "both", zerosOf(failed)))
+	}},
+	{name: "dead letters", kind: stats.AllDropped, says: []string{`"clicks" leaves all its input out`, "Records"},
+		build: func(s scene) {
+			write(s, dataflow.Read(s.Graph, "clicks", feed{east, nil}, dataflow.OnError[click](dataflow.Drop),
+				dataflow.EventTime(func(c click) time.Time { return map[bool]time.Time{true: c.At}[s.isFixed] }, 0)))
+		}},
+	{name: "release within a minute", build: func(s scene) { s.countLatest(time.Minute) }},
+	{name: "idle monthly window", build: func(s scene) {
+		s.countEach(30*24*time.Hour, s.read("clicks", feed{west, westEnds}))
+	}},
 	{name: "long window", build: func(s scene) { s.countEach(24*time.Hour, s.read("clicks", feed{both, westEnds})) }},
 	{name: "no input", build: func(s scene) {
 		ends := map[string]int{"east": 4, "west": 7}

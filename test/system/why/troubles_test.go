@@ -4,6 +4,7 @@ package why
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -117,6 +118,50 @@ func TestStuckCommit(t *testing.T) {
 		wantAge(t, s, 28*time.Second, 29*time.Second)
 		if len(found) == 0 || s.Total().Written < 25 || s.Commits.Records != 0 || s.Commits.Rate != 0 {
 			t.Errorf("got %+v, %d written and %+v; want a finding and no commit", found, s.Total().Written, s.Commits)
+		}
+	})
+}
+
+// TestDeletedStateDirectory wants the cause at the next checkpoint.
+func TestDeletedStateDirectory(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cfg := newConfig(actors.Config{Dir: t.TempDir()})
+		time.AfterFunc(6*time.Second, func() { _ = os.RemoveAll(cfg.Dir) })
+		s, found, _ := observe(t, cfg, 8500*time.Millisecond, false, func(s scene) {
+			write(s, s.read("clicks", feed{east, nil}))
+		})
+		if len(found) == 0 || !strings.Contains(s.Words(found[0]).Evidence, "it was removed") {
+			t.Errorf("got %+v", found)
+		}
+	})
+}
+
+// A lockedSink does not recover.
+type lockedSink struct {
+	stuckSink
+	site operator.Site
+}
+
+func (s *lockedSink) Start(_ context.Context, site operator.Site) error {
+	s.site = site
+	return nil
+}
+
+func (s *lockedSink) Recover(context.Context, operator.Recovery) error {
+	defer s.site.WaitFor("a door", "open it")()
+	<-s.over
+	return nil
+}
+
+func TestWaitAtStart(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s, found, log := observe(t, newConfig(actors.Config{Dir: t.TempDir()}), 9*time.Second, false, func(s scene) {
+			sink := &lockedSink{stuckSink: stuckSink{s.out.Sink(), s.over}}
+			dataflow.Write(zerosOf(s.read("clicks", feed{east, nil})), "out", sink)
+		})
+		wantFirst(t, s, found, log, stats.StepWaits, "waits for a door", "open it")
+		if _, known := s.ResultAge(); known || !s.IsAlone || strings.Contains(log, "nodes") {
+			t.Errorf("want a single process without results, and no word of nodes in:\n%s", log)
 		}
 	})
 }

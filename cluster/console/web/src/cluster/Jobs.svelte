@@ -33,7 +33,8 @@
 				<tbody>
 					{#each jobs as { job = { }, overview = { } } (job.name)}
 						{const { word, tone } = $derived(badgeOf(overview))}
-						{const { readPerSecond, lagSeconds, checkpointAgeSeconds: since, dropped } = $derived(overview.tiles ?? {})}
+						{const { readPerSecond, checkpointAgeSeconds: since, dropped } = $derived(overview.tiles ?? {})}
+						{const lagSeconds = $derived(overview.tiles?.sourceLagSeconds ?? overview.tiles?.lagSeconds)}
 						{const runs = $derived(job.state === 'STATE_RUNNING')}
 						<tr data-testid="job">
 							<th scope="row" class="cut name">

@@ -5,7 +5,7 @@
 	import { causeOf, troubleOf } from '../lib/verdict';
 	import { view } from '../lib/view';
 	import type { GetPlanResponseJson, OverviewJson } from '../schema/node/v1/console_pb';
-	import { stepsOf } from './plan';
+	import { namedStepsOf, stepsOf } from './plan';
 
 	const { plan: response, overview }: { plan: GetPlanResponseJson; overview: OverviewJson } = $props();
 
@@ -135,10 +135,10 @@
 				>
 					<g transform="translate({x} {y})">
 						<rect class="box" {width} {height} rx="8" />
-						{#each steps as { name, kind }, i (name)}
+						{#each namedStepsOf(plan, vertex) as { name, kind, parts }, i (name)}
 							{const y = $derived(padding + lineHeight * i + 13)}
-							<text class={['name', { toned: name === cause?.step }]} x="12" {y}>
-								<title>{name}: {kind}</title>{shorten(name ?? '', 32)}
+							<text class={['name', { toned: parts.includes(cause?.step) }]} x="12" {y}>
+								<title>{name}: {kind}</title>{shorten(name, 32)}
 							</text>
 							<text class="small" x={width - 12} {y} text-anchor="end">{kindBeside(name, kind, width)}</text>
 						{/each}

@@ -8,7 +8,7 @@
 	import Meter from '../parts/Meter.svelte';
 	import Problem from '../parts/Problem.svelte';
 	import Partitions from './Partitions.svelte';
-	import { stepsOf, vertexOf } from './plan';
+	import { labelOf, stepsOf, vertexOf } from './plan';
 	import Splits from './Splits.svelte';
 	import StepFacts from './StepFacts.svelte';
 	import Subtasks from './Subtasks.svelte';
@@ -32,7 +32,7 @@
 
 <aside class="card" aria-label="Step">
 	<div class="head">
-		<h2 class="cut" title={vertex?.name}>{vertex?.name ?? step}</h2>
+		<h2 class="cut" title={vertex?.name}>{labelOf(plan, vertex?.name) ?? step}</h2>
 		<a class="button small push" href={view.to('timeline', { step: first })}>Timeline</a>
 		<a class="button small" href={close}>Close</a>
 	</div>

@@ -8,6 +8,7 @@
 	import { view } from '../lib/view';
 	import Tile from '../parts/Tile.svelte';
 	import type { OverviewJson } from '../schema/node/v1/console_pb';
+	import { labelOf } from './plan';
 	import Sparkline from './Sparkline.svelte';
 
 	const { job, overview, at }: { job: Job; overview: OverviewJson; at: string | undefined } = $props();
@@ -26,7 +27,10 @@
 					title: 'Throughput',
 					value: amount(t.readPerSecond),
 					unit: 'records/s',
-					note: `${rate(t.writtenPerSecond)} written`,
+					note:
+						t.committedPerSecond === undefined
+							? `${rate(t.writtenPerSecond)} written`
+							: `${rate(t.committedPerSecond)} committed`,
 				}
 			: { title: 'Records read', value: amount(t.recordsRead), note: `${amount(t.recordsWritten)} written` },
 	);
@@ -45,12 +49,24 @@
 			const note = t.lagSeconds === undefined ? 'yet to be read' : `watermark ${duration(t.lagSeconds)} behind`;
 			return { value: amount(t.lagRecords), unit: 'records', note };
 		}
+		if (t.sourceLagSeconds !== undefined) {
+			const note = t.lagSeconds === undefined ? 'behind its source' : `watermark ${duration(t.lagSeconds)} behind`;
+			return { value: duration(t.sourceLagSeconds), note };
+		}
 		const value = t.lagSeconds === undefined ? none : duration(t.lagSeconds);
 		return { value, note: t.watermark ? `watermark at ${moment(t.watermark)}` : 'no watermark' };
 	});
 
+	// Latencies are those of results that have come through, so they say nothing of output that is stuck.
+	const isStuck = $derived(num(t.uncommittedSeconds) >= 10 && !t.committedPerSecond);
+
 	const latency = $derived.by(() => {
-		const [l, end] = t.commitLatency ? [t.commitLatency, 'commit'] : [t.latency, t.latency?.vertex];
+		if (isStuck) {
+			return { value: duration(t.uncommittedSeconds), unit: 'so far', note: 'output waits for its commit' };
+		}
+		const [l, end] = t.commitLatency
+			? [t.commitLatency, 'commit']
+			: [t.latency, labelOf(job.plan.data?.plan, t.latency?.vertex)];
 		if (!l || !end) {
 			return { value: none, note: 'no recent results' };
 		}
@@ -99,7 +115,7 @@
 	<Tile title="Lag" {...lag} tone={toneFor('watermark', 'future')} href={timeline}>
 		<Sparkline values={trend(t.lagRecords === undefined ? 'lag' : 'backlog')} />
 	</Tile>
-	{#if t.commitLatency ?? t.latency}<Tile title="Latency" {...latency} />{/if}
+	{#if isStuck || (t.commitLatency ?? t.latency)}<Tile title="Latency" {...latency} />{/if}
 	<Tile title="Checkpoint" {...checkpoint} href={view.to('checkpoints')}>
 		<Sparkline values={trend('checkpoint_duration')} />
 	</Tile>

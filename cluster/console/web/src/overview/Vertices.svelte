@@ -6,7 +6,7 @@
 	import Scroll from '../parts/Scroll.svelte';
 	import type { OverviewJson } from '../schema/node/v1/console_pb';
 	import type { PlanJson } from '../schema/node/v1/status_pb';
-	import { stepsOf, vertexOf } from './plan';
+	import { labelOf, stepsOf, vertexOf } from './plan';
 
 	const { overview, plan }: { overview: OverviewJson; plan: PlanJson | undefined } = $props();
 
@@ -36,7 +36,9 @@
 		<tbody>
 			{#each overview.vertices ?? [] as v (v.name)}
 				<tr class={{ selected: v.name === selected }}>
-					<th scope="row" class="cut"><a href={view.with({ step: firstStep(v.name) })} title={v.name}>{v.name}</a></th>
+					<th scope="row" class="cut">
+						<a href={view.with({ step: firstStep(v.name) })} title={v.name}>{labelOf(plan, v.name)}</a>
+					</th>
 					<td class="number">{v.parallelism}</td>
 					<td class="number">{amount(v.inPerSecond)}</td>
 					<td class="number">{amount(v.outPerSecond)}</td>

@@ -6,7 +6,7 @@
 	import { readHistory, type History } from '../lib/history';
 	import { poll } from '../lib/poll.svelte';
 	import { view } from '../lib/view';
-	import { stepsOf, vertexOf } from '../overview/plan';
+	import { labelOf, stepsOf, vertexOf } from '../overview/plan';
 	import Card from '../parts/Card.svelte';
 	import Problem from '../parts/Problem.svelte';
 	import type { JobEventJson } from '../schema/node/v1/history_pb';
@@ -94,7 +94,7 @@
 			>
 				<option value="">Whole job</option>
 				{#each plan?.vertices ?? [] as vertex (vertex.name)}
-					<option value={stepsOf(plan, vertex)[0]?.name}>{vertex.name}</option>
+					<option value={stepsOf(plan, vertex)[0]?.name}>{labelOf(plan, vertex.name)}</option>
 				{/each}
 			</select>
 			<nav class="segments" aria-label="Period">
