@@ -110,14 +110,17 @@ func TestTextThatCannotBeSent(t *testing.T) {
 // The server shows the lag, but never takes the flow for a synchronous standby.
 func TestLagIsShown(t *testing.T) {
 	t.Parallel()
-	f := newItemFlow(t, pgtest.At(t, pgserver.Start(t).URL()))
+	server := pgserver.Start(t)
+	f := newItemFlow(t, pgtest.At(t, server.URL()))
 	f.startConsistent()
 	awaitShown := func(want string) {
 		const query = "SELECT flush_lsn IS NOT NULL, replay_lsn IS NOT NULL FROM pg_stat_replication"
 		f.awaitThat("places "+want, func() bool { return f.Value(query) == want })
 	}
 	awaitShown("t|t")
-	f.awaitThat("gauge", func() bool { return f.gauge("lag_seconds") > 0 && f.gauge("lag_seconds") < 60 })
+	f.awaitThat("gauge", func() bool { return f.gauge("lag_seconds") == 0 })
 	pgserver.SQL(t, f.URL, "ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()")
 	awaitShown("f|t")
+	server.Stop()
+	f.awaitThat("lag", func() bool { return f.gauge("lag_seconds") > 1 && f.gauge("lag_seconds") < 600 })
 }

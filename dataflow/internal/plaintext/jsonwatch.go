@@ -181,6 +181,7 @@ func (w *Watch) reportSimilar(f *watched, key string, isNeeded bool) {
 	const advice = "if that is meant, name that key in the field's json tag"
 	what := fmt.Sprintf("no record so far has set the field %s, but the input has the key %s", f.path, key)
 	if isNeeded {
+		what += fmt.Sprintf(" (records=%d)", w.records)
 		w.site.Trouble(what, advice+"; otherwise add omitempty") // only another program ends it
 	} else {
 		w.site.Log.Warn(what+"; "+advice, "records", w.records)
