@@ -65,7 +65,7 @@ func (j *Job) prepareAttempt(
 	ctx, store := context.WithoutCancel(stop), j.host.Store
 	order = message.Deploy{
 		Attempt: number, Hosts: l.hosts, Leader: j.host.Name, Apart: j.cfg.isApart(),
-		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.Rereads(j.graph),
+		Parallelism: l.parallelism, Assignment: l.assignment, Rereads: j.cfg.Rereads(j.graph), Job: j.cfg.job(j.graph),
 	}
 	skipped, err := j.beginGeneration(stop, &order, l)
 	if err != nil {
@@ -155,7 +155,11 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	if epoch != nil {
 		order.State = epoch.StateID
 	}
-	return skipped, err
+	if err != nil {
+		return false, err
+	}
+	lacksCommits, err := logRecovery{j, order.Generation}.foldBucket(stop)
+	return skipped || lacksCommits, err
 }
 
 // reportRestored logs the checkpoint that an attempt resumes from. Only the first attempt of a run calls

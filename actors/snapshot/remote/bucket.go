@@ -214,6 +214,20 @@ func (b *Bucket) putFrom(ctx context.Context, name string, size int64, open func
 	return err
 }
 
+// deleteBatch is the most objects that one request to S3 deletes.
+const deleteBatch = 1000
+
+// delete removes objects.
+func (b *Bucket) delete(ctx context.Context, names []string) error {
+	for batch := range slices.Chunk(names, deleteBatch) {
+		remove := func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, batch) }
+		if err := b.repeat(ctx, "delete "+batch[0], remove); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 type readerAt func(p []byte, offset int64) (int, error)
 
 func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
@@ -250,13 +264,18 @@ func (b *Bucket) get(
 	})
 }
 
-// readRecord returns a record. If the object is not one, the error is a [snapshot.Damage].
-func (b *Bucket) readRecord(ctx context.Context, v version) (*record, error) {
-	var data []byte
-	err := b.get(ctx, v.String(), func() (int64, int64) { return 0, -1 }, func(body io.Reader) (err error) {
+// readAll returns the content of an object.
+func (b *Bucket) readAll(ctx context.Context, name string) (data []byte, err error) {
+	err = b.get(ctx, name, func() (int64, int64) { return 0, -1 }, func(body io.Reader) (err error) {
 		data, err = io.ReadAll(body)
 		return err
 	})
+	return data, err
+}
+
+// readRecord returns a record. If the object is not one, the error is a [snapshot.Damage].
+func (b *Bucket) readRecord(ctx context.Context, v version) (*record, error) {
+	data, err := b.readAll(ctx, v.String())
 	if err != nil {
 		return nil, err
 	}

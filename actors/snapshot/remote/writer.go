@@ -18,7 +18,8 @@ import (
 // objects first, and those may hold state that has not changed since.
 var auditPeriod = failpoint.NewThreshold("remote.audit-period", time.Hour)
 
-// A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Collect.
+// A Writer owns a bucket during one attempt of a job. One goroutine at a time may use it, and any may call Append
+// and Collect.
 type Writer struct {
 	bucket *Bucket
 	crew   *crew
@@ -36,6 +37,7 @@ type Writer struct {
 
 	mu      sync.Mutex
 	garbage []string
+	entries []entryName // of logs, until they are garbage
 }
 
 // learnHead lets later checkpoints build on the segments of the head that the claim has found.
@@ -273,11 +275,11 @@ func (w *Writer) findGarbage() {
 		}
 	}
 	w.known = needed
+	w.cutLog()
 }
 
 // Collect deletes the objects that no kept checkpoint needs. It tries once; after an error the next call tries again.
 func (w *Writer) Collect(ctx context.Context) error {
-	const batch = 1000 // the most that one request to S3 deletes
 	w.mu.Lock()
 	names := w.garbage
 	w.garbage = nil
@@ -285,7 +287,7 @@ func (w *Writer) Collect(ctx context.Context) error {
 
 	slices.Sort(names)
 	for len(names) > 0 {
-		n := min(batch, len(names))
+		n := min(deleteBatch, len(names))
 		remove := func(ctx context.Context, _ func()) error { return w.bucket.store.Delete(ctx, names[:n]) }
 		if err := w.bucket.try(ctx, remove, func() {}); err != nil {
 			w.mu.Lock()
