@@ -167,7 +167,7 @@ func (j *judge) findAging() {
 	}
 	isDue := due > 0 && j.Past.OutputAged >= 2*due+MinStand
 	isStuck := j.Checkpoints.Pending >= MinStand && j.Past.OutputAged >= MinStand && !j.Commits.Oldest.IsZero() &&
-		j.Checkpoints.InProgress == j.Checkpoints.Last.ID
+		j.isCommitting()
 	if isDue || isStuck {
 		j.addAging(Finding{Kind: AgingOutput, Task: -1, Lasted: j.UncommittedAge()})
 	}

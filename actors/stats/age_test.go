@@ -90,3 +90,14 @@ func TestScarceCPUsAreNoSlowDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestStuckCommitBetweenCheckpoints(t *testing.T) {
+	s := flowStats(func(s *Job) { readOnly(s, 0) })
+	s.Commits.Durable = 9
+	s.Checkpoints = Checkpoints{
+		Interval: time.Second, Last: Checkpoint{ID: 4}, InProgress: 9, Pending: time.Minute, Missing: []int{3},
+	}
+	if got := s.Judge(Record{}).Findings; len(got) != 1 || got[0].Kind != PendingCommit {
+		t.Errorf("got %+v, want a sink as the cause", got)
+	}
+}

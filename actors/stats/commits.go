@@ -35,6 +35,8 @@ type Commits struct {
 	Recent Latencies
 	// Oldest is the time of the oldest output that tasks have prepared and sinks have not committed. It is zero for none.
 	Oldest time.Time
+	// Durable is the number of the latest durable commit or checkpoint. Sinks may still be committing it.
+	Durable uint64
 	// Records counts the committed records of all sinks, and Rate is their recent number in a second.
 	Records int64
 	Rate    float64
@@ -109,6 +111,12 @@ func (c Commits) describeGap(goal, interval time.Duration) string {
 		return fmt.Sprintf("at most every %v, for -latency %v", c.Least, goal)
 	}
 	return fmt.Sprintf("at most every %v, the default without -latency", c.Least)
+}
+
+// isCommitting reports whether the commit or checkpoint under way is durable, and waits only for sinks.
+func (s *Job) isCommitting() bool {
+	c := &s.Checkpoints
+	return c.InProgress == c.Last.ID || c.InProgress == s.Commits.Durable
 }
 
 // CommitPace returns the [Commits.Pace] of the job.

@@ -92,6 +92,9 @@ func lateCommitsText(v view) (evidence, remedy string) {
 		remedy = "nothing if that ends with the next checkpoint; otherwise a look at the checkpoints"
 	default:
 		remedy = "a disk that syncs faster, a faster or nearer destination"
+		if v.cpusBusy() {
+			remedy = "more CPUs, because none is idle"
+		}
 	}
 	return fmt.Sprintf("Results are committed up to %v after their input has arrived (p99). The goal is %v. The latest "+
 			"commit took %v.", roughly(v.Lasted), v.LatencyGoal, roughly(v.Commits.Duration)),

@@ -93,7 +93,7 @@ func (s Job) limitOfPending(f *Finding) Kind {
 		return PendingSink
 	case t.PendingCall.Call != "":
 		return PendingDisk
-	case c.InProgress == c.Last.ID: // it is durable, and the leader commits for all subtasks
+	case s.isCommitting(): // the leader commits for all subtasks
 		return PendingCommit
 	case work > c.Interval:
 		f.Step = t.Steps[t.Backlog.Step]

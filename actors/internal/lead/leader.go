@@ -310,6 +310,7 @@ func (l *Leader) carryOut(cmds []command) {
 			}
 		case commit:
 			l.slowestCommit, l.pending.isDurable = stats.PartTime{}, true
+			l.reportCommits(func(s *stats.Commits) { s.Durable = c.Checkpoint })
 			l.commitGroups(l.pending.manifest, l.pending.uncopied)
 			l.sendTasks(message.Durable{Checkpoint: c.Checkpoint, Uncopied: l.pending.uncopied})
 		case abort:

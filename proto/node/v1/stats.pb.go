@@ -1467,8 +1467,10 @@ type CommitStats struct {
 	// Time of the oldest output that tasks have prepared and sinks have not committed; unset for none.
 	Oldest *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=oldest,proto3" json:"oldest,omitempty"`
 	// Committed records of all sinks, and their recent number in a second.
-	Records       int64   `protobuf:"varint,15,opt,name=records,proto3" json:"records,omitempty"`
-	Rate          float64 `protobuf:"fixed64,16,opt,name=rate,proto3" json:"rate,omitempty"`
+	Records int64   `protobuf:"varint,15,opt,name=records,proto3" json:"records,omitempty"`
+	Rate    float64 `protobuf:"fixed64,16,opt,name=rate,proto3" json:"rate,omitempty"`
+	// Number of the latest durable commit or checkpoint. Sinks may still be committing it.
+	Durable       uint64 `protobuf:"varint,17,opt,name=durable,proto3" json:"durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1611,6 +1613,13 @@ func (x *CommitStats) GetRecords() int64 {
 func (x *CommitStats) GetRate() float64 {
 	if x != nil {
 		return x.Rate
+	}
+	return 0
+}
+
+func (x *CommitStats) GetDurable() uint64 {
+	if x != nil {
+		return x.Durable
 	}
 	return 0
 }
@@ -6077,7 +6086,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
 	"\tLatencies\x12\x16\n" +
 	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
-	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xfa\x03\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\x94\x04\n" +
 	"\vCommitStats\x12\x1f\n" +
 	"\vleast_nanos\x18\x01 \x01(\x03R\n" +
 	"leastNanos\x12\x1a\n" +
@@ -6096,7 +6105,8 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\tkept_open\x18\r \x03(\tR\bkeptOpen\x122\n" +
 	"\x06oldest\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\x12\x18\n" +
 	"\arecords\x18\x0f \x01(\x03R\arecords\x12\x12\n" +
-	"\x04rate\x18\x10 \x01(\x01R\x04rate\"\xb3\x02\n" +
+	"\x04rate\x18\x10 \x01(\x01R\x04rate\x12\x18\n" +
+	"\adurable\x18\x11 \x01(\x04R\adurable\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +

@@ -319,6 +319,9 @@ var problems = []struct {
 				dataflow.EventTime(func(c click) time.Time { return map[bool]time.Time{true: c.At}[s.isFixed] }, 0)))
 		}},
 	{name: "release within a minute", build: func(s scene) { s.countLatest(time.Minute) }},
+	{name: "nearly all duplicates", build: func(s scene) {
+		write(s, dataflow.Dedupe(byParity(s.read("clicks", feed{both, nil})), "once", time.Hour))
+	}},
 	{name: "idle monthly window", build: func(s scene) {
 		s.countEach(30*24*time.Hour, s.read("clicks", feed{west, westEnds}))
 	}},

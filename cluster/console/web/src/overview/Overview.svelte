@@ -23,6 +23,7 @@
 	});
 	const overview = $derived(at ? past.data?.overview : job.overview);
 	const isLive = $derived(!at && job.isRunning);
+	const hasFigures = $derived(overview?.verdict !== 'VERDICT_STANDING_BY');
 	const step = $derived(view.get('step'));
 	const script = $derived(at ? undefined : job.script); // it may have been another one then
 	const around = (time: string) => view.to('timeline', { from: iso(unix(time) - 300), to: iso(unix(time) + 300) });
@@ -39,7 +40,7 @@
 
 {#if overview}
 	<Verdict {overview} resume={at ? undefined : job.resubmission} />
-	<Tiles {job} {overview} {at} />
+	{#if hasFigures}<Tiles {job} {overview} {at} />{/if}
 	<div class={['split', { open: step !== undefined }]}>
 		<div class="stack">
 			{#if job.plan.data?.layout}
@@ -56,7 +57,7 @@
 						{/if}
 					{/snippet}
 					<Graph plan={job.plan.data} {overview} />
-					{#if overview.vertices}<Vertices {overview} plan={job.plan.data.plan} />{/if}
+					{#if overview.vertices && hasFigures}<Vertices {overview} plan={job.plan.data.plan} />{/if}
 				</Card>
 			{:else if job.isRunning}
 				<Problem of={job.plan} />
