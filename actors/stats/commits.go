@@ -33,7 +33,7 @@ type Commits struct {
 	Latency Latencies
 	// Recent is the part of Latency from about the last ten seconds; see [Tracker].
 	Recent Latencies
-	// Oldest is the time of the oldest output that tasks have prepared and sinks have not committed. It is zero for none.
+	// Oldest is the time of the oldest output that tasks have prepared and sinks have not committed, or zero.
 	Oldest time.Time
 	// Durable is the number of the latest durable commit or checkpoint. Sinks may still be committing it.
 	Durable uint64

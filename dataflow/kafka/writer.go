@@ -220,7 +220,8 @@ func (w *writer[T]) warnExpired(r *kgo.Record, now time.Time) {
 	w.warned = now
 	what := fmt.Sprintf("the broker will soon delete records, because their times are older than the %v for which "+
 		"topic %s keeps them", millis(w.limits.retention), r.Topic)
-	w.troubles.Renew(w.site, r.Topic, what, "raise its retention.ms, or set its message.timestamp.type to LogAppendTime")
+	w.troubles.Renew(w.site, r.Topic, what,
+		"raise its retention.ms, or set its message.timestamp.type to LogAppendTime")
 }
 
 // Prepare is PrepareAt for a checkpoint.

@@ -5,7 +5,7 @@ type Trouble struct {
 	What, Remedy string
 	// IsWait says that the step cannot go on, and that What is the thing for which it waits.
 	IsWait bool
-	// Counter, if set, names a counter of input that the step leaves out. What is empty then, and the report has no end.
+	// Counter, if set, names a counter of input that the step leaves out. Such a report has no What and no end.
 	Counter string
 }
 

@@ -75,7 +75,8 @@ func (s *sessions) do(ctx context.Context, f func(*pgx.Conn) error) error {
 		switch catalog.SQLState(err) {
 		case "40001", "40P01", "55P03", "57014":
 			return remote.Cause{
-				What:   "another session of the database " + s.db.address() + ", which holds a lock or cancels statements",
+				What: "another session of the database " + s.db.address() +
+					", which holds a lock or cancels statements",
 				Remedy: lockRemedy + ", or raise statement_timeout",
 			}
 		}

@@ -49,7 +49,8 @@ func (s *source) causeOf(err error) remote.Cause {
 // AdviseOnQuiet says what moves the watermark while no table changes.
 func (s *source) AdviseOnQuiet() string {
 	return remedy.Say("the option postgres.CommitTime for the feed, which follows the server's clock, with a "+
-		"disorder in Retime that covers the time until a row is committed; or ") + "heartbeat rows with the present time"
+		"disorder in Retime that covers the time until a row is committed; or ") +
+		"heartbeat rows with the present time"
 }
 
 // These are topics of a reader's troubles, with the step of a table.

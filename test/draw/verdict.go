@@ -101,6 +101,8 @@ func (r *run) mayHave(f stats.Finding, now time.Duration) bool {
 		isRecent := func(x record) bool { return x.arrives <= now && now-x.arrives < stats.MinStand && x.fate == "" }
 		return !in.mayBeIdle() && !in.Has("Advance") &&
 			slices.ContainsFunc(in.splits, func(s split) bool { return !slices.ContainsFunc(s.records, isRecent) })
+	case stats.HeldWatermark:
+		return slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Name == stepOf(f.Step) && s.Has("AtEnd") })
 	case stats.WatermarkAhead:
 		return highestWatermark([]*input{in}, now) > closed
 	case stats.Dropped:

@@ -137,7 +137,8 @@ var situations = []struct {
 		s.Waits = []stats.Wait{{Step: "s1", For: secret, Remedy: secret, Lasted: time.Minute}}
 	},
 		`Job j is waiting: the sink "s1" is blocked.`, "outside"},
-	{func(s *sample) { s.Job = stats.Job{Phase: stats.StandingBy, Failure: secret} }, "Job j is standing by.", "standby"},
+	{func(s *sample) { s.Job = stats.Job{Phase: stats.StandingBy, Failure: secret} },
+		"Job j is standing by.", "standby"},
 	{func(s *sample) { s.Job = stats.Job{Phase: stats.StandingBy, Trouble: secret} },
 		"Job j is standing by, but it cannot take over.", "standby, standby"},
 	{(*sample).silentSplit, `Job j is waiting: a silent split of "s0" holds the watermark back.`, "watermark"},

@@ -67,7 +67,7 @@ func restateFailure(m proto.Message, mark string) {
 	case *nodev1.Job:
 		restate(&m.Reason, m.Failure)
 	case *nodev1.JobStats:
-		if p := stats.Phase(m.Phase); p != stats.Waiting && p != stats.StandingBy { // the text is then what the job waits for
+		if p := stats.Phase(m.Phase); p != stats.Waiting && p != stats.StandingBy { // these say what it waits for
 			restate(&m.Failure, m.LastFailure)
 		}
 		if m.Recovering {

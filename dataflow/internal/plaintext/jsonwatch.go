@@ -171,8 +171,8 @@ func (w *Watch) report(o *object, isStrict bool) {
 		}
 	}
 	if len(others) > 0 {
-		w.site.Log.Warn("no record so far has set some fields; name their keys in json tags, or add omitempty to the tags "+
-			"if the input may lack them", "fields", strings.Join(others, ", "), "records", w.records)
+		w.site.Log.Warn("no record so far has set some fields; name their keys in json tags, or add omitempty to "+
+			"the tags if the input may lack them", "fields", strings.Join(others, ", "), "records", w.records)
 	}
 }
 
@@ -181,7 +181,6 @@ func (w *Watch) reportSimilar(f *watched, key string, isNeeded bool) {
 	const advice = "if that is meant, name that key in the field's json tag"
 	what := fmt.Sprintf("no record so far has set the field %s, but the input has the key %s", f.path, key)
 	if isNeeded {
-		what += fmt.Sprintf(" (records=%d)", w.records)
 		w.site.Trouble(what, advice+"; otherwise add omitempty") // only another program ends it
 	} else {
 		w.site.Log.Warn(what+"; "+advice, "records", w.records)

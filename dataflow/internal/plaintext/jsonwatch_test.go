@@ -43,7 +43,7 @@ func TestWatch(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if c.n > watchedRecords && (d.Watch.isOn.Load() || !strings.Contains(log.String(), "records=1000")) {
+		if c.n > watchedRecords && (d.Watch.isOn.Load() || d.Watch.records != 1000 || log.Len() == 0) {
 			t.Errorf("%s: the watch has not ended: %s", c.name, &log)
 		}
 		atEnd()

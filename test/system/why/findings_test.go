@@ -294,7 +294,8 @@ var problems = []struct {
 				return 0
 			}))
 		}},
-	{name: "processing timer", kind: stats.HeldWatermark, says: []string{`"remind" holds`, "processing timer", "SetTimer"},
+	{name: "processing timer", kind: stats.HeldWatermark,
+		says: []string{`"remind" holds`, "processing timer", "SetTimer"},
 		build: func(s scene) {
 			all := dataflow.KeyBy(s.read("clicks", feed{east, nil}), "all", func(click) int { return 0 })
 			s.countEach(time.Second, dataflow.Process(all, "remind", func() *reminder {
@@ -302,7 +303,13 @@ var problems = []struct {
 			}))
 		}},
 	{name: "late release", kind: stats.HeldWatermark, says: []string{`"latest" holds`, "dataflow.Every"},
-		build: func(s scene) { s.countLatest(map[bool]time.Duration{false: time.Hour, true: time.Second}[s.isFixed]) }},
+		build: func(s scene) {
+			every := time.Hour
+			if s.isFixed {
+				every = time.Second
+			}
+			s.countLatest(every)
+		}},
 	{name: "failing calls", kind: stats.AllDropped, says: []string{`all calls of "ask" fail`}, build: func(s scene) {
 		answers, failed := dataflow.Call(s.read("clicks", feed{east, nil}), "ask",
 			func(context.Context, click) (int, error) {

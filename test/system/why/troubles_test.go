@@ -73,7 +73,9 @@ func TestTroubleComesAndGoes(t *testing.T) {
 
 func TestOwnRemedies(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s, found, log := observeReporter(t, 9*time.Second, func(site operator.Site) { site.WaitFor("a door", "open it") })
+		s, found, log := observeReporter(t, 9*time.Second, func(site operator.Site) {
+			site.WaitFor("a door", "open it")
+		})
 		wantFirst(t, s, found, log, stats.Outage, "waits for a door", "open it")
 		wantAge(t, s, 9*time.Second, 9*time.Second)
 
