@@ -172,7 +172,7 @@ func TestByDate(t *testing.T) {
 		d := newDriver(t, b)
 		d.start(layout)
 		if most := d.settle("at first", want); most > 50 || len(d.state) != 2*len(roots)+1 || d.overdue != 0 ||
-			strings.Count(d.log.String(), "objects=4 first=in/1/Trail") != 1 {
+			strings.Count(d.log.String(), "4 objects, such as in/1/Trail") != 1 {
 			t.Errorf("the state has %d splits, and had %d; %d are overdue:\n%s", len(d.state), most, d.overdue, &d.log)
 		}
 		before := maps.Clone(d.state)
