@@ -108,6 +108,8 @@ func TestAllFunctionsAreDrawn(t *testing.T) {
 		"Define", "EventTime", "Write", "Of1", // most runs have these
 		"IsOfLatest",              // belongs to the engine
 		"Publish", "EarlyResults", // package loads has these
+		"JoinOn",           // each later version of a JoinBy
+		"Reset", "Removed", // they only allow what DropState does
 	}
 	for _, word := range append(Vocabulary(Sinks), changeVocabulary()...) {
 		known = append(known, strings.Fields(word)...)

@@ -70,8 +70,12 @@ var tableVerbs = []verb{
 	}),
 	ofTables("JoinBy", twoTables, ofStep(mayFollowTime), joinBy, func(s *site, in []node) table {
 		v := versionOf(s.Words)
-		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, func(row Event) int64 { return v.groupOf(0, row) },
-			func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }, s.opts()...)
+		pair := func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }
+		if v.joinsOnKey() {
+			return dataflow.JoinOn(in[0].table, s.name(), in[1].table, v.foreignKey, pair, s.opts()...)
+		}
+		foreign := func(row Event) int64 { return v.foreignKey(0, row) }
+		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, foreign, pair, s.opts()...)
 	}),
 	ofTables("JoinOn", twoTables, ofStep(mayFollowTime), joinOn, func(s *site, in []node) table {
 		v := versionOf(s.Words)
@@ -127,6 +131,16 @@ func versionOf(w Words) version { return version(w.Int("Version")) }
 func (v version) groupOf(_ int64, row Event) int64 { return (row.V + int64(v)) % 3 }
 
 func (v version) foreignKey(key int64, row Event) int64 { return (key + v.groupOf(key, row)) % 3 }
+
+// joinsOnKey reports whether this version of a JoinBy is a JoinOn.
+func (v version) joinsOnKey() bool { return v > 0 }
+
+func (v version) foreignKey(key int64, row Event) int64 {
+	if v.joinsOnKey() {
+		row.V += key
+	}
+	return v.groupOf(key, row)
+}
 
 func (v version) mapRow(key int64, e Event) (Event, bool) {
 	e.V += int64(v)
@@ -285,7 +299,7 @@ func joinTables(w Words, t []rows) rows {
 
 func joinBy(w Words, t []rows) rows {
 	return each(t[0], func(key, v int64) (Event, bool) {
-		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).groupOf(key, Event{V: v})))
+		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).foreignKey(key, Event{V: v})))
 	})
 }
 
