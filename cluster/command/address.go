@@ -33,6 +33,15 @@ func parseAddress(address, port string) (scheme, hostPort string, err error) {
 	return scheme, net.JoinHostPort(host, port), nil
 }
 
+// pathOf returns the path of an address without a slash at its end, or "".
+func pathOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" {
+		return ""
+	}
+	return strings.TrimRight(u.EscapedPath(), "/")
+}
+
 // parseNodeAddresses parses addresses of nodes and returns them as HOST:PORT. Flag names the flag that they come
 // from, for errors.
 func parseNodeAddresses(flag string, addresses []string) (list []string, err error) {

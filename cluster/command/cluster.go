@@ -40,7 +40,8 @@ type connection struct {
 	token string       // the value of Token
 	urls  []string     // of the nodes; the one that has answered last is the first
 
-	alone bool // the other end is a program that runs without a cluster and has no default port
+	alone bool   // the other end is a program that runs without a cluster and has no default port
+	mount string // the path in the address of such a program, until findMount has tried it
 }
 
 // dialTime is how long a machine may take to accept a connection before the next node is asked.
@@ -78,6 +79,9 @@ func (c *connection) open() (err error) {
 			return &usageError{err}
 		}
 		c.urls = append(c.urls, cmp.Or(scheme, secure)+"://"+hostPort)
+		if c.alone {
+			c.mount = pathOf(address)
+		}
 	}
 	c.http = &http.Client{Transport: transport}
 	return nil
@@ -168,6 +172,9 @@ func ask[Q, A any](
 	var errs []error
 	hasAnswered := false
 	token := connect.WithInterceptors(connect.UnaryInterceptorFunc(c.bearer))
+	if c.mount != "" {
+		c.findMount(ctx, token)
+	}
 	for i, url := range c.urls {
 		client := apiserver.NewClient(c.http, url, token)
 		a, err = method(client, ctx, q)
@@ -200,6 +207,16 @@ func ask[Q, A any](
 		err = fmt.Errorf("%w; check that it runs with -http", err)
 	}
 	return a, err
+}
+
+// findMount adds the path of a program's address to its URL, because a service may have the handler there. It leaves
+// the path out if only the root answers: then it is that of a page, copied from a browser.
+func (c *connection) findMount(ctx context.Context, token connect.ClientOption) {
+	answers := func(url string) bool { return isServer(ctx, apiserver.NewClient(c.http, url, token)) }
+	if root := c.urls[0]; answers(root+c.mount) || !answers(root) {
+		c.urls[0] += c.mount
+	}
+	c.mount = ""
 }
 
 // isServer reports whether the other end runs any release of Flyball. One that lacks a whole service answers its
