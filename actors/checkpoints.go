@@ -31,6 +31,7 @@ type checkpoints struct {
 	// copying is a semaphore, held while the missing parts of savepoints are copied.
 	copying chan struct{}
 	keepers atomic.Pointer[keepers] // of the latest save
+	latest  atomic.Uint64           // the latest checkpoint that the attempt has made durable
 }
 
 // Save makes a checkpoint durable. First the other hosts save its manifest, then this host, and then the cluster
@@ -67,12 +68,14 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.job.confirmDurable(c.ctx, m.ID, c.currentHosts()); err != nil {
 		return err
 	}
+	c.latest.Store(m.ID)
 	c.cutLog(m)
 	return c.uploads.Publish(m)
 }
 
 // settle records that the last checkpoint of the attempt is committed, for a run that lacks the files in which sinks
-// note their commits: one from the bucket, or under another leader. Consumers may have taken the output by then.
+// note their commits: one from the bucket, or under another leader. Consumers may have taken the output by then. The
+// record also lets a flow start that no longer has one of the sinks.
 func (c *checkpoints) settle() {
 	ctx, cancel := c.job.lastWords()
 	defer cancel()
@@ -81,10 +84,10 @@ func (c *checkpoints) settle() {
 	}
 }
 
-// settleOnHosts is the part of settle for the hosts of a cluster.
+// settleOnHosts is the part of settle for the state directories.
 func (c *checkpoints) settleOnHosts(ctx context.Context) error {
-	store, id := c.job.host.Store, c.job.durable.Load()
-	if id == 0 { // there is no cluster, or the run has taken no checkpoint
+	store, id := c.job.host.Store, max(c.job.durable.Load(), c.latest.Load())
+	if id == 0 || c.job.temp != "" && c.job.cfg.Epoch == nil { // there is no checkpoint that a run could resume from
 		return nil
 	}
 	m, err := store.Load(id)

@@ -54,14 +54,15 @@ type Config struct {
 	// SpillDir is the directory for the state that does not fit into Memory. Default State.
 	SpillDir string
 
-	// From is the checkpoint or savepoint to start from. Default the latest. Like the next three fields it is for one
+	// From is the checkpoint or savepoint to start from. Default the latest. Like the next two fields it is for one
 	// start: remove it afterwards.
 	From uint64
-	// DropState discards the saved state of removed or changed steps.
+	// DropState discards the saved state of removed or changed steps. [dataflow.Removed] and [dataflow.Reset] do that
+	// once, and can stay in the code.
 	DropState bool
-	// Reread names the tables that sources read again, or is "all".
+	// Reread names the tables that sources read again, or is "all". The option postgres.Reread acts only once.
 	Reread []string
-	// LowerWatermarks lowers later watermarks of the checkpoint to this time.
+	// LowerWatermarks lowers later watermarks of the checkpoint to this time. It acts once for each time.
 	LowerWatermarks time.Time
 
 	// CopiesURL names a bucket for checkpoints, such as s3://bucket/prefix.

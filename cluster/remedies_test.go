@@ -5,7 +5,7 @@ import "testing"
 func TestWithFields(t *testing.T) {
 	for _, c := range [][2]string{
 		{"a disk (-spill-dir)", "a disk (-spill-dir) (for cluster.Start, -spill-dir is Config.SpillDir)"},
-		{"-from 3, or -from 4", "-from 3, or -from 4 (for cluster.Start, -from is Config.From)"},
+		{"-retain 3, or -retain 4", "-retain 3, or -retain 4 (for cluster.Start, -retain is Config.Retain)"},
 		{"Run list -state DIR.", "Run list -state DIR. For cluster.Start, -state is Config.State."},
 		{"find . -name x -delete, out-state (-logger)", "find . -name x -delete, out-state (-logger)"},
 	} {

@@ -311,7 +311,7 @@ func TestStartRefusesState(t *testing.T) {
 
 		renamed := sumParams{Count: -1, Keys: 3, State: "other"}
 		_, err := cluster.Start(t.Context(), sums, renamed, c)
-		wantAll(t, fmt.Sprint(err), `"sum"`, "-drop-state is Config.DropState")
+		wantAll(t, fmt.Sprint(err), `"sum"`, "-drop-state is Config.DropState", `dataflow.Removed(g, "sum")`)
 		c.DropState = true
 		job, _ = start(t, renamed, c)
 

@@ -23,6 +23,7 @@ func (g *Graph) build(guarantee Guarantee) (*plan.Graph, error) {
 	}
 	g.checkResources()
 	g.checkAliases()
+	g.checkRemoved()
 	g.passAliasesToHeld()
 	if len(g.errs) == 0 { // a broken graph would give misleading messages
 		g.orderTables()

@@ -137,13 +137,14 @@
 //	a renamed step                    Alias("old"), ReadAlias for a source
 //	a renamed field                   the tag `flyball:"Old"`
 //	a field replaced by another one   _ struct{} `flyball:"gone=Old"`
+//	a removed step with state         Removed(g, "old")
 //
 // Other changes that give stored state another meaning are refused: another
 // type of key, kind or size of window, a larger allowed lateness, an aggregate
 // with another Name, another n of Top, a removed state. The command plan with
 // -state DIR checks this in advance. The flag -drop-state discards state that the
-// flow cannot use. A step that makes a table from others is not refused, but rebuilt
-// from their stored rows.
+// flow cannot use, and [Reset] that of one step. A step that makes a table from others
+// is not refused, but rebuilt from their stored rows.
 //
 // A changed function is not detected, and the state that the old one has made
 // stays. To rebuild or discard that state, give the step another [Version].

@@ -34,7 +34,7 @@ func Alias(old string) Option {
 // number when its functions give other results.
 //
 // A step that makes a table from others, or serves or writes one, is then rebuilt from the stored rows, and so are the
-// steps behind it. Another step that has state cannot be rebuilt: the flow starts only if it may drop that state.
+// steps behind it. Another step that has state cannot be rebuilt: it needs [Reset] instead.
 //
 //	net := dataflow.MapRows(orders, "net", withoutTax, dataflow.Version(2))
 func Version(n int) Option { return func(s *plan.Step) { s.Version = n } }

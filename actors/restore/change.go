@@ -39,7 +39,7 @@ const (
 func (f *filler) losses() (left []Refusal) {
 	for _, r := range f.refusals {
 		switch s := f.graph.Step(r.Step); {
-		case s == nil && f.manifest.Step(r.Step).IsDerived && !f.manifest.HasTokens(r.Step):
+		case s == nil && f.isDispensable(r.Step):
 			continue
 		case s == nil || r.State == "":
 		case s.NeedsRows || s.PassesRows && f.dropped[content{step: r.Step, state: r.State}]:
@@ -75,7 +75,7 @@ func (f *filler) unfilledSink(step int) string {
 }
 
 // changes returns what the start does with each step.
-func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
+func (f *filler) changes(losses []Refusal, mayDiscard func(Refusal) bool) (all []Change) {
 	for i, s := range f.graph.Steps {
 		x, action := f.courses[i], Keep
 		switch {
@@ -107,7 +107,7 @@ func (f *filler) changes(losses []Refusal, dropState bool) (all []Change) {
 			continue
 		}
 		c := &all[i]
-		if r.IsFinal || !dropState {
+		if !mayDiscard(r) {
 			c.Action = Refuse
 		} else if c.Action == Keep {
 			c.Action = Reset

@@ -53,7 +53,7 @@ func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
 		gone: map[string]error{},
 	}
 	if m != nil {
-		c.manifest = c.renameSteps(m)
+		c.manifest = c.withoutSettledOutput(c.renameSteps(m))
 		c.contents = contentsOf(c.manifest)
 		c.refuseOrphans()
 	}
@@ -209,8 +209,7 @@ func describe(contents []content) string {
 		case positions:
 			words = append(words, "how far it has read its input")
 		case output:
-			words = append(words, "output that it has prepared, which nothing else can show if it is "+
-				"not shown yet")
+			words = append(words, "output that may be uncommitted")
 		}
 	}
 	return strings.Join(words, " and ")

@@ -277,7 +277,7 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 
 // unlistedError returns the error for a step that needs rows which another has emitted and cannot emit again.
 func unlistedError(from *plan.Step) error {
-	advice := remedy.Say("give that step another dataflow.Version, and let -drop-state discard its state")
+	advice := remedy.Say("let that step start empty, with dataflow.Reset and a higher version")
 	switch {
 	case from.New == nil:
 		advice = "run the flow from the beginning with new state"

@@ -72,10 +72,10 @@ func (r *Restored) plan(forced map[string]string) error {
 		r.Manifest, r.fill = f.apply(r.Manifest), f
 	}
 	r.Left = f.losses()
-	r.Changes = f.changes(r.Left, r.dropState)
+	r.Changes = f.changes(r.Left, r.mayDiscard)
 	r.explainCorrections()
 
-	refusals := slices.DeleteFunc(slices.Clone(r.Left), func(x Refusal) bool { return r.dropState && !x.IsFinal })
+	refusals := slices.DeleteFunc(slices.Clone(r.Left), r.mayDiscard)
 	if len(refusals) > 0 { // another attempt would fail in the same way
 		return operator.Permanent(&Error{c.manifest.ID, c.firstOfQueries(refusals), r.Changes})
 	}

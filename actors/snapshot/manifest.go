@@ -170,7 +170,7 @@ type Manifest struct {
 	// PreviousOutputs has an entry for each sink that commits all its tokens at once.
 	PreviousOutputs []PreviousOutput
 	Progress        []Progress // only in a manifest that a bucket has got after a failed commit
-	// CommittedOn is the store of the leader under which a job of a cluster has committed this, its last checkpoint.
+	// CommittedOn is the store of the leader under which a job has committed this, its last checkpoint.
 	// It is empty if that is not known.
 	CommittedOn string
 	// Steps is nil in a flow without tables and versions, and in a checkpoint of an earlier release.

@@ -59,7 +59,7 @@ func (a *app) describeError(err error) (cause, advice string, code int) {
 			remedy.Say("Undo the change, or resume with the program that took the checkpoint.")
 		if !slices.ContainsFunc(refused.Refusals, func(r restore.Refusal) bool { return r.IsFinal }) {
 			advice += " " + remedy.Say("-drop-state discards what is listed: such state starts empty, and output") +
-				" that was prepared but is not visible yet is lost."
+				" that is uncommitted is lost."
 		}
 	}
 	task, isTask := errors.AsType[*message.TaskError](err)

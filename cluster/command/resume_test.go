@@ -149,8 +149,7 @@ func TestPlanOfState(t *testing.T) {
 		{"plan -step sum", ExitFailure, []string{"flow halves: exactly-once"}, []string{
 			`restore checkpoint 1: step "count": the flow no longer has the step`, `its state "acc"`,
 			`dataflow.Alias("count")`, "-drop-state"}},
-		{"plan -step sum -sink to", ExitFailure, nil, []string{`step "count"`, `step "out"`,
-			"output that it has prepared", "is lost"}},
+		{"plan -sink to", ExitOK, []string{"count  acc    2 "}, nil},
 		{"plan -step sum -sink to -rename", ExitOK, []string{"sum   acc    2 "}, nil},
 		{"plan -step sum -drop-state", ExitOK, []string{`discarded: step "count"`}, nil},
 		{"plan -from 1", ExitOK, []string{"from checkpoint 1"}, nil},

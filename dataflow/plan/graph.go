@@ -183,6 +183,8 @@ type Step struct {
 	KeysDigest string
 	// Version numbers the functions of the step; see dataflow.Version.
 	Version int
+	// Reset is the version for which the step may lose its state, or 0; see dataflow.Reset.
+	Reset int
 	// VersionOf names what Version is a hash of, such as "query". It is empty if the author has chosen the number.
 	VersionOf string
 
@@ -241,6 +243,8 @@ type Graph struct {
 	ExactlyOnce bool
 	// Groups is the number of key groups. It is fixed for the life of the state.
 	Groups int
+	// Removed has the names of former steps whose state may be discarded; see dataflow.Removed.
+	Removed []string
 	// Warnings are shown before the flow runs, together with those of the plan.
 	Warnings []Warning
 }
