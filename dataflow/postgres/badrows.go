@@ -22,15 +22,15 @@ func (r *reader) refuse(b *binding, op Op, key [][]byte, commit uint64, err erro
 	case r.spec.OnError != plan.Fail:
 		defer r.deleteReplaced(b, op, key)
 	case !b.isOnlyPublished():
-		err = fmt.Errorf("%w; if you correct the row instead, start with -reread %s", err, b.step)
+		err = fmt.Errorf("%w; if you correct the row instead, %s", err, b.rereadRemedy())
 	case op == Delete: // the key does not fit, so the flow has never had the row
 		return
 	case b.progress.Bad.Add(badKey(key), err):
 		r.noteBadRows()
 		return
 	default:
-		err = fmt.Errorf("%w; %d other rows do not fit either; if you correct them instead, start with -reread %s",
-			err, position.MaxBadRows, b.step)
+		err = fmt.Errorf("%w; %d other rows do not fit either; if you correct them instead, %s",
+			err, position.MaxBadRows, b.rereadRemedy())
 	}
 	r.in.Refuse(err)
 }

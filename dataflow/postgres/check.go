@@ -28,6 +28,9 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		if err != nil {
 			return err
 		}
+		if err := checkRivals(ctx, conn, s.claim(t.Site(), plan.Table), t); err != nil {
+			return err
+		}
 		c := &check{Trial: t, sink: s, plan: plan}
 		return c.run(ctx, conn)
 	})

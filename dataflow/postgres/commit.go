@@ -271,7 +271,7 @@ func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue boo
 // name returns the name of a session while it commits for an attempt. Names of later attempts sort after it.
 func (c *commit) name(generation uint64) string {
 	sum := sha256.Sum256([]byte(c.site.State + "/" + c.site.Step))
-	return fmt.Sprintf("flyball commit %x %016x", sum[:12], generation)
+	return fmt.Sprintf("flyball commit %x %s", sum[:12], newBadge(c.site.State, generation))
 }
 
 // endOthers ends the sessions of the user in which this or an earlier attempt still commits. Their process may be

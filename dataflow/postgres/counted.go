@@ -63,7 +63,7 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 	switch {
 	case hasKeys && !isAsked && now.OID != t.Shape.OID:
 		return x, operator.Permanent(fmt.Errorf("table %s %s; if its keys start over, give step %q a new name. If "+
-			"events have kept their keys, start with -reread %[3]s", b.table.SQL, d.Broken, b.step))
+			"events have kept their keys, %s", b.table.SQL, d.Broken, b.step, b.rereadRemedy()))
 	case hasKeys && (isAsked || x.hasGap && (v.isAuto || t.IsUntouched())):
 		return x.by(reread, cmp.Or(gap, "a user has asked for it")), nil
 	case hasKeys && v.isAuto && (areAttached || t.IsSuspect):

@@ -101,5 +101,5 @@ func (d Dynamic[R]) newSink(g *dataflow.Graph, name string, to Target) *sink {
 		g.Fail(name, err)
 	}
 	_, row := d.fields()
-	return &sink{target: to, fields: row}
+	return &sink{target: to, steps: process.BuilderOf(g).Steps, fields: row}
 }

@@ -14,7 +14,7 @@ import (
 // server reports an update that moves a row to another partition as an insertion.
 //
 // A new field or a changed column applies to later events. After changes were lost, a reread delivers only the rows
-// that the flow lacks. If -drop-state empties the aggregates of the events, they get the rows of the table again. That
+// that the flow lacks. If dataflow.Reset empties the aggregates of the events, they get the table's rows again. That
 // is refused if another step would get rows twice, or if the table no longer has all events.
 //
 // For rereads, the step name/keys stores the primary keys, so keys must not be reused. A serial or identity column

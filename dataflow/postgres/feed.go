@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -42,7 +43,7 @@ func (e Event) String() string {
 // A value that does not fit its field is handled as [dataflow.OnError] says. Without that option, such a row of
 // [ReadTable] holds results back until it is corrected. It stops the flow if raw updates or lookups depend on it.
 func Follow(g *dataflow.Graph, name string, db Database, opts ...dataflow.ReadOption[Event]) *Feed {
-	s := newSource(db)
+	s := newSource(db, process.BuilderOf(g).Steps)
 	single := func(r *dataflow.Reading[Event]) error {
 		if r.Step.Parallelism > 1 {
 			return errors.New("option ReadParallelism: the changes of a database are one sequence, which one task " +

@@ -108,8 +108,8 @@ func (t *followed) missingRow(c *changeHead) error {
 		return changes.ErrIgnore
 	}
 	return fmt.Errorf("an update of table %s leaves out %s, whose value has not changed, and the flow lacks the "+
-		"row because it was refused earlier; to read the table again, start with -reread %s", t.name,
-		strings.Join(c.unchanged, ", "), t.step)
+		"row because it was refused earlier; to read the table again, %s", t.name,
+		strings.Join(c.unchanged, ", "), t.rereadRemedy())
 }
 
 // complete copies the large values that a change has left out from the stored row.

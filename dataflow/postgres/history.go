@@ -135,8 +135,12 @@ func (v *survey) tryStream() error {
 	slot, err := v.checkSlot()
 	if err == nil && slot.Process == 0 && slot.Confirmed < v.at.LSN {
 		limit := time.AfterFunc(trialTime, v.session.cancel)
-		err = v.resume(new(wal.Queue), func([]byte) error { return nil })
-		if _, isInUse := errors.AsType[*catalog.InUse](err); !limit.Stop() || isInUse { // the reader repeats the check
+		if err = newBadge(v.slot, 0).wear(v.session.ctx, v.session.stream.PgConn); err == nil { // any reader may end it
+			err = v.resume(new(wal.Queue), func([]byte) error { return nil })
+		}
+		_, isInUse := errors.AsType[*catalog.InUse](err)
+		mayBeEvicted := v.mayBeBehind && v.db.awaited(err) != ""
+		if !limit.Stop() || isInUse || mayBeEvicted { // the reader repeats the check
 			return nil
 		}
 	}

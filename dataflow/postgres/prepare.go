@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
@@ -24,6 +24,9 @@ func (r *reader) prepare() error {
 	}
 	if r.at.Timeline != timeline {
 		r.site.Log.Info("following the server to another timeline", "timeline", r.at.Timeline)
+	}
+	if err := r.dropUnusedSlots(); err != nil {
+		return err
 	}
 	isNew := !p.Exists
 	if p, err = r.publish(all, p); err != nil {
@@ -41,6 +44,21 @@ func (r *reader) prepare() error {
 		r.warnOfSettings()
 		r.warnOfUses(all)
 		err = errors.Join(r.warnOfIdleSlots(), r.checkClock())
+	}
+	return err
+}
+
+// dropUnusedSlots drops the slots of starts that had other parameters, and ended before the first checkpoint.
+func (r *reader) dropUnusedSlots() error {
+	if r.site.Restored != 0 || r.at.System != "" {
+		return nil
+	}
+	c := r.session
+	slots, err := catalog.IdleSlots(c.ctx, c.conn, rival.SlotsOfStep(r.site.State, r.site.Step))
+	for _, s := range slots {
+		if err == nil && s.Name != r.slot {
+			_, err = catalog.DropAll(c.ctx, c.conn, s.Name)
+		}
 	}
 	return err
 }
@@ -70,9 +88,9 @@ func (r *reader) warnOfSettings() {
 
 // warnOfIdleSlots names the slots of other states. If their directories were deleted, nothing else drops them.
 func (r *reader) warnOfIdleSlots() error {
-	slots, err := catalog.IdleSlots(r.session.ctx, r.session.conn, slotName.String())
+	slots, err := catalog.IdleSlots(r.session.ctx, r.session.conn, rival.SlotName.String())
 	for _, s := range slots {
-		if s.Name != r.slot && !strings.HasPrefix(s.Name, slotPrefix(r.site.State)) {
+		if s.Name != r.slot && !rival.IsSlotOf(s.Name, r.site.State) {
 			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it; each flow logs its slot at "+
 				"its start. If that flow's state is gone, run: "+dropStatement(s.Name), "retained", s.Retained)
 		}

@@ -131,6 +131,9 @@ func (r *reader) start() error {
 	}
 	err := r.session.open(r.db)
 	if err == nil {
+		err = r.takeOver()
+	}
+	if err == nil {
 		err = r.prepare()
 	}
 	if err == nil {

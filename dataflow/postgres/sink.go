@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -23,6 +24,7 @@ import (
 // A sink is the destination of an outbox, and the store of its spilled pieces.
 type sink struct {
 	target Target
+	steps  flowSteps
 	key    *schema.Key // nil if it appends
 	row    reflect.Type
 	fields []schema.Field // in place of row; see Dynamic
@@ -71,14 +73,19 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.aside = newSessions(ctx, db, db.connectDurably, outage, 1)
 	s.hasLedger.Store(false)
 	defer s.aside.release(0)
-	return s.aside.inspect(ctx, func(conn *pgx.Conn) error {
+	var claim rival.Claim
+	err := s.aside.inspect(ctx, func(conn *pgx.Conn) error {
 		encoder, plan, err := s.match(ctx, conn)
 		if err == nil {
-			s.encoder = encoder
-			s.entry = ledger.Entry{Schema: plan.Table.Schema, Flow: site.Flow, State: site.State, Step: site.Step}
+			s.encoder, claim = encoder, s.claim(site, plan.Table)
+			s.entry = ledger.Entry{Schema: plan.Table.Schema, Flow: claim.Label(), State: site.State, Step: site.Step}
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	return occupy(ctx, db, s.steps, site, claim)
 }
 
 // connectDurably connects to the primary, and makes sure that it answers a commit only when that is on its disk.
@@ -146,10 +153,13 @@ func (s *sink) Header() []byte {
 }
 
 // Claim refuses a restart from an older checkpoint than the one that the database has, unless a fill can mend that. The
-// commit of the restored checkpoint finds those cases.
+// commit of the restored checkpoint finds those cases. Claim first ends the transactions of earlier attempts.
 func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	defer s.aside.release(0)
 	return s.aside.do(ctx, func(conn *pgx.Conn) error {
+		if _, err := newBadge(s.site.State, s.site.Generation).evict(ctx, conn); err != nil {
+			return err
+		}
 		status, err := s.entry.Status(ctx, conn)
 		s.opening = opening{s.key != nil && (s.site.Fill.IsFirst || r.Restored == 0 && s.sweeps()), status.Committed}
 		switch {

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -24,6 +22,7 @@ import (
 type source struct {
 	db              Database
 	spec            *plan.SourceSpec
+	steps           flowSteps
 	tables          []*followed
 	publication     string // "" for one with the name of the slot, which the source keeps
 	isTimed         bool
@@ -36,8 +35,11 @@ type source struct {
 
 	site     operator.Site
 	restored operator.Split           // the slot of the checkpoint, which keeps its name when the step or the state gets another
+	newSlot  string                   // the name of the slot if none is restored
 	requests atomic.Pointer[requests] // of the reader on this host, or nil
 	badRow   atomic.Pointer[error]    // the latest example that a reader has had, or nil
+
+	checkedSlot atomic.Pointer[string] // of the latest check on this host, or nil
 }
 
 var _ interface {
@@ -54,9 +56,10 @@ var _ interface {
 	operator.Starter
 } = (*source)(nil)
 
-func newSource(db Database) *source {
+func newSource(db Database, steps flowSteps) *source {
 	return &source{
-		db: db, transactionWait: 10 * time.Second, rangeRows: 1_000_000, sweepRows: 250_000, reviewPeriod: time.Minute,
+		db: db, steps: steps,
+		transactionWait: 10 * time.Second, rangeRows: 1_000_000, sweepRows: 250_000, reviewPeriod: time.Minute,
 	}
 }
 
@@ -76,11 +79,14 @@ func (s *source) Buffers(subtasks int) (least, most int64) {
 // Start checks the server and the tables at the first start, and changes nothing. At later ones the reader waits for a
 // server that is unavailable.
 func (s *source) Start(ctx context.Context, site operator.Site) error {
-	s.site, s.restored = site, operator.Split{}
-	if site.Restored != 0 && len(s.tables) > 0 {
-		return nil
+	claim := s.claim(site)
+	s.site, s.restored, s.newSlot = site, operator.Split{}, claim.Slot()
+	if site.Restored == 0 || len(s.tables) == 0 {
+		if err := s.Check(ctx, operator.Trial{State: site.State, Step: site.Step, Job: site.Job}); err != nil {
+			return err
+		}
 	}
-	return s.Check(ctx, operator.Trial{State: site.State, Step: site.Step})
+	return occupy(ctx, s.db, s.steps, site, claim)
 }
 
 // Check makes the checks of a reader.
@@ -88,8 +94,9 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if len(s.tables) == 0 {
 		return operator.Permanent(errors.New("the feed has no table; add one with postgres.ReadTable or ReadChanges"))
 	}
+	claim := s.claim(t.Site())
 	v := &survey{
-		source: s, slot: slotOf(t.State, t.Step), session: newSession(ctx), rereads: t.Rereads, renewal: t.Renewal,
+		source: s, slot: claim.Slot(), session: newSession(ctx), rereads: t.Rereads, renewal: t.Renewal,
 		mayBeBehind: !t.IsOwner && !t.GoesBack,
 	}
 	defer v.session.close()
@@ -97,12 +104,16 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if len(t.Positions) > 0 {
 		v.slot, offset = t.Positions[0].Split.ID, t.Positions[0].Offset
 	}
+	s.checkedSlot.Store(new(v.slot))
 	if v.at, err = s.decode(offset); err != nil {
 		return err
 	}
 
 	var all []*binding
 	if err = v.session.open(s.db); err == nil {
+		err = checkRivals(ctx, v.session.conn, claim, t)
+	}
+	if err == nil {
 		all, _, err = v.inspect()
 	}
 	if err == nil {
@@ -123,23 +134,9 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	return markLasting(err)
 }
 
-var (
-	slotName = regexp.MustCompile(`^flyball_[a-z0-9]+_[0-9a-f]{8}$`)
-	notName  = regexp.MustCompile(`[^a-z0-9]`)
-)
-
-// slotPrefix returns the beginning of the names of all slots of a state.
-func slotPrefix(state string) string {
-	return "flyball_" + notName.ReplaceAllString(strings.ToLower(state), "") + "_"
-}
-
-func slotOf(state, step string) string {
-	return fmt.Sprintf("%s%08x", slotPrefix(state), crc32.ChecksumIEEE([]byte(step)))
-}
-
 func (s *source) Resumes(positions []operator.Committed) error {
 	for _, c := range positions {
-		if _, err := position.Decode(c.Offset); err != nil || !slotName.MatchString(c.Split.ID) {
+		if _, err := position.Decode(c.Offset); err != nil || !rival.SlotName.MatchString(c.Split.ID) {
 			return fmt.Errorf("the checkpoint has the position of another kind of source, in %q", c.Split.ID)
 		}
 	}
@@ -147,7 +144,7 @@ func (s *source) Resumes(positions []operator.Committed) error {
 }
 
 func (s *source) Restored(positions []operator.Committed) {
-	if len(positions) > 0 && slotName.MatchString(positions[0].Split.ID) {
+	if len(positions) > 0 && rival.SlotName.MatchString(positions[0].Split.ID) {
 		s.restored = positions[0].Split
 	}
 }
@@ -156,7 +153,7 @@ func (s *source) Splits(context.Context) ([]operator.Split, error) {
 	if s.restored.ID != "" {
 		return []operator.Split{s.restored}, nil
 	}
-	return []operator.Split{{ID: slotOf(s.site.State, s.site.Step), Payload: []byte(s.db.address())}}, nil
+	return []operator.Split{{ID: s.newSlot, Payload: []byte(s.db.address())}}, nil
 }
 
 func (s *source) Open(_ context.Context, split operator.Split, offset []byte) (dataflow.Reader[Event], error) {
@@ -188,7 +185,7 @@ func (s *source) Reserved(split operator.Split) string {
 		dropStatement(split.ID))
 }
 
-// dropStatement returns the statements that drop a slot whose name matches slotName, and its publication.
+// dropStatement returns the statements that drop a slot whose name matches rival.SlotName, and its publication.
 func dropStatement(slot string) string {
 	return fmt.Sprintf("SELECT pg_drop_replication_slot('%s'); DROP PUBLICATION IF EXISTS %[1]s", slot)
 }
@@ -207,7 +204,7 @@ func (s *source) Forget(ctx context.Context, r operator.Recovery) error {
 		last = fmt.Errorf("%w; the flow has created its slot in %s, so give the URL of that database", last, origin)
 	}
 	if err != nil {
-		return fmt.Errorf("drop the replication slots %s* of %s: %w", slotPrefix(r.State), s.db.address(), last)
+		return fmt.Errorf("drop the replication slots %s* of %s: %w", rival.SlotStem(r.State), s.db.address(), last)
 	}
 	return nil
 }
@@ -227,14 +224,21 @@ func (s *source) dropSlots(ctx context.Context, state string) error {
 			return errors.New("it has none")
 		}
 	}
-	_, err = catalog.DropAll(ctx, conn, slotPrefix(state))
-	return err
+	for _, prefix := range rival.SlotPrefixes(state) {
+		if _, err := catalog.DropAll(ctx, conn, prefix); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // awaited is [Database.awaited] that also waits for a slot, and for a table to be made anew.
 func (s *source) awaited(err error) string {
 	if inUse, ok := errors.AsType[*catalog.InUse](err); ok {
 		return inUse.Error()
+	}
+	if errors.Is(err, errOutdated) {
+		return errOutdated.Error()
 	}
 	if gone, ok := errors.AsType[*goneTable](err); ok {
 		return "a table that was dropped: " + gone.Error()

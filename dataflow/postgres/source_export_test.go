@@ -40,7 +40,7 @@ func SmallSweeps(rows int64) dataflow.ReadOption[Event] {
 // KeySource returns the source of a table with the column id, whose records are the keys. The test kit compares
 // records, and events are pointers.
 func KeySource(db Database, table string) dataflow.Source[int] {
-	s, t := newSource(db), &followed{step: "keys", name: table}
+	s, t := newSource(db, func() []*plan.Step { return nil }), &followed{step: "keys", name: table}
 	if err := t.setType(reflect.TypeFor[keyChange]()); err != nil {
 		panic(err)
 	}

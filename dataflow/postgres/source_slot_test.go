@@ -291,6 +291,7 @@ func TestSlotOfDeletedStateIsNamed(t *testing.T) {
 	f.awaitFreeSlot()
 
 	next := newFeedFlow(t, f.DB)
+	next.config.Identity.Name = "other"
 	next.config.Dir = "" // the end of the run drops its own slot
 	feedTable[int, feedItem](next, "items")
 	next.startConsistent()

@@ -79,7 +79,7 @@ func (v *survey) accept(err error) error {
 	if v.isAuto && !v.lost.isDoubtful || !slices.ContainsFunc(v.tables, isKept) {
 		return nil
 	}
-	remedy := "to read all tables again, start with -reread all"
+	remedy := "to read all tables again, start with -reread all" + labelRemedy("each table", v.tables...)
 	if !v.lost.isDoubtful {
 		remedy += autoRemedy()
 	}
@@ -89,12 +89,25 @@ func (v *survey) accept(err error) error {
 	return operator.Permanent(fmt.Errorf("%s; %s", v.lost.Error(), remedy))
 }
 
+// rereadRemedy says how to read a table again.
+func (t *followed) rereadRemedy() string {
+	return "start with -reread " + t.step + labelRemedy("the table", t)
+}
+
+// labelRemedy names the option that takes the place of -reread in a service, if the tables can have it.
+func labelRemedy(which string, tables ...*followed) string {
+	if slices.ContainsFunc(tables, func(t *followed) bool { return t.skipsSnapshot }) {
+		return ""
+	}
+	return fmt.Sprintf(remedy.Say(" (in a service, give %s the option postgres.Reread with a new label)"), which)
+}
+
 func autoRemedy() string { return remedy.Say(", or give the feed the option postgres.AutoReread()") }
 
 // stale returns the error for a table whose rows may differ from the flow's.
 func (b *binding) stale(why string) error {
-	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, start with -reread %s%s%s", b.table.SQL, why,
-		b.step, autoRemedy(), b.repeatNotice()))
+	return operator.Permanent(fmt.Errorf("table %s%s; to read it again, %s%s%s", b.table.SQL, why,
+		b.rereadRemedy(), autoRemedy(), b.repeatNotice()))
 }
 
 // wishes returns what the position of a table has after the wishes of this start are fulfilled.

@@ -81,7 +81,7 @@ func WriteTable[K comparable, V any](t dataflow.Table[K, V], name string, to Tar
 //
 //go:noinline
 func newSink(g *dataflow.Graph, name string, to Target, key, row reflect.Type) *sink {
-	s := &sink{target: to, row: row}
+	s := &sink{target: to, steps: process.BuilderOf(g).Steps, row: row}
 	err := checkTableName(to.Database, to.Table)
 	switch {
 	case key != nil:

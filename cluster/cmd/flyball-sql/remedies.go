@@ -42,7 +42,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"; dataflow.Fill with another dataflow.Version gives it all rows", ""},
 	{"give that dataflow.Fill, or accept it with another dataflow.Version of this step",
 		"write them to a table with a new name"},
-	{"give that step another dataflow.Version, and let -drop-state discard its state",
+	{"let that step start empty, with dataflow.Reset and a higher version",
 		"give its view another name, or start with new state"},
 	{"if a Value of its processor has the rows, add the option dataflow.TableRows; otherwise ", ""},
 	{"use the table before it, or ", ""},
@@ -151,6 +151,9 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"-kafka-transaction-prefix", "the option transaction_prefix"},
 
 	// PostgreSQL.
+	{" (in a service, give %s the option postgres.Reread with a new label)", "%.0s"},
+	{" (Config.CopiesURL, Blobs and Standby)", ""},
+	{" (Config.Name)", ""},
 	{", or give the feed the option postgres.AutoReread()", ", or set auto_reread = true"},
 	{"give the feed the option postgres.AutoReread", "set auto_reread = true"},
 	{"postgres.DeleteOthers in the target", "others = 'delete'"},

@@ -26,8 +26,9 @@ import (
 
 // An Entry is the row of a step in the ledger of a schema.
 type Entry struct {
-	Schema            string // quoted by the server
-	Flow, State, Step string
+	Schema      string // quoted by the server
+	Flow        string // a label of the job; see package rival
+	State, Step string
 }
 
 func (e Entry) table() string { return e.Schema + ".flyball_ledger" }

@@ -351,9 +351,9 @@ func TestIdleConnections(t *testing.T) {
 			postgres.Write(all, fmt.Sprint("out", i), target(db, "t"))
 		}
 	})
-	j.await("one connection", func() bool {
+	j.await("a connection for commits, and one that shows the state as running", func() bool {
 		return db.Value(`SELECT count(*), EXISTS (TABLE t) FROM pg_stat_activity
-			WHERE datname = current_database() AND application_name LIKE 'flyball%'`) == "1|t"
+			WHERE datname = current_database() AND application_name LIKE 'flyball%'`) == "2|t"
 	})
 }
 
