@@ -43,14 +43,15 @@ func (b badge) wear(ctx context.Context, conn *pgconn.PgConn) error {
 	return conn.Exec(ctx, fmt.Sprintf(set, b)).Close()
 }
 
-// endEarlier signals the user's sessions with a badge before $1. It counts them, and those with a later one.
+// endEarlier signals the user's sessions with a badge before $1. It counts them, and the streams with a later one.
 const endEarlier = `
-SELECT count(CASE WHEN badge < $1 THEN pg_terminate_backend(pid) END), count(*) FILTER (WHERE badge > $1)
-FROM (SELECT pid, right(application_name, 23) COLLATE "C" AS badge FROM pg_catalog.pg_stat_activity
+SELECT count(CASE WHEN badge < $1 THEN pg_terminate_backend(pid) END),
+	count(*) FILTER (WHERE badge > $1 AND backend_type = 'walsender')
+FROM (SELECT pid, backend_type, right(application_name, 23) COLLATE "C" AS badge FROM pg_catalog.pg_stat_activity
 	WHERE usename = current_user AND datname = current_database()) sessions
 WHERE right(badge, 7) = right($1, 7) AND badge ~ '^[0-9a-f]{16} '`
 
-// evict ends the sessions of earlier generations, waits a moment for that, and reports whether a later one has any.
+// evict ends the sessions of earlier generations, waits a moment for that, and reports whether a later one reads.
 // It signals repeatedly, because a session whose client does not read blocks while it sends its last error.
 func (b badge) evict(ctx context.Context, conn *pgx.Conn) (isOutdated bool, err error) {
 	const tries = 20
