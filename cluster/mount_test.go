@@ -19,6 +19,7 @@ func TestCommandsReachHandlerBelowPath(t *testing.T) {
 	defer service.Close()
 	defer program.Close()
 
+	other := dataflow.Define("other", dataflow.ExactlyOnce, func(*dataflow.Graph, struct{}) {})
 	for _, c := range []struct{ command, url, args, want string }{
 		{"why", service.URL + "/admin/flows/", "", "sums"},
 		{"tap", service.URL + "/admin/flows", "", "numbers"},
@@ -29,7 +30,7 @@ func TestCommandsReachHandlerBelowPath(t *testing.T) {
 		var stdout, stderr strings.Builder
 		line := c.command + " -token 0123456789abcdef -http " + c.url + " " + c.args
 		cluster.Run(t.Context(), cluster.Options{
-			Flows: []*dataflow.Flow{sums}, Args: strings.Fields("service " + line), Stdout: &stdout, Stderr: &stderr,
+			Flows: []*dataflow.Flow{other}, Args: strings.Fields("service " + line), Stdout: &stdout, Stderr: &stderr,
 		})
 		if got := stdout.String() + stderr.String(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %q", line, got, c.want)

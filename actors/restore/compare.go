@@ -53,7 +53,7 @@ func compare(g *plan.Graph, m *snapshot.Manifest) (*comparison, error) {
 		gone: map[string]error{},
 	}
 	if m != nil {
-		c.manifest = c.withoutSettledOutput(c.renameSteps(m))
+		c.manifest = c.renameSteps(c.withoutSettledOutput(m))
 		c.contents = contentsOf(c.manifest)
 		c.refuseOrphans()
 	}

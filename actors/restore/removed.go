@@ -16,9 +16,15 @@ func (c *comparison) withoutSettledOutput(m *snapshot.Manifest) *snapshot.Manife
 	}
 	return editCopy(m, func(t *snapshot.TaskSnapshot) {
 		t.Commits = slices.DeleteFunc(t.Commits, func(p snapshot.PendingCommit) bool {
-			s := c.graph.Step(p.Step)
-			return (s == nil || s.Sink == nil) && !unsettled.HasTokens(p.Step)
+			return !hasSink(c.graph, p.Step) && !unsettled.HasTokens(p.Step)
 		})
+	})
+}
+
+// hasSink reports whether a flow has a sink with a name or an alias.
+func hasSink(g *plan.Graph, name string) bool {
+	return slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
+		return s.Sink != nil && (s.Name == name || slices.Contains(s.Aliases, name))
 	})
 }
 

@@ -14,6 +14,9 @@ func TestConfigHasAllSettings(t *testing.T) {
 	ofProcess := []string{"Flow", "HTTP", "AllowHost", "Picture", "LogLevel", "LogFormat", "Quiet", "Verbose"}
 	config := reflect.TypeFor[cluster.Config]()
 	for f := range command.Settings.Fields() {
+		if f.Name == "Job" {
+			f.Name = "Name"
+		}
 		if own, ok := config.FieldByName(f.Name); !slices.Contains(ofProcess, f.Name) &&
 			(!ok || own.Type.Kind() != f.Type.Kind()) {
 			t.Errorf("cluster.Config has no field %s of type %v", f.Name, f.Type)

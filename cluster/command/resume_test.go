@@ -212,7 +212,7 @@ func TestRunAfterRename(t *testing.T) {
 		code                 int
 	}{
 		{"", "", `{"Key":"be","Value":2}` + "\n" + `{"Key":"to","Value":2}` + "\n", ExitOK},
-		{"-step sum -sink to", `step "out": the flow no longer has the step`, "", ExitFailure},
+		{"-step sum -sink to", `step "count": the flow no longer has the step`, "", ExitFailure},
 		{"-rename -step sum -sink to", "", `{"Key":"be","Value":2}` + "\n" + `{"Key":"to","Value":2}` + "\n", ExitOK},
 		{"-drop-state -step sum -sink to", "discarded",
 			`{"Key":"be","Value":1}` + "\n" + `{"Key":"to","Value":1}` + "\n", ExitOK},

@@ -140,6 +140,9 @@ func (p *presence) look(ctx context.Context) time.Duration {
 			p.endTrouble = site.Trouble(what, advice)
 		}
 	}
+	if what != "" { // the user may be waiting for a remedy to work
+		return confirmPause
+	}
 	return lookPeriod
 }
 

@@ -88,7 +88,7 @@ func admitState(c rival.Claim, census *rival.Census) error {
 // rivalTrouble returns the finding of a state that has rivals.
 func rivalTrouble(c rival.Claim, rivals []rival.Rival) (what, advice string) {
 	return describeRival(c, rivals[0]) + ", so output may be written twice",
-		"give the job one state: " + coexistRemedy() + ". To keep only this state, " + retireRemedy(rivals)
+		"one state for the job: " + coexistRemedy() + ". To keep only this state, " + retireRemedy(rivals)
 }
 
 func describeRival(c rival.Claim, r rival.Rival) string {
