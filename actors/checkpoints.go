@@ -44,6 +44,7 @@ func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint6
 
 func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	m.Tuning, m.LoweredTo = c.job.tuning.Stored(), restore.LoweredTo(c.job.cfg.LowerWatermarks, c.order.Restored)
+	m.FromLabel = c.job.cfg.fromLabelAfter(c.order.Restored)
 	if e := c.job.cfg.Epoch; e != nil && e.ConfirmFill != nil && c.order.Restored.IsFilling() {
 		if err := e.ConfirmFill(c.ctx, m.ID); err != nil {
 			return err

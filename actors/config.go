@@ -46,6 +46,8 @@ type Config struct {
 	Retain int
 	// From is the checkpoint or savepoint to restore, 0 for the latest one.
 	From uint64
+	// FromLabel, if set, makes From act once for each label.
+	FromLabel string
 	// DropState allows a restore to discard the contents of a checkpoint that the flow cannot take over, see
 	// [restore.Error]. Discarded state starts empty. Discarded output that a sink had prepared but not committed is
 	// lost.

@@ -53,6 +53,7 @@ type Job struct {
 
 	queue       changes.Queue // of all changes of tasks, hosts and the leader
 	isRescaled  bool          // a user has rescaled the job; only the change under way uses it
+	ignoresFrom bool          // see isFromSpent
 	isUnsettled atomic.Bool   // see [Job.IsSettled]
 }
 

@@ -41,7 +41,7 @@ func Resume(g *plan.Graph, cfg Config) (*Resumption, error) {
 		return nil, err
 	}
 	ctx, r := context.Background(), &Resumption{}
-	p, err := r.findState(ctx, g, cfg)
+	p, err := r.findState(ctx, g, withoutSpentFrom(ctx, g, cfg))
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose
 	}

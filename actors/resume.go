@@ -128,12 +128,15 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	if epoch != nil {
 		g = epoch.generation(order.Attempt)
 	}
-	from := j.cfg.From
-	if j.started {
-		from = 0
-	}
 	if err := store.FoldLocalLog(); err != nil { // of the attempt before
 		return false, err
+	}
+	if j.ignoresFrom, err = isFromSpent(stop, j, g); err != nil {
+		return false, err
+	}
+	from := j.cfg.From
+	if j.started || j.ignoresFrom {
+		from = 0
 	}
 	if order.Generation, err = j.bucket.Survey(stop, g, from); err != nil {
 		return false, err
@@ -200,7 +203,7 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 // from returns the checkpoint that the user has named, or 0 if the run has continued from it already.
 func (j *Job) from() uint64 {
 	newest := max(newestOf(numbersOf(j.host.Store)), j.latestDurable())
-	if j.stats.completed() > 0 || j.cfg.Resumes && newest > j.cfg.Since {
+	if j.ignoresFrom || j.stats.completed() > 0 || j.cfg.Resumes && newest > j.cfg.Since {
 		return 0
 	}
 	return j.cfg.From

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
@@ -119,5 +120,42 @@ func TestDiscardsInCode(t *testing.T) {
 	err := errors.Join(runVersion(t, countedBy(nil), out, true, cfg), runVersion(t, reset, out, false, cfg))
 	if n := strings.Count(fmt.Sprint(out.all()), "Kind:insert"); err != nil || n != 20 {
 		t.Errorf("got %d insertions and %v, want each of ten keys before and after the reset", n, err)
+	}
+}
+
+// TestFromLabel starts replicas that all have From, on one disk and on new ones.
+func TestFromLabel(t *testing.T) {
+	t.Parallel()
+	for _, hasBucket := range []bool{false, true} {
+		cfg := Config{Dir: t.TempDir(), Retain: 10}
+		if hasBucket {
+			cfg.Bucket = &Bucket{Store: blobtest.NewMemory(), URL: "mem://flow"}
+		}
+		var restored, planned []uint64
+		cfg.Events.Restored = func(id uint64, _ time.Time) { restored = append(restored, id) }
+		g, err := dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+			countedBy(nil)(g, &seconds{}, newLedger[string]())
+		}).Build(new(struct{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, label := range []string{"", "", "a", "a", "", "a", "b", "b"} {
+			cfg.From, cfg.FromLabel = uint64(len(label)), label
+			if hasBucket {
+				cfg.Dir = t.TempDir()
+			}
+			r, err := Resume(g, cfg)
+			if err = errors.Join(err, runVersion(t, countedBy(nil), newLedger[string](), true, cfg)); err != nil {
+				t.Fatal(err)
+			}
+			planned = append(planned, r.Checkpoint)
+		}
+		var wentBack []bool
+		for _, id := range restored[1:] {
+			wentBack = append(wentBack, id == 1)
+		}
+		if !slices.Equal(wentBack, []bool{true, false, false, false, true, false}) || !slices.Equal(planned[1:], restored) {
+			t.Errorf("bucket %v: restored %d, and planned %d", hasBucket, restored, planned)
+		}
 	}
 }

@@ -54,13 +54,14 @@ type Config struct {
 	// SpillDir is the directory for the state that does not fit into Memory. Default State.
 	SpillDir string
 
-	// From is the checkpoint or savepoint to start from. Default the latest. Like the next two fields it is for one
-	// start: remove it afterwards.
+	// From is the checkpoint or savepoint to start from. Default the latest. Without FromLabel each start goes back.
 	From uint64
-	// DropState discards the saved state of removed or changed steps. [dataflow.Removed] and [dataflow.Reset] do that
-	// once, and can stay in the code.
+	// FromLabel, such as "undo release 42", makes From act once for each label, in any number of replicas.
+	FromLabel string
+	// DropState discards the saved state of removed or changed steps, at each start. [dataflow.Removed] and
+	// [dataflow.Reset] do that once, and can stay in the code.
 	DropState bool
-	// Reread names the tables that sources read again, or is "all". The option postgres.Reread acts only once.
+	// Reread names the tables that sources read again at each start, or is "all". postgres.Reread acts once.
 	Reread []string
 	// LowerWatermarks lowers later watermarks of the checkpoint to this time. It acts once for each time.
 	LowerWatermarks time.Time

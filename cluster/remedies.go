@@ -21,7 +21,7 @@ var flagName = regexp.MustCompile(`(?:^|[\s(])-([a-z]+(?:-[a-z]+)*)\b`)
 var fieldNotes = map[string]string{
 	"DropState":       " (it acts at each start, while dataflow.Removed and dataflow.Reset act once)",
 	"Reread":          " (it acts at each start, while postgres.Reread acts once)",
-	"From":            " (it acts at each start, so set it for one run without other replicas)",
+	"From":            " (with a new FromLabel it acts once)",
 	"LowerWatermarks": " (a fixed time acts once)",
 }
 

@@ -181,6 +181,8 @@ type Manifest struct {
 	Excerpt *Excerpt
 	// Log is nil unless commits may follow the checkpoint; see log.go.
 	Log *Log
+	// FromLabel is the label with which a user has last had the flow go back to an earlier checkpoint, or "".
+	FromLabel string
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

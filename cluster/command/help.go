@@ -18,7 +18,8 @@ const general = "Other"
 
 var flagTopics = []topic{
 	{"Running", "state http parallelism interval flow job"},
-	{"Checkpoints", "retain timeout from drop-state reread lower-watermarks copies-url copies-lag allow-repeats"},
+	{"Checkpoints", "retain timeout from from-label drop-state reread lower-watermarks " +
+		"copies-url copies-lag allow-repeats"},
 	{"Failures", "restart-attempts restart-backoff stop-timeout"},
 	{"Goals", "latency recovery memory disk spill-dir"},
 	{"Speed", "governor balance credits credit-bytes linger batch batch-checkpoint"},

@@ -34,6 +34,7 @@ type settings struct {
 	Timeout   time.Duration `default:"10m" want:"more than 0" help:"abort a checkpoint that takes longer"`
 	Retain    int           `default:"3" want:"more than 0" help:"number of checkpoints to keep"`
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`
+	FromLabel string        `help:"let -from act only once for this label, so that it can stay"`
 	DropState bool          `help:"discard saved state of removed or changed steps"`
 
 	Reread          []string  `help:"tables that sources read again at this start, or all"`
@@ -123,7 +124,7 @@ func (s *settings) config() actors.Config {
 	cfg := actors.Config{
 		Dir: s.State, SpillDir: s.SpillDir, Parallelism: s.Parallelism, Retain: s.Retain, From: s.From,
 		CheckpointInterval: s.Interval, CheckpointTimeout: s.Timeout, DropState: s.DropState,
-		Reread: s.Reread, LowerWatermarks: s.LowerWatermarks,
+		Reread: s.Reread, LowerWatermarks: s.LowerWatermarks, FromLabel: s.FromLabel,
 		Restart: actors.RestartPolicy{Attempts: s.RestartAttempts, Backoff: s.RestartBackoff},
 		Window:  governor.Window{Batches: s.Credits, Bytes: s.CreditBytes},
 		Linger:  s.Linger, StopTimeout: s.StopTimeout, Goals: goals, Balance: balancings[s.Balance],

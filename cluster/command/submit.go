@@ -52,8 +52,8 @@ func (a *app) submitCommand() *cli.Command {
 }
 
 // runOnlyFlags lists the flags of run that jobs do not have.
-var runOnlyFlags = append([]string{"flow", "job", "state", "spill-dir", "http", "allow-host", "picture", "verbose"},
-	rightsFlags...)
+var runOnlyFlags = append([]string{"flow", "job", "state", "spill-dir", "http", "allow-host", "picture", "verbose",
+	"from-label"}, rightsFlags...)
 
 // submit submits a flow to the cluster and follows the job. The flags of the flow may also stand before its name.
 func (a *app) submit(ctx context.Context, i *invocation) error {

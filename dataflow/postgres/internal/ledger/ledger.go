@@ -22,6 +22,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An Entry is the row of a step in the ledger of a schema.
@@ -90,7 +91,8 @@ func (e Entry) Behind(committed, lost uint64) error {
 	has, back := "no output", "with a new state directory"
 	if committed > 0 {
 		has = fmt.Sprintf("only the output up to checkpoint %d", committed)
-		back = fmt.Sprintf("with -from %d if that checkpoint is kept", committed)
+		back = fmt.Sprintf("with -from %d if that checkpoint is kept", committed) +
+			remedy.Say(" (in a service, Config.From with a new FromLabel)")
 	}
 	return operator.Permanent(fmt.Errorf("step %q has committed checkpoint %d, but %s has %s: the database was "+
 		"restored from a backup, has lost commits in a failover, or is another one; start the flow %s, or to go on "+
