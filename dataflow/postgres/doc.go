@@ -69,7 +69,7 @@
 // or that a trigger gets for a missing object or privilege, stops the flow whatever dataflow.OnRefused says.
 //
 // If a proxy keeps a dead connection open, the transaction is repeated when its session has ended or has been idle for
-// three minutes. If a process freezes in a commit, the next attempt ends its session after two seconds.
+// three minutes. If a process freezes in a commit, the next attempt ends its session, and that of its stream.
 //
 // flyball_ledger has one row for each [Write] and two for each [WriteTable] of a state directory. They may be deleted
 // when that directory is gone. flyball_spill holds the records that exceed the outbox's memory, and the keys of a fill
@@ -84,6 +84,12 @@
 // A small commit takes 5 round trips with Write and 6 with WriteTable, and one flush of the server's log. Each further
 // sink with output adds 2 or 3. Deletions and keys that a column may merge add a few. Without output there is no
 // transaction, even if the flow reads the same database.
+//
+// # Other states of a job
+//
+// Each process of a running flow has one more connection to each database. It holds advisory locks, which show that the
+// state runs, and looks for other states of the job every five seconds. It writes nothing. A state that has lost this
+// connection shows only by its slots until it has connected again.
 //
 // # Keys that a column merges
 //

@@ -77,7 +77,7 @@ func Publication(name string) dataflow.ReadOption[Event] {
 // follows a URL that names another database by mistake. It repeats no rows into steps that have counted them; see
 // [ReadChanges].
 //
-// The flow stops only for a server on an older timeline, which may be a former primary.
+// After a failover it refuses to follow the former primary, which is on an older timeline.
 func AutoReread() dataflow.ReadOption[Event] {
 	return feedOption("AutoReread", func(s *source, _ *plan.SourceSpec) error {
 		s.isAuto = true
