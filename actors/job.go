@@ -48,12 +48,13 @@ type Job struct {
 	current   atomic.Pointer[attempt]
 	patience  env.Patience // see awaitingHosts
 
+	ignoresFrom bool // see isFromSpent
+
 	layout   atomic.Pointer[layout]
 	updating sync.Mutex // held while the layout is replaced
 
 	queue       changes.Queue // of all changes of tasks, hosts and the leader
 	isRescaled  bool          // a user has rescaled the job; only the change under way uses it
-	ignoresFrom bool          // see isFromSpent
 	isUnsettled atomic.Bool   // see [Job.IsSettled]
 }
 

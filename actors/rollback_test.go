@@ -127,14 +127,14 @@ func TestDiscardsInCode(t *testing.T) {
 func TestFromLabel(t *testing.T) {
 	t.Parallel()
 	for _, hasBucket := range []bool{false, true} {
-		cfg := Config{Dir: t.TempDir(), Retain: 10}
+		cfg, out := Config{Dir: t.TempDir(), Retain: 10}, newLedger[string]()
 		if hasBucket {
 			cfg.Bucket = &Bucket{Store: blobtest.NewMemory(), URL: "mem://flow"}
 		}
 		var restored, planned []uint64
 		cfg.Events.Restored = func(id uint64, _ time.Time) { restored = append(restored, id) }
 		g, err := dataflow.Define("test", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-			countedBy(nil)(g, &seconds{}, newLedger[string]())
+			countedBy(nil)(g, &seconds{}, out)
 		}).Build(new(struct{}))
 		if err != nil {
 			t.Fatal(err)
@@ -145,7 +145,7 @@ func TestFromLabel(t *testing.T) {
 				cfg.Dir = t.TempDir()
 			}
 			r, err := Resume(g, cfg)
-			if err = errors.Join(err, runVersion(t, countedBy(nil), newLedger[string](), true, cfg)); err != nil {
+			if err = errors.Join(err, runVersion(t, countedBy(nil), out, true, cfg)); err != nil {
 				t.Fatal(err)
 			}
 			planned = append(planned, r.Checkpoint)

@@ -17,8 +17,8 @@ type topic struct{ heading, names string }
 const general = "Other"
 
 var flagTopics = []topic{
-	{"Running", "state http parallelism interval flow job"},
-	{"Checkpoints", "retain timeout from from-label drop-state reread lower-watermarks " +
+	{"Running", "state http parallelism interval flow"},
+	{"Checkpoints", "job retain timeout from from-label drop-state reread lower-watermarks " +
 		"copies-url copies-lag allow-repeats"},
 	{"Failures", "restart-attempts restart-backoff stop-timeout"},
 	{"Goals", "latency recovery memory disk spill-dir"},

@@ -91,7 +91,7 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 	f.stop()
 
 	owner := newFeedFlow(t, f.DB)
-	owner.from = f.from
+	owner.from, owner.config.Identity.Name = f.from, "of the owner"
 	feedTable[int, feedItem](owner, "items")
 	f.Exec("ALTER TABLE items OWNER TO " + user)
 	owner.start()
