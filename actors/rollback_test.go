@@ -84,7 +84,8 @@ func TestRemovedSink(t *testing.T) {
 				}
 				return
 			}
-			if got := slices.Sorted(slices.Values(out.all())); err != nil || !slices.Equal(got, whole(t, countedBy(nil))) {
+			got := slices.Sorted(slices.Values(out.all()))
+			if err != nil || !slices.Equal(got, whole(t, countedBy(nil))) {
 				t.Errorf("got %d results and %v, want those of a run without a stop", len(got), err)
 			}
 		})
@@ -154,7 +155,8 @@ func TestFromLabel(t *testing.T) {
 		for _, id := range restored[1:] {
 			wentBack = append(wentBack, id == 1)
 		}
-		if !slices.Equal(wentBack, []bool{true, false, false, false, true, false}) || !slices.Equal(planned[1:], restored) {
+		want := []bool{true, false, false, false, true, false}
+		if !slices.Equal(wentBack, want) || !slices.Equal(planned[1:], restored) {
 			t.Errorf("bucket %v: restored %d, and planned %d", hasBucket, restored, planned)
 		}
 	}

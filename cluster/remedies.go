@@ -17,7 +17,7 @@ import (
 // flagName matches a flag and the character before it.
 var flagName = regexp.MustCompile(`(?:^|[\s(])-([a-z]+(?:-[a-z]+)*)\b`)
 
-// fieldNotes says for the fields that mend a start whether a service can leave them in its code.
+// fieldNotes says whether a service can leave a field in its code.
 var fieldNotes = map[string]string{
 	"DropState":       " (it acts at each start, while dataflow.Removed and dataflow.Reset act once)",
 	"Reread":          " (it acts at each start, while postgres.Reread acts once)",

@@ -143,7 +143,7 @@
 // type of key, kind or size of window, a larger allowed lateness, an aggregate
 // with another Name, another n of Top, a removed state. The command plan with
 // -state DIR checks this in advance. The flag -drop-state discards state that the
-// flow cannot use, and [Reset] that of one step. A step that makes a table from others
+// flow cannot use; [Reset] empties one step. A step that makes a table from others
 // is not refused, but rebuilt from their stored rows.
 //
 // A changed function is not detected, and the state that the old one has made

@@ -181,7 +181,7 @@ type Manifest struct {
 	Excerpt *Excerpt
 	// Log is nil unless commits may follow the checkpoint; see log.go.
 	Log *Log
-	// FromLabel is the label with which a user has last had the flow go back to an earlier checkpoint, or "".
+	// FromLabel is the label of the latest start that went back to an earlier checkpoint, or "".
 	FromLabel string
 }
 

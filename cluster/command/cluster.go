@@ -210,7 +210,7 @@ func ask[Q, A any](
 }
 
 // findMount adds the path of a program's address to its URL, because a service may have the handler there. It leaves
-// the path out if only the root answers: then it is that of a page, copied from a browser.
+// the path out if only the root answers: then it names a page, copied from a browser.
 func (c *connection) findMount(ctx context.Context, token connect.ClientOption) {
 	answers := func(url string) bool { return isServer(ctx, apiserver.NewClient(c.http, url, token)) }
 	if root := c.urls[0]; answers(root+c.mount) || !answers(root) {

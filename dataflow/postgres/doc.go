@@ -69,7 +69,7 @@
 // or that a trigger gets for a missing object or privilege, stops the flow whatever dataflow.OnRefused says.
 //
 // If a proxy keeps a dead connection open, the transaction is repeated when its session has ended or has been idle for
-// three minutes. If a process freezes in a commit, the next attempt ends its session, and that of its stream.
+// three minutes. If a process freezes in a commit, the next attempt ends its session and its stream.
 //
 // flyball_ledger has one row for each [Write] and two for each [WriteTable] of a state directory. They may be deleted
 // when that directory is gone. flyball_spill holds the records that exceed the outbox's memory, and the keys of a fill

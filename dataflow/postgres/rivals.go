@@ -57,7 +57,7 @@ func (s *sink) claim(at operator.Site, t *schema.Table) rival.Claim {
 }
 
 // checkRivals refuses the start of a new state whose job has another one. A trial that may not know its state yet, such
-// as that of a standby beside a leader's first start, only warns.
+// as a standby's beside a leader's first start, only warns.
 func checkRivals(ctx context.Context, conn *pgx.Conn, c rival.Claim, t operator.Trial) error {
 	refuses := t.IsStart || t.IsOwner && t.State != ""
 	if t.Restored != 0 || t.Job.Name == "" || !refuses && t.Warn == nil {

@@ -29,7 +29,7 @@ var (
 		"move", "savepoint",
 	}
 	// derivedVerbs make tables that the engine can rebuild.
-	derivedVerbs = []string{"MapRows", "Regroup", "JoinTables", "JoinBy", "JoinOn", "Rank", "Latest"}
+	derivedVerbs = []string{"MapRows", "Regroup", "JoinTables", "JoinBy", "Rank", "Latest"}
 )
 
 // A release is one version of a flow.

@@ -77,11 +77,6 @@ var tableVerbs = []verb{
 		foreign := func(row Event) int64 { return v.foreignKey(0, row) }
 		return dataflow.JoinBy(in[0].table, s.name(), in[1].table, foreign, pair, s.opts()...)
 	}),
-	ofTables("JoinOn", twoTables, ofStep(mayFollowTime), joinOn, func(s *site, in []node) table {
-		v := versionOf(s.Words)
-		return dataflow.JoinOn(in[0].table, s.name(), in[1].table, v.foreignKey,
-			func(key int64, l Event, r *Event) (Event, bool) { return v.pair(key, &l, r) }, s.opts()...)
-	}),
 	ofTables("Rank", oneTable, ofStep(mayFollowTime, []string{"TableOf"}), rank, buildRank),
 	{name: "Latest", takes: oneTable, gives: aTable, weight: 2,
 		options: ofStep(append([]string{"AtEnd"}, anyRelease...)),
@@ -129,8 +124,6 @@ type version int64
 func versionOf(w Words) version { return version(w.Int("Version")) }
 
 func (v version) groupOf(_ int64, row Event) int64 { return (row.V + int64(v)) % 3 }
-
-func (v version) foreignKey(key int64, row Event) int64 { return (key + v.groupOf(key, row)) % 3 }
 
 // joinsOnKey reports whether this version of a JoinBy is a JoinOn.
 func (v version) joinsOnKey() bool { return v > 0 }
@@ -298,12 +291,6 @@ func joinTables(w Words, t []rows) rows {
 }
 
 func joinBy(w Words, t []rows) rows {
-	return each(t[0], func(key, v int64) (Event, bool) {
-		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).foreignKey(key, Event{V: v})))
-	})
-}
-
-func joinOn(w Words, t []rows) rows {
 	return each(t[0], func(key, v int64) (Event, bool) {
 		return versionOf(w).pair(key, &Event{V: v}, rowAt(t[1], versionOf(w).foreignKey(key, Event{V: v})))
 	})

@@ -15,7 +15,7 @@ FROM pg_catalog.pg_locks JOIN pg_catalog.pg_stat_activity USING (pid)
 WHERE locktype = 'advisory' AND objsubid = 2 AND classid::int4 IN ($1, $2) AND datname = current_database()
 ORDER BY pid`
 
-// listSlots has the slots of the database, or with $2 those of the whole server.
+// listSlots has the slots of the database, or with $2 all slots of the server.
 const listSlots = `
 SELECT slot_name::text, database::text FROM pg_catalog.pg_replication_slots
 WHERE slot_name ~ $1 AND slot_type = 'logical' AND ($2 OR database = current_database()) ORDER BY 1`

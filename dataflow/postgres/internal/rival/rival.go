@@ -31,7 +31,7 @@ type Claim struct {
 	// Outputs names the targets of the flow. It is for a feed, which jobs with other targets may read, too.
 	Outputs []string
 
-	// Schema and Table are those of a sink, as the server quotes them.
+	// Schema and Table name the target of a sink, as the server quotes them.
 	Schema, Table string
 	// IsExclusive says that the sink deletes the rows of others, so other parameters do not make another job.
 	IsExclusive bool
@@ -81,7 +81,7 @@ type holder struct {
 	Client              string
 }
 
-// A Census is what a database shows of the states that may share a claim.
+// A Census has the locks, slots and ledger rows of the states that may share a claim.
 type Census struct {
 	claim   Claim
 	holders []holder
@@ -95,7 +95,7 @@ func (s *Census) HasOwn() bool {
 		slices.ContainsFunc(s.slots, func(slot Slot) bool { return IsSlotOf(slot.Name, s.claim.State) })
 }
 
-// Rivals returns the other states, those that run first. A state appears once for each of its slots, too.
+// Rivals returns the other states, the running ones first. A state appears once for each of its slots, too.
 func (s *Census) Rivals() (all []Rival) {
 	c := s.claim
 	own, family := c.keys()

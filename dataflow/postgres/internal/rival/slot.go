@@ -13,7 +13,7 @@ var SlotName = regexp.MustCompile(`^flyball_[a-z0-9]+_[0-9a-f]{8}$`)
 
 var notName = regexp.MustCompile(`[^a-z0-9]`)
 
-// SlotStem returns what the names of all slots of a state begin with.
+// SlotStem returns the common prefix of a state's slots.
 func SlotStem(state string) string {
 	return "flyball_" + notName.ReplaceAllString(strings.ToLower(state), "")
 }

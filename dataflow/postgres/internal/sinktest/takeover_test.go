@@ -67,7 +67,7 @@ func TestPausedLeader(t *testing.T) {
 			"FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE pid = ("+sender+")") == "t"
 	})
 
-	// A standby checks its flow, and disturbs no one.
+	// A standby checks its flow, and leaves the slot alone.
 	holder := db.Value(sender)
 	g, err := graphOf(direct).Build(new(struct{}))
 	must(t, err)
