@@ -46,8 +46,14 @@ func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Mani
 	return all, errors.Join(append(damage, blame(s.damage, s.newest.Number))...)
 }
 
-// Verify reads a checkpoint and compares its checksums. It calls progress with the bytes of each segment.
+// Verify reads a checkpoint, and the log of the newest one, and compares their checksums. It calls progress with the
+// bytes of each segment.
 func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress func(bytes int)) error {
+	if number == s.newest.Number && s.damage == nil {
+		if _, err := b.LastCommit(ctx, s); err != nil {
+			return err
+		}
+	}
 	return b.inspect(ctx, s, number, func(r *record) error {
 		var mu sync.Mutex
 		work := map[string][]message.GetRange{"": rangesOf(r.Packs, partsOf(r))}
@@ -77,6 +83,7 @@ func (b *Bucket) Copy(
 			w.cfg.Generation, err = store.Begin(ctx, r.Manifest.Generation)
 		}
 		if err == nil {
+			r.Manifest.Log = nil // the copy is the checkpoint alone
 			err = newFetcher(w, progress).fetch(ctx, r)
 		}
 		if err != nil {
@@ -101,9 +108,28 @@ func (b *Bucket) DeleteSavepoint(ctx context.Context, s *Survey, number uint64, 
 	case !force:
 		return fmt.Errorf("it is the savepoint %q; force the deletion, with -force", k.Info.Label)
 	}
-	return b.repeat(ctx, "delete "+k.Version.String(), func(ctx context.Context, _ func()) error {
-		return b.store.Delete(ctx, []string{k.Version.String()})
-	})
+	return b.delete(ctx, []string{k.Version.String()})
+}
+
+// Erase deletes the objects of the flow. The head goes last, so that a call that has failed can be repeated.
+func (b *Bucket) Erase(ctx context.Context) error {
+	for _, dir := range []string{packsDir, logDir, savepointsDir, ownersDir, checkpointsDir} {
+		objects, err := b.list(ctx, dir)
+		if err != nil {
+			return err
+		}
+		var names []string
+		for _, o := range objects {
+			if isOwnName(dir, o.Name) {
+				names = append(names, o.Name)
+			}
+		}
+		slices.Sort(names)
+		if err := b.delete(ctx, names); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Survey) findSavepoint(number uint64) (kept, bool) {
