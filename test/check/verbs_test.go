@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// notVerbs have the types of verbs in their signatures, but make a flow or an option.
-const notVerbs = "Define MaxBehind To"
+// notVerbs have the types of verbs in their signatures, but add no step.
+const notVerbs = "Define MaxBehind Removed To"
 
 // TestVerbsAreListed requires the same line for each verb in the manual and in the overview of package dataflow.
 func TestVerbsAreListed(t *testing.T) {
