@@ -48,6 +48,8 @@ type Job struct {
 	current   atomic.Pointer[attempt]
 	patience  env.Patience // see awaitingHosts
 
+	ignoresFrom bool // see isFromSpent
+
 	layout   atomic.Pointer[layout]
 	updating sync.Mutex // held while the layout is replaced
 

@@ -46,7 +46,7 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 		return nil, err
 	}
 	r := &Resumption{}
-	p, err := r.findState(ctx, g, cfg)
+	p, err := r.findState(ctx, g, withoutSpentFrom(ctx, g, cfg))
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose
 	}

@@ -17,8 +17,9 @@ type topic struct{ heading, names string }
 const general = "Other"
 
 var flagTopics = []topic{
-	{"Running", "state http parallelism interval flow job"},
-	{"Checkpoints", "retain timeout from drop-state reread lower-watermarks copies-url copies-lag allow-repeats"},
+	{"Running", "state http parallelism interval flow"},
+	{"Checkpoints", "job retain timeout from from-label drop-state reread lower-watermarks " +
+		"copies-url copies-lag allow-repeats"},
 	{"Failures", "restart-attempts restart-backoff stop-timeout standby"},
 	{"Goals", "latency recovery memory disk spill-dir"},
 	{"Speed", "governor balance credits credit-bytes linger batch batch-checkpoint"},

@@ -53,7 +53,7 @@ func (a *app) submitCommand() *cli.Command {
 
 // runOnlyFlags lists the flags of run that jobs do not have.
 var runOnlyFlags = append([]string{
-	"flow", "job", "state", "standby", "spill-dir", "http", "allow-host", "picture", "verbose",
+	"flow", "job", "state", "standby", "from-label", "spill-dir", "http", "allow-host", "picture", "verbose",
 }, rightsFlags...)
 
 // submit submits a flow to the cluster and follows the job. The flags of the flow may also stand before its name.
