@@ -36,11 +36,11 @@ func (a *attempt) watchBacklogs() {
 // settleBacklogs records in the last checkpoint which output is still unsent after its commit. So the next run repeats
 // nothing, and if all is sent, it may lack the sink or be of an earlier release.
 func (c *checkpoints) settleBacklogs(ctx context.Context) error {
-	g := c.plan.Graph
-	if c.last == 0 || c.job.host.Name != "" || !slices.ContainsFunc(g.Steps, hasBacklog) {
+	g, last := c.plan.Graph, c.latest.Load()
+	if last == 0 || c.job.host.Name != "" || !slices.ContainsFunc(g.Steps, hasBacklog) {
 		return nil
 	}
-	m, err := c.job.host.Store.Load(c.last)
+	m, err := c.job.host.Store.Load(last)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,6 @@ type checkpoints struct {
 	ownStores map[string]string // the hosts by the identities of their own state directories
 	uploads   *bucket.Uploader  // nil without a bucket
 	saved     setting           // of the latest save
-	last      uint64            // the checkpoint of that save
 	log       *commits.Writer
 	isLogCut  bool // no host has a commit log
 
@@ -38,7 +37,7 @@ type checkpoints struct {
 // Save makes a checkpoint durable. First the other hosts save its manifest, then this host, and then the cluster
 // confirms the checkpoint. A bucket gets the segments before all that, and the manifest after it.
 func (c *checkpoints) Save(m *snapshot.Manifest, isAwaited bool) (uncopied uint64, err error) {
-	c.saved, c.last = c.setting(), m.ID
+	c.saved = c.setting()
 	err = c.save(m, isAwaited)
 	return c.uploads.Uncopied(), err
 }

@@ -254,6 +254,29 @@ func TestRefusedTakeover(t *testing.T) {
 	})
 }
 
+func TestReplicasGoBackOnce(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		leader := mustStart(t, store)
+		savepoint, err := leader.Savepoint(t.Context(), "good")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, goesBack := range []bool{true, false} {
+			next := mustStart(t, store, func(_ *cable, c *cluster.Config) { c.From, c.FromLabel = savepoint, "undo" })
+			shown := awaitCount(t, leader.Job, 3, 50)
+			if err := leader.stop(); err != nil {
+				t.Fatal(err)
+			}
+			leader = next
+			within(t, 2*time.Second, "the successor", leader.leads)
+			if got := awaitCount(t, leader.Job, 3, -1); got < shown != goesBack {
+				t.Errorf("got %d after %d; want to go back: %t", got, shown, goesBack)
+			}
+		}
+	})
+}
+
 func objectsIn(store *blobtest.Memory, dir string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(store.Objects())), func(name string) bool {
 		return !strings.HasPrefix(name, dir)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -99,8 +100,6 @@ func (s *settings) bucket(o *Options, job string) (*actors.Bucket, error) {
 
 // checkStandby returns an error for settings with which replicas cannot take turns.
 func (s *settings) checkStandby() error {
-	const alone = "stop all replicas, run one with that flag and without -standby until it has a checkpoint, and " +
-		"then start them as before"
 	switch {
 	case !s.Standby:
 	case s.CopiesURL == "":
@@ -112,7 +111,7 @@ func (s *settings) checkStandby() error {
 			"lets only the first do so")
 	case len(s.Reread) > 0:
 		return errors.New("-standby: with -reread, each new leader would read the tables again; send the command " +
-			"reread to the leader, or " + alone)
+			"reread to the leader" + remedy.Say(", or give the table the option postgres.Reread"))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (a *app) forgetLeased(ctx context.Context, g *plan.Graph, l *lease.Lease, u
 		return fmt.Errorf("it has the state of flow %q, not of %q", owner.Flow, g.Flow)
 	}
 	latest, _ := b.LastCommit(ctx, s) // damage is no reason to keep anything
-	if err := a.confirm(fmt.Sprintf("Delete all checkpoints and savepoints of flow %s in %s?", g.Flow, url)); err != nil {
+	if err := a.confirmForget(g, latest, url); err != nil {
 		return err
 	}
 	if err := actors.Release(ctx, g, owner.ID, latest); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // forgetCommand returns the command that does for a state directory what cancel -forget does for a job. It takes the
@@ -43,12 +44,7 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 	}
 
 	latest, _, _ := store.Latest(nil) // damage is no reason to keep anything
-	for _, s := range p.Graph.Steps {
-		if latest.HasQueued(s.Name) {
-			a.warn(fmt.Sprintf("step %q may have unsent records, which would be lost; a run would send them", s.Name))
-		}
-	}
-	err = a.confirm(fmt.Sprintf("Delete all checkpoints and savepoints of flow %s in %s?", flow, dir))
+	err = a.confirmForget(p.Graph, latest, dir)
 	if err == nil {
 		err = actors.Forget(ctx, p.Graph, store, dir)
 	}
@@ -61,4 +57,14 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 	}
 	_, err = fmt.Fprintf(a.Stdout, "the state of flow %s in %s is forgotten\n", flow, dir)
 	return err
+}
+
+// confirmForget asks whether the state in a place may be deleted. Its latest checkpoint may be nil.
+func (a *app) confirmForget(g *plan.Graph, latest *snapshot.Manifest, place string) error {
+	for _, s := range g.Steps {
+		if latest.HasQueued(s.Name) {
+			a.warn(fmt.Sprintf("step %q may have unsent records, which would be lost; a run would send them", s.Name))
+		}
+	}
+	return a.confirm(fmt.Sprintf("Delete all checkpoints and savepoints of flow %s in %s?", g.Flow, place))
 }

@@ -139,6 +139,9 @@ func (r *run) isAtRest() bool {
 		return isCommitted
 	}
 	m, err := r.lastDurable()
+	if err == nil && r.logsInBucket() && r.process.Stats().Commits.Least == 0 { // it skips unchanged checkpoints
+		return true
+	}
 	return err == nil && m.ID == r.process.lastCommitted()
 }
 

@@ -85,5 +85,5 @@ func isOwnName(dir, name string) bool {
 	_, isStamp := parseStamp(dir, name)
 	_, isVersion := parseVersion(name)
 	_, isEntry := parseEntryName(name)
-	return isStamp || isVersion || isEntry
+	return isStamp || isVersion || isEntry || dir == spillDir
 }

@@ -2,8 +2,6 @@ package remote
 
 import (
 	"context"
-	"io"
-	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -25,12 +23,8 @@ func (s *Spill) Put(ctx context.Context, name string, data []byte) error {
 }
 
 // Get reads an object.
-func (s *Spill) Get(ctx context.Context, name string) (data []byte, err error) {
-	err = s.Bucket.get(ctx, spillDir+name, func() (int64, int64) { return 0, -1 }, func(body io.Reader) (err error) {
-		data, err = io.ReadAll(body)
-		return err
-	})
-	return data, err
+func (s *Spill) Get(ctx context.Context, name string) ([]byte, error) {
+	return s.Bucket.readAll(ctx, spillDir+name)
 }
 
 // List returns the names that begin with prefix.
@@ -44,17 +38,11 @@ func (s *Spill) List(ctx context.Context, prefix string) (names []string, err er
 
 // Delete removes objects.
 func (s *Spill) Delete(ctx context.Context, names []string) error {
-	for batch := range slices.Chunk(names, 1000) { // the most that one request to S3 deletes
-		var objects []string
-		for _, name := range batch {
-			objects = append(objects, spillDir+name)
-		}
-		remove := func(ctx context.Context, _ func()) error { return s.Bucket.store.Delete(ctx, objects) }
-		if err := s.Bucket.repeat(ctx, "delete in "+spillDir, remove); err != nil {
-			return err
-		}
+	var objects []string
+	for _, name := range names {
+		objects = append(objects, spillDir+name)
 	}
-	return nil
+	return s.Bucket.delete(ctx, objects)
 }
 
 // CheckFence returns [ErrFenced] if the bucket has an owner of a later generation. It returns nil if the bucket does

@@ -156,6 +156,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	{" (in a service, give %s the option postgres.Reread with a new label)", "%.0s"},
 	{" (Config.CopiesURL, Blobs and Standby)", ""},
 	{" (Config.Name)", ""},
+	{", or give the table the option postgres.Reread", ""},
 	{" (in a service, Config.From with a new FromLabel)", ""},
 	{", or give the feed the option postgres.AutoReread()", ", or set auto_reread = true"},
 	{"give the feed the option postgres.AutoReread", "set auto_reread = true"},
