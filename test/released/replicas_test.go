@@ -14,7 +14,7 @@ import (
 )
 
 // firstReplicas is the commit that has fixed the stored formats of checkpoints in PostgreSQL, leases and unsent POSTs.
-const firstReplicas version = "FORMAT8"
+const firstReplicas version = "1e53ad9e"
 
 // The earlier build leads, and is killed with commits in its log and a backlog of POSTs. Today's stands by.
 func TestReplicas(t *testing.T) {
