@@ -23,7 +23,7 @@ import (
 type Config struct {
 	// Dir is the state directory. Without one the state is in a temporary directory, which Close removes.
 	Dir string
-	// Identity lets connectors notice another state of the same job. Its default name is that of the flow. A job of a
+	// Identity lets connectors notice another state of the same job. Its default name is the flow's. A job of a
 	// cluster has the name in its Epoch.
 	Identity operator.Job
 	// SpillDir is the directory for the state that does not fit into memory, if Goals has a Disk. It must exist.

@@ -23,8 +23,8 @@ type Config struct {
 	Name string `flag:"-"`
 	// Logger gets the log of the job and of its processors, with the attribute job. Default none.
 	Logger *slog.Logger `flag:"-"`
-	// Registerer gets the job's metrics while it runs, with the label job_name. Those of a failed job stay until another
-	// job with its name starts. Default none.
+	// Registerer gets the job's metrics while it runs, with the label job_name. A failed job keeps them until
+	// another job with its name starts. Default none.
 	Registerer prometheus.Registerer `flag:"-"`
 	// TracerProvider gets spans of checkpoints, of calls, and of POSTs. Default none.
 	TracerProvider trace.TracerProvider `flag:"-"`
@@ -71,8 +71,8 @@ type Config struct {
 	// CopiesURL names a bucket for checkpoints, such as s3://bucket/prefix, or a database, such as
 	// postgres://app@db/shop. It may be env:NAME or @FILE, the place of a URL, which may then have a password.
 	CopiesURL string
-	// Standby lets the replicas that have the same CopiesURL and Name take turns: one runs the flow, and the others take
-	// over when it stops or fails. They need no State.
+	// Standby lets the replicas that have the same CopiesURL and Name take turns: one runs the flow, and the others
+	// take over when it stops or fails. They need no State.
 	Standby bool
 	// CopiesLag lets uploads run in the background, at most this far behind the output.
 	CopiesLag time.Duration

@@ -73,7 +73,9 @@ type replica struct {
 }
 
 // startReplica starts the flow sums. Step names its state.
-func startReplica(t *testing.T, store blob.Store, step string, changes ...func(*cable, *cluster.Config)) (*replica, error) {
+func startReplica(
+	t *testing.T, store blob.Store, step string, changes ...func(*cable, *cluster.Config),
+) (*replica, error) {
 	c := &cable{Store: store, cost: operator.Cheap}
 	config := c.config()
 	for _, change := range changes {

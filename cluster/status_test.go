@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -73,7 +72,7 @@ func TestFailedJobKeepsMetrics(t *testing.T) {
 		registry := prometheus.NewRegistry()
 		config := cluster.Config{State: t.TempDir(), Registerer: registry}
 		isAlarming := func() bool {
-			for line := range strings.Lines(ask(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}), "GET /").Body.String()) {
+			for line := range strings.Lines(scrape(registry)) {
 				if strings.HasPrefix(line, `flyball_job_finding{cause="failure"`) && strings.HasSuffix(line, " 3\n") {
 					return true
 				}
@@ -93,7 +92,8 @@ func TestFailedJobKeepsMetrics(t *testing.T) {
 		if s := job.Status(); len(s.Findings) == 0 || !s.Findings[0].Grave || s.Findings[0].Step != "see" {
 			t.Errorf("got %+v", s)
 		}
-		if _, err := cluster.Start(t.Context(), sums, sumParams{Keys: 3, State: "x"}, config); err == nil || !isAlarming() {
+		_, err := cluster.Start(t.Context(), sums, sumParams{Keys: 3, State: "x"}, config)
+		if err == nil || !isAlarming() {
 			t.Errorf("a refused start hides the failure: %v", err)
 		}
 		params.See = nil

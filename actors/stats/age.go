@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// LagSeconds is the gauge in which a source has the age of the oldest input that it has not read.
+// LagSeconds is the gauge with the age of a source's oldest unread input.
 const LagSeconds = "lag_seconds"
 
 // ResultAge returns how far the committed results are behind the input. It is about 0 for a job that is well and idle.
 // It grows while a commit is stuck, a source is cut off, results are held back or the job restarts. It is unknown for
 // a standby, and until the job has first run with complete results in this process.
 //
-// Records that wait for a watermark, such as those of an open window, do not count.
+// Records that wait for a watermark, as in an open window, do not count.
 func (s *Job) ResultAge() (age time.Duration, known bool) {
 	switch {
 	case s.Phase == StandingBy:

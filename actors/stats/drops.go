@@ -42,7 +42,7 @@ func (s *Job) IsLeftOut(k CounterKey) bool {
 }
 
 // countsRecords reports whether a counter of left-out input can be compared with the records that its step has
-// received. Those that connectors declare may count files, or records that were never read.
+// received. Connectors' counters may count files, or records that were never read.
 func (s *Job) countsRecords(k CounterKey) bool {
 	if slices.Contains(PolicyCounters, k.Name) || k.Name == failedCalls {
 		return true

@@ -71,7 +71,7 @@ type Job struct {
 	Waits []Wait
 	// Troubles lists the problems that steps report, the oldest first.
 	Troubles []Trouble
-	// LeftOut lists the counters that steps have declared as those of input that they leave out.
+	// LeftOut lists the counters of left-out input that steps have declared.
 	LeftOut []LeftOut
 	// IsAlone is set if the job runs in a single process, outside a cluster.
 	IsAlone bool

@@ -22,7 +22,7 @@ const (
 	// pinnedInLimit bounds the stored objects, as a multiple of the limit. One unsent message keeps a whole object.
 	pinnedInLimit = 4
 
-	// Messages move from the token into a segment when those of earlier commits have tailBytes, or all have burstBytes.
+	// Messages move from the token into a segment when earlier commits have left tailBytes, or all have burstBytes.
 	// So a commit rewrites little, and a service that keeps up causes no segments.
 	tailBytes, burstBytes = 8 << 10, 256 << 10
 	segmentBytes          = 1 << 20

@@ -69,7 +69,7 @@ func (s *spill) showWait() (done func()) {
 	}
 }
 
-// track has an object deleted after the next checkpoint at which it is not pinned.
+// track marks an object for deletion after the next checkpoint at which it is not pinned.
 func (s *spill) track(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +132,7 @@ func (s *spill) releaser(b operator.Barrier) func(context.Context) error {
 	}
 }
 
-// sweep deletes the objects of earlier attempts that the restored checkpoint does not name. Those of later attempts
+// sweep deletes the objects of earlier attempts that the restored checkpoint does not name. Later objects
 // belong to a successor. An attempt that goes back waits for its first checkpoint, because until then the next one may
 // resume from the latest.
 func (s *spill) sweep(ctx context.Context) error {

@@ -17,7 +17,7 @@ import (
 // Takeovers
 //
 // A process that is paused or cut off keeps its slot and the locks of its transaction. So the sessions of readers and
-// commits end their application_name with a badge, and an attempt ends those of earlier generations when it begins.
+// commits end their application_name with a badge, and an attempt evicts earlier generations when it begins.
 //
 // Invariant: no attempt ends a session of a later generation. An earlier one that wakes up can repeat only the commit
 // of a checkpoint that its successor resumes from, and the ledger lets one of the two write it.

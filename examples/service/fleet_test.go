@@ -69,7 +69,8 @@ var releases = map[string]func(*dataflow.Graph, Params){
 	"heavy": func(g *dataflow.Graph, p Params) {
 		feed := postgres.Follow(g, "db", p.Postgres)
 		publish(usageIn(feed), p)
-		dataflow.Serve(postgres.ReadTable[int64, struct{ Data string }](feed, "ballast", "ballast", postgres.FixedKeys()), "served")
+		ballast := postgres.ReadTable[int64, struct{ Data string }](feed, "ballast", "ballast", postgres.FixedKeys())
+		dataflow.Serve(ballast, "served")
 	},
 }
 
@@ -189,7 +190,8 @@ func (f *fleet) add(n int, release string) {
 		added = append(added, f.launch(release))
 	}
 	for _, r := range added {
-		if err := wait.Until(r.ended, func() (bool, any) { return strings.Contains(r.said(), "serving url"), "" }); err != nil {
+		serves := func() (bool, any) { return strings.Contains(r.said(), "serving url"), "" }
+		if err := wait.Until(r.ended, serves); err != nil {
 			f.t.Fatalf("replica %d does not serve: %v", r.Process.Pid, err)
 		}
 		f.admit(r)

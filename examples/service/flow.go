@@ -52,7 +52,7 @@ type Charge struct {
 	Quota int64 `json:"quota"`
 }
 
-// Meter adds up the events of each customer and month, and charges those who go over their quota.
+// Meter adds up the events of each customer and month, and charges customers who exceed their quota.
 var Meter = dataflow.Define("meter", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
 	publish(usageIn(postgres.Follow(g, "db", p.Postgres)), p)
 })

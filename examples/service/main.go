@@ -1,4 +1,4 @@
-// Command service meters usage. It is an ordinary HTTP service with a flow inside, and needs nothing but its PostgreSQL.
+// Command service meters usage. It is an ordinary HTTP service with a flow inside, and needs only its PostgreSQL.
 // Start as many replicas as you like: one runs the flow, and all answer requests. README.md has a tour.
 //
 //	DATABASE_URL=postgres://app@localhost/shop go run . -listen localhost:8080

@@ -45,7 +45,7 @@ func reportTimes(b *testing.B, name string, times []time.Duration) {
 	}
 }
 
-// BenchmarkLatency measures the time from the commit of an event to its total, beside that of one plain commit.
+// BenchmarkLatency measures the time from the commit of an event to its total, beside one plain commit.
 func BenchmarkLatency(b *testing.B) {
 	f := newFleet(b, stock...)
 	f.sql("CREATE TABLE other (n int)")

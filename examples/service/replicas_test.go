@@ -52,7 +52,8 @@ var events = map[string]func(*fleet){
 	"bad release": func(f *fleet) {
 		f.poison = fmt.Sprint("poison", f.number("SELECT txid_current()"))
 		deployMirror(f)
-		f.sql("INSERT INTO customers VALUES ('%s', 'pro'); INSERT INTO events (customer, units) VALUES ('%[1]s', 1)", f.poison)
+		f.sql("INSERT INTO customers VALUES ('%s', 'pro')", f.poison)
+		f.sql("INSERT INTO events (customer, units) VALUES ('%s', 1)", f.poison)
 		for _, r := range f.all() {
 			f.await("the failure", func() (bool, any) { return strings.Contains(r.said(), "outcome=failed"), nil })
 		}
@@ -62,7 +63,8 @@ var events = map[string]func(*fleet){
 	"refused release": func(f *fleet) {
 		r := f.launch("refused")
 		<-r.ended
-		if said := r.said(); r.ProcessState.Success() || strings.Contains(said, "leading") || !strings.Contains(said, `\"db\"`) {
+		said := r.said()
+		if r.ProcessState.Success() || strings.Contains(said, "leading") || !strings.Contains(said, `\"db\"`) {
 			f.t.Fatal("the release is not refused before it leads")
 		}
 	},
@@ -127,7 +129,8 @@ func deployMirror(f *fleet) {
 	f.deploy("mirrored")
 	f.awaitOutput()
 	f.await("the new table", func() (bool, any) {
-		return f.number("SELECT count(*) FROM ((TABLE totals EXCEPT TABLE mirror) UNION (TABLE mirror EXCEPT TABLE totals)) d") == 0, nil
+		const differences = "(TABLE totals EXCEPT TABLE mirror) UNION (TABLE mirror EXCEPT TABLE totals)"
+		return f.number("SELECT count(*) FROM ("+differences+") d") == 0, nil
 	})
 }
 
@@ -168,7 +171,9 @@ func drawEvents() (drawn []string) {
 		return strings.Split(*script, ",")
 	}
 	if long.Cases(0, 0, 1) == 0 {
-		return []string{"deploy with waiting POSTs", "pause in a publication", "refused release", "database crash", "kill"}
+		return []string{
+			"deploy with waiting POSTs", "pause in a publication", "refused release", "database crash", "kill",
+		}
 	}
 	all := slices.Sorted(maps.Keys(events))
 	drawn = slices.Repeat(all, 4)
@@ -214,7 +219,8 @@ SELECT (SELECT sum(used) FROM totals), concat_ws(', ',
 		HAVING sum(CASE right(customer, 1) WHEN 'a' THEN used ELSE -used END) NOT IN (0, 1) LIMIT 1),
 	(SELECT 'too much' FROM t WHERE used > (SELECT count(*) FROM events e WHERE e.customer = t.customer) LIMIT 1),
 	(SELECT 'two quotas' FROM totals WHERE customer LIKE 'bulk%' HAVING min(quota) < max(quota)),
-	(SELECT 'charges' FROM (SELECT customer, 1 AS n FROM charges UNION ALL SELECT customer, -1 FROM totals WHERE used > quota) c
+	(SELECT 'charges'
+		FROM (SELECT customer, 1 AS n FROM charges UNION ALL SELECT customer, -1 FROM totals WHERE used > quota) c
 		GROUP BY customer HAVING sum(n) <> 0 LIMIT 1))`
 
 // observe reads the output as a client would, for a fifth of the time.

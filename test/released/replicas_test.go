@@ -20,7 +20,8 @@ const firstReplicas version = "1e53ad9e"
 func TestReplicas(t *testing.T) {
 	t.Parallel()
 	url := pgserver.Database(t)
-	pgserver.SQL(t, url, "CREATE TABLE events (id int8 PRIMARY KEY, n int8)", "CREATE TABLE total (LIKE events INCLUDING ALL)")
+	pgserver.SQL(t, url, "CREATE TABLE events (id int8 PRIMARY KEY, n int8)",
+		"CREATE TABLE total (LIKE events INCLUDING ALL)")
 	var posts receiver
 	posts.isAway.Store(true)
 	server := httptest.NewServer(&posts)

@@ -126,7 +126,7 @@ func (b *Bucket) LastCommit(ctx context.Context, s *Survey) (*snapshot.Manifest,
 	return m, blame(err, m.ID)
 }
 
-// readLog reads those of some entries that follow a checkpoint.
+// readLog reads the log after a checkpoint, given the entries of all logs.
 func (b *Bucket) readLog(ctx context.Context, base snapshot.Info, names []entryName) ([]*commitlog.File, error) {
 	var entries []*entry
 	for _, name := range names {

@@ -14,7 +14,7 @@ import (
 // ErrNameTaken says that a registerer has the metrics of another job with the same name.
 var ErrNameTaken = errors.New("the registerer has the metrics of a running job with that name")
 
-// Register adds the metrics of the server's job to a service's registerer. They replace those of a failed job with
+// Register adds the metrics of the server's job to a service's registerer. They replace a failed job with
 // the same name.
 func (s *Server) Register(r prometheus.Registerer) (_ *Registration, err error) {
 	set := &jobSet{Collector: report.BuildInfo(), jobs: map[string]*Registration{}}
@@ -51,7 +51,7 @@ type Registration struct {
 }
 
 // End says that the job is over. The metrics of a failed job stay, so that alerts can fire. If its start was refused,
-// those of the failed job before it return.
+// the failed job before it shows again.
 func (r *Registration) End(hasStarted bool, err error) {
 	if r == nil {
 		return

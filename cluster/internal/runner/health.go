@@ -74,8 +74,8 @@ func (r *Runner) Health() Health {
 	return c.health
 }
 
-// lagTime is the time that the sources of a resumed job get to learn how far they are behind. Until then they seem to be
-// current.
+// lagTime is the time that the sources of a resumed job get to learn how far they are behind. Until then they seem
+// to be current.
 const lagTime = 2 * time.Second
 
 // measureHealth returns the present health. The caller holds the lock of the cache.

@@ -127,7 +127,7 @@ func (s service) StopJob(ctx context.Context, q *nodev1.StopJobRequest) (*nodev1
 			remedy = "stop it (stop -http ADDRESS), then run the program on its machine with forget -state " +
 				report.Quote(dir) + " and the flags of the flow"
 		} else if s.Engine.Bucket != nil {
-			remedy = "stop all its processes, then run the program with forget, its -copies-url and the flags of the flow"
+			remedy = "stop all its processes, then run the program with forget, its -copies-url and the flow's flags"
 		}
 		return nil, connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf(
 			"flow %s runs alone there and goes on, because only a cluster can forget a running job; %s",

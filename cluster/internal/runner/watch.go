@@ -19,8 +19,8 @@ const restingPeriods = 10
 // tasksPerPeriod is the number of tasks that adds a period between two looks, whose cost grows with them.
 const tasksPerPeriod = 64
 
-// openingTime is how long a start waits, after its checks, for errors of opening the state and the sinks. A download or a
-// sink that recovers may take any time.
+// openingTime is how long a start waits, after its checks, for errors of opening the state and the sinks. A download
+// or a sink that recovers may take any time.
 const openingTime = 3 * time.Second
 
 // watch looks at the job periodically, and once more when stop is called.

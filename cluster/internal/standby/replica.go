@@ -49,7 +49,7 @@ type Replica struct {
 	view View
 }
 
-// A View is what a replica knows of the election.
+// A View is a replica's knowledge of the election.
 type View struct {
 	Job    *actors.Job     // of the present term, or of the one that has ended the run; otherwise nil
 	Leader string          // the name of the replica that leads; "" if none is known to

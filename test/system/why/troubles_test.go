@@ -53,7 +53,8 @@ func TestTroubleComesAndGoes(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s, found, log := observeReporter(t, 8*time.Second, start)
 		want := stats.Words{
-			Title: `the source "clicks" needs attention`, Evidence: "the key is old (for 8s so far)", Remedy: "renew it",
+			Title: `the source "clicks" needs attention`, Evidence: "the key is old (for 8s so far)",
+			Remedy: "renew it",
 		}
 		if len(found) != 1 || found[0].Severity != stats.Warning || s.Words(found[0]) != want {
 			t.Errorf("got %+v, want the one warning %+v", found, want)

@@ -127,7 +127,8 @@ func TestPrivileges(t *testing.T) {
 		}
 	}
 	for _, table := range []string{"flyball_blobs", "flyball_leases"} {
-		if db.Value("SELECT has_table_privilege($1, $2, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')", web, table) != "f" {
+		const hasAny = "SELECT has_table_privilege($1, $2, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')"
+		if db.Value(hasAny, web, table) != "f" {
 			t.Errorf("%s is open to another role", table)
 		}
 	}

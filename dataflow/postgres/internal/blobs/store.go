@@ -173,8 +173,8 @@ func (s *Store) Delete(ctx context.Context, names []string) error {
 // ReadLease implements [blob.Leaser].
 func (s *Store) ReadLease(ctx context.Context) (value string, err error) {
 	err = s.ifCreated(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, "SELECT coalesce((SELECT value FROM flyball_leases WHERE prefix = $1), '')", s.prefix).
-			Scan(&value)
+		const query = "SELECT coalesce((SELECT value FROM flyball_leases WHERE prefix = $1), '')"
+		return conn.QueryRow(ctx, query, s.prefix).Scan(&value)
 	})
 	return value, err
 }

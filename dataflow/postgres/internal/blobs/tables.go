@@ -23,8 +23,8 @@ func isMissingTable(err error) bool { return catalog.SQLState(err) == undefinedT
 
 // definitions creates the tables in the first schema of the search path.
 //
-// Names are bytes, so their order depends on no encoding or collation. Rows are short-lived beside much stored state, so
-// vacuum does not wait for a share of the table. Nor does it truncate, whose lock would hold up commits.
+// Names are bytes, so their order depends on no encoding or collation. Rows are short-lived beside much stored state,
+// so vacuum does not wait for a share of the table. Nor does it truncate, whose lock would hold up commits.
 //
 // The last statement takes back the default privileges of other roles, such as the anonymous one of a REST gateway.
 // Checkpoints have the data of all tables that the flow reads.
@@ -46,8 +46,9 @@ END $$`
 func createTables(ctx context.Context, conn *pgx.Conn) error {
 	_, err := conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_blobs'));"+definitions)
 	if code := catalog.SQLState(err); code == insufficientPrivilege || code == invalidSchema {
+		oneLine := strings.Join(strings.Fields(definitions), " ")
 		return operator.Permanent(fmt.Errorf("create the tables for checkpoints: %w; let the owner of a schema in the "+
-			"role's search_path run: %s; %s", err, strings.Join(strings.Fields(definitions), " "), grantStatement(conn)))
+			"role's search_path run: %s; %s", err, oneLine, grantStatement(conn)))
 	}
 	return err
 }

@@ -1,5 +1,5 @@
-// Command service is an HTTP service with a flow inside, for the tests of the console. That is at /admin/flows/, for the
-// user admin with the password in ADMIN_PASSWORD.
+// Command service is an HTTP service with a flow inside, for the tests of the console. That is at /admin/flows/, for
+// the user admin with the password in ADMIN_PASSWORD.
 package main
 
 import (
