@@ -90,8 +90,8 @@ func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.
 	defer cancel()
 	g := l.plan.Graph
 	v.add(bucket.CheckLogIsReachable(cfg.Bucket, p.manifest, cfg.From))
-	if cfg.Bucket != nil && cfg.Bucket.IsLeased && !p.isOwned { // a leader commits its output before it hands over
-		p.manifest = p.manifest.AfterStop()
+	if cfg.Bucket != nil && cfg.Bucket.IsLeased && !p.isOwned {
+		p.manifest = restore.AfterHandover(p.manifest, g)
 	}
 	r, err := restore.New(p.manifest, p.store, g, cfg.DropState)
 	if err != nil {

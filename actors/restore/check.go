@@ -36,6 +36,9 @@ func (r *Restored) askCheckers(
 ) (differing map[string]string, all error) {
 	differing = map[string]string{}
 	for i, s := range g.Steps {
+		if _, forgets := operator.As[operator.Forgetter](s.End()); forgets && s.Sink == nil && r.Finished() {
+			continue // the source has released its position, and reads no more
+		}
 		t := r.trialOf(g, i, base)
 		mayFill := r.fill != nil && s.NeedsRows && s.Sink != nil && !t.IsFilled
 		var err error

@@ -21,6 +21,13 @@ func (c *comparison) withoutSettledOutput(m *snapshot.Manifest) *snapshot.Manife
 	})
 }
 
+// AfterHandover returns the checkpoint of a running leader for the checks of its successor. The leader commits its
+// output before it hands over, so removed sinks will have none left. Other sinks keep their tokens, because their
+// services may not have that output yet.
+func AfterHandover(m *snapshot.Manifest, successor *plan.Graph) *snapshot.Manifest {
+	return m.AfterStop(func(step string) bool { return !hasSink(successor, step) })
+}
+
 // hasSink reports whether a flow has a sink with a name or an alias.
 func hasSink(g *plan.Graph, name string) bool {
 	return slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {

@@ -19,25 +19,30 @@ func (m *Manifest) OpenTokens() (tokens [][]byte) {
 
 // Committed returns the manifest for a checkpoint that sinks have committed. It has tokens only for the output that
 // stays open or is queued, which the attempt that resumes from it must finish.
-func (m *Manifest) Committed() *Manifest {
-	return m.withCommits(func(all []PendingCommit) (left []PendingCommit) {
-		for i, c := range all { // the last token of a writer names all its open output
-			isLast := !slices.ContainsFunc(all[i+1:], func(later PendingCommit) bool { return later.Step == c.Step })
-			if c.IsQueued {
-				left = append(left, c)
-			} else if isLast && len(c.Open) > 0 {
-				c.Token, c.IsEmpty = c.Open, true
-				left = append(left, c)
-			}
+func (m *Manifest) Committed() *Manifest { return m.withCommits(unfinished) }
+
+// unfinished returns the tokens of a task for the output that stays open or queued after their commit.
+func unfinished(all []PendingCommit) (left []PendingCommit) {
+	for i, c := range all { // the last token of a writer names all its open output
+		isLast := !slices.ContainsFunc(all[i+1:], func(later PendingCommit) bool { return later.Step == c.Step })
+		if c.IsQueued {
+			left = append(left, c)
+		} else if isLast && len(c.Open) > 0 {
+			c.Token, c.IsEmpty = c.Open, true
+			left = append(left, c)
 		}
-		return left
-	})
+	}
+	return left
 }
 
-// AfterStop returns the manifest with the tokens that a clean stop of the running flow would probably leave.
-func (m *Manifest) AfterStop() *Manifest {
-	return m.Committed().withCommits(func(all []PendingCommit) []PendingCommit {
-		return slices.DeleteFunc(slices.Clone(all), func(c PendingCommit) bool { return c.IsQueued && !c.IsOverdue })
+// AfterStop returns the manifest in which some steps have only the tokens that a clean stop of the running flow would
+// probably leave.
+func (m *Manifest) AfterStop(isChosen func(step string) bool) *Manifest {
+	return m.withCommits(func(all []PendingCommit) []PendingCommit {
+		kept := slices.DeleteFunc(slices.Clone(all), func(c PendingCommit) bool { return isChosen(c.Step) })
+		return append(kept, slices.DeleteFunc(unfinished(all), func(c PendingCommit) bool {
+			return !isChosen(c.Step) || c.IsQueued && !c.IsOverdue
+		})...)
 	})
 }
 
