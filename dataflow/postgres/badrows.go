@@ -18,6 +18,8 @@ func (r *reader) refuse(b *binding, op Op, key [][]byte, commit uint64, err erro
 	err = operator.ConcealInput(err, b.change, nil)
 
 	switch {
+	case !b.keepsRows && op != Snapshot && r.spec.OnError == plan.Fail:
+		err = fmt.Errorf("%w; correcting the row leaves this change in the WAL, so the flow must accept or skip it", err)
 	case !b.keepsRows:
 	case r.spec.OnError != plan.Fail:
 		defer r.deleteReplaced(b, op, key)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
@@ -63,8 +64,7 @@ func (v *survey) checkSlot() (*catalog.Slot, error) {
 	case err != nil:
 		return nil, err
 	case slot == nil:
-		return nil, lossf("the replication slot %s is gone: it was dropped, or the server is a standby or a backup "+
-			"that lacked it", v.slot)
+		return nil, v.missingSlot()
 	case slot.Lost != "":
 		return nil, lossf("the server has invalidated the replication slot %s (%s)", v.slot, slot.Lost)
 	case slot.Confirmed > v.at.LSN && !v.mayBeBehind:
@@ -73,6 +73,24 @@ func (v *survey) checkSlot() (*catalog.Slot, error) {
 	}
 	return slot, nil
 }
+
+// missingSlot returns a loss, unless another database has the slot. Its name is unique in the server, so the flow could
+// not create it again.
+func (v *survey) missingSlot() error {
+	switch owner, err := catalog.DatabaseOfSlot(v.session.ctx, v.session.conn, v.slot); {
+	case err != nil:
+		return err
+	case owner != "" && owner != v.session.identity.DBName:
+		return operator.Permanent(fmt.Errorf("the replication slot %s is in database %s. %s. If the flow has left that "+
+			"database for good, connect to it and run: %s", v.slot, owner, copyRemedy, dropStatement(v.slot)))
+	}
+	return lossf("the replication slot %s is gone: it was dropped, or the server is a standby or a backup that "+
+		"lacked it", v.slot)
+}
+
+// copyRemedy is for a state that has come with a dump of its database, and names the slot of the original.
+const copyRemedy = "If this state is a copy, as for staging, leave that slot alone, and start with a new state under " +
+	"another job name"
 
 // resume starts the stream, and takes its messages before the position. It passes the descriptions of relations among
 // them to describe.

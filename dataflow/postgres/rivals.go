@@ -76,7 +76,7 @@ func checkRivals(ctx context.Context, conn *pgx.Conn, c rival.Claim, t operator.
 
 // admitState returns an error unless a state without a checkpoint may start.
 func admitState(c rival.Claim, census *rival.Census) error {
-	rivals := slices.DeleteFunc(census.Rivals(), func(r rival.Rival) bool { return r.IsVariant })
+	rivals := slices.DeleteFunc(census.Rivals(), func(r rival.Rival) bool { return r.IsVariant || r.IsSweeper })
 	if len(rivals) == 0 || census.HasOwn() {
 		return nil
 	}
@@ -87,13 +87,18 @@ func admitState(c rival.Claim, census *rival.Census) error {
 
 // rivalTrouble returns the finding of a state that has rivals.
 func rivalTrouble(c rival.Claim, rivals []rival.Rival) (what, advice string) {
+	if rivals[0].IsSweeper {
+		return describeRival(c, rivals[0]) + ", and deletes the rows of others", "a table for each job, or stop one"
+	}
 	return describeRival(c, rivals[0]) + ", so output may be written twice",
 		"one state for the job: " + coexistRemedy() + ". To keep only this state, " + retireRemedy(rivals)
 }
 
 func describeRival(c rival.Claim, r rival.Rival) string {
 	text := fmt.Sprintf("another state of job %q", c.Job.Name)
-	if r.IsVariant {
+	if r.IsSweeper {
+		text = "another job"
+	} else if r.IsVariant {
 		text += ", with other parameters,"
 	}
 	process := fmt.Sprintf("(process %d of the server)", r.Process)
@@ -111,7 +116,8 @@ func describeRival(c rival.Claim, r rival.Rival) string {
 
 func coexistRemedy() string {
 	return "replicas, and deploys on new disks, share one state with -copies-url postgres://… -standby" +
-		remedy.Say(" (Config.CopiesURL, Blobs and Standby)") + ". If this is another job, name it with -job" +
+		remedy.Say(" (Config.CopiesURL, Blobs and Standby)") + ", if the process that has it starts that way first. " +
+		"If this is another job with other output, name it with -job" +
 		remedy.Say(" (Config.Name)") + ", or in a cluster with -name"
 }
 

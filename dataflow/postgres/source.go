@@ -201,7 +201,8 @@ func (s *source) Forget(ctx context.Context, r operator.Recovery) error {
 		return err
 	}, s.awaited)
 	if origin := string(s.restored.Payload); err != nil && origin != "" && origin != s.db.address() {
-		last = fmt.Errorf("%w; the flow has created its slot in %s, so give the URL of that database", last, origin)
+		last = fmt.Errorf("%w; the flow has created its slot in %s. %s; otherwise give the URL of that database",
+			last, origin, copyRemedy)
 	}
 	if err != nil {
 		return fmt.Errorf("drop the replication slots %s* of %s: %w", rival.SlotStem(r.State), s.db.address(), last)

@@ -37,6 +37,13 @@ func DescribeSlot(ctx context.Context, conn *pgx.Conn, name string) (*Slot, erro
 	return &s, s.Confirmed.UnmarshalText([]byte(confirmed))
 }
 
+// DatabaseOfSlot returns the database of the server that has a slot, or "".
+func DatabaseOfSlot(ctx context.Context, conn *pgx.Conn, name string) (database string, err error) {
+	const query = `SELECT coalesce(min(database::text), '') FROM pg_catalog.pg_replication_slots WHERE slot_name = $1`
+	err = conn.QueryRow(ctx, query, name).Scan(&database)
+	return database, err
+}
+
 // An InUse is the error for a slot that another process has.
 type InUse struct {
 	Slot    string

@@ -12,7 +12,7 @@ import (
 const listHolders = `
 SELECT classid::int4, objid::int4, pid, coalesce(host(client_addr), '')
 FROM pg_catalog.pg_locks JOIN pg_catalog.pg_stat_activity USING (pid)
-WHERE locktype = 'advisory' AND objsubid = 2 AND classid::int4 IN ($1, $2) AND datname = current_database()
+WHERE locktype = 'advisory' AND objsubid = 2 AND classid::int4 IN ($1, $2, $3) AND datname = current_database()
 ORDER BY pid`
 
 // listSlots has the slots of the database, or with $2 all slots of the server.
@@ -35,6 +35,9 @@ func (c Claim) Enter(ctx context.Context, conn *pgx.Conn) (*Census, error) {
 	b.Queue("SELECT pg_advisory_xact_lock(hashtextextended('flyball job', $1))", family)
 	s := c.queueCensus(&b)
 	b.Queue("SELECT pg_advisory_lock_shared($1, $3), pg_advisory_lock_shared($2, $3)", own, family, keyOf(c.State))
+	if c.IsExclusive {
+		b.Queue("SELECT pg_advisory_lock_shared($1, $2)", c.sweepKey(), keyOf(c.State))
+	}
 	return s, s.complete(ctx, conn, &b)
 }
 
@@ -48,7 +51,7 @@ func Leave(ctx context.Context, conn *pgx.Conn) error {
 func (c Claim) queueCensus(b *pgx.Batch) *Census {
 	s := &Census{claim: c}
 	own, family := c.keys()
-	b.Queue(listHolders, own, family).Query(func(rows pgx.Rows) (err error) {
+	b.Queue(listHolders, own, family, c.sweepKey()).Query(func(rows pgx.Rows) (err error) {
 		s.holders, err = pgx.CollectRows(rows, pgx.RowToStructByPos[holder])
 		return err
 	})

@@ -44,6 +44,8 @@ type Rival struct {
 	Slot    Slot
 	// IsVariant says that the job has the same name and table but other parameters, so it may be another job.
 	IsVariant bool
+	// IsSweeper says that it is a running job of another name, which deletes the rows of others from the table.
+	IsSweeper bool
 }
 
 // A Slot is a replication slot.
@@ -63,6 +65,9 @@ func (c Claim) keys() (own, family int32) {
 	}
 	return keyOf("sink", c.Job.Name, c.Table, c.Job.Variant), keyOf("sink", c.Job.Name, c.Table)
 }
+
+// sweepKey returns the key that the exclusive sinks of a table hold, whatever their jobs.
+func (c Claim) sweepKey() int32 { return keyOf("sweep", c.Table) }
 
 // Label returns the text by which the ledger knows the job of a sink.
 func (c Claim) Label() string {
@@ -103,6 +108,10 @@ func (s *Census) Rivals() (all []Rival) {
 		if h.Key == family && h.State != keyOf(c.State) {
 			isSame := slices.Contains(s.holders, holder{own, h.State, h.Process, h.Client})
 			all = append(all, Rival{Process: h.Process, Client: h.Client, IsVariant: !isSame && !c.IsExclusive})
+		}
+		isOtherJob := !slices.Contains(s.holders, holder{family, h.State, h.Process, h.Client})
+		if h.Key == c.sweepKey() && h.State != keyOf(c.State) && isOtherJob {
+			all = append(all, Rival{Process: h.Process, Client: h.Client, IsSweeper: true})
 		}
 	}
 	for _, slot := range s.slots {

@@ -212,3 +212,22 @@ func TestOtherParametersBeforeFirstCheckpoint(t *testing.T) {
 	wantRows(t, db, slots, "1")
 	wantRows(t, db, publications, "1")
 }
+
+func TestOtherJobDeletesRows(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, chargeTables, "ALTER TABLE others ADD PRIMARY KEY (id)")
+	at := postgres.Database{URL: db.URL}
+	var jobs []*job
+	for _, name := range []string{"first", "second"} {
+		cfg := newState(t)
+		cfg.Identity.Name = name
+		jobs = append(jobs, start(t, cfg, func(g *dataflow.Graph) {
+			feed := postgres.Follow(g, "feed", at)
+			rows := postgres.ReadTable[int64, struct{ Name string }](feed, "items", "items", postgres.FixedKeys())
+			postgres.WriteTable(rows, "copy", postgres.Target{Database: at, Table: "others", Others: postgres.DeleteOthers})
+		}))
+	}
+	for _, j := range jobs {
+		j.awaitTrouble("deletes the rows of others")
+	}
+}
