@@ -79,7 +79,7 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 	}
 
 	if cfg.Dir == "" {
-		if j.temp, err = os.MkdirTemp("", "flyball-"); err != nil {
+		if j.temp, err = makeTemp(cfg); err != nil {
 			return nil, errors.Join(fmt.Errorf("run flow %q: make a temporary state directory: %w", g.Flow, err),
 				others.Close())
 		}
@@ -96,6 +96,14 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 		return nil, errors.Join(err, j.Close())
 	}
 	return j, nil
+}
+
+// makeTemp creates a temporary state directory.
+func makeTemp(cfg Config) (string, error) {
+	if cfg.Bucket != nil && cfg.Bucket.IsLeased {
+		return snapshot.MakeCacheDir()
+	}
+	return os.MkdirTemp("", "flyball-")
 }
 
 // emptyJob returns a job without a configuration, a layout and a host.

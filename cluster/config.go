@@ -71,8 +71,8 @@ type Config struct {
 	// CopiesURL names a bucket for checkpoints, such as s3://bucket/prefix, or a database, such as
 	// postgres://app@db/shop. It may be env:NAME or @FILE, the place of a URL, which may then have a password.
 	CopiesURL string
-	// Standby lets the replicas that have the same CopiesURL and Name take turns: one runs the flow, and the others
-	// take over when it stops or fails. They need no State.
+	// Standby lets the replicas that have the same CopiesURL, and in a database the same Name, take turns: one runs the
+	// flow, and the others take over when it stops or fails. They need no State.
 	Standby bool
 	// CopiesLag lets uploads run in the background, at most this far behind the output.
 	CopiesLag time.Duration

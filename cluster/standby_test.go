@@ -10,6 +10,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -226,6 +228,24 @@ func TestStandby(t *testing.T) {
 	})
 }
 
+func TestAbandonedCacheIsRemoved(t *testing.T) {
+	kept, temp := t.TempDir(), t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	virtual.Test(t, func(t *testing.T) {
+		running := mustStart(t, blobtest.NewMemory())
+		_ = mustStart(t, blobtest.NewMemory(), func(_ *cable, c *cluster.Config) { c.State = kept }).stop()
+		abandoned, starting := filepath.Join(temp, "flyball-cache-1"), filepath.Join(temp, "flyball-cache-2")
+		if err := errors.Join(os.Rename(kept, abandoned), os.Mkdir(starting, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		mustStart(t, blobtest.NewMemory())
+		left, _ := filepath.Glob(filepath.Join(temp, "flyball-cache-*"))
+		if err := running.stop(); err != nil || len(left) != 3 || slices.Contains(left, abandoned) {
+			t.Errorf("got %v and the directories %v, want those of three live processes", err, left)
+		}
+	})
+}
+
 // TestRefusedTakeover lets a standby fall behind the release that has led last.
 func TestRefusedTakeover(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
@@ -250,7 +270,8 @@ func TestRefusedTakeover(t *testing.T) {
 			old.isCut.Store(false)
 			within(t, 5*time.Second, "a finding", func() bool {
 				s := old.Status()
-				return !s.Leads && !s.Ready && s.Err == nil && strings.Contains(fmt.Sprint(s.Findings), `"renamed"`)
+				return !s.Leads && !s.Ready && s.Err == nil && len(s.Findings) == 1 && s.Findings[0].Grave &&
+					strings.Contains(s.Findings[0].Remedy, `dataflow.Removed(g, "renamed")`)
 			})
 		}
 	})

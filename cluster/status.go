@@ -1,6 +1,12 @@
 package cluster
 
-import "time"
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors/restore"
+)
 
 // A Status says how a job is. A standby reports the Ready, AsOf and Findings of its leader, about a second late.
 type Status struct {
@@ -44,6 +50,10 @@ func (j *Job) Status() Status {
 	for _, f := range h.Findings {
 		f.Remedy = withFields(f.Remedy)
 		s.Findings = append(s.Findings, Finding(f))
+	}
+	if refused, ok := errors.AsType[*restore.Error](h.Refusal); ok && len(s.Findings) > 0 {
+		f := &s.Findings[len(s.Findings)-1]
+		f.Remedy = strings.TrimSuffix(f.Remedy, ".") + "." + discardRemedy(runnerOf(j).Plan.Graph, refused.Refusals)
 	}
 	return s
 }

@@ -353,7 +353,7 @@ var wordings = [endOfKinds]wording{
 		quoting("nothing if this makes progress; otherwise a look at what it names. The job then starts by itself")},
 	StandsBy: {CauseStandby, plain("it waits for the lease"), quoting("")},
 	CannotTakeOver: {CauseStandby, plain("it cannot take over"),
-		quoting("remove this cause before the leader stops; the process keeps trying")},
+		quoting("remove this cause, or start a replica that can lead; this one keeps trying")},
 }
 
 func waitTitle(v view) string {

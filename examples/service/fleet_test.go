@@ -105,7 +105,7 @@ func newFleet(t testing.TB, settings ...string) *fleet {
 		t.Fatal(err)
 	}
 	t.Cleanup(f.db.Close)
-	f.sql(schema + "CREATE TABLE mirror (LIKE totals INCLUDING ALL)")
+	f.sql("%s CREATE TABLE mirror (LIKE totals INCLUDING ALL)", schema)
 	f.receiver = httptest.NewServer(http.HandlerFunc(f.receive))
 	t.Cleanup(f.receiver.Close)
 	return f

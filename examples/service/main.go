@@ -53,6 +53,10 @@ func main() {
 
 // administer runs a command of Flyball that needs the flow: plan checks a release, and forget retires the flow.
 func administer(ctx context.Context, command []string) (exitCode int) {
+	if command[0] != "plan" && command[0] != "forget" {
+		fmt.Fprintln(os.Stderr, "usage: service [-listen ADDRESS | plan | forget]")
+		return 2
+	}
 	args := append([]string{"service"}, command...)
 	args = append(args, "-copies-url", database, "-standby", "-job", "meter",
 		"-postgres-url", database, "-webhook-url", os.Getenv("WEBHOOK_URL"))

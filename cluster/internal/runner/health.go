@@ -19,6 +19,7 @@ import (
 type Health struct {
 	Leads    bool      `json:"-"`
 	Leader   string    `json:"-"`
+	Refusal  error     `json:"-"` // why a standby cannot lead; the last finding reports it
 	Ready    bool      `json:"ready,omitempty"`
 	AsOf     time.Time `json:"as_of,omitzero"`
 	Findings []Finding `json:"findings,omitempty"`
@@ -82,15 +83,16 @@ const lagTime = 2 * time.Second
 func (r *Runner) measureHealth(view standby.View, isOver bool) Health {
 	var leader Health
 	_ = json.Unmarshal(view.Note, &leader) // there may be none
-	h, s := Health{AsOf: r.health.health.AsOf}, r.job.Stats()
+	h, s := Health{AsOf: r.health.health.AsOf, Refusal: view.Refusal}, r.job.Stats()
 	if view.Job == nil && !leader.AsOf.IsZero() {
 		h.AsOf = leader.AsOf
 	}
+	isLeaderless := s.Phase == stats.StandingBy && view.Leader == ""
 	for _, f := range overview.Of(service{r}.statusOf(s)).Findings {
 		if f.Severity >= nodev1.Finding_SEVERITY_WARNING {
 			h.Findings = append(h.Findings, Finding{
 				Cause: f.Cause, Step: f.Step, Title: redact.Text(f.Title), Evidence: redact.Text(f.Evidence),
-				Remedy: redact.Text(f.Remedy), Grave: f.Severity == nodev1.Finding_SEVERITY_ERROR,
+				Remedy: redact.Text(f.Remedy), Grave: f.Severity == nodev1.Finding_SEVERITY_ERROR || isLeaderless,
 			})
 		}
 	}

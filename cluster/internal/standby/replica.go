@@ -45,17 +45,19 @@ type Replica struct {
 	bound actors.Bound
 	lease *lease.Lease
 
+	finished *actors.Job // set by Run
+
 	mu   sync.Mutex
 	view View
 }
 
 // A View is a replica's knowledge of the election.
 type View struct {
-	Job    *actors.Job     // of the present term, or of the one that has ended the run; otherwise nil
-	Leader string          // the name of the replica that leads; "" if none is known to
-	Note   json.RawMessage // the latest of a leader, if Job is nil
+	Job     *actors.Job     // of the present term, or of the one that has ended the run; otherwise nil
+	Leader  string          // the name of the replica that leads; "" if none is known to
+	Note    json.RawMessage // the latest of a leader, if Job is nil
+	Refusal error           // why the replica cannot lead
 
-	refusal     error // why the replica cannot lead
 	unreachable error // why it cannot use the lease
 	hasStoodBy  bool
 	isOver      bool
@@ -118,7 +120,7 @@ func (r *Replica) Run(ctx context.Context) error {
 			r.cfg.Tell(slog.LevelWarn, "deposed", "another replica has taken over")
 		case refused:
 			pause = min(max(2*pause, firstPause), longestPause)
-			r.update(func(v *View) { v.Job, v.Leader, v.refusal = nil, "", t.err })
+			r.update(func(v *View) { v.Job, v.Leader, v.Refusal = nil, "", t.err })
 			r.cfg.Tell(slog.LevelError, "refused", fmt.Sprintf("this replica cannot lead, and tries again: %v", t.err))
 		}
 	}
@@ -160,9 +162,9 @@ func (r *Replica) standBy(ctx context.Context, pause time.Duration) bool {
 	r.cfg.StandsBy()
 	for due := time.Now().Add(pause); ctx.Err() == nil; {
 		env.Wait(ctx, r.lease.PollPeriod())
-		if r.View().refusal != nil && time.Now().After(due) {
+		if r.View().Refusal != nil && time.Now().After(due) {
 			err := r.check(ctx)
-			r.update(func(v *View) { v.refusal = err })
+			r.update(func(v *View) { v.Refusal = err })
 			if err != nil {
 				pause = min(2*pause, longestPause)
 				due = time.Now().Add(pause)

@@ -28,7 +28,7 @@ func (r *Replica) Stats() stats.Job {
 		return v.Job.Stats()
 	}
 	s := stats.Job{Flow: r.cfg.Graph.Flow, Phase: stats.StandingBy, Failure: v.describeLeader()}
-	switch err := cmp.Or(v.unreachable, v.refusal); {
+	switch err := cmp.Or(v.unreachable, v.Refusal); {
 	case v.isOver:
 		s.Phase, s.Failure = stats.Ended, ""
 	case !v.hasStoodBy:
@@ -53,5 +53,10 @@ func (r *Replica) Bound() actors.Bound {
 	return r.bound
 }
 
-// Close does nothing, because each term closes its job.
-func (*Replica) Close() error { return nil }
+// Close closes the job of a flow that has ended. Other terms close their own. Run must have returned.
+func (r *Replica) Close() error {
+	if r.finished == nil {
+		return nil
+	}
+	return r.finished.Close()
+}

@@ -82,6 +82,10 @@ func (r *Replica) runJob(ctx, held context.Context, isFirst bool) term {
 	if held.Err() != nil { // a job that is canceled before its first attempt returns nil
 		err = cmp.Or(err, lease.ErrLost)
 	}
+	if err == nil && ctx.Err() == nil { // the flow has ended, and its summary needs the last checkpoint
+		r.finished = job
+		return term{hasRun: true}
+	}
 	hasRun, closeErr := job.Stats().Attempt > 0, job.Close()
 	return term{err: cmp.Or(err, closeErr), hasRun: hasRun, isStuck: closeErr != nil}
 }
