@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270102054118-5e09449a62b4
+	github.com/flyball-stream/flyball v0.0.0-20270102085017-103eb5013673
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
