@@ -253,8 +253,17 @@ func (r *run) checkRequests() error {
 	if err := r.waitUntil(sinceStart() + 4*interval); err != nil {
 		return err
 	}
-	if n := r.bucket.Requests(blobtest.Put) - before; n > 0 {
+	if n := r.bucket.Requests(blobtest.Put) - before; n > r.idleRecords(4*interval) {
 		return fmt.Errorf("the flow is idle, and has written to the bucket %d times", n)
 	}
 	return nil
+}
+
+// idleRecords returns how many records an idle flow may put into the bucket in some time. It saves an unchanged
+// checkpoint each hour, or as often as a threshold says. If that begins a new log in the bucket, it needs a record.
+func (r *run) idleRecords(d time.Duration) int {
+	if period := time.Duration(r.Thresholds["lead.max-skip-time"]); period > 0 && r.logsInBucket() {
+		return 1 + int(d/max(period, interval))
+	}
+	return 0
 }
