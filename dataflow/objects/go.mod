@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270102085017-103eb5013673
+	github.com/flyball-stream/flyball v0.0.0-20270102090843-d73514ad9437
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
