@@ -21,7 +21,7 @@ type Status struct {
 	// AsOf estimates the time up to which the committed results have their input, by the leader's clock. It stands
 	// still while the flow does, and is zero until complete results are known.
 	AsOf time.Time
-	// Findings says what is wrong. It is empty if all is well.
+	// Findings lists the job's warnings and errors.
 	Findings []Finding
 	// Err is the error with which the job has ended in this process, as [Job.Wait] returns it.
 	Err error `json:"-"`

@@ -15,7 +15,7 @@ import (
 // The commit of an [operator.Backlogger] may only queue its output.
 //
 // Invariant: each manifest names all output that may be unsent. Output of earlier barriers is in the backlog's token,
-// which is captured after their commits. Output of its own barrier is in the writers' tokens. Both are marked as
+// which is captured after their commits. The manifest's new output is in the writers' tokens. Both are marked as
 // queued, so they stay when the checkpoint is known to be committed.
 //
 // Spilled output is deleted only after a manifest that does not name it has passed the fence of the bucket. A successor

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestAging plays five minutes of an age in seconds, once as lag and once as that of uncommitted output. A negative one
+// TestAging plays five minutes of an age in seconds, for a source's lag and for uncommitted output. A negative one
 // stands for a process that is paused.
 func TestAging(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -14,7 +14,7 @@ type Held struct {
 	Step    string
 	In, Out operator.Timestamp // the watermarks that it has received and passed on
 	Alarm   operator.Timestamp // the processing time at which it next acts; MaxTimestamp for none
-	// By names what holds the watermark, such as "a processing timer". It and Remedy are "" if the step does not say.
+	// By is the cause of the hold, such as "a processing timer". By and Remedy are "" if the step reports none.
 	By, Remedy string
 }
 

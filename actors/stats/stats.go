@@ -23,7 +23,7 @@ const (
 	Ended      Phase = "ended"
 )
 
-// StandingBy is the phase of a process that runs no task until it gets the job's lease. [Job.Failure] says who leads,
+// StandingBy is the phase of a process that waits for the job's lease, without tasks. [Job.Failure] names the leader,
 // and [Job.Trouble], if it is set, why the process could not take over.
 const StandingBy Phase = "standing by"
 

@@ -15,7 +15,7 @@ type Splits struct {
 	Highest Split         // of all, including ended ones
 	Silent  int           // splits that are not idle, and have had no record for [MinStand]
 	Idle    time.Duration // the option of the source
-	// Remedy says what moves the watermark while the source is quiet. It is "" if the option Advance does.
+	// Remedy says how to advance the watermark of a quiet source. If it is "", the remedy is the option Advance.
 	Remedy string
 }
 

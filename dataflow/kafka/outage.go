@@ -136,7 +136,7 @@ func (o *outage) markUnreachable(address string, seed bool, took time.Duration, 
 	}
 }
 
-// describeAbsence describes a broker that a client cannot use. One that is down needs no remedy of its own.
+// describeAbsence describes a broker that a client cannot use. One that is down gets the default remedy.
 func describeAbsence(address string, err error) (what, remedy string) {
 	if token, ok := errors.AsType[*tokenError](err); ok {
 		return fmt.Sprintf("a token for broker %s: %v", address, token),

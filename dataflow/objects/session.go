@@ -122,7 +122,7 @@ func (s *session) do(ctx context.Context, request func() error) error {
 	})
 }
 
-// describeFault describes a store whose request has failed. One that is down needs no advice of its own.
+// describeFault describes a store whose request has failed. One that is down gets the default remedy.
 func describeFault(err error) (state, advice string) {
 	switch {
 	case codeOf(err) != "":

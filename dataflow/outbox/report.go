@@ -15,7 +15,7 @@ const (
 	holdsUpEnd  = "its outbox must be empty first"
 )
 
-// reports has the fields of a queue for what it shows at its step.
+// reports holds the state of a queue's reporting to its step.
 type reports struct {
 	holdsUp   string // why the commit under way waits, or ""
 	shown     status

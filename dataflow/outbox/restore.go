@@ -107,7 +107,7 @@ func (q *queue) progress() []byte {
 	return b
 }
 
-// savePosition notes in the state directory what has been sent, for a run after a kill.
+// savePosition records the send position in the state directory, for a run after a kill.
 func (q *queue) savePosition() error {
 	q.saving.Lock()
 	defer q.saving.Unlock()

@@ -276,7 +276,7 @@ func (q *queue) stop(ctx context.Context) error {
 	defer cancel()
 	q.mu.Lock()
 	b := &q.backlog
-	_ = q.await(ctx, func() bool { // what is left stays in the backlog
+	_ = q.await(ctx, func() bool { // unsent messages stay in the backlog
 		return len(q.stalls) >= cap(q.slots) || len(q.stalls) == len(b.lanes) && len(b.waiting) == 0
 	})
 	q.stopAdmitting()

@@ -113,7 +113,7 @@ func parseConfig(text, shown string) (*pgx.ConnConfig, error) {
 	return config, nil
 }
 
-// dropClientSettings removes what a shared URL says to the service's own pgx. The server refuses the parameters of
+// dropClientSettings removes the URL parameters meant for the service's pgx. The server refuses the parameters of
 // pgxpool, and the connector's queries need prepared statements for the types of their arguments.
 func dropClientSettings(config *pgx.ConnConfig) {
 	const cacheCapacity = 512 // the default of pgx

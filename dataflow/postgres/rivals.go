@@ -15,7 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
-// This file says what becomes of a job that has a second state. Package rival finds such states.
+// This file refuses or reports a job's second state. Package rival finds such states.
 
 // flowSteps returns the steps of a connector's flow, once that is built.
 type flowSteps func() []*plan.Step

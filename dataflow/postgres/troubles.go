@@ -46,7 +46,7 @@ func (s *source) causeOf(err error) remote.Cause {
 	return c
 }
 
-// AdviseOnQuiet says what moves the watermark while no table changes.
+// AdviseOnQuiet says how to advance the watermark while no table changes.
 func (s *source) AdviseOnQuiet() string {
 	return remedy.Say("the option postgres.CommitTime for the feed, which follows the server's clock, with a "+
 		"disorder in Retime that covers the time until a row is committed; or ") +

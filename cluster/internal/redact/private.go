@@ -67,7 +67,7 @@ func restateFailure(m proto.Message, mark string) {
 	case *nodev1.Job:
 		restate(&m.Reason, m.Failure)
 	case *nodev1.JobStats:
-		if p := stats.Phase(m.Phase); p != stats.Waiting && p != stats.StandingBy { // these say what it waits for
+		if p := stats.Phase(m.Phase); p != stats.Waiting && p != stats.StandingBy { // their Failure describes a wait
 			restate(&m.Failure, m.LastFailure)
 		}
 		if m.Recovering {

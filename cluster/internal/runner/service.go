@@ -95,7 +95,7 @@ func (s service) Manifest(_ context.Context, _ string, checkpoint uint64) (*snap
 func (s service) Graph(context.Context, string) (*plan.Graph, error) { return s.Plan.Graph, nil }
 
 // Readiness returns an error unless the job runs and has had no trouble since its latest checkpoint. A standby that
-// could take over is ready, or a rolling deploy would wait for ever.
+// could take over is ready, or a rolling deploy would never finish.
 func (s service) Readiness() (warning string, err error) {
 	switch now := s.job.Stats(); {
 	case now.Trouble != "":

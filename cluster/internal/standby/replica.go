@@ -30,7 +30,7 @@ import (
 type Config struct {
 	Graph  *plan.Graph
 	Engine actors.Config // with a bucket
-	// Note returns what the holder of the lease tells the other replicas.
+	// Note returns the leader's health, which the lease carries to the standbys.
 	Note func() json.RawMessage
 	// StandsBy is called each time that the replica begins to stand by.
 	StandsBy func()

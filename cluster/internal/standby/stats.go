@@ -21,7 +21,7 @@ func (r *Replica) Job() (*actors.Job, error) {
 	return v.Job, nil
 }
 
-// Stats returns the stats of the present term, or of a standby. Counts begin anew with each term.
+// Stats returns the stats of the present term, or of a standby. Each term resets the counters.
 func (r *Replica) Stats() stats.Job {
 	v := r.View()
 	if v.Job != nil {

@@ -23,8 +23,8 @@ type Rules[C, V any] struct {
 	// Row returns the new row within the change, or nil if the change deletes the row. It also reports whether the new
 	// row lacks values, which have not changed.
 	Row func(change *C) (row *V, isPartial bool)
-	// Complete copies these values from the stored row, which is nil if there is none. LeaveOut is that of the
-	// step. An error other than [ErrIgnore] stops the flow for good.
+	// Complete copies these values from the stored row, which is nil if there is none. It reports dropped input
+	// to leaveOut. An error other than [ErrIgnore] stops the flow for good.
 	Complete func(change *C, stored *V, leaveOut func(counter string, n int, remedy string)) error
 	// Mark returns the part that a change has in a sweep. It is nil if the source has no sweeps. Otherwise the step
 	// that gives the changes their keys needs the option [Route].

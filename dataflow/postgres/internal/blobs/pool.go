@@ -15,7 +15,7 @@ const (
 	idleTime = time.Minute
 )
 
-// A pool keeps connections between requests. Unlike pgxpool it has no goroutine, because nobody need close a store, and
+// A pool keeps connections between requests. Unlike pgxpool it has no goroutine, because stores are never closed, and
 // it never makes a renewal of the lease wait for an upload. Its callers limit their requests.
 type pool struct {
 	connect func(context.Context) (*pgx.Conn, error)
