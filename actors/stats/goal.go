@@ -31,7 +31,7 @@ func (j *judge) findMissedGoals() {
 			j.addOnce(noVerdict, Warning, j.about(LongFiring, i, t.Steps[0]))
 		case j.Verdict != noVerdict: // a job that is behind misses any goal
 		case t.Governed.Reason.Conflict == governor.LatencyBelowStall,
-			t.Governed.Reason.Conflict == governor.LatencyBelowBatch:
+			t.Governed.Reason.Conflict == governor.LatencyBelowBatch && j.hasWorkedBeyondGoal(t):
 			step, _ := t.busiestStep()
 			j.addOnce(noVerdict, Warning, j.about(GoalConflict, i, step))
 		}
@@ -51,6 +51,12 @@ func (j *judge) findMissedGoals() {
 	} else if committed > 0 {
 		j.add(noVerdict, Warning, Finding{Kind: LateCommits, Task: -1, Lasted: committed})
 	}
+}
+
+// hasWorkedBeyondGoal reports whether a task's recent work adds up to the latency goal. Otherwise no batch has taken
+// that long: the governor has extrapolated from a few records, and keeps that estimate while the task is quiet.
+func (j *judge) hasWorkedBeyondGoal(t *Task) bool {
+	return (t.Lately.Working+t.Lately.Calling.Waited)*j.Measured.Seconds() >= j.LatencyGoal.Seconds()
 }
 
 // commitShare returns a remark for tasks that aim at only a part of the latency goal, or "".

@@ -81,6 +81,17 @@ func TestLaterTaskMissesGoal(t *testing.T) {
 	}
 }
 
+func TestQuietTaskMissesNoGoal(t *testing.T) {
+	for working, want := range map[float64]int{0: 0, 0.001: 0, 0.2: 1} {
+		s := flowStats(func(s *Job) { readOnly(s, 0) })
+		s.LatencyGoal, s.Measured = 50*time.Millisecond, 10*time.Second
+		s.Tasks[3].Lately.Working, s.Tasks[3].Governed.Reason.Conflict = working, governor.LatencyBelowBatch
+		if got := s.Judge(Record{}).Findings; len(got) != want {
+			t.Errorf("working %v of the time: got %+v, want %d findings", working, got, want)
+		}
+	}
+}
+
 func TestTitlesOfCommits(t *testing.T) {
 	for want, f := range map[string]Finding{
 		"the bucket is unavailable":                    {Kind: BucketAway},
