@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/url"
@@ -225,6 +226,21 @@ func TestStandby(t *testing.T) {
 		if err := errors.Join(leader.Drain(t.Context()), standby.Wait()); err != nil { // the end is for all replicas
 			t.Error(err)
 		}
+	})
+}
+
+// TestSummaryOfDrainedLeader needs the last checkpoint, which is in a temporary directory.
+func TestSummaryOfDrainedLeader(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		leader := mustStart(t, blobtest.NewMemory(), func(_ *cable, c *cluster.Config) {
+			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		awaitCount(t, leader.Job, 3, 0)
+		if err := errors.Join(leader.Drain(t.Context()), leader.Wait()); err != nil {
+			t.Fatal(err)
+		}
+		wantAll(t, log.String(), "had not ended")
 	})
 }
 
