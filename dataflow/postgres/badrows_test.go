@@ -74,3 +74,18 @@ func TestBadRowsHoldResults(t *testing.T) {
 	f.start()
 	awaitCopy()
 }
+
+// TestBadChange follows the remedy for a change that no correction of its row can undo.
+func TestBadChange(t *testing.T) {
+	t.Parallel()
+	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int)"))
+	feedChanges[int, struct{ N int }](f, "items", nil)
+	f.startConsistent()
+	f.Exec("INSERT INTO items VALUES (1, NULL); UPDATE items SET n = 1")
+	f.awaitFailure("the flow must accept or skip it")
+
+	f.tables = nil
+	feedChanges[int, struct{ N *int }](f, "items", nil)
+	f.start()
+	f.awaitThat("both changes", func() bool { return f.count("items", "insert") == 1 && f.count("items", "update") == 1 })
+}
