@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // Run runs the flow until its input ends or ctx does. In the second case it first takes a final checkpoint, from
@@ -62,9 +63,13 @@ func (j *Job) Run(ctx context.Context) (err error) {
 			restarts.resetFailures()
 			clear(faults.counts)
 		}
+		isRestart, isLasting := number > 1 || j.cfg.hasOpenedBefore(), message.IsLasting(o.Err)
+		if isRestart && operator.IsDenied(o.Err) {
+			o.Kind, isLasting = message.Unavailable, false
+		}
 		wait, restart := restarts.next(o.Kind)
-		retriable := number > 1 || o.Retriable || j.cfg.hasOpenedBefore() || o.Kind == message.Lost
-		isLast := !restart || !retriable || message.IsLasting(o.Err)
+		retriable := isRestart || o.Retriable || o.Kind == message.Lost
+		isLast := !restart || !retriable || isLasting
 		o.Err = faults.report(ctx, o, isLast)
 		if isLast || ctx.Err() != nil {
 			return o.Err

@@ -185,7 +185,7 @@ func errorToWire(err error) *linkv1.Error {
 	f := FailureOf(err)
 	e := &linkv1.Error{
 		Text: validText(err.Error()), Stack: stackOf(err), Permanent: IsLasting(err),
-		Absent: errors.Is(err, ErrAbsent), Unavailable: operator.IsUnavailable(err),
+		Absent: errors.Is(err, ErrAbsent), Unavailable: operator.IsUnavailable(err), Denied: operator.IsDenied(err),
 		Step: validText(f.Step), Kind: f.Kind, Cause: validText(f.Cause), Remedy: f.Remedy,
 	}
 	for _, v := range f.Values {
@@ -213,7 +213,9 @@ func errorFromWire(e *linkv1.Error) error {
 	}
 
 	err := error(remote)
-	if e.GetPermanent() {
+	if e.GetDenied() {
+		err = operator.Denied(err)
+	} else if e.GetPermanent() {
 		err = operator.Permanent(err)
 	}
 	if e.GetUnavailable() {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -16,6 +17,9 @@ func (e *TaskError) Remedy() string {
 	}
 	if _, ok := errors.AsType[*state.ReadError](e.Err); ok {
 		return spillRemedy
+	}
+	if operator.IsDenied(e.Err) {
+		return loginRemedy
 	}
 	if e.Kind == Input {
 		return remedy.Say("Part of the input is not a record. Fix the input or the flow and rerun.") + " " +
@@ -62,6 +66,9 @@ var remedies = map[Kind]struct{ system, record string }{
 const (
 	serviceRemedy = "A service that the flow reads or writes does not answer. Check its address and whether it runs, " +
 		"then rerun. A flow that has a checkpoint waits for it instead."
+
+	loginRemedy = "The flow cannot log in to a service. Check the address, the credentials and the TLS settings. " +
+		"A running flow waits and reads its secrets again; rerun one that has ended."
 
 	spillRemedy = "State that was evicted to the disk cannot be read back. Checkpoints do not depend on it. " +
 		"Check the disk, or choose another one (-spill-dir), then rerun."

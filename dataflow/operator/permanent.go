@@ -46,3 +46,25 @@ func (u *unavailable) Unwrap() error { return u.err }
 func IsUnavailable(err error) bool {
 	return errors.As(err, new(*unavailable))
 }
+
+// Denied marks the failure of a login that only a user can mend, such as a wrong
+// password or an untrusted certificate. It is [Permanent], so a flow does not start.
+// A flow that restarts or fails over has logged in before, and waits as for an
+// [Unavailable] service, because credentials are rotated. It returns nil if err is nil.
+func Denied(err error) error {
+	if err == nil {
+		return nil
+	}
+	return Permanent(&denied{err})
+}
+
+type denied struct{ err error }
+
+func (d *denied) Error() string { return d.err.Error() }
+
+func (d *denied) Unwrap() error { return d.err }
+
+// IsDenied reports whether err or an error that it wraps is marked as [Denied].
+func IsDenied(err error) bool {
+	return errors.As(err, new(*denied))
+}

@@ -14,6 +14,8 @@ import (
 // A Ref refers to a password, a key or a token. env:NAME is the value of an environment variable.
 // @FILE is the content of a file without the last line end. Each node of a cluster reads the secret
 // itself.
+//
+// For PostgreSQL, Kafka and object stores it may also be a cloud identity, such as iam:aws; see [Register].
 type Ref string
 
 // ErrNoReference is the error for a string that is not a reference.
@@ -24,7 +26,7 @@ var ErrNoReference = errors.New("a secret is not written here, where others can 
 func (r *Ref) UnmarshalText(text []byte) error {
 	name, isEnv := strings.CutPrefix(string(text), "env:")
 	file, isFile := strings.CutPrefix(string(text), "@")
-	if len(text) > 0 && (!isEnv || name == "") && (!isFile || file == "") {
+	if len(text) > 0 && (!isEnv || name == "") && (!isFile || file == "") && !Ref(text).IsIdentity() {
 		return ErrNoReference
 	}
 	*r = Ref(text)
@@ -38,6 +40,9 @@ func (r Ref) MarshalText() ([]byte, error) { return []byte(r), nil }
 func (r Ref) Value() (string, error) {
 	if r == "" {
 		return "", nil
+	}
+	if r.IsIdentity() {
+		return "", fmt.Errorf("secret %s: a cloud identity cannot be used here; want env:NAME or @FILE", r)
 	}
 	if name, ok := strings.CutPrefix(string(r), "env:"); ok {
 		value, set := os.LookupEnv(name)

@@ -255,11 +255,13 @@ type Error struct {
 	// The cause is a service outside the flow that does not respond.
 	Unavailable bool `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
 	// As in node.v1.Failure. Earlier releases send none of these.
-	Step          string   `protobuf:"bytes,6,opt,name=step,proto3" json:"step,omitempty"`
-	Kind          string   `protobuf:"bytes,7,opt,name=kind,proto3" json:"kind,omitempty"`
-	Cause         string   `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
-	Values        []string `protobuf:"bytes,9,rep,name=values,proto3" json:"values,omitempty"`
-	Remedy        string   `protobuf:"bytes,10,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Step   string   `protobuf:"bytes,6,opt,name=step,proto3" json:"step,omitempty"`
+	Kind   string   `protobuf:"bytes,7,opt,name=kind,proto3" json:"kind,omitempty"`
+	Cause  string   `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
+	Values []string `protobuf:"bytes,9,rep,name=values,proto3" json:"values,omitempty"`
+	Remedy string   `protobuf:"bytes,10,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// The cause is a refused login. Such an error is also permanent.
+	Denied        bool `protobuf:"varint,11,opt,name=denied,proto3" json:"denied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +364,13 @@ func (x *Error) GetRemedy() string {
 		return x.Remedy
 	}
 	return ""
+}
+
+func (x *Error) GetDenied() bool {
+	if x != nil {
+		return x.Denied
+	}
+	return false
 }
 
 // Hello is the first message on a connection between two nodes, in both directions. All versions can read it.
@@ -598,7 +607,7 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\aMessage\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12$\n" +
-	"\x05error\x18\x03 \x01(\v2\x0e.link.v1.ErrorR\x05error\"\xf7\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x0e.link.v1.ErrorR\x05error\"\x8f\x02\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n" +
 	"\x05stack\x18\x02 \x01(\fR\x05stack\x12\x1c\n" +
@@ -610,7 +619,8 @@ const file_link_v1_link_proto_rawDesc = "" +
 	"\x05cause\x18\b \x01(\tR\x05cause\x12\x16\n" +
 	"\x06values\x18\t \x03(\tR\x06values\x12\x16\n" +
 	"\x06remedy\x18\n" +
-	" \x01(\tR\x06remedy\"\x96\x03\n" +
+	" \x01(\tR\x06remedy\x12\x16\n" +
+	"\x06denied\x18\v \x01(\bR\x06denied\"\x96\x03\n" +
 	"\x05Hello\x12%\n" +
 	"\x0elowest_version\x18\x01 \x01(\rR\rlowestVersion\x12'\n" +
 	"\x0fhighest_version\x18\x02 \x01(\rR\x0ehighestVersion\x12\x18\n" +
