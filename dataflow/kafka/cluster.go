@@ -23,7 +23,8 @@ import (
 type Cluster struct {
 	Brokers []string `help:"addresses of some brokers" default:"localhost:9092"`
 
-	// User and Password are for SASL with the given mechanism.
+	// User and Password are for SASL with the given mechanism. Password may be a cloud identity,
+	// such as iam:aws for Amazon MSK, which implies OAUTHBEARER and TLS.
 	User      string     `help:"user for SASL"`
 	Password  secret.Ref `help:"password, or the token for OAUTHBEARER, as env:NAME or @FILE"`
 	Mechanism string     `help:"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER" default:"SCRAM-SHA-512"`
@@ -107,12 +108,18 @@ func (c Cluster) options() ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// usesTLS reports whether connections are encrypted.
-func (c Cluster) usesTLS() bool { return c.TLS || c.CA != "" || c.Cert != "" || c.Key != "" }
+// usesTLS reports whether connections are encrypted. Anyone who sees the token of a cloud identity
+// can log in with it, so it never travels without TLS.
+func (c Cluster) usesTLS() bool {
+	return c.TLS || c.CA != "" || c.Cert != "" || c.Key != "" || c.Password.IsIdentity()
+}
 
 // sasl returns a mechanism that reads the password for each connection, so that it can be replaced
 // while a flow runs.
 func (c Cluster) sasl() (sasl.Mechanism, error) {
+	if c.Password.IsIdentity() && c.TokenURL == "" {
+		return c.oauth()
+	}
 	if _, err := c.Password.Value(); err != nil {
 		return nil, err
 	}

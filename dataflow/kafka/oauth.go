@@ -23,7 +23,7 @@ import (
 )
 
 // oauth returns the mechanism OAUTHBEARER. The token is the password, or comes from the token
-// endpoint.
+// endpoint or a cloud identity.
 func (c Cluster) oauth() (sasl.Mechanism, error) {
 	extensions := map[string]string{}
 	for _, e := range c.Extensions {
@@ -34,6 +34,9 @@ func (c Cluster) oauth() (sasl.Mechanism, error) {
 		extensions[name] = value
 	}
 
+	if c.Password.IsIdentity() {
+		return identityMechanism{c.Password, extensions}, nil
+	}
 	token := func(context.Context) (string, error) { return c.Password.Value() }
 	if c.TokenURL != "" {
 		endpoint, err := newTokenEndpoint(c)
