@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # CONNECTORS are the modules whose tests use servers, the slowest first. Enter a new connector here and in go.work.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
-	dataflow/parquet test/lake examples/regions examples/service dataflow/registry
+	dataflow/parquet test/lake examples/regions examples/service dataflow/registry dataflow/aws
 
 # SQL are more such modules. Their tests start hundreds of flows, so only `make stress NAME=sql` has the race detector.
 SQL := dataflow/sql cluster/cmd/flyball-sql

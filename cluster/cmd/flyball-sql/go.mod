@@ -4,6 +4,7 @@ go 1.26.0
 
 require (
 	github.com/flyball-stream/flyball v0.0.0-20270102092122-8fcd9a9beeef
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270102092122-8fcd9a9beeef

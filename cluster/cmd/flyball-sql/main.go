@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
+	_ "github.com/flyball-stream/flyball/dataflow/aws" // for iam:aws
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/kafka/transactions"
 	"github.com/flyball-stream/flyball/dataflow/objects"

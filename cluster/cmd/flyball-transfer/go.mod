@@ -6,6 +6,7 @@ require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/dustin/go-humanize v1.1.0
 	github.com/flyball-stream/flyball v0.0.0-20270102092122-8fcd9a9beeef
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270102092122-8fcd9a9beeef
 	github.com/minio/minio-go/v7 v7.4.1

@@ -37,6 +37,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
+	_ "github.com/flyball-stream/flyball/dataflow/aws" // for iam:aws
 )
 
 // programs are flows that users start by name, as if each were a program.

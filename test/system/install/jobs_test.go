@@ -21,6 +21,7 @@ import (
 // jobs has the main job of each package and program that docs/start/install.md names.
 var jobs = map[string]func(*user){
 	module:                                   slowestRequests,
+	module + "/dataflow/aws":                 signToken,
 	module + "/dataflow/kafka":               throughTopic,
 	module + "/dataflow/objects":             toBucket,
 	module + "/dataflow/parquet":             throughParquet,
@@ -81,6 +82,13 @@ func toTable(u *user) {
 func throughRegistry(u *user) {
 	// The bytes are a 0, the ID of the schema, and the two fields as Avro's specification encodes them.
 	u.expect(u.run(u.build(read(u.t, "testdata/registry/main.go"))), "00 00 00 00 01 02 61 f4 03\n{a 250}")
+}
+
+func signToken(u *user) {
+	program := u.build(read(u.t, "testdata/aws/main.go"))
+	token := u.run("env", "-i", "HOME="+u.dir, "AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=id",
+		"AWS_SECRET_ACCESS_KEY=secret", program)
+	u.expect(token, "127.0.0.1:5432?Action=connect&DBUser=app")
 }
 
 func queryInFlow(u *user) {
