@@ -145,8 +145,11 @@ func CommandLine(args []string) []string {
 	return masked
 }
 
+// identity matches a reference to a cloud identity, such as iam:aws:eu-west-1.
+var identity = regexp.MustCompile(`^iam:[a-z]+(:[\w=,.-]+)?$`)
+
 func isReference(value string) bool {
-	return strings.HasPrefix(value, "env:") || strings.HasPrefix(value, "@")
+	return strings.HasPrefix(value, "env:") || strings.HasPrefix(value, "@") || identity.MatchString(value)
 }
 
 // Message returns a copy of an answer of the node API with the passwords masked in all its strings.

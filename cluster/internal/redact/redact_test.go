@@ -26,6 +26,8 @@ func TestArgument(t *testing.T) {
 
 		"db-password=env:PASSWORD": "", "password=@file": "", "in=https://h:8443/@me?to=a@b": "", "in=s3://me@h/x": "",
 		"in=http://[::1]:80/a@b": "", "mail=a:b@c": "", "ask-password=true": "",
+		"db-password=iam:aws": "", "kafka-password=iam:aws:eu-west-1,profile=a": "",
+		"db-password=iam:Hunter2!": "db-password=xxxxx",
 	} {
 		if want == "" {
 			want = in
