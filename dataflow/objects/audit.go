@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // audit takes the next steps of the walk through all objects, if one is due. It reports objects that were written after
@@ -41,7 +42,7 @@ func (l *listing) audit(ctx context.Context, p *progress, now time.Time) error {
 	s.site.LeaveOut("overdue", int64(len(overdue)), "copy the objects that the log names to keys with the present date")
 	for _, key := range overdue[:min(len(overdue), maxOverdue)] {
 		s.site.Log.Warn("an object is not read, because it was written after its period was closed; copy it to a key "+
-			"with the present date, and raise the lateness of objects.ByDate", "key", key, "found", len(overdue))
+			"with the present date, and raise "+remedy.Say("the lateness of objects.ByDate"), "key", key, "found", len(overdue))
 	}
 	if hasMore {
 		return nil
@@ -49,7 +50,8 @@ func (l *listing) audit(ctx context.Context, p *progress, now time.Time) error {
 	if a.Undated > 0 {
 		what := fmt.Sprintf("%d objects, such as %s, are not read, because their keys do not have the layout %s",
 			a.Undated, a.Example, l.Subject())
-		s.troubles.Begin(s.site, "undated", what, "correct objects.ByDate, or leave them out with objects.Match")
+		s.troubles.Begin(s.site, "undated", what,
+			remedy.Say("correct objects.ByDate, or leave them out with objects.Match"))
 	} else {
 		s.troubles.End("undated")
 	}

@@ -32,6 +32,7 @@ import (
 //   - addressing is path or virtual: whether the path or the host of a request names the bucket.
 //   - encryption is sse-s3, sse-kms or sse-kms:KEY; see [Store].
 //   - role is machine, container or web-identity, for the keys of [MachineRole], [ContainerRole] or [WebIdentityRole].
+//     It may also be a cloud identity, such as iam:aws; see [Store].
 //
 // Keys never come from the URL. Without a role, the first of these is used:
 //
@@ -44,7 +45,7 @@ import (
 func Blobs(u *url.URL) (blob.Store, error) {
 	b, err := openBlobs(u, os.Getenv)
 	if err != nil {
-		return nil, operator.Permanent(errors.New(err.Error())) // at the start nothing is merely unavailable
+		return nil, refuseStart(err)
 	}
 	return b, nil
 }
@@ -207,15 +208,16 @@ func openBlobs(u *url.URL, env func(string) string) (*blobs, error) {
 	if !regionPattern.MatchString(region) {
 		return nil, fmt.Errorf("%q is not a region; want one like eu-central-1", region)
 	}
-	given := cmp.Or(query.Get("endpoint"), env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))
+	given := cmp.Or(query.Get("endpoint"), envEndpoint(env))
 	s := Store{
-		Endpoint: cmp.Or(given, "https://"+awsHost("s3", region)), CA: env("AWS_CA_BUNDLE"),
+		Endpoint: cmp.Or(given, awsEndpoint(region)), CA: env("AWS_CA_BUNDLE"),
 		Addressing: query.Get("addressing"), Encryption: query.Get("encryption"),
 	}
 	endpoint, _ := parseEndpoint(s.Endpoint) // connect returns the error
 	s.Region = cmp.Or(query.Get("region"), s3utils.GetRegionFromURL(endpoint), region)
-	if query.Has("role") {
-		s.AccessKey = rolePrefix + query.Get("role")
+	s.AccessKey = query.Get("role")
+	if query.Has("role") && !s.hasIdentity() {
+		s.AccessKey = rolePrefix + s.AccessKey
 	}
 	if b.client, err = s.connect(env, stallTime, true); err == nil && given == "" {
 		b.client.defaultNote = ". AWS is the default for checkpoints, even if steps use another store; endpoint= in " +

@@ -24,6 +24,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
+
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // A client makes all requests to a store. It does not wait for the store; its callers repeat requests.
@@ -36,6 +38,7 @@ type client struct {
 	settings
 	http    *http.Client
 	keys    keySource
+	login   remote.Login
 	regions sync.Map // by bucket, if the settings have none
 }
 
@@ -180,6 +183,7 @@ func (c *client) send(ctx context.Context, r request, key credentials.Value, reg
 	if answer.StatusCode/100 != 2 {
 		return nil, reject(answer)
 	}
+	c.login.Succeed()
 	return answer, nil
 }
 

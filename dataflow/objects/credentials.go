@@ -20,6 +20,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // A keySource gives the key for each request.
@@ -47,19 +48,25 @@ func (s keySource) current(ctx context.Context) (credentials.Value, error) {
 const profilePrefix = "profile:"
 
 // findKeys chooses the source that the store names, or else the first that the environment has, in the order of AWS's
-// tools. Unless it searches, it looks only at the variables of a key. It makes no request.
-func (s Store) findKeys(env func(string) string, searches bool, client *http.Client) (keySource, error) {
+// tools. Except for checkpoints, it looks only at the variables of a key. It makes no request.
+func (s Store) findKeys(env func(string) string, c *client) (keySource, error) {
+	searches := c.forCheckpoints
 	name, isProfile := strings.CutPrefix(s.AccessKey, profilePrefix)
 	isRole, region := strings.HasPrefix(s.AccessKey, rolePrefix), cmp.Or(s.Region, firstRegion)
 	id, secret, token := env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN")
 	file, home := env("AWS_SHARED_CREDENTIALS_FILE"), cmp.Or(env("HOME"), env("USERPROFILE"))
 	p := profile{cmp.Or(file, filepath.Join(home, ".aws", "credentials")), cmp.Or(env("AWS_PROFILE"), "default")}
 	switch {
-	case (isRole || isProfile) && (s.SecretKey != "" || s.SessionToken != ""):
+	case s.SecretKey.IsIdentity():
+		return keySource{}, fmt.Errorf("%s stands for the whole key; give it as the access key (%s), without a secret",
+			s.SecretKey, remedy.Say(remedy.AccessKey))
+	case (isRole || isProfile || s.hasIdentity()) && (s.SecretKey != "" || s.SessionToken != ""):
 		return keySource{}, fmt.Errorf("%s has its own secrets; leave out "+
 			remedy.Say("SecretKey and SessionToken"), s.AccessKey)
+	case s.hasIdentity():
+		return s.identityKeys(&c.login), nil
 	case isRole:
-		return roleKeys(s.AccessKey, env, region, client)
+		return roleKeys(s.AccessKey, env, region, c)
 	case isProfile:
 		return profile{p.file, cmp.Or(name, p.name)}.keys()
 	case s.AccessKey != "" || s.SecretKey != "": // the parts of a key belong together, so none is from the environment
@@ -73,7 +80,7 @@ func (s Store) findKeys(env func(string) string, searches bool, client *http.Cli
 		return s.fixedKeys("AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
 			credentials.Value{AccessKeyID: id, SecretAccessKey: secret, SessionToken: token})
 	case searches && env("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		return newWebIdentity(env, region, client)
+		return newWebIdentity(env, region, c)
 	case searches && (file != "" || env("AWS_PROFILE") != "" || home != "" && p.mayExist()):
 		return p.keys()
 	}
@@ -89,6 +96,9 @@ func (s Store) fixedKeys(origin string, base credentials.Value) (keySource, erro
 		key := base
 		key.SecretAccessKey = cmp.Or(secret, key.SecretAccessKey)
 		key.SessionToken = cmp.Or(token, key.SessionToken)
+		if s.SecretKey != "" && secret == "" && secretErr == nil { // the request would be anonymous
+			secretErr = fmt.Errorf("secret %s is empty; put the secret of the access key there", s.SecretKey)
+		}
 		return key, operator.Unavailable(errors.Join(secretErr, tokenErr))
 	}
 	_, err := get(context.Background(), "")
@@ -141,18 +151,19 @@ func (p profile) read() (key credentials.Value, err error) {
 type webIdentity struct {
 	file, role, endpoint string
 	client               *http.Client
+	login                *remote.Login
 }
 
 // A renewal keeps a temporary key.
 type renewal struct {
-	exchange func(ctx context.Context, isFirst bool) (credentials.Value, error)
+	exchange func(context.Context) (credentials.Value, error)
 
 	turn    chan struct{} // has an element while a request uses the fields below
 	key     credentials.Value
 	renewAt time.Time
 }
 
-func newRenewal(exchange func(ctx context.Context, isFirst bool) (credentials.Value, error)) *renewal {
+func newRenewal(exchange func(context.Context) (credentials.Value, error)) *renewal {
 	return &renewal{exchange: exchange, turn: make(chan struct{}, 1)}
 }
 
@@ -162,15 +173,16 @@ func hasExpired(key credentials.Value) bool {
 }
 
 // newWebIdentity takes the token service from the environment alone, so a URL cannot choose who gets the token.
-func newWebIdentity(env func(string) string, region string, client *http.Client) (keySource, error) {
+func newWebIdentity(env func(string) string, region string, c *client) (keySource, error) {
 	endpoint, err := parseEndpoint(
 		cmp.Or(env("AWS_ENDPOINT_URL_STS"), env("AWS_ENDPOINT_URL"), "https://"+awsHost("sts", region)))
 	w := &webIdentity{
 		file: env("AWS_WEB_IDENTITY_TOKEN_FILE"), role: env("AWS_ROLE_ARN"), endpoint: endpoint.String(),
-		client: client,
+		client: c.http, login: &c.login,
 	}
 	if err == nil {
 		_, err = w.token()
+		err = operator.Unavailable(err)
 	}
 	return keySource{fmt.Sprintf("the role %q (AWS_ROLE_ARN)", w.role), true, newRenewal(w.exchange).get}, err
 }
@@ -203,7 +215,7 @@ func (w *renewal) get(ctx context.Context, refused string) (credentials.Value, e
 		ctx, cancel = context.WithTimeout(ctx, renewTime)
 		defer cancel()
 	}
-	key, err := w.exchange(ctx, w.key.AccessKeyID == "")
+	key, err := w.exchange(ctx)
 	if err != nil && !usable {
 		return key, err
 	} else if err == nil {
@@ -213,13 +225,13 @@ func (w *renewal) get(ctx context.Context, refused string) (credentials.Value, e
 	return w.key, nil
 }
 
-// identityRefusals are the codes with which token services refuse a role or a token for good.
+// identityRefusals are the codes with which token services refuse a role or a token.
 var identityRefusals = []string{
 	accessDenied, "InvalidParameterValue", "MissingParameter", "ValidationError", "IDPRejectedClaim",
 	"InvalidIdentityToken", "RegionDisabledException",
 }
 
-func (w *webIdentity) exchange(ctx context.Context, isFirst bool) (credentials.Value, error) {
+func (w *webIdentity) exchange(ctx context.Context) (credentials.Value, error) {
 	service := credentials.STSWebIdentity{
 		Client: w.client, STSEndpoint: w.endpoint, RoleARN: w.role, GetWebIDTokenExpiry: w.token,
 	}
@@ -230,8 +242,8 @@ func (w *webIdentity) exchange(ctx context.Context, isFirst bool) (credentials.V
 	answer, _ := errors.AsType[credentials.ErrorResponse](err)
 	err = fmt.Errorf("exchange the token in %s at %s: %w; check AWS_ROLE_ARN, whom the role trusts, and "+
 		"AWS_ENDPOINT_URL_STS", w.file, w.endpoint, cmp.Or(err, errors.New("the answer has no key")))
-	if slices.Contains(identityRefusals, answer.STSError.Code) && isFirst {
-		return key, operator.Permanent(err) // after a success, the next token may be accepted again
+	if slices.Contains(identityRefusals, answer.STSError.Code) {
+		return key, w.login.Refused(err)
 	}
 	return key, operator.Unavailable(err)
 }
@@ -253,8 +265,8 @@ const (
 
 const rolePrefix = "role:"
 
-// roleKeys returns the keys of a role. It makes no request. Client is for the token service of a web identity.
-func roleKeys(role string, env func(string) string, region string, client *http.Client) (keySource, error) {
+// roleKeys returns the keys of a role. It makes no request.
+func roleKeys(role string, env func(string) string, region string, c *client) (keySource, error) {
 	variable, ok := map[string]string{
 		MachineRole: "AWS_EC2_METADATA_SERVICE_ENDPOINT", ContainerRole: "AWS_CONTAINER_CREDENTIALS_FULL_URI",
 		WebIdentityRole: "AWS_WEB_IDENTITY_TOKEN_FILE",
@@ -266,13 +278,13 @@ func roleKeys(role string, env func(string) string, region string, client *http.
 	case env(variable) == "":
 		return keySource{}, fmt.Errorf("%s needs the variable %s on each machine; set it", role, variable)
 	case role == WebIdentityRole:
-		return newWebIdentity(env, region, client)
+		return newWebIdentity(env, region, c)
 	}
 	if u, err := url.Parse(env(variable)); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return keySource{}, fmt.Errorf("%s is not a URL that begins with http:// or https://; correct it", variable)
 	}
 
-	r := &roleService{url: env(variable), variable: variable, env: env, client: &http.Client{
+	r := &roleService{url: env(variable), variable: variable, env: env, login: &c.login, client: &http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true}, // without a proxy, because the service is local
 		CheckRedirect: noRedirect,
 		Timeout:       renewTime,
@@ -289,9 +301,10 @@ type roleService struct {
 	url, variable string
 	env           func(string) string
 	client        *http.Client
+	login         *remote.Login
 }
 
-func (r *roleService) askMachine(ctx context.Context, isFirst bool) (credentials.Value, error) {
+func (r *roleService) askMachine(ctx context.Context) (credentials.Value, error) {
 	base := strings.TrimSuffix(r.url, "/") + "/latest/"
 	roles := base + "meta-data/iam/security-credentials/"
 	token, err := r.ask(ctx, http.MethodPut, base+"api/token", "X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
@@ -303,10 +316,10 @@ func (r *roleService) askMachine(ctx context.Context, isFirst bool) (credentials
 		name, _, _ := strings.Cut(answer, "\n")
 		answer, err = r.ask(ctx, http.MethodGet, roles+url.PathEscape(name), "X-Aws-Ec2-Metadata-Token", token)
 	}
-	return r.parse(answer, err, isFirst)
+	return r.parse(answer, err)
 }
 
-func (r *roleService) askContainer(ctx context.Context, isFirst bool) (credentials.Value, error) {
+func (r *roleService) askContainer(ctx context.Context) (credentials.Value, error) {
 	token := r.env("AWS_CONTAINER_AUTHORIZATION_TOKEN")
 	if file := r.env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); file != "" { // the platform replaces it
 		content, err := os.ReadFile(file)
@@ -317,7 +330,7 @@ func (r *roleService) askContainer(ctx context.Context, isFirst bool) (credentia
 		token = strings.TrimSpace(string(content))
 	}
 	answer, err := r.ask(ctx, http.MethodGet, r.url, "Authorization", token)
-	return r.parse(answer, err, isFirst)
+	return r.parse(answer, err)
 }
 
 // errNoRole is the answer of a service that is there, and gives no keys.
@@ -347,8 +360,8 @@ func (r *roleService) ask(ctx context.Context, method, url, header, value string
 	return strings.TrimSpace(string(body)), err
 }
 
-// parse returns the key in an answer. A refusal is final only if the service has never given a key.
-func (r *roleService) parse(answer string, err error, isFirst bool) (credentials.Value, error) {
+// parse returns the key in an answer.
+func (r *roleService) parse(answer string, err error) (credentials.Value, error) {
 	var key struct {
 		AccessKeyID, SecretAccessKey, Token string
 		Expiration                          time.Time
@@ -361,8 +374,8 @@ func (r *roleService) parse(answer string, err error, isFirst bool) (credentials
 	}
 	err = cmp.Or(err, fmt.Errorf("%w: its answer has no key", errNoRole))
 	explained := fmt.Errorf("get the keys of the role: %v; check %s, and that a role is attached", err, r.variable)
-	if isFirst && errors.Is(err, errNoRole) {
-		return credentials.Value{}, operator.Permanent(explained)
+	if errors.Is(err, errNoRole) {
+		return credentials.Value{}, r.login.Refused(explained)
 	}
 	return credentials.Value{}, operator.Unavailable(explained)
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -9,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A layout describes the beginning of keys that have a date. Its dates sort as their times do.
@@ -200,4 +201,5 @@ func (c *calendar) endAudit() {
 	}
 }
 
-var errUnordered = errors.New("the store does not list keys in order from a given one; leave out objects.ByDate")
+var errUnordered error = remedy.Error(
+	"the store does not list keys in order from a given one; leave out objects.ByDate")

@@ -47,7 +47,10 @@
 //     are read as they are stored.
 //
 // During an outage the flow restarts only if checkpoints keep timing out, by default after 30 minutes. Requests
-// also wait if a role's key has expired and its service is down. Name a KMS key as the bucket's policy does.
+// also wait if the store has once accepted the login, and then refuses the key or has an untrusted certificate. Secrets
+// and the file of authorities are read again meanwhile. A missing permission (AccessDenied) ends the flow.
+//
+// Name a KMS key as the bucket's policy does.
 //
 // # Listings
 //

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -103,6 +102,7 @@ const (
 	accessDenied = "AccessDenied"
 	noSuchKey    = "NoSuchKey"
 	noSuchUpload = "NoSuchUpload"
+	clockSkewed  = "RequestTimeTooSkewed"
 	archived     = "InvalidObjectState"
 )
 
@@ -110,6 +110,7 @@ var (
 	// keyRefusals are the codes with which stores refuse an access key.
 	keyRefusals = []string{
 		"InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "InvalidTokenId", "ExpiredToken",
+		"TokenRefreshRequired", "InvalidSecurity", "Unauthorized",
 	}
 	// refusalCodes are those with which they refuse an object because of its key or size.
 	refusalCodes = []string{
@@ -137,8 +138,7 @@ func isUnavailable(err error) bool {
 	case 0:
 		_, isTransport := errors.AsType[transportError](err)
 		_, isNetwork := errors.AsType[net.Error](err)
-		_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
-		return !isCertificate && !errors.Is(err, http.ErrSchemeMismatch) && (isTransport || isNetwork ||
+		return !isUntrusted(err) && !errors.Is(err, http.ErrSchemeMismatch) && (isTransport || isNetwork ||
 			errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed))
 	case http.StatusServiceUnavailable, http.StatusBadGateway, http.StatusGatewayTimeout, http.StatusTooManyRequests:
 		return true
@@ -158,13 +158,15 @@ func isFault(err error) bool {
 }
 
 // explain adds the action, the bucket and a remedy to an error. It marks an error that a retry cannot change as
-// permanent, and the absence of the store as unavailable.
+// permanent, the absence of the store as unavailable, and a refused login by the rule of remote.Login.
 func (c *client) explain(action, bucket string, err error) error {
 	if err == nil || operator.IsPermanent(err) || operator.IsUnavailable(err) || errors.Is(err, context.Canceled) {
 		return err
 	}
 	at := fmt.Sprintf("%s bucket %q at %s", action, bucket, &c.endpoint)
 	switch remedy, isFinal := c.remedy(err); {
+	case isFinal && loginFailure(err) != "":
+		return c.login.Refused(fmt.Errorf("%s: %w; %s%s", at, err, remedy, c.defaultNote))
 	case isFinal:
 		return operator.Permanent(fmt.Errorf("%s: %w; %s%s", at, err, remedy, c.defaultNote))
 	case remedy != "":
@@ -190,11 +192,10 @@ func (c *client) either(forStore, forURL string) string {
 func (c *client) remedy(err error) (advice string, isFinal bool) {
 	answer := answerOf(err)
 	_, isAltered := errors.AsType[alteredError](err)
-	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
 	switch code := answer.Code; {
 	case isAltered:
 		return "let it pass objects and ranges as they are stored, or use another endpoint", true
-	case isCertificate:
+	case isUntrusted(err):
 		return c.either("give the authority that signed the store's certificate ("+remedy.Say(remedy.StoreCA)+")",
 			"name the authority that signed the store's certificate in AWS_CA_BUNDLE"), true
 	case errors.Is(err, http.ErrSchemeMismatch):
@@ -206,7 +207,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 	case code == "" || isUnavailable(err):
 		return "", false
 
-	case code == "RequestTimeTooSkewed": // checkpoints outlast a machine that has slept, or a clock that is being set
+	case code == clockSkewed: // checkpoints outlast a machine that has slept, or a clock that is being set
 		return "set the clock that is wrong", !c.forCheckpoints
 	case code == "NoSuchBucket":
 		return "create the bucket, or correct its name", true
@@ -220,7 +221,7 @@ func (c *client) remedy(err error) (advice string, isFinal bool) {
 	case c.forCheckpoints && isRefusal(err):
 		return "choose another prefix", true
 	case code == accessDenied, code == "AllAccessDisabled", slices.Contains(keyRefusals, code):
-		return c.keyRemedy(answer), code != "ExpiredToken" || !c.keys.changes
+		return c.keyRemedy(answer), true
 	case isFault(err):
 		return "", false
 	case strings.HasPrefix(strings.ToUpper(code), "KMS"),
@@ -246,6 +247,8 @@ func (c *client) keyRemedy(answer *answerError) string {
 	case isKey && !c.forCheckpoints && !c.keys.changes:
 		return cmp.Or(map[string]string{
 			"InvalidAccessKeyId":    "check the access key (" + remedy.Say(remedy.AccessKey) + ")",
+			"InvalidSecurity":       "check the access key and its secret",
+			"Unauthorized":          "check the access key and its secret",
 			"SignatureDoesNotMatch": "check the secret of the access key (" + remedy.Say(remedy.SecretKey) + ")",
 			"ExpiredToken": "renew the temporary credentials and their token (" +
 				remedy.Say(remedy.SessionToken) + ")",

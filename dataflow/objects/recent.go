@@ -15,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // dating has the arguments of [ByDate], and the limits of its rounds.
@@ -243,7 +244,8 @@ func (l *listing) checkNoTable(ctx context.Context, roots []string) error {
 		var refusal error
 		err := l.session.Load().list(ctx, logs[i], func(entry) bool {
 			refusal = operator.Permanent(fmt.Errorf("found %q: the log of a table says which objects count, and "+
-				"objects.ByDate does not read it; leave that option out or, to read all objects, add objects.AllFiles",
+				remedy.Say("objects.ByDate")+" does not read it; leave that option out or, to read all objects, add "+
+				remedy.Say("objects.AllFiles"),
 				objectName(l.bucket, logs[i])))
 			return false
 		})

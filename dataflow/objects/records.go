@@ -106,7 +106,8 @@ func (s *recordSink) configure(to Bucket, record reflect.Type, opts []WriteOptio
 	levels := s.levels()
 	for i, name := range levels {
 		if slices.Contains(levels[:i], name) {
-			refuse("there are two partitions called %q; rename one in objects.PartitionBy or objects.TimeNames", name)
+			refuse("there are two partitions called %q; rename one in "+
+				remedy.Say("objects.PartitionBy or objects.TimeNames"), name)
 		}
 	}
 	if s.period == 0 && s.timeNames[0] != "" {
@@ -130,11 +131,11 @@ func (o *recordOptions) levels() (names []string) {
 
 func (o *recordOptions) warnOfHiding(g *dataflow.Graph) {
 	for i, level := range o.levels() {
-		remedy := "give objects.PartitionBy another name"
+		advice := "give objects.PartitionBy another name"
 		if i < timeLevels(o.period) {
-			remedy = "rename the directories with objects.TimeNames"
+			advice = "rename the directories with " + remedy.Say("objects.TimeNames")
 		}
-		if text := container.Hiding(o.format.Columns, level, remedy); text != "" {
+		if text := container.Hiding(o.format.Columns, level, advice); text != "" {
 			g.Warn(o.step, text)
 		}
 	}
@@ -183,7 +184,8 @@ func TimeNames(names ...string) WriteOption {
 	return recordOption(func(o *recordOptions) error {
 		isBad := func(name string) bool { return !container.IsPartitionName(name) }
 		if len(names) == 0 || len(names) > len(o.timeNames) || slices.ContainsFunc(names, isBad) {
-			return fmt.Errorf("option objects.TimeNames: %q: want one to three names of letters, digits and _", names)
+			return fmt.Errorf("option %s: %q: want one to three names of letters, digits and _",
+				remedy.Say("objects.TimeNames"), names)
 		}
 		copy(o.timeNames[:], names)
 		return nil

@@ -55,7 +55,7 @@ func startSession(ctx context.Context, site operator.Site, o options) (*session,
 		err = fmt.Errorf("%q is not the name of a bucket; correct it", b.Name)
 	}
 	if err != nil {
-		return nil, operator.Permanent(errors.New(err.Error())) // at the start nothing is merely unavailable
+		return nil, refuseStart(err)
 	}
 	context.AfterFunc(ctx, client.http.CloseIdleConnections)
 	s := &session{
@@ -83,6 +83,7 @@ func (s *session) checkBucket(ctx context.Context) error {
 	defer cancel()
 	err := s.client.ping(ctx, s.bucket.Name)
 	if codeOf(err) == accessDenied && s.client.keys.origin != "" {
+		s.client.login.Succeed()
 		return nil
 	}
 	return s.explain("open", err)
@@ -98,18 +99,16 @@ func (s *session) explain(action string, err error) error {
 const maxFaults = 30
 
 // do repeats a request until the store has carried it out or refused it. While the store cannot be
-// reached, the status of the step says that it waits.
+// reached or refuses the login, the status of the step says that it waits.
 func (s *session) do(ctx context.Context, request func() error) error {
-	faults := 0
+	faults, isLogged := 0, false
 	return s.outage.RetryFor(ctx, request, func(err error) remote.Cause {
-		const renew = "check what provides or renews these keys; the job goes on by itself"
-		keys := s.client.keys
-		if operator.IsUnavailable(err) { // only the source of keys returns such errors
-			return remote.Cause{What: fmt.Sprintf("the keys of %s, which are unavailable", keys.origin), Remedy: renew}
-		}
-		if codeOf(err) == "ExpiredToken" && keys.changes {
-			what := fmt.Sprintf("the next keys of %s, because the store says that they have expired", keys.origin)
-			return remote.Cause{What: what, Remedy: renew}
+		if cause := s.client.loginCause(err); cause.What != "" {
+			if !isLogged { // a cause has no details
+				s.site.Log.Warn("cannot log in to the store; the request is repeated", "err", err)
+				isLogged = true
+			}
+			return cause
 		}
 		if !isUnavailable(err) {
 			faults++

@@ -15,6 +15,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
@@ -25,7 +26,10 @@ import (
 //
 // Empty fields, and flags that are not set, are taken from the variables of AWS's tools, on each machine
 // that runs the flow. Files of profiles are read only if AccessKey names one, and the metadata service of a
-// cloud machine is asked only for [MachineRole].
+// cloud machine is asked only for [MachineRole] or iam:aws.
+//
+// With the AccessKey iam:aws, the keys come from the default chain of the AWS SDK. The program must import the package
+// dataflow/aws. An empty Endpoint then defaults to AWS instead of http://localhost:9000, and the flag must be set.
 type Store struct {
 	// Endpoint is a URL without a path, such as https://s3.eu-central-1.amazonaws.com. The default is
 	// $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or http://localhost:9000.
@@ -73,8 +77,10 @@ func (s *Store) DefaultsFromEnv(getenv func(string) string) {
 
 const firstRegion, localEndpoint = "us-east-1", "http://localhost:9000"
 
-func defaultEndpoint(env func(string) string) string {
-	return cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"), localEndpoint)
+func defaultEndpoint(env func(string) string) string { return cmp.Or(envEndpoint(env), localEndpoint) }
+
+func envEndpoint(env func(string) string) string {
+	return cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))
 }
 
 func defaultRegion(env func(string) string) string {
@@ -83,8 +89,11 @@ func defaultRegion(env func(string) string) string {
 
 // withDefaults fills empty fields from the environment, except for the keys.
 func (s Store) withDefaults(env func(string) string) Store {
-	s.Endpoint = cmp.Or(s.Endpoint, defaultEndpoint(env))
 	s.Region = cmp.Or(s.Region, defaultRegion(env))
+	if s.hasIdentity() {
+		s.Endpoint = cmp.Or(s.Endpoint, envEndpoint(env), awsEndpoint(s.Region))
+	}
+	s.Endpoint = cmp.Or(s.Endpoint, defaultEndpoint(env))
 
 	// For AWS the client derives the host from the region, so a default would override the endpoint.
 	isDefault := s.Region == "" || s.Region == cmp.Or(defaultRegion(env), firstRegion)
@@ -135,24 +144,35 @@ func (s Store) connect(env func(string) string, stall time.Duration, forCheckpoi
 		return nil, err
 	}
 	if s.Endpoint == localEndpoint && !forCheckpoints {
+		if err := s.checkIdentityEndpoint(env); err != nil {
+			return nil, err
+		}
 		c.defaultNote = ". This endpoint is the default of " + remedy.Say("objects.Store") +
 			", even if checkpoints go to another store; AWS_ENDPOINT_URL_S3 sets both"
 	}
-	config, err := remote.TLS{CA: s.CA}.Config()
+	connections, err := newReloadingTransport(func() (*http.Transport, error) { return c.newTransport(s.CA, stall) })
 	if err != nil {
-		return nil, fmt.Errorf("%s%w", c.either("", "AWS_CA_BUNDLE: "), err)
+		return nil, operator.Unavailable(fmt.Errorf("%s%w", c.either("", "AWS_CA_BUNDLE: "), err))
 	}
-
-	connections := remote.Transport(config, stall)
-	connections.MaxIdleConnsPerHost = maxRequests
-	if !forCheckpoints {
-		connections.MaxConnsPerHost = maxRequests
-	}
-	connections.DisableCompression = true // objects arrive as they are stored
-	cookies, _ := cookiejar.New(nil)      // never fails; by cookies, load balancers keep a client at one server
+	cookies, _ := cookiejar.New(nil) // never fails; by cookies, load balancers keep a client at one server
 	c.http = &http.Client{Transport: connections, CheckRedirect: noRedirect, Jar: cookies}
-	c.keys, err = s.findKeys(env, forCheckpoints, c.http)
+	c.keys, err = s.findKeys(env, c)
 	return c, err
+}
+
+// newTransport returns a transport that trusts the authorities in a file, or else the system's.
+func (s *settings) newTransport(ca string, stall time.Duration) (*http.Transport, error) {
+	config, err := remote.TLS{CA: ca}.Config()
+	if err != nil {
+		return nil, err
+	}
+	t := remote.Transport(config, stall)
+	t.MaxIdleConnsPerHost = maxRequests
+	if !s.forCheckpoints {
+		t.MaxConnsPerHost = maxRequests
+	}
+	t.DisableCompression = true // objects arrive as they are stored
+	return t, nil
 }
 
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
