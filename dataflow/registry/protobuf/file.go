@@ -42,20 +42,26 @@ func (f *file) cutIndex(data []byte, wanted protoreflect.FullName) ([]byte, erro
 		return data[1:], nil // the first message of a file, as in most values
 	}
 
+	name, rest, err := f.cutName(data)
+	if err == nil && name != wanted {
+		return nil, fmt.Errorf("it is a message %s, not %s", name, wanted)
+	}
+	return rest, err
+}
+
+// cutName returns the name of a value's message, and the value without the index at its start.
+func (f *file) cutName(data []byte) (protoreflect.FullName, []byte, error) {
 	var header sr.ConfluentHeader
 	index, rest, err := header.DecodeIndex(data, maxDepth)
 	if err != nil {
-		return nil, fmt.Errorf("it does not say which message it is: %v", err) // err may be io.EOF
+		return "", nil, fmt.Errorf("it does not say which message it is: %v", err) // err may be io.EOF
 	}
 
 	name, ok := f.names[encodeIndex(index)]
 	if !ok {
-		return nil, fmt.Errorf("it is message %v of the schema, which does not have it", index)
+		return "", nil, fmt.Errorf("it is message %v of the schema, which does not have it", index)
 	}
-	if name != wanted {
-		return nil, fmt.Errorf("it is a message %s, not %s", name, wanted)
-	}
-	return rest, nil
+	return name, rest, nil
 }
 
 // encodeIndex returns the encoded form of an index.

@@ -1,7 +1,7 @@
 // Package protobuf has the format of protobuf messages whose schemas are in a registry.
 //
 // [Format] returns the format of a message type that protoc-gen-go has generated. [Convert] returns one that
-// decodes messages to records of another type, such as the keys and rows of a table.
+// decodes messages to records of another type, such as the keys and rows of a table. [JSON] needs no generated code.
 //
 // Messages cannot be part of a flow's state, and cannot be sent to another machine. So convert each
 // message to a record directly after the source:
