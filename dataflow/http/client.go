@@ -93,7 +93,7 @@ func (c *client) post(ctx context.Context, m *message, turn outbox.Turn) error {
 // admit waits until a request may be sent, and returns its access token, if any. Requests are admitted one at a time.
 func (c *client) admit(ctx context.Context) (token string, err error) {
 	if c.interval > 0 {
-		defer c.pacing.Begin("its turn under the option RateLimit, by a higher limit or by Batch")()
+		defer c.pacing.Begin("its turn under the option " + remedy.Say("RateLimit, by a higher limit or by Batch"))()
 	}
 	select {
 	case c.turn <- struct{}{}:

@@ -29,7 +29,7 @@ type DeadLetter struct {
 func DeadLetters(dir string) PostOption {
 	return postOption(func(p *poster) {
 		if dir == "" || dir == "-" {
-			p.mistake = fmt.Errorf("option DeadLetters: %q; want a directory", dir)
+			p.mistake = fmt.Errorf(remedy.Say("option DeadLetters")+": %q; want a directory", dir)
 		}
 		path := p.pathOf(dir)
 		p.keep = func(_ context.Context, l DeadLetter) error {

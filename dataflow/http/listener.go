@@ -77,7 +77,7 @@ func (l *Listener) check(from *Sender) error {
 	case number == 0:
 		return fmt.Errorf("the address is %q; want HOST:PORT, such as localhost:8090", l.Address)
 	case from.needsSecret && from.Verify != nil && l.Secret == "":
-		return errors.New("the sender's requests cannot be verified without a Secret")
+		return errors.New("the sender's requests cannot be verified " + remedy.Say("without a Secret"))
 	case !isLocal && !l.checksSenders(from) && !l.Anonymous:
 		return fmt.Errorf("all who reach %s could add records; set "+
 			remedy.Say("Secret or Token, or else Anonymous"), l.Address)
@@ -86,7 +86,7 @@ func (l *Listener) check(from *Sender) error {
 	case l.SignatureHeader != "" && l.Secret == "":
 		return errors.New(remedy.Say("SignatureHeader needs a Secret"))
 	case l.SignatureHeader != "" && from.Verify != nil:
-		return errors.New("the sender has its own signatures; remove SignatureHeader")
+		return errors.New("the sender has its own signatures; " + remedy.Say("remove SignatureHeader"))
 	case l.TokenHeader != "" && (l.Token == "" || l.User != "" || !isHeaderName(l.TokenHeader)):
 		return fmt.Errorf(remedy.Say("TokenHeader is %q; want the name of a header, with a Token and no User"),
 			l.TokenHeader)
@@ -95,7 +95,7 @@ func (l *Listener) check(from *Sender) error {
 	case l.Status/100 != 2:
 		return fmt.Errorf("the status is %d; want 200 to 299", l.Status)
 	case l.RefuseReusedIDs && l.Remember < 0:
-		return errors.New("RefuseReusedIDs needs a Remember that is not negative")
+		return errors.New(remedy.Say("RefuseReusedIDs needs a Remember that is not negative"))
 	case (l.Cert == "") != (l.Key == ""):
 		return errors.New("https needs both " + remedy.Say("Cert and Key"))
 	case min(l.MaxAge, l.Timeout, l.Gather) < 0 || l.MaxBody < 0:

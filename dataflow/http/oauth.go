@@ -190,7 +190,8 @@ func (e Endpoint) checkOAuth() error {
 	case urlErr != nil || !isWebURL(u) || u.User != nil:
 		return errors.New(remedy.Say("TokenURL") + " is not valid; want https://HOST/PATH, without credentials")
 	case paramsErr != nil:
-		return errors.New("TokenParams is not valid; want NAME=VALUE&NAME=VALUE, with escapes as in a URL")
+		return errors.New(
+			remedy.Say("TokenParams is not valid") + "; want NAME=VALUE&NAME=VALUE, with escapes as in a URL")
 	case e.Token != "":
 		return errors.New("both Token and " + remedy.Say("TokenURL") + " are set; remove one")
 	}

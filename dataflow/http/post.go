@@ -20,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // PostJSON posts each record as JSON when its checkpoint is durable. Records with the same key are sent in order, each
@@ -186,7 +187,8 @@ func newPoster(
 	}
 	if p.layout.Batch > 1 && slices.Contains(p.refusing, http.StatusConflict) {
 		g.Warn(name, "a batch that gets 409 is sent again in halves, under new idempotency keys; if the receiver "+
-			"answers repetitions with 409, it gets their records twice, so use the option AcceptOn instead of RefuseOn")
+			"answers repetitions with 409, it gets their records twice, so use the option "+
+			remedy.Say("AcceptOn instead of RefuseOn"))
 	}
 	return p, append(others, func(s *plan.Step) {
 		if s.Parallelism != 0 && s.Parallelism != parallelism {
@@ -198,27 +200,28 @@ func newPoster(
 
 func (p *poster) checkOptions() error {
 	if n := p.layout.Lanes; n < 1 || n > maxLanes {
-		return fmt.Errorf("option Concurrency: %d; want 1 to %d", n, maxLanes)
+		return fmt.Errorf(remedy.Say("option Concurrency")+": %d; want 1 to %d", n, maxLanes)
 	}
 	if p.layout.Batch < 1 {
 		return fmt.Errorf("option Batch: %d; want 1 or more", p.layout.Batch)
 	}
 	if p.isAtOnce && p.interval > 0 {
-		return errors.New("option RateLimit cannot hold for the whole step with AtOnce, which sends from each host; " +
-			"remove AtOnce")
+		return errors.New(remedy.Say("option RateLimit cannot hold for the whole step with AtOnce") +
+			", which sends from each host; " + remedy.Say("remove AtOnce"))
 	}
 	if slices.Min(p.refusing) < 300 || slices.Max(p.refusing) > 599 {
 		return errors.New("option RefuseOn: want statuses from 300 to 599")
 	}
 	for _, status := range p.accepting {
 		if status < 300 || status > 599 || slices.Contains(p.refusing, status) {
-			return fmt.Errorf("option AcceptOn: %d; want a status from 300 to 599 that refuses no record", status)
+			return fmt.Errorf(
+				remedy.Say("option AcceptOn")+": %d; want a status from 300 to 599 that refuses no record", status)
 		}
 	}
 	for name, values := range p.header {
 		for _, value := range values {
 			if !isHeaderName(name) || !isHeaderValue(value) {
-				return fmt.Errorf("option Header: %q has a character that HTTP does not allow", name)
+				return fmt.Errorf(remedy.Say("option Header")+": %q has a character that HTTP does not allow", name)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func (p committed) QueueOptions() outbox.QueueOptions {
 		DelayRemedy: "speed up the receiver, or send more records at a time",
 	}
 	if p.interval > 0 {
-		o.DelayRemedy = "raise the option RateLimit, or use Batch"
+		o.DelayRemedy = remedy.Say("raise the option RateLimit, or use Batch")
 	}
 	return o
 }
