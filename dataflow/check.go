@@ -211,7 +211,7 @@ func (g *Graph) checkConnector(s *plan.Step, guarantee Guarantee) {
 		fail("the source cannot be read again after a failure, so the flow cannot be %v; "+
 			"read from a replayable source or define the flow as %v", guarantee, BestEffort)
 	}
-	if s.Sink != nil && guarantee == ExactlyOnce && s.Sink.Delivery() == operator.AtLeastOnce {
+	if s.Sink != nil && g.plan.ExactlyOnce && s.Sink.Delivery() == operator.AtLeastOnce {
 		fail("the sink shows records before their checkpoint, so the flow cannot be %v; "+
 			"write to a transactional sink or define the flow as %v", guarantee, AtLeastOnce)
 	}

@@ -290,3 +290,9 @@ func (k *Keyed[K, T]) bind(p port, hash any) operator.Shape {
 	*k = Keyed[K, T]{p, operator.NewKeyedPool[K, T](), hash.(func(K) uint64)}
 	return k.pool
 }
+
+func (b builder) AllowDuplicates() {
+	if p := b.g.plan; p.ExactlyOnce {
+		p.Guarantee, p.ExactlyOnce = AtLeastOnce.String(), false
+	}
+}

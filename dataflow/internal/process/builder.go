@@ -16,6 +16,8 @@ type Builder interface {
 	At(p plan.Position)
 	// Steps returns the steps that have been added.
 	Steps() []*plan.Step
+	// AllowDuplicates makes an exactly-once flow at least once. A script chooses its guarantee by its sinks.
+	AllowDuplicates()
 	// IsFormer reports whether the steps must be defined as before a [plan.Correction]. A flow that asks is built in
 	// both ways, and match then sets [plan.Step.Former] in the corrected graph.
 	IsFormer(match func(corrected, former *plan.Graph)) bool
