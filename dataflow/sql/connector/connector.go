@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
+	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -81,6 +82,10 @@ func (t *Table) KeyOf(r Row) Row {
 	}
 	return Row(b)
 }
+
+// AllowDuplicates makes the script at least once, for a sink that shows rows before their commit. Its state and its
+// other sinks stay exact.
+func AllowDuplicates(g *dataflow.Graph) { process.BuilderOf(g).AllowDuplicates() }
 
 // ReadOptions returns the options of a table's source, each of whose records has a row.
 func ReadOptions[T any](t *Table, rowOf func(T) Row) (opts []dataflow.ReadOption[T]) {

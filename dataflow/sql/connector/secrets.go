@@ -11,8 +11,8 @@ import (
 
 var (
 	// secretName and addressName match the names of options, including other programs' names.
-	secretName  = regexp.MustCompile(`(?i)(password|secret|token|(secret|secret.access|api).key)$`)
-	addressName = regexp.MustCompile(`(?i)(url|brokers|registry|endpoint|address)$`)
+	secretName  = regexp.MustCompile(`(?i)(password|secret|token|authorization|cookie|(secret|secret.access|api).key)$`)
+	addressName = regexp.MustCompile(`(?i)(url|brokers|registry|endpoint|address|token_params)$`)
 	// userInfo matches an address with a password, even if that lacks its escapes, and one of the web with any user.
 	userInfo = regexp.MustCompile(`(?is)(^|,)\s*([\w:+]+://[^/:]*:.*@|[^/:]*:([^/].*)?@|https?://[^/]*@)`)
 	// secretParameter matches the usual names of secrets in a query, or among keywords.
@@ -27,7 +27,7 @@ func (o *Options) CheckSecrets() error {
 	for _, x := range o.List {
 		plain, _ := url.PathUnescape(x.Value)
 		switch {
-		case new(secret.Ref).UnmarshalText([]byte(x.Value)) == nil:
+		case isReference(x.Value):
 		case secretName.MatchString(x.Name):
 			o.Fail(x.Name, why+"write 'env:NAME' or '@FILE'")
 		case strings.Contains(x.Value, "PRIVATE KEY-----"):
@@ -41,6 +41,12 @@ func (o *Options) CheckSecrets() error {
 		}
 	}
 	return o.err
+}
+
+// isReference reports whether a value is a [secret.Ref], and not the address iam:PASSWORD@HOST of a user called iam.
+func isReference(value string) bool {
+	var r secret.Ref
+	return r.UnmarshalText([]byte(value)) == nil && !(r.IsIdentity() && strings.Contains(value, "@"))
 }
 
 // Secret returns an option that is the place of a secret. [Options.CheckSecrets] must know its name.

@@ -19,6 +19,16 @@ import (
 // AlwaysUnwrap says that all messages have an envelope, so a column called payload is one of its content.
 func (j *JSON) AlwaysUnwrap() { j.envelopes = &connect.Unwrapper{Plan: j.plan} }
 
+// ExpectProtobuf says that messages follow the JSON mapping of protobuf, which has no envelope, and bytes in base64.
+func (j *JSON) ExpectProtobuf() {
+	j.envelopes = nil
+	for i, c := range j.columns {
+		if c.Type.Kind == row.Bytea || c.Type.Kind == row.Array && c.Type.Element().Kind == row.Bytea {
+			j.columns[i].convert = fromBase64
+		}
+	}
+}
+
 // DecodeMessage is Decode for an object that may be in the envelope of Kafka Connect. It returns "" for null.
 func (j *JSON) DecodeMessage(message []byte) (connector.Row, error) {
 	return j.decodeWith(j.unwrap(message))

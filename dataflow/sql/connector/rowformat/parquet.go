@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
@@ -169,4 +170,9 @@ func (c *column) valueOf(x any) (v row.Value, err error) {
 		v = row.JSONOf('{', members).Value()
 	}
 	return v, err
+}
+
+// RowGroups is parquet.RowGroups for a source of file.ReadFormat.
+func RowGroups() dataflow.ReadOption[connector.Row] {
+	return container.Option[row.Row]("file", "RowGroups", container.Cut)
 }

@@ -54,13 +54,39 @@ func sinkOptions[O any](t *connector.Table, opts []dataflow.Option) (all []O) {
 	return all
 }
 
+// writesEarly returns a boolean option with which a sink shows rows before their commit. If it is true, the script is
+// only at least once.
+func writesEarly(g *dataflow.Graph, t *connector.Table, option string) bool {
+	if !t.Options.Bool(option, false) {
+		return false
+	}
+	connector.AllowDuplicates(g)
+	if len(t.Key) > 0 || t.Changes != "" {
+		g.Warn(t.Step, "with "+option+", a change that is written just before a failure is never taken back, so "+
+			"readers may keep a wrong row; remove the option if they need exact results")
+	}
+	return true
+}
+
+// checkReorder refuses an option that reads the parts of a file at the same time, if their order decides the rows.
+func checkReorder(t *connector.Table, option string) {
+	if len(t.Key) > 0 && t.EventTime == nil {
+		t.Options.Fail(option, "the rows of a key would lose their order; remove the option, or add event_time")
+	}
+}
+
 // literal returns an option that one might take for a secret, but that is not read from a place.
 func literal(o *connector.Options, name string) string {
 	text := o.Text(name)
-	if strings.HasPrefix(text, "env:") || strings.HasPrefix(text, "@") {
+	if isPlace(text) {
 		o.Fail(name, "only secrets are read from 'env:NAME' or '@FILE'; write the value itself")
 	}
 	return text
+}
+
+// isPlace reports whether a text has the form of a secret's place.
+func isPlace(text string) bool {
+	return strings.HasPrefix(text, "env:") || strings.HasPrefix(text, "@")
 }
 
 func listOf(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }

@@ -37,9 +37,21 @@ func (files) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, er
 		if t.Options.Bool("follow", false) {
 			return s, t.Options.Fail("follow", "files of Parquet cannot be followed; the connector 'objects' can")
 		}
-		s.Rows = new(file.ReadFormat(g, t.Step, path, inputOf(t, name), readOptions(t)...))
+		s.Rows = new(file.ReadFormat(g, t.Step, path, inputOf(t, name), parquetOptions(t)...))
 	}
 	return s, t.Options.Err()
+}
+
+// parquetOptions returns the options of a source of Parquet files.
+func parquetOptions(t *connector.Table) []dataflow.ReadOption[row] {
+	opts := appendEnabled(readOptions(t), t.Options, map[string]dataflow.ReadOption[row]{
+		"skip_unreadable": file.SkipUnreadable[row](), "all_files": file.AllFiles[row](),
+	})
+	if t.Options.Bool("row_groups", false) {
+		checkReorder(t, "row_groups")
+		opts = append(opts, rowformat.RowGroups())
+	}
+	return opts
 }
 
 const wildcards = "*?["
@@ -58,6 +70,21 @@ func readLines[T any](
 	o := t.Options
 	if o.Bool("follow", false) {
 		opts = append(opts, file.Follow[T]())
+		if d, ok := o.Duration("settle"); ok {
+			opts = append(opts, file.Settle[T](d))
+		}
+	} else if formatOf(o, o.Text("path")) != "csv" { // a row of CSV may have several lines, so it cannot be cut
+		if bytes := o.Count("splits"); bytes > 0 {
+			checkReorder(t, "splits")
+			opts = append(opts, file.Splits[T](int64(bytes)))
+		}
+	}
+	if o.Bool("local", false) {
+		opts = append(opts, file.ReadLocal[T]())
+	}
+	if name := o.OneOf("compression", "none", "gzip", "zstd"); name != "" {
+		c := map[string]file.Compression{"none": file.Plain, "gzip": file.Gzip, "zstd": file.Zstd}[name]
+		opts = append(opts, file.Decompress[T](c))
 	}
 	if n := o.Count("max_line"); n > 0 {
 		opts = append(opts, file.MaxLine[T](n))
@@ -85,6 +112,9 @@ func (files) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataf
 	all := append(sinkOptions[file.WriteOption](t, opts), file.Compress(compression))
 	if rolls {
 		all = append(all, file.Roll(rolledBytes, age))
+	}
+	if t.Options.Bool("local", false) {
+		all = append(all, file.Local())
 	}
 	file.WriteFormat(rows, t.Step, stem, f, all...)
 	return nil

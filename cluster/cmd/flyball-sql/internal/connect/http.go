@@ -19,19 +19,16 @@ type webhooks struct{ appendOnly }
 
 func (webhooks) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, err error) {
 	o := t.Options
-	o.Required("address", "localhost:8090")
+	l := listenerOf(o)
 	o.OneOf("format", "json")
-	l := http.Listener{
-		Address: literal(o, "address"), Path: o.Text("path"),
-		Secret: o.Secret("secret"), SignatureHeader: o.Text("signature_header"), Anonymous: o.Bool("anonymous", false),
-		Token: o.Secret("token"), TokenHeader: o.Text("token_header"), User: literal(o, "user"),
-		Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
-		IDHeader: o.Text("id_header"), MaxBody: int64(o.Count("max_body")),
+	rowOf := func(w http.Webhook[row]) row { return w.Body }
+	opts := connector.ReadOptions(t, rowOf)
+	if sender, ok := senderOf(o); ok {
+		opts = append(opts, http.From[row](sender))
 	}
 	body := bodyDecoder{t, rowformat.NewJSON(t)}
 	if o.Err() == nil {
-		rowOf := func(w http.Webhook[row]) row { return w.Body }
-		requests := http.ReadFunc(g, t.Step+"/requests", l, body.decode, connector.ReadOptions(t, rowOf)...)
+		requests := http.ReadFunc(g, t.Step+"/requests", l, body.decode, opts...)
 		s.Rows = new(dataflow.Map(requests, t.Step, rowOf))
 	}
 	return s, o.Err()
@@ -86,18 +83,9 @@ func (p post) MarshalJSON() ([]byte, error) { return []byte(p.Body), nil }
 func (webhooks) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
 	o := t.Options
 	o.OneOf("format", "json")
-	to := http.Endpoint{
-		URL: o.Required("url", "https://HOST/PATH"), Secret: o.Secret("secret"),
-		Token: o.Secret("token"), TokenHeader: o.Text("token_header"),
-		TokenURL: literal(o, "token_url"), Scopes: o.Text("scopes"),
-		ClientID: literal(o, "client_id"), ClientSecret: o.Secret("client_secret"),
-		CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
-	}
-	to.Timeout, _ = o.Duration("timeout")
-	all := sinkOptions[http.PostOption](t, opts)
-	if n := o.Count("batch"); n > 0 {
-		all = append(all, http.Batch(n))
-	}
+	o.Required("url", "https://HOST/PATH")
+	to := connectionOf[http.Endpoint](o)
+	all := append(sinkOptions[http.PostOption](t, opts), postOptions(rows.Graph(), t)...)
 	keyed, encode := rowformat.KeyedBy(t, "partition_by"), rowformat.JSONEncoder(t)
 	if o.Err() == nil {
 		posts := dataflow.Map(rows, t.Step+"/json", func(r row) post {

@@ -19,7 +19,7 @@ type topic struct {
 	kafka.Topic
 	table    *connector.Table
 	format   string
-	encoding string // of values: "json" or "avro"
+	encoding string // of values: "json", "avro" or "protobuf"
 	registry registry.Server
 	parts    []any
 }
@@ -32,31 +32,22 @@ var _ interface {
 func topicOf(t *connector.Table) *topic {
 	o := t.Options
 	o.Required("brokers", "localhost:9092")
-	cluster := kafka.Cluster{
-		Brokers: listOf(literal(o, "brokers")),
-		User:    literal(o, "user"), Password: o.Secret("password"),
-		Mechanism: o.OneOf("mechanism", "plain", "scram-sha-256", "scram-sha-512", "oauthbearer"),
-		TokenURL:  literal(o, "token_url"), Scopes: listOf(o.Text("scopes")),
-		TLS: o.Bool("tls", false), CA: o.Text("tls_ca"), Cert: o.Text("tls_cert"), Key: o.Text("tls_key"),
-		ClientID: literal(o, "client_id"), TransactionPrefix: o.Text("transaction_prefix"),
-	}
 	k := &topic{
-		Topic: cluster.Topic(cmp.Or(o.Text("topic"), t.Name)), table: t,
-		format: o.OneOf("format", "json", "avro", "debezium"), encoding: "json",
-		registry: registry.Server{
-			URL:  listOf(literal(o, "registry")),
-			User: literal(o, "registry_user"), Password: o.Secret("registry_password"), CA: o.Text("registry_ca"),
-			ReadOnly: o.Bool("registry_read_only", false),
-		},
+		Topic: connectionOf[kafka.Cluster](o).Topic(cmp.Or(o.Text("topic"), t.Name)), table: t,
+		format: o.OneOf("format", "json", "avro", "protobuf", "debezium"), encoding: "json",
+		registry: connectionOf[registry.Server](o),
 	}
-	if k.format == "avro" || k.format != "json" && len(k.registry.URL) > 0 {
+	switch {
+	case k.format == "avro", k.format == "protobuf":
+		k.encoding = k.format
+	case k.format != "json" && len(k.registry.URL) > 0:
 		k.encoding = "avro"
 	}
 	return k
 }
 
 func (k *topic) keyEncoding() string {
-	return cmp.Or(k.table.Options.OneOf("key_format", "json", "avro", "text"), k.encoding)
+	return cmp.Or(k.table.Options.OneOf("key_format", "json", "avro", "protobuf", "text"), k.encoding)
 }
 
 // subject returns the subject of the topic's "key" or "value".

@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/registry/avro"
+	"github.com/flyball-stream/flyball/dataflow/registry/protobuf"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
 )
@@ -41,9 +42,9 @@ func readTopic[T any](
 	if !o.Bool("follow", true) {
 		opts = append(opts, kafka.UntilEnd[T]())
 	}
-	if o.Bool("skip_expired", false) {
-		opts = append(opts, kafka.SkipExpired[T]())
-	}
+	opts = appendEnabled(opts, o, map[string]dataflow.ReadOption[T]{
+		"skip_expired": kafka.SkipExpired[T](), "uncommitted": kafka.Uncommitted[T](),
+	})
 	return kafka.ReadFunc(g, k.table.Step, k.Topic, decode, opts...)
 }
 
@@ -67,7 +68,11 @@ func startOf(t *connector.Table) kafka.Start {
 // viaJSON returns a function that converts a key or value to JSON, and decodes that.
 func viaJSON[T any](k *topic, part, encoding string, decode func([]byte) (T, error)) func([]byte) (T, error) {
 	convert := cutSchemaID
-	if encoding == "avro" {
+	switch encoding {
+	case "protobuf":
+		f := protobuf.JSON(k.subject(part))
+		k.parts, convert = append(k.parts, f), f.Decode
+	case "avro":
 		f := avro.ConnectJSON(k.subject(part))
 		k.parts, convert = append(k.parts, f), f.Decode
 	}
@@ -88,7 +93,8 @@ func cutSchemaID(data []byte, to *json.RawMessage) error {
 	if len(data) > 5 && data[0] == 0 {
 		*to = data[5:]
 		if data[5] != '{' {
-			return errors.New("it begins with the ID of a schema, and is no JSON; for Avro, add the option registry")
+			return errors.New("it begins with the ID of a schema, and is no JSON; for Avro, add the option registry, " +
+				"and for protobuf also format = 'protobuf'")
 		}
 	}
 	return nil
@@ -98,7 +104,10 @@ func cutSchemaID(data []byte, to *json.RawMessage) error {
 func (k *topic) rowDecoder() func([]byte) (row, error) {
 	objects := rowformat.NewJSON(k.table)
 	k.parts = append(k.parts, objects)
-	if k.encoding == "avro" {
+	switch k.encoding {
+	case "protobuf":
+		objects.ExpectProtobuf()
+	case "avro":
 		objects.AlwaysUnwrap()
 	}
 	return viaJSON(k, "value", k.encoding, objects.DecodeMessage)
@@ -113,6 +122,9 @@ func (k *topic) keyDecoder() func([]byte) (row, error) {
 	objects.AlwaysUnwrap()
 	if k.format == "debezium" {
 		objects.GuessTypes()
+	}
+	if k.keyEncoding() == "protobuf" {
+		objects.ExpectProtobuf()
 	}
 	return viaJSON(k, "key", k.keyEncoding(), func(text []byte) (row, error) {
 		r, err := objects.DecodeKey(text)

@@ -82,12 +82,7 @@ func writeTopic[T any](
 		encodeKey = k.encoder(key, "key", k.keyEncoding())
 	}
 	all := append(sinkOptions[kafka.WriteOption](t, opts), kafka.AfterEncode(k))
-	if codec := o.OneOf("compression", "none", "gzip", "snappy", "lz4", "zstd"); codec != "" {
-		all = append(all, kafka.Compression(codec))
-	}
-	if d, ok := o.Duration("timeout"); ok {
-		all = append(all, kafka.Timeout(d))
-	}
+	all = append(all, produceOptions(s.Graph(), t)...)
 	if err := o.Err(); err != nil {
 		return err
 	}
@@ -104,9 +99,34 @@ func writeTopic[T any](
 	return nil
 }
 
+// produceOptions returns the options for the batches and transactions of a sink.
+func produceOptions(g *dataflow.Graph, t *connector.Table) (opts []kafka.WriteOption) {
+	o := t.Options
+	if codec := o.OneOf("compression", "none", "gzip", "snappy", "lz4", "zstd"); codec != "" {
+		opts = append(opts, kafka.Compression(codec))
+	}
+	if d, ok := o.Duration("timeout"); ok {
+		opts = append(opts, kafka.Timeout(d))
+	}
+	if bytes := o.Count("heal"); bytes > 0 {
+		opts = append(opts, kafka.Heal(int64(bytes)))
+	}
+	if o.Bool("commit_at_checkpoints", false) {
+		opts = append(opts, kafka.CommitAtCheckpoints())
+	}
+	if writesEarly(g, t, "at_least_once") {
+		opts = append(opts, kafka.AtLeastOnce())
+	}
+	return opts
+}
+
 // encoder returns the encoder of the topic's "key" or "value", which has the columns of t.
 func (k *topic) encoder(t *connector.Table, part, encoding string) func(row) ([]byte, error) {
 	switch encoding {
+	case "protobuf":
+		t.Options.Fail(map[string]string{"key": "key_format", "value": "format"}[part],
+			"protobuf can only be read, because columns have no field numbers; write 'avro' or 'json'")
+		return nil
 	case "text":
 		return func(r row) ([]byte, error) { return rowformat.FormatKey(t, r), nil }
 	case "json":

@@ -23,11 +23,7 @@ func bucketOf(o *connector.Options) (_ objects.Bucket, key string) {
 	if !isURL || name == "" || strings.ContainsAny(name, ":@?") {
 		o.Fail("path", "want 's3://BUCKET/PREFIX'; the endpoint and credentials have options of their own")
 	}
-	return objects.Store{
-		Endpoint: literal(o, "endpoint"), Region: o.Text("region"), CA: o.Text("tls_ca"),
-		AccessKey: literal(o, "access_key"), SecretKey: o.Secret("secret_key"), SessionToken: o.Secret("session_token"),
-		Addressing: o.OneOf("addressing", "path", "virtual"), Encryption: o.Text("encryption"),
-	}.Bucket(name), key
+	return connectionOf[objects.Store](o).Bucket(name), key
 }
 
 func (buckets) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, err error) {
@@ -60,6 +56,23 @@ func readObjects[T any](
 	if age, ok := o.Duration("max_age"); ok {
 		opts = append(opts, objects.MaxAge[T](age))
 	}
+	if layout := o.Text("by_date"); layout != "" {
+		if !o.Bool("follow", false) {
+			o.Fail("by_date", "the source lists only once; add follow = true")
+		}
+		lateness, _ := o.Duration("lateness")
+		if lateness == 0 {
+			o.Fail("lateness", "by_date needs the time for which a period stays open, such as lateness = '1 hour'")
+		}
+		opts = append(opts, objects.ByDate[T](layout, lateness))
+	}
+	if formatOf(o, o.Text("path")) == "parquet" && o.Bool("row_groups", false) {
+		checkReorder(t, "row_groups")
+		opts = append(opts, objects.RowGroups[T]())
+	}
+	opts = appendEnabled(opts, o, map[string]dataflow.ReadOption[T]{
+		"skip_unreadable": objects.SkipUnreadable[T](), "all_files": objects.AllFiles[T](),
+	})
 	return objects.Read(g, t.Step, bucket.At(key), f, opts...)
 }
 
@@ -75,7 +88,13 @@ func (buckets) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dat
 	}
 	if period, ok := t.Options.Duration("partition_time"); ok {
 		all = append(all, objects.PartitionByTime(period))
+		if names := listOf(t.Options.Text("time_names")); len(names) > 0 {
+			all = append(all, objects.TimeNames(names...))
+		}
 	}
+	all = appendEnabled(all, t.Options, map[string]objects.WriteOption{
+		"mark_success": objects.MarkSuccess(), "allow_repeats": objects.AllowRepeats(), "skip_lost": objects.SkipLost(),
+	})
 	if t.Options.Err() == nil {
 		objects.Write(rows, t.Step, bucket, f, all...)
 	}

@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -30,14 +31,15 @@ type feedOptions struct {
 	// name identifies the feed's position and its slot. It is not derived from the URL or a table, which may change.
 	name, publication string
 	rereads, drops    bool
+	maxWait           time.Duration // 0 for the default
 }
 
 // targetOf returns the table of a database that a table of the script stands for.
 func targetOf(t *connector.Table) postgres.Target {
 	o := t.Options
-	url := o.Required("url", "postgres://USER@HOST/DATABASE")
+	o.Required("url", "postgres://USER@HOST/DATABASE")
 	return postgres.Target{
-		Database: postgres.Database{URL: url, Password: o.Secret("password")},
+		Database: connectionOf[postgres.Database](o),
 		Table:    cmp.Or(o.Text("table"), `"`+strings.ReplaceAll(t.Name, `"`, `""`)+`"`),
 	}
 }
@@ -55,8 +57,16 @@ func (d *databases) Read(g *dataflow.Graph, t *connector.Table) (s connector.Sou
 	if o.Bool("fixed_keys", false) {
 		opts = append(opts, postgres.FixedKeys())
 	}
+	if label := o.Text("reread"); label != "" {
+		opts = append(opts, postgres.Reread(label))
+	}
+	maxWait, ok := o.Duration("max_transaction_wait")
+	if ok && maxWait == 0 {
+		o.Fail("max_transaction_wait", "want a duration above 0")
+	}
 	f, err := d.feedOf(g, t, feedOptions{
-		from.Database, cmp.Or(o.Text("feed"), "postgres"), o.Text("publication"), o.Bool("auto_reread", false), t.Drops,
+		db: from.Database, name: cmp.Or(o.Text("feed"), "postgres"), publication: o.Text("publication"),
+		rereads: o.Bool("auto_reread", false), drops: t.Drops, maxWait: maxWait,
 	})
 	if err != nil {
 		return s, err
@@ -79,7 +89,7 @@ func (d *databases) feedOf(g *dataflow.Graph, t *connector.Table, o feedOptions)
 			return f, nil
 		case f.db.URL == o.db.URL:
 			return nil, t.Options.Fail("url", "the table shares a feed with %q; give both the same options password, "+
-				"feed, publication, auto_reread and on_error", f.first)
+				"feed, publication, auto_reread, max_transaction_wait and on_error", f.first)
 		case f.name == o.name:
 			return nil, t.Options.Fail("url", "table %q has another one; if that is meant, give the tables of the "+
 				"newer database an option such as feed = 'second'", f.first)
@@ -95,6 +105,9 @@ func (d *databases) feedOf(g *dataflow.Graph, t *connector.Table, o feedOptions)
 	}
 	if o.rereads {
 		opts = append(opts, postgres.AutoReread())
+	}
+	if o.maxWait > 0 {
+		opts = append(opts, postgres.MaxTransactionWait(o.maxWait))
 	}
 	f.Feed, d.feeds = postgres.Follow(g, o.name+"/feed", o.db, opts...), append(d.feeds, f)
 	return f, nil

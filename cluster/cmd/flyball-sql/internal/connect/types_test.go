@@ -111,14 +111,20 @@ func testNested(p *place) {
 	p.refuses(p.run(fmt.Sprintf(table, `other bigint`)), `no column "other"`)
 }
 
-// newBucket returns the options of a table in a new bucket, up to the middle of the path.
-func newBucket(p *place) string {
+// storeClient returns a client of the first of the tests' stores.
+func storeClient(p *place) *minio.Client {
 	_, host, _ := strings.Cut(strings.Fields(p.env("OBJECT_STORES"))[0], "=http://")
 	client, err := minio.New(host, &minio.Options{Creds: credentials.NewStaticV4("flyball", "flyball-secret", "")})
 	p.must(err)
+	return client
+}
+
+// newBucket returns the options of a table in a new bucket, up to the middle of the path.
+func newBucket(p *place) string {
+	client := storeClient(p)
 	name := "sql-" + strings.ToLower(rand.Text())
 	p.must(client.MakeBucket(p.Context(), name, minio.MakeBucketOptions{}))
 	p.add("secret", "flyball-secret\n")
 	return fmt.Sprintf(`'objects', endpoint = 'http://%s', access_key = 'flyball', secret_key = '@$DIR/secret',
-		path = 's3://%s`, host, name)
+		path = 's3://%s`, client.EndpointURL().Host, name)
 }

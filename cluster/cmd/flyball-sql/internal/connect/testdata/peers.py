@@ -51,4 +51,49 @@ def avro(brokers, url, ours, theirs):
     assert producer.flush(120) == 0
 
 
+ORDER = """
+    name: "order.proto" syntax: "proto3"
+    dependency: ["google/protobuf/timestamp.proto", "google/protobuf/duration.proto", "google/protobuf/wrappers.proto",
+                 "google/type/money.proto"]
+    enum_type { name: "State" value { name: "NEW" number: 0 } value { name: "PAID" number: 1 } }
+    message_type { name: "Key" field { name: "order_id" number: 1 type: TYPE_INT64 } }
+    message_type {
+        name: "Order"
+        field { name: "order_id" number: 1 type: TYPE_INT64 }
+        field { name: "big" number: 2 type: TYPE_UINT64 }
+        field { name: "ratio" number: 3 type: TYPE_DOUBLE }
+        field { name: "raw" number: 4 type: TYPE_BYTES }
+        field { name: "parts" number: 5 type: TYPE_BYTES label: LABEL_REPEATED }
+        field { name: "at" number: 6 type: TYPE_MESSAGE type_name: ".google.protobuf.Timestamp" }
+        field { name: "span" number: 7 type: TYPE_MESSAGE type_name: ".google.protobuf.Duration" }
+        field { name: "state" number: 8 type: TYPE_ENUM type_name: ".State" }
+        field { name: "note" number: 9 type: TYPE_MESSAGE type_name: ".google.protobuf.StringValue" }
+        field { name: "total" number: 10 type: TYPE_MESSAGE type_name: ".google.type.Money" }
+    }"""
+
+
+def protobuf(brokers, url, topic):
+    from confluent_kafka import Producer
+    from confluent_kafka.schema_registry import SchemaRegistryClient
+    from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
+    from confluent_kafka.serialization import SerializationContext
+    from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
+
+    file = descriptor_pool.Default().Add(text_format.Parse(ORDER, descriptor_pb2.FileDescriptorProto()))
+    registry, producer = SchemaRegistryClient({"url": url}), Producer({"bootstrap.servers": brokers})
+
+    def encode(part, name, **fields):
+        kind = message_factory.GetMessageClass(file.message_types_by_name[name])
+        serializer = ProtobufSerializer(kind, registry, {"subject.name.strategy.type": "TOPIC"})
+        return serializer(kind(**fields), SerializationContext(topic, part))
+
+    full = dict(big=2**64 - 1, ratio=float("-inf"), raw=b"\x00\xff", parts=[b"a"], state="PAID",
+                at=dict(seconds=86400, nanos=500_000_000), span=dict(seconds=-90, nanos=-500_000_000),
+                note=dict(value="Zürich"), total=dict(currency_code="SEK", units=12))
+    for n, fields in enumerate([{}, full, {}]):
+        producer.produce(topic, encode("value", "Order", order_id=n, **fields), encode("key", "Key", order_id=n))
+    producer.produce(topic, None, encode("key", "Key", order_id=2))
+    assert producer.flush(120) == 0
+
+
 globals()[sys.argv[1]](*sys.argv[2:])
