@@ -29,7 +29,7 @@ type chain struct {
 	region  string // of the token service, unless the environment or the profile has one
 }
 
-// An identity is what a chain finds.
+// An identity is the result of a chain.
 type identity struct {
 	sdk.Credentials
 	region string // empty if nothing names one
@@ -45,7 +45,7 @@ const (
 	requestTimeout = 10 * time.Second
 )
 
-// retrieve reads the configuration anew, and gets keys from the first source that it names.
+// retrieve reads the configuration again, and gets keys from the first source that it names.
 func (c chain) retrieve(ctx context.Context) (id identity, err error) {
 	client := sdkhttp.NewBuildableClient().WithTimeout(requestTimeout)
 	cfg, err := config.LoadDefaultConfig(ctx,

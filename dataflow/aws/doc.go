@@ -19,7 +19,7 @@
 // # Tokens
 //
 // Each login to RDS or MSK gets a new token, which expires after 15 minutes or with its keys. It is signed for the
-// region in the server's host name, or else for that of $AWS_REGION or the profile. The reference iam:aws:REGION, or
+// region in the server's host name, or else in $AWS_REGION or the profile. The reference iam:aws:REGION, or
 // iam:aws:REGION,profile=NAME, overrides both. The region of a bucket is a setting of its store.
 //
 // A token for RDS names the host and the port, so connect to the endpoint itself, not through an alias or a tunnel. A

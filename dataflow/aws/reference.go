@@ -15,7 +15,7 @@ var (
 	hostPattern = regexp.MustCompile(`\.(` + regionSyntax + `)(?:\.rds)?\.amazonaws\.com(?:\.cn)?\.?(?::\d+)?$`)
 )
 
-// parseChain parses what follows iam:aws: in a reference.
+// parseChain parses the argument of a reference, which follows iam:aws:.
 func parseChain(argument string) (c chain, err error) {
 	if argument == "" {
 		return c, nil

@@ -42,7 +42,8 @@ func (l *listing) audit(ctx context.Context, p *progress, now time.Time) error {
 	s.site.LeaveOut("overdue", int64(len(overdue)), "copy the objects that the log names to keys with the present date")
 	for _, key := range overdue[:min(len(overdue), maxOverdue)] {
 		s.site.Log.Warn("an object is not read, because it was written after its period was closed; copy it to a key "+
-			"with the present date, and raise "+remedy.Say("the lateness of objects.ByDate"), "key", key, "found", len(overdue))
+			"with the present date, and raise "+remedy.Say("the lateness of objects.ByDate"),
+			"key", key, "found", len(overdue))
 	}
 	if hasMore {
 		return nil

@@ -18,7 +18,7 @@ import (
 
 const root = "../../../../.."
 
-// notConnectors are the packages below dataflow whose options are not those of a connector.
+// notConnectors are the packages below dataflow that have options, but are no connectors.
 var notConnectors = []string{"agg", "dataflowtest", "pattern", "spatial", "sql", "table", "window"}
 
 // equivalents has the options of SQL that do the work of a Go option without using it.
