@@ -159,6 +159,9 @@ func (c *client) try(ctx context.Context, m *message, accessToken string) (err e
 			return fmt.Errorf("the receiver %s, which answers %s", q.URL.Host, statusText(a.Status))
 		}
 	}
+	if isCertificateDenial(a) {
+		return fmt.Errorf("the receiver %s, which does not take the client's certificate; renew it", q.URL.Host)
+	}
 	return c.interpret(q.URL.Host, a)
 }
 
@@ -169,6 +172,9 @@ func (c *client) interpret(host string, a Answer) error {
 		if err := operator.Call(func() error { verdict = c.judge(a); return nil }); err != nil {
 			return fmt.Errorf("option Judge: %w", err)
 		}
+	}
+	if verdict == Refused && a.Status == http.StatusUnauthorized {
+		verdict = ByStatus // the credentials are at fault, and not the record
 	}
 	switch code := a.Status; {
 	case verdict == Repeat:

@@ -127,6 +127,7 @@ const (
 
 // Judge lets a function interpret each answer, for receivers that report a failure in the body of a 200, or a
 // repetition in the body of a 400. It gets the first MiB of the body. Several goroutines call it at the same time.
+// It cannot refuse a record for a 401, which any record gets while a token is rotated; only [RefuseOn] can.
 func Judge(judge func(Answer) Verdict) PostOption {
 	return postOption(func(p *poster) {
 		p.judge = judge

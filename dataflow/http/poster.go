@@ -53,12 +53,12 @@ type options struct {
 func (p *poster) CommitCost() operator.CommitCost { return operator.Cheap }
 
 func (p *poster) Start(ctx context.Context, site operator.Site) error {
-	config, err := remote.TLS{CA: p.to.CA, Cert: p.to.Cert, Key: p.to.Key}.Config()
-	if err != nil {
-		return operator.Permanent(err)
+	transport := &renewingTransport{
+		files: remote.TLS{CA: p.to.CA, Cert: p.to.Cert, Key: p.to.Key}, stall: 2 * cmp.Or(p.to.Timeout, defaultTimeout),
 	}
-	transport := remote.Transport(config, 2*cmp.Or(p.to.Timeout, defaultTimeout))
-	transport.MaxIdleConnsPerHost = maxLanes
+	if err := transport.renew(); err != nil {
+		return operator.Denied(err)
+	}
 	context.AfterFunc(ctx, transport.CloseIdleConnections)
 
 	c := &client{options: &p.options, site: site, turn: make(chan struct{}, 1)}
@@ -69,10 +69,10 @@ func (p *poster) Start(ctx context.Context, site operator.Site) error {
 	}
 	p.client = c
 	if _, err := p.to.clientSecret(); err != nil {
-		return err
+		return operator.Denied(err)
 	}
-	_, err = c.newRequest(ctx, new(message), "") // reads the other secrets
-	return err
+	_, err := c.newRequest(ctx, new(message), "") // reads the other secrets
+	return operator.Denied(err)
 }
 
 // Check returns the error of Start.

@@ -98,7 +98,7 @@ func (s *source) start(ctx context.Context, site operator.Site, listens bool) er
 		site.Log.Warn(gap)
 	}
 	if _, err := s.readCredentials(&s.sender); err != nil || site.Host != "" || !listens {
-		return err
+		return operator.Denied(err) // a restart waits for a secret that is being replaced
 	}
 
 	// The only host listens already, because sinks may take long to recover.
