@@ -40,8 +40,9 @@ type Client struct {
 	mu      sync.Mutex
 	attempt context.Context
 	outage  *remote.Outage
-	nodes   []*sr.Client // one for each address; nil before the first request or attempt
-	first   int          // index of the node that has answered last
+	login   *remote.Login // succeeds when the format has started
+	nodes   []*sr.Client  // one for each address; nil before the first request or attempt
+	first   int           // index of the node that has answered last
 	// missing has the times at which the registry has last denied IDs. Without it, each record with such an ID would
 	// cost several requests.
 	missing map[int]time.Time
@@ -66,6 +67,14 @@ func (c *Client) start(ctx context.Context, s operator.Site) error {
 		}
 		return err
 	})
+}
+
+// noteStarted makes all later failures to log in an outage. An earlier answer does not, because a user who may read
+// schemas but not register them must be refused at once.
+func (c *Client) noteStarted() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.login.Succeed()
 }
 
 // request calls do until a node has answered. It returns errNotFound if all nodes deny that they have what it asks
@@ -114,7 +123,7 @@ func (c *Client) askNodes(action string, do call) error {
 			return nil
 		}
 
-		named := serverError(action, c.Subject.Server.URL[at], err)
+		named := serverError(action, c.Subject.Server.URL[at], c.login, err)
 		switch {
 		case isNotFound(err):
 			missing = errNotFound
@@ -132,9 +141,13 @@ func (c *Client) askNodes(action string, do call) error {
 // connect creates the clients of an attempt. They connect with their first request.
 func (c *Client) connect(attempt context.Context, at operator.Site) error {
 	s := c.Subject.Server
-	config, err := remote.TLS{CA: s.CA}.Config()
-	if err = cmp.Or(checkServer(s), err); err != nil {
+	if err := checkAddresses(s); err != nil {
 		return operator.Permanent(fmt.Errorf("schema registry: %w", err))
+	}
+	_, passwordErr := s.Password.Value()
+	config, err := remote.TLS{CA: s.CA}.Config()
+	if err = cmp.Or(passwordErr, err); err != nil {
+		return operator.Denied(fmt.Errorf("schema registry: %w", err))
 	}
 	web := &http.Client{Transport: remote.Transport(config, stallTime), Timeout: requestTime}
 	context.AfterFunc(attempt, web.CloseIdleConnections)
@@ -147,12 +160,12 @@ func (c *Client) connect(attempt context.Context, at operator.Site) error {
 			return operator.Permanent(fmt.Errorf("schema registry: %w", err))
 		}
 	}
-	c.attempt, c.outage, c.nodes = attempt, remote.NewOutage(at.Wait), nodes
+	c.attempt, c.outage, c.login, c.nodes = attempt, remote.NewOutage(at.Wait), new(remote.Login), nodes
 	return nil
 }
 
-// checkServer returns an error if the addresses or the password cannot be used.
-func checkServer(s registry.Server) error {
+// checkAddresses returns an error if the addresses cannot be used.
+func checkAddresses(s registry.Server) error {
 	if len(s.URL) == 0 {
 		return errors.New("no address is given")
 	}
@@ -165,8 +178,7 @@ func checkServer(s registry.Server) error {
 			return errors.New("an address contains a user or password; give them as User and Password")
 		}
 	}
-	_, err := s.Password.Value()
-	return err
+	return nil
 }
 
 // authorize adds the credentials to a request.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 var (
@@ -51,14 +52,14 @@ var remedies = map[int]string{
 }
 
 // serverError adds the action, the address and a remedy to the error of a node. It marks an error that a retry cannot
-// change as permanent, and all others as unavailable.
+// change as permanent, a failure to log in by the rule of login, and all others as unavailable.
 //
 // The result does not wrap err. For a closed connection that is io.EOF, which callers could take for the end of
 // their input.
-func serverError(action, address string, err error) error {
+func serverError(action, address string, login *remote.Login, err error) error {
 	at := fmt.Sprintf("%s at schema registry %s", action, address)
 	if answer, ok := errors.AsType[*sr.ResponseError](err); ok {
-		return answerError(at, answer)
+		return answerError(at, login, answer)
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err // the rest repeats the address
@@ -70,20 +71,20 @@ func serverError(action, address string, err error) error {
 	isCut := isNoJSON && strings.Contains(syntax.Error(), "unexpected end")
 	switch {
 	case isCertificate:
-		return operator.Permanent(fmt.Errorf("%s: %v; give the authority that signed the registry's certificate (CA)",
+		return login.Refused(fmt.Errorf("%s: %v; give the authority that signed the registry's certificate (CA)",
 			at, err))
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return operator.Permanent(fmt.Errorf("%s: %v; begin the address with http://", at, err))
+		return login.Refused(fmt.Errorf("%s: %v; begin the address with http://", at, err))
 	case isOtherJSON, isNoJSON && !isCut, err == errNoSchema:
-		return operator.Permanent(fmt.Errorf("%s: %v; %s", at, err, noRegistry))
+		return login.Refused(fmt.Errorf("%s: %v; %s", at, err, noRegistry))
 	case operator.IsPermanent(err):
-		return operator.Permanent(fmt.Errorf("%s: %v", at, err))
+		return login.Refused(fmt.Errorf("%s: %v", at, err))
 	}
 	return operator.Unavailable(fmt.Errorf("%s: %v; check the address, or remove it if its node is gone", at, err))
 }
 
 // answerError is serverError for an answer with the status of an error.
-func answerError(at string, answer *sr.ResponseError) error {
+func answerError(at string, login *remote.Login, answer *sr.ResponseError) error {
 	status := answer.StatusCode
 	err := fmt.Errorf("%s: %s", at, http.StatusText(status))
 	if answer.Message != "" {
@@ -91,11 +92,15 @@ func answerError(at string, answer *sr.ResponseError) error {
 	}
 
 	if remedy := remedies[status]; remedy != "" {
-		return operator.Permanent(fmt.Errorf("%w; %s", err, remedy))
+		err = fmt.Errorf("%w; %s", err, remedy)
 	}
-	if status >= http.StatusInternalServerError || status == http.StatusTooManyRequests ||
-		status == http.StatusRequestTimeout {
+	switch {
+	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests,
+		status == http.StatusRequestTimeout:
 		return operator.Unavailable(err)
+	case status == http.StatusConflict, status == http.StatusUnprocessableEntity,
+		status == http.StatusBadRequest && answer.ErrorCode != 0:
+		return operator.Permanent(err) // the registry has judged the request
 	}
-	return operator.Permanent(err)
+	return login.Refused(err) // gateways have statuses of their own
 }

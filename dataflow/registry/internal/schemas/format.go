@@ -60,12 +60,17 @@ func (f *Format) CheckAppend() error {
 
 // Start checks that the registry can be reached, and registers the schema of a sink.
 func (f *Format) Start(ctx context.Context, s operator.Site) error {
-	if err := f.start(ctx, s); err != nil || !f.isSink {
+	if err := f.start(ctx, s); err != nil {
 		return err
 	}
-	f.version.Store(nil)
-	_, err := f.Version()
-	return err
+	if f.isSink {
+		f.version.Store(nil)
+		if _, err := f.Version(); err != nil {
+			return err
+		}
+	}
+	f.noteStarted()
+	return nil
 }
 
 // Check is like Start, but only asks whether the registry would take the schema.
