@@ -113,3 +113,31 @@ func TestResumesDuringOutage(t *testing.T) {
 		})
 	}
 }
+
+// TestDeniedLogin ends a first attempt, and waits in later ones beyond the limit of the policy.
+func TestDeniedLogin(t *testing.T) {
+	t.Parallel()
+	denied, other := operator.Denied(errors.New("wrong password")), errors.New("other")
+	for name, c := range map[string]struct {
+		resumes bool
+		first   error
+		want    error
+	}{"start": {false, denied, denied}, "restart": {false, other, nil}, "failover": {true, denied, nil}} {
+		t.Run(name, func(t *testing.T) {
+			failures := []error{c.first, denied, denied, denied}
+			src := &numbers{n: 10, splits: 1, fail: func(int) (err error) {
+				if len(failures) > 0 {
+					err, failures = failures[0], failures[1:]
+				}
+				return err
+			}}
+			cfg := Config{Resumes: c.resumes, Restart: RestartPolicy{Attempts: 1, Backoff: time.Millisecond}}
+			err := runGraph(t, cfg, func(g *dataflow.Graph) {
+				dataflow.Write(dataflow.Read[int](g, "in", src), "out", newLedger[int]())
+			})
+			if operator.IsDenied(err) != (c.want != nil) || (err == nil) != (len(failures) == 0) {
+				t.Errorf("got %v with %d failures left, want %v", err, len(failures), c.want)
+			}
+		})
+	}
+}
