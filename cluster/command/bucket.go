@@ -42,6 +42,9 @@ func (o *Options) openBlobs(address, job string) (_ blob.Store, name string, err
 
 	name = u.Scheme + "://" + u.Host + strings.TrimRight(u.Path, "/")
 	s, err := openers[u.Scheme](u)
+	if reloader, ok := s.(blob.Reloader); ok && err == nil {
+		reloader.ReloadWith(func() (*url.URL, error) { return parseStoreURL(address) })
+	}
 	if shared, ok := s.(blob.Shared); ok && err == nil {
 		var prefix string
 		s, prefix = shared.ForJob(job)

@@ -65,6 +65,18 @@ type Leaser interface {
 	SwapLease(ctx context.Context, old, value string) (swapped bool, err error)
 }
 
+// A Reloader is a [Store] with credentials in its URL, which may be rotated while a flow runs.
+type Reloader interface {
+	// ReloadWith gives the store a function that reads the URL again. It is called before any other method.
+	ReloadWith(latest func() (*url.URL, error))
+}
+
+// An Auditor is a [Store] that can tell whether others have access to it.
+type Auditor interface {
+	// Audit returns a warning with its remedy, or "". It is called when a run begins to write.
+	Audit(ctx context.Context) (warning string, err error)
+}
+
 // An Object is an entry of a listing.
 type Object struct {
 	Name string

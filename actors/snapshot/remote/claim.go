@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -60,7 +61,23 @@ func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 			return nil, err
 		}
 	}
+	b.audit(ctx)
 	return b.newWriter(cfg, owner, s), nil
+}
+
+// audit logs the warning of a store to which others have access. A failure does not hold up the claim.
+func (b *Bucket) audit(ctx context.Context) {
+	auditor, ok := b.store.(blob.Auditor)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, silentTime)
+	defer cancel()
+	if warning, err := auditor.Audit(ctx); err != nil {
+		b.log.Info("could not check who has access to the checkpoints", "url", b.url, "err", err)
+	} else if warning != "" {
+		b.log.Warn(warning, "url", b.url)
+	}
 }
 
 // Continue returns a writer for a generation that another host has claimed, and whose writer has ended.
