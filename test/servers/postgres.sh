@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# PostgreSQL 18 for tests and examples, on the loopback interface.
+# PostgreSQL for tests and examples, on the loopback interface. $POSTGRES_VERSION chooses another version than 18, which
+# needs a DIR of its own.
 #
 #   postgres.sh programs DIR   install it once, and print the directory of its programs, for POSTGRES_PROGRAMS
 #   postgres.sh start DIR      start it unless it runs, and print its URL, for POSTGRES_URL
@@ -10,13 +11,13 @@
 # PostgreSQL refuses to run as root, so root runs it as nobody. That user cannot enter root's home. Root's programs are
 # therefore in /var/cache/flyball, and the data is always in a temporary directory, to which DIR has a link.
 set -euo pipefail
-command=${1:?programs, start or stop} dir=${2:?a directory}
+command=${1:?programs, start or stop} dir=${2:?a directory} version=${POSTGRES_VERSION:-18}
 mkdir -p "$dir" && cd "$dir"
 umask 022
 
 prefix=$PWD/programs as_owner=()
 if ((EUID == 0)); then
-	prefix=/var/cache/flyball/postgres-18
+	prefix=/var/cache/flyball/postgres-$version
 	as_owner=(setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups)
 fi
 
@@ -31,7 +32,7 @@ install() {
 		echo "micromamba is missing; install it from https://mamba.readthedocs.io, or set POSTGRES_PROGRAMS" >&2
 		exit 1
 	fi
-	micromamba create -q -y -p "$prefix" -c conda-forge 'postgresql=18' >&2
+	micromamba create -q -y -p "$prefix" -c conda-forge "postgresql=$version" >&2
 	touch "$prefix/installed"
 }
 

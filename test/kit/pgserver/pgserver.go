@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -59,17 +58,14 @@ func Database(t testing.TB) string {
 	if shared == "" {
 		return Start(t).URL()
 	}
-	u, err := url.Parse(shared)
-	if err != nil {
-		t.Fatalf("POSTGRES_URL: %v", err)
-	}
+	u := parseURL(t, shared)
 	name := "test_" + strings.ToLower(rand.Text())
 	SQL(t, shared, "CREATE DATABASE "+name)
 	t.Cleanup(func() {
 		SQL(t, shared, "ALTER DATABASE "+name+" ALLOW_CONNECTIONS false",
 			"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '"+name+"'",
 			"SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots WHERE database = '"+name+"'",
-			"DROP DATABASE "+name+" WITH (FORCE)")
+			"DROP DATABASE "+name+" WITH (FORCE)", fmt.Sprintf(dropRoles, name))
 	})
 	u.Path = "/" + name
 	return u.String()
