@@ -156,7 +156,7 @@ func isInteger(c schema.Column) bool {
 func (b *binding) shape(p *catalog.Publication) position.Shape {
 	s := position.Shape{
 		OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}, IsKept: b.keepsRows,
-		Toasts: map[uint32]uint32{},
+		Toasts: map[uint32]uint32{}, Listed: p.Members[b.table.OID].Columns,
 	}
 	for _, l := range b.table.Leaves {
 		s.Files[l.OID] = l.File

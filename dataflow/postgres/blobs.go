@@ -1,7 +1,7 @@
 package postgres
 
 import (
-	"context"
+	"fmt"
 	"net/url"
 	"strings"
 
@@ -9,7 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/blobs"
+	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
 // Blobs is a [blob.Opener] for URLs like postgres://app@db/shop. A program passes it in the field Blobs of
@@ -17,35 +19,35 @@ import (
 // database. Blobs makes no request.
 //
 // The URL is one that psql takes. The further parameter prefix separates the jobs that share a database, and is by
-// default the name of the job.
+// default the name of the job. The parameter password_ref is like the Password of a [Database], such as iam:aws.
 //
 // The first write creates the tables flyball_blobs and flyball_leases in the first schema of the search path, without
 // privileges for any other role. The store works behind a pooler in transaction mode.
 func Blobs(u *url.URL) (blob.Store, error) {
-	server, query := *u, u.Query()
-	prefix := query.Get("prefix")
-	query.Del("prefix")
-	server.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
-	if _, err := blobsConfig(&server); err != nil {
-		return nil, err
+	query := u.Query()
+	var password secret.Ref
+	if err := password.UnmarshalText([]byte(query.Get("password_ref"))); err != nil {
+		return nil, operator.Permanent(fmt.Errorf("password_ref: %w", err))
 	}
-	return blobs.New(prefix, func(ctx context.Context) (*pgx.Conn, error) {
-		config, err := blobsConfig(&server) // a file of passwords or certificates may have changed
-		if err != nil {
-			return nil, err
-		}
-		return pgx.ConnectConfig(ctx, config)
-	}, markLasting), nil
+	if _, err := blobsConfig(u); err != nil {
+		return nil, operator.Permanent(err)
+	}
+	return blobs.New(query.Get("prefix"), blobs.Server{
+		URL: u, Parse: blobsConfig, Password: password, Classify: markLasting,
+	}), nil
 }
 
-// blobsConfig returns the configuration of a connection that has no settings and no prepared statements, which a pooler
-// would refuse or lose.
+// blobsConfig returns the configuration of a connection. It prepares no statements, whose plans would be those for the
+// empty tables of a first start.
 func blobsConfig(u *url.URL) (*pgx.ConnConfig, error) {
-	config, err := parseConfig(u.String(), u.Scheme+"://"+u.Host+u.Path)
+	server, query := *u, u.Query()
+	query.Del("prefix")
+	query.Del("password_ref")
+	server.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
+	config, err := parseConfig(server.String(), u.Scheme+"://"+u.Host+u.Path)
 	if err != nil {
 		return nil, err
 	}
-	config.RuntimeParams["client_encoding"] = "UTF8"
 	config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	return config, nil

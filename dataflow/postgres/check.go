@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -20,11 +21,13 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	db := s.target.Database
-	err := newSessions(ctx, db, db.connectDurably, remote.NewOutage(nil), 1).inspect(ctx, func(conn *pgx.Conn) error {
-		if _, err := conn.Exec(ctx, "SET lock_timeout = '5s'"); err != nil {
-			return err
-		}
+	dialer := db.primary(nil)
+	dialer.Settings = dialer.Settings.With(client.Settings{"lock_timeout": "5s"})
+	err := newSessions(ctx, db, dialer, remote.NewOutage(nil), 1).inspect(ctx, func(conn *pgx.Conn) error {
 		_, plan, err := s.match(ctx, conn)
+		if err == nil && t.Warn != nil {
+			err = ledger.Audit(ctx, conn, plan.Table.Schema, t.Warn)
+		}
 		if err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -146,7 +147,9 @@ func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart,
 		}
 	}
 	for _, piece := range all {
-		load := func(ctx context.Context) (apply.Records, error) { return piece.Load(ctx) }
+		load := func(ctx context.Context) (apply.Records, error) {
+			return piece.Load(context.WithValue(ctx, commitConn{}, conn))
+		}
 		p.Pieces = append(p.Pieces, apply.Piece{ID: piece.ID, Load: load})
 	}
 	return nil
@@ -225,19 +228,25 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 }
 
 // begin begins the transaction, enters the checkpoint into the ledger, and returns the records that the database lacks.
-// Outside of fills it takes two round trips for any number of parts.
+// Outside of fills it takes two round trips for any number of parts, and three behind a pooler.
 func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) (writes []apply.Write, _ error) {
-	var locks, advances pgx.Batch
-	locks.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
+	locks, err := client.Begin(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
 	locks.Queue("SELECT set_config('lock_timeout', '2s', true), set_config('application_name', $1, true)",
 		c.name(c.site.Generation))
 	for i := range parts {
-		parts[i].entry.QueueLock(&locks, &parts[i].status)
+		parts[i].entry.QueueLock(locks, &parts[i].status)
+		if plan := parts[i].Plan; plan != nil && client.IsPooled(conn) {
+			plan.QueueFindStage(locks)
+		}
 	}
-	if err := conn.SendBatch(ctx, &locks).Close(); err != nil {
+	if err := conn.SendBatch(ctx, locks).Close(); err != nil {
 		return nil, err
 	}
 
+	var advances pgx.Batch
 	for i := range parts {
 		p := &parts[i]
 		if isDue, err := p.enter(ctx, conn, p); err != nil {

@@ -64,7 +64,7 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 	case hasKeys && !isAsked && now.OID != t.Shape.OID:
 		return x, operator.Permanent(fmt.Errorf("table %s %s; if its keys start over, give step %q a new name. If "+
 			"events have kept their keys, %s", b.table.SQL, d.Broken, b.step, b.rereadRemedy()))
-	case hasKeys && (isAsked || x.hasGap && (v.isAuto || t.IsUntouched())):
+	case hasKeys && (isAsked || x.hasGap && (v.isAuto || t.IsUntouched() || d.Broken == position.Relisted)):
 		return x.by(reread, cmp.Or(gap, "a user has asked for it")), nil
 	case hasKeys && v.isAuto && (areAttached || t.IsSuspect):
 		return x.by(reread, attachedPartition), nil

@@ -16,7 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -25,47 +26,39 @@ import (
 type Database struct {
 	// URL is a connection string as psql takes it, such as postgres://app@db1,db2/shop?sslmode=verify-full. Of several
 	// hosts, sources and sinks use the primary. The variables PGHOST, PGUSER and so on supply what it lacks. Parameters
-	// for pgx and pgxpool, such as default_query_exec_mode and pool_max_conns, are ignored.
+	// for pgx and pgxpool, such as default_query_exec_mode and pool_max_conns, are ignored. Sinks and lookups may go
+	// through a pooler in transaction mode.
 	//
 	// Plans and pages show the URL, so it may not contain a password. It may instead be env:NAME or @FILE, the place
 	// of a connection string with or without one.
 	URL string `help:"postgres://USER@HOST:PORT/DATABASE without a password, or its place as env:NAME or @FILE"`
 
-	// Password is read for each connection, so it can be replaced while a flow runs.
+	// Password is read for each connection, so it can be replaced while a flow runs. For Amazon RDS it may be
+	// iam:aws; see the module dataflow/aws.
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 }
 
-// Connect opens a connection, for programs that also create tables, for example. The caller closes it.
+// Connect opens a connection, for programs that also create tables, for example. The caller closes it. Its session
+// uses UTC and has no statement timeout, unless it belongs to a pooler.
 func (d Database) Connect(ctx context.Context) (*pgx.Conn, error) {
-	config, err := d.config()
-	if err != nil {
-		return nil, err
+	dialer := d.anyHost(nil)
+	conn, err := dialer.DialSession(ctx)
+	if errors.Is(err, client.ErrPooled) {
+		return dialer.Dial(ctx)
 	}
-	return pgx.ConnectConfig(ctx, config)
+	return conn, err
 }
 
-// connectPrimary is Connect for the first host that is no standby.
-func (d Database) connectPrimary(ctx context.Context) (*pgx.Conn, error) {
-	config, err := d.primaryConfig()
-	if err != nil {
-		return nil, err
-	}
-	return pgx.ConnectConfig(ctx, config)
+// anyHost returns a dialer for the first host that answers. Login is nil for a check, which waits for no refusal.
+func (d Database) anyHost(login *remote.Login) *client.Dialer {
+	return &client.Dialer{Config: d.config, Password: d.Password, Settings: client.Basic, Login: login}
 }
 
-// sessionSettings override those of the server, the database and the user. They fix the text of values, let row
-// security fail a statement instead of hiding rows, and remove timeouts that a large checkpoint would meet each time.
-var sessionSettings = map[string]string{
-	"client_encoding":                     "UTF8",
-	"DateStyle":                           "ISO, YMD",
-	"IntervalStyle":                       "postgres",
-	"TimeZone":                            "UTC",
-	"bytea_output":                        "hex",
-	"extra_float_digits":                  "3",
-	"standard_conforming_strings":         "on",
-	"row_security":                        "off",
-	"statement_timeout":                   "0",
-	"idle_in_transaction_session_timeout": "0",
+// primary is anyHost for the first host that is no standby. It answers a commit only when that is on its disk.
+func (d Database) primary(login *remote.Login) *client.Dialer {
+	return &client.Dialer{
+		Config: d.primaryConfig, Password: d.Password, Settings: client.NoTimeouts, IsDurable: true, Login: login,
+	}
 }
 
 // connectTimeout limits the connection to one host, unless the URL has connect_timeout.
@@ -74,27 +67,13 @@ const connectTimeout = 10 * time.Second
 // keepAlive ends a connection within a minute after its server has vanished.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 10 * time.Second, Count: 4}
 
-// config reads the secrets and returns the configuration of one connection. Its errors are permanent.
+// config returns the configuration in the URL.
 func (d Database) config() (*pgx.ConnConfig, error) {
 	text, err := d.connectionString()
 	if err != nil {
-		return nil, operator.Permanent(err)
-	}
-	config, err := parseConfig(text, d.URL)
-	if err != nil {
 		return nil, err
 	}
-	if d.Password != "" {
-		if config.Password, err = d.Password.Value(); err != nil {
-			return nil, operator.Permanent(fmt.Errorf("the password of the database: %w", err))
-		}
-	}
-
-	for name := range sessionSettings {
-		maps.DeleteFunc(config.RuntimeParams, func(key, _ string) bool { return strings.EqualFold(key, name) })
-	}
-	maps.Copy(config.RuntimeParams, sessionSettings)
-	return config, nil
+	return parseConfig(text, d.URL)
 }
 
 // parseConfig returns the configuration for a connection string, which may be a secret. Errors have shown instead.
@@ -104,7 +83,7 @@ func parseConfig(text, shown string) (*pgx.ConnConfig, error) {
 		parse.ConnString = shown
 	}
 	if err != nil {
-		return nil, operator.Permanent(fmt.Errorf("the URL of the database: %w", err))
+		return nil, fmt.Errorf("the URL of the database: %w", err)
 	}
 	dropClientSettings(config)
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "flyball")
@@ -114,7 +93,7 @@ func parseConfig(text, shown string) (*pgx.ConnConfig, error) {
 }
 
 // dropClientSettings removes the URL parameters meant for the service's pgx. The server refuses the parameters of
-// pgxpool, and the connector's queries need prepared statements for the types of their arguments.
+// pgxpool, and the connector's queries need the server to describe the types of their arguments.
 func dropClientSettings(config *pgx.ConnConfig) {
 	const cacheCapacity = 512 // the default of pgx
 	maps.DeleteFunc(config.RuntimeParams, func(key, _ string) bool { return strings.HasPrefix(key, "pool_") })
@@ -138,7 +117,11 @@ var inlinePassword = regexp.MustCompile(`^[^/]*//[^/@:]*:[^/]*@|(^|[\s?&])(ssl)?
 func (d Database) connectionString() (string, error) {
 	var place secret.Ref
 	if d.URL != "" && place.UnmarshalText([]byte(d.URL)) == nil {
-		return place.Value()
+		text, err := place.Value()
+		if err == nil && text == "" && strings.HasPrefix(d.URL, "@") { // it is being replaced
+			err = fmt.Errorf("secret %s: the file is empty; write the URL of the database into it", place)
+		}
+		return text, err
 	}
 	return d.URL, d.checkURL()
 }

@@ -48,7 +48,7 @@ func TestPrimary(t *testing.T) {
 	d := Database{URL: "postgres://postgres@" + second.Address() + "," + first.Address() + "/postgres"}
 	connectsTo := func(s *pgserver.Server) {
 		t.Helper()
-		conn, err := d.connectPrimary(t.Context())
+		conn, err := d.primary(nil).Dial(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,8 +59,10 @@ func TestPrimary(t *testing.T) {
 	}
 	connectsTo(first)
 	first.Stop()
-	if _, err := d.connectPrimary(t.Context()); !strings.HasSuffix(d.awaited(err), "which has no primary") {
+	if _, err := d.primary(nil).Dial(t.Context()); !strings.HasSuffix(d.awaited(err), "which has no primary") {
 		t.Errorf("%v: waits for %q", err, d.awaited(err))
+	} else if !strings.Contains(err.Error(), "Only lookups can use a read replica") {
+		t.Errorf("%v has no remedy", err)
 	}
 	second.Promote()
 	connectsTo(second)

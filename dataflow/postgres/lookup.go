@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/lookup"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -133,10 +134,12 @@ func (c *lookupClient) Start(ctx context.Context, site operator.Site) error {
 	cache := lookup.NewCache(c.index.CacheFor, cmp.Or(site.Buffers, most))
 	site.Gauge("cache_bytes", func() float64 { return float64(cache.Bytes()) })
 	c.site, c.cache = site, cache
-	c.sessions = newSessions(ctx, db, db.Connect, remote.NewOutageFor(site.WaitFor), lookupConnections)
-	return c.sessions.inspect(ctx, func(conn *pgx.Conn) (err error) {
-		c.query, err = lookup.NewQuery(ctx, conn, c.index.Table, c.key, c.row)
-		return err
+	c.sessions = newSessions(ctx, db, db.anyHost(new(remote.Login)), remote.NewOutageFor(site.WaitFor), lookupConnections)
+	return c.sessions.inspect(ctx, func(conn *pgx.Conn) error {
+		return client.Do(ctx, conn, func() (err error) {
+			c.query, err = lookup.NewQuery(ctx, conn, c.index.Table, c.key, c.row)
+			return err
+		})
 	})
 }
 

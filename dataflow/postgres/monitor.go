@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -94,7 +95,7 @@ func (m *monitor) stop() {
 
 func (m *monitor) run(ctx context.Context) {
 	var conn *pgx.Conn
-	defer func() { hangUp(conn) }()
+	defer func() { client.HangUp(conn) }()
 	looks := time.NewTicker(monitorPeriod)
 	defer looks.Stop()
 	for {
@@ -106,13 +107,13 @@ func (m *monitor) run(ctx context.Context) {
 
 		var err error
 		if conn == nil {
-			conn, err = m.db.connectPrimary(ctx)
+			conn, err = m.db.primary(nil).DialSession(ctx)
 		}
 		if err == nil {
 			err = m.look(ctx, conn)
 		}
 		if err != nil { // the reader reports an outage
-			hangUp(conn)
+			client.HangUp(conn)
 			conn = nil
 			m.clearAwaited()
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 )
 
@@ -121,7 +122,7 @@ func (p *presence) look(ctx context.Context) time.Duration {
 			return confirmPause
 		}
 		rivals := slices.DeleteFunc(census.Rivals(), func(r rival.Rival) bool {
-			return r.Process == 0 && p.steps.mayRead(r.Slot.Name)
+			return r.Slot.Name != "" && p.steps.mayRead(r.Slot.Name)
 		})
 		if what == "" && len(rivals) > 0 {
 			what, advice = rivalTrouble(o.claim, rivals)
@@ -147,35 +148,45 @@ func (p *presence) look(ctx context.Context) time.Duration {
 }
 
 // serverKeepAlive makes the server release the locks within a minute after their machine has vanished.
-const serverKeepAlive = `SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4;
-SET tcp_user_timeout = '1min'; SET idle_session_timeout = 0`
+var serverKeepAlive = client.Settings{
+	"tcp_keepalives_idle": "15", "tcp_keepalives_interval": "10", "tcp_keepalives_count": "4",
+	"tcp_user_timeout": "1min",
+}
+
+// connect opens the connection. A feed has no ledger for a lease, so it needs a session.
+func (p *presence) connect(ctx context.Context) (*pgx.Conn, error) {
+	dialer := p.db.primary(nil)
+	dialer.Settings = dialer.Settings.With(serverKeepAlive)
+	if p.steps.follows(p.db) {
+		return dialer.DialSession(ctx)
+	}
+	return dialer.Dial(ctx)
+}
 
 // takeCensus also takes the locks of a step, unless the connection has them.
 func (p *presence) takeCensus(ctx context.Context, o *occupant) (census *rival.Census, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if p.conn == nil {
-		if p.conn, err = p.db.connectPrimary(ctx); err == nil {
-			_, err = p.conn.Exec(ctx, serverKeepAlive)
-		}
+		p.conn, err = p.connect(ctx)
 	}
 	switch {
 	case err != nil:
 	case o.entered == p.conn:
-		census, err = o.claim.Look(ctx, p.conn)
+		census, err = o.claim.Stay(ctx, p.conn)
 	default:
 		o.entered = p.conn
 		census, err = o.claim.Enter(ctx, p.conn)
 	}
 	if err != nil {
-		hangUp(p.conn)
+		client.HangUp(p.conn)
 		p.conn = nil
 		return nil, fmt.Errorf("look for other states of the job in %s: %w", p.db.address(), err)
 	}
 	return census, nil
 }
 
-// leave releases the locks, so that a run which follows at once finds none.
+// leave releases the locks and leases, so that a run which follows at once finds none.
 func (p *presence) leave() {
 	p.endTrouble()
 	if p.conn == nil {
@@ -183,6 +194,8 @@ func (p *presence) leave() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = rival.Leave(ctx, p.conn) // they also end with the connection
-	hangUp(p.conn)
+	for _, o := range p.occupants {
+		_ = o.claim.Leave(ctx, p.conn) // locks also end with the connection, and leases expire
+	}
+	client.HangUp(p.conn)
 }

@@ -20,6 +20,7 @@ type reader struct {
 	survey
 	site     operator.Site
 	outage   *remote.Outage
+	login    remote.Login
 	pauses   remote.Backoff // after a session has broken
 	monitor  *monitor
 	requests *requests
@@ -57,6 +58,7 @@ func newReader(s *source, slot string, at *position.Position) *reader {
 		site:   s.site, outage: remote.NewOutageFor(s.site.WaitFor), requests: &requests{},
 		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
 	}
+	r.login.Succeed() // in the check of the start, which another host may have made
 	r.monitor.durable.Store(at.Serial)
 	s.requests.Store(r.requests)
 	return r
@@ -131,7 +133,7 @@ func (r *reader) start() error {
 	if r.stream != nil {
 		return nil
 	}
-	err := r.session.open(r.db)
+	err := r.session.open(r.db.primary(&r.login))
 	if err == nil {
 		err = r.takeOver()
 	}

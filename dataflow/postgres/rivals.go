@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // This file refuses or reports a job's second state. Package rival finds such states.
@@ -31,6 +32,14 @@ func (steps flowSteps) outputs() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// follows reports whether the flow has a feed of a database.
+func (steps flowSteps) follows(db Database) bool {
+	return slices.ContainsFunc(steps(), func(step *plan.Step) bool {
+		s, ok := operator.As[*source](step.End())
+		return ok && s.db == db
+	})
 }
 
 // mayRead reports whether a slot may be the flow's own. Its name does not tell, because an imported savepoint has the
@@ -64,6 +73,9 @@ func checkRivals(ctx context.Context, conn *pgx.Conn, c rival.Claim, t operator.
 		return nil
 	}
 	census, err := c.Look(ctx, conn)
+	if err == nil && refuses {
+		census, err = awaitLeases(ctx, conn, c, census)
+	}
 	if err != nil {
 		return err
 	}
@@ -74,10 +86,31 @@ func checkRivals(ctx context.Context, conn *pgx.Conn, c rival.Claim, t operator.
 	return err
 }
 
+// awaitLeases takes a new census while only leases stand in the way of a state, until one is renewed or all have
+// expired. A lease outlasts a process that is killed.
+func awaitLeases(ctx context.Context, conn *pgx.Conn, c rival.Claim, census *rival.Census) (_ *rival.Census, err error) {
+	first := blockers(census)
+	isAlive := func(r rival.Rival) bool { return r.Renewed.IsZero() || !slices.Contains(first, r) }
+	pauses := remote.Backoff{First: confirmPause, Max: confirmPause}
+	for now := first; err == nil && len(now) > 0 && !slices.ContainsFunc(now, isAlive); now = blockers(census) {
+		_ = pauses.Pause(ctx) // the query reports the end of ctx
+		census, err = c.Look(ctx, conn)
+	}
+	return census, err
+}
+
+// blockers returns the rivals that keep a state without a checkpoint from starting.
+func blockers(census *rival.Census) []rival.Rival {
+	if census.HasOwn() {
+		return nil
+	}
+	return slices.DeleteFunc(census.Rivals(), func(r rival.Rival) bool { return r.IsVariant || r.IsSweeper })
+}
+
 // admitState returns an error unless a state without a checkpoint may start.
 func admitState(c rival.Claim, census *rival.Census) error {
-	rivals := slices.DeleteFunc(census.Rivals(), func(r rival.Rival) bool { return r.IsVariant || r.IsSweeper })
-	if len(rivals) == 0 || census.HasOwn() {
+	rivals := blockers(census)
+	if len(rivals) == 0 {
 		return nil
 	}
 	return operator.Permanent(fmt.Errorf("%s, and this new state would repeat its output. To continue that state, "+
@@ -102,11 +135,13 @@ func describeRival(c rival.Claim, r rival.Rival) string {
 		text += ", with other parameters,"
 	}
 	process := fmt.Sprintf("(process %d of the server)", r.Process)
-	if r.Client != "" {
+	if r.Process == 0 {
+		process = "(through a pooler)"
+	} else if r.Client != "" {
 		process = fmt.Sprintf("(from %s, as process %d of the server)", r.Client, r.Process)
 	}
 	switch {
-	case r.Process == 0:
+	case r.Slot.Name != "":
 		return text + " has the replication slot " + r.Slot.Name
 	case c.Table == "":
 		return text + " follows the database " + process

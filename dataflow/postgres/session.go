@@ -3,12 +3,14 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"time"
+	"strings"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 )
 
@@ -31,27 +33,34 @@ func newSession(ctx context.Context) *session {
 }
 
 // open connects. The caller closes the session, also after an error.
-func (c *session) open(db Database) (err error) {
-	if c.conn, err = db.connectPrimary(c.ctx); err != nil {
+func (c *session) open(dialer *client.Dialer) (err error) {
+	if c.conn, err = dialer.DialSession(c.ctx); err != nil {
 		return err
 	}
 	if c.server, err = catalog.DescribeServer(c.ctx, c.conn); err != nil {
 		return err
 	}
-	config, err := db.primaryConfig()
-	if err != nil {
+	if err := dialer.DialOther(c.ctx, c.openStream); err != nil {
 		return err
 	}
-	if c.stream, err = wal.Connect(c.ctx, &config.Config); err != nil {
-		return c.server.ExplainReplication(err)
+	c.identity, err = pglogrepl.IdentifySystem(c.ctx, c.stream.PgConn)
+	if catalog.SQLState(err) == "42601" { // a pooler has dropped the request for replication
+		return operator.Permanent(client.ErrPooled)
 	}
-	if c.identity, err = pglogrepl.IdentifySystem(c.ctx, c.stream.PgConn); err != nil {
+	if err != nil {
 		return fmt.Errorf("identify the server: %w", err)
 	}
-	if err := c.stream.Exec(c.ctx, catalog.LiftTimeouts).Close(); err != nil {
-		return err
+	return client.CopySettings(c.ctx, c.stream.PgConn, c.conn)
+}
+
+func (c *session) openStream(config *pgx.ConnConfig) (err error) {
+	c.stream, err = wal.Connect(c.ctx, &config.Config)
+	if catalog.SQLState(err) == "42501" {
+		return fmt.Errorf("user %s may not use replication; run: %s", c.server.User, c.server.ReplicationGrant())
 	}
-	_, err = c.conn.Exec(c.ctx, catalog.LiftTimeouts)
+	if strings.HasPrefix(catalog.SQLState(err), "28") && c.server.IsRDS() {
+		return fmt.Errorf("%w; with IAM, replication needs rds.iam_auth_for_replication in the parameter group", err)
+	}
 	return err
 }
 
@@ -60,15 +69,5 @@ func (c *session) close() {
 	if c.stream != nil {
 		c.stream.Close()
 	}
-	hangUp(c.conn)
-}
-
-// hangUp closes a connection, which may be nil or within a query.
-func hangUp(conn *pgx.Conn) {
-	if conn == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = conn.Close(ctx) // it has written nothing that an error could lose
+	client.HangUp(c.conn)
 }

@@ -14,25 +14,23 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
-
-type connectFunc func(context.Context) (*pgx.Conn, error)
 
 // sessions are the connections of a step in one attempt. They are opened when they are needed.
 type sessions struct {
 	db      Database
-	connect connectFunc
+	dialer  *client.Dialer
 	outage  *remote.Outage
 	attempt context.Context
 	idle    chan backend
 	closer  *time.Timer // see release
 }
 
-// A backend is a connection and its process in the server. The zero value is not open.
+// A backend is a connection and its age. The zero value is not open.
 type backend struct {
 	conn   *pgx.Conn
-	pid    int32
 	opened time.Time
 }
 
@@ -41,8 +39,8 @@ type backend struct {
 const maxBackendAge = time.Hour
 
 // newSessions returns up to n connections, which end with ctx.
-func newSessions(ctx context.Context, db Database, connect connectFunc, outage *remote.Outage, n int) *sessions {
-	s := &sessions{db: db, connect: connect, outage: outage, attempt: ctx, idle: make(chan backend, n)}
+func newSessions(ctx context.Context, db Database, dialer *client.Dialer, outage *remote.Outage, n int) *sessions {
+	s := &sessions{db: db, dialer: dialer, outage: outage, attempt: ctx, idle: make(chan backend, n)}
 	for range n {
 		s.idle <- backend{}
 	}
@@ -50,7 +48,7 @@ func newSessions(ctx context.Context, db Database, connect connectFunc, outage *
 	s.closer.Stop()
 	context.AfterFunc(ctx, func() {
 		for range n {
-			hangUp((<-s.idle).conn)
+			client.HangUp((<-s.idle).conn)
 		}
 	})
 	return s
@@ -62,7 +60,7 @@ func (s *sessions) release(pause time.Duration) { s.closer.Reset(pause) }
 func (s *sessions) closeIdle() {
 	select {
 	case b := <-s.idle:
-		hangUp(b.conn)
+		client.HangUp(b.conn)
 		s.idle <- backend{}
 	default:
 	}
@@ -96,23 +94,24 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	var isSound bool
 	defer func() {
 		if !isSound {
-			hangUp(b.conn)
+			client.HangUp(b.conn)
 			b = backend{}
 		}
 		s.idle <- b
 	}()
 
 	if b.conn == nil || time.Since(b.opened) > maxBackendAge {
-		hangUp(b.conn)
-		if b, err = s.open(ctx); err != nil {
+		client.HangUp(b.conn)
+		if b.conn, err = s.dialer.Dial(ctx); err != nil {
 			return err
 		}
+		b.opened = time.Now()
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	socket, pid := b.conn.PgConn().Conn(), b.pid
+	socket, process := b.conn.PgConn().Conn(), client.Process(b.conn)
 	var seen atomic.Pointer[remote.Cause]
-	defer time.AfterFunc(slowRequest, func() { s.watch(ctx, socket, pid, &seen) }).Stop()
+	defer time.AfterFunc(slowRequest, func() { s.watch(ctx, socket, process, &seen) }).Stop()
 	err = f(b.conn)
 	isSound = err == nil
 	if c := seen.Load(); c != nil && c.What != "" && errors.Is(err, context.DeadlineExceeded) {
@@ -121,20 +120,11 @@ func (s *sessions) try(ctx context.Context, f func(*pgx.Conn) error) (err error)
 	return err
 }
 
-// open connects. It asks for the process, because a proxy makes up the one in the handshake.
-func (s *sessions) open(ctx context.Context) (b backend, err error) {
-	if b.conn, err = s.connect(ctx); err != nil {
-		return b, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	b.opened = time.Now()
-	err = b.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&b.pid)
-	return b, err
-}
-
 // slowRequest is the time after which the server is asked about a request, and between such questions.
 const slowRequest = 3 * time.Second
+
+// maxPoolWait is the time after which a request is sent again if a pooler has not passed it on.
+const maxPoolWait = 3 * time.Minute
 
 // describeWait returns the process whose lock the process $1 waits for, and whether it waits for a standby. It has no
 // row if the process has ended, or has long waited for its client.
@@ -146,15 +136,19 @@ WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interv
 // watch reports the cause of a slow request, until ctx ends. It closes the socket if the server does not work on the
 // request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit. It
 // keeps the latest cause in seen.
-func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32, seen *atomic.Pointer[remote.Cause]) {
-	end := func() {}
+func (s *sessions) watch(ctx context.Context, socket io.Closer, process func() int32, seen *atomic.Pointer[remote.Cause]) {
+	end, served := func() {}, time.Now()
 	defer func() { end() }()
 	for pauses := (remote.Backoff{First: slowRequest, Max: slowRequest}); ctx.Err() == nil; _ = pauses.Pause(ctx) {
+		pid := process()
+		if pid != 0 {
+			served = time.Now()
+		}
 		cause, err := s.askAbout(ctx, pid)
 		switch {
 		case ctx.Err() != nil:
 			return
-		case errors.Is(err, pgx.ErrNoRows):
+		case errors.Is(err, pgx.ErrNoRows), pid == 0 && time.Since(served) > maxPoolWait:
 			_ = socket.Close()
 			return
 		case err != nil:
@@ -171,11 +165,17 @@ func (s *sessions) watch(ctx context.Context, socket io.Closer, pid int32, seen 
 }
 
 func (s *sessions) askAbout(ctx context.Context, pid int32) (c remote.Cause, err error) {
-	conn, err := s.connect(ctx)
+	if pid == 0 {
+		return remote.Cause{
+			What:   "the pooler " + s.db.address() + ", which has no free connection to its server",
+			Remedy: "check that the server runs and the pooler is not paused, or raise the size of the pool",
+		}, nil
+	}
+	conn, err := s.dialer.Dial(ctx)
 	if err != nil {
 		return c, err
 	}
-	defer hangUp(conn)
+	defer client.HangUp(conn)
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var blocker *int32
@@ -201,13 +201,10 @@ func (s *sessions) inspect(ctx context.Context, f func(*pgx.Conn) error) error {
 	return markLasting(err)
 }
 
-// markLasting marks errors as permanent that only a user can mend: a wrong password, database, name or privilege.
+// markLasting marks errors as permanent that only a user can mend: a wrong name or a missing privilege.
 func markLasting(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	if ok && strings.HasPrefix(e.Message, "unsupported startup parameter") { // says PgBouncer
-		return operator.Permanent(fmt.Errorf("%w; connect to the server itself, not to a pooler", err))
-	}
-	if !ok || !strings.Contains("0A 28 3D 3F 42", e.Code[:2]) {
+	if !ok || !strings.Contains("0A 28 3D 3F 42", e.Code[:2]) || errors.As(err, new(*client.LoginError)) {
 		return err
 	}
 	if more := strings.TrimSpace(e.Detail + " " + e.Hint); more != "" {

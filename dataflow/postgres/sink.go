@@ -13,7 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
@@ -34,7 +34,7 @@ type sink struct {
 	encoder *apply.Encoder
 	entry   ledger.Entry
 	commits *sessions
-	aside   *sessions // for the requests of writers, and those during a commit
+	aside   *sessions // for the requests of writers
 
 	merges    sync.Map // the kinds that noteMerge has logged
 	hasLedger atomic.Bool
@@ -68,9 +68,10 @@ func (s *sink) CommitGroup() string {
 
 func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	db, outage := s.target.Database, remote.NewOutageFor(site.WaitFor)
+	dialer := db.primary(new(remote.Login))
 	s.site = site
-	s.commits = newSessions(ctx, db, db.connectDurably, outage, 1)
-	s.aside = newSessions(ctx, db, db.connectDurably, outage, 1)
+	s.commits = newSessions(ctx, db, dialer, outage, 1)
+	s.aside = newSessions(ctx, db, dialer, outage, 1)
 	s.hasLedger.Store(false)
 	defer s.aside.release(0)
 	var claim rival.Claim
@@ -88,25 +89,16 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	return occupy(ctx, db, s.steps, site, claim)
 }
 
-// connectDurably connects to the primary, and makes sure that it answers a commit only when that is on its disk.
-func (d Database) connectDurably(ctx context.Context) (*pgx.Conn, error) {
-	conn, err := d.connectPrimary(ctx)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	_, err = conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false)
-		WHERE current_setting('synchronous_commit') = 'off'; `+catalog.LiftTimeouts)
-	if err != nil {
-		hangUp(conn)
-		return nil, err
-	}
-	return conn, nil
+// match matches the rows with the table, and checks that the user can write to it and its ledger. It changes nothing.
+func (s *sink) match(ctx context.Context, conn *pgx.Conn) (encoder *apply.Encoder, plan *apply.Plan, err error) {
+	err = client.DryRun(ctx, conn, func() error {
+		encoder, plan, err = s.planTable(ctx, conn)
+		return err
+	})
+	return encoder, plan, err
 }
 
-// match matches the rows with the table, and checks that the user can write to it and its ledger. It changes nothing.
-func (s *sink) match(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *apply.Plan, error) {
+func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *apply.Plan, error) {
 	table, err := schema.Describe(ctx, conn, s.target.Table)
 	if err != nil {
 		return nil, nil, err
@@ -160,6 +152,9 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		if _, err := newBadge(s.site.State, s.site.Generation).evict(ctx, conn); err != nil {
 			return err
 		}
+		if err := ledger.Audit(ctx, conn, s.entry.Schema, func(text string) { s.site.Log.Warn(text) }); err != nil {
+			return err
+		}
 		status, err := s.entry.Status(ctx, conn)
 		s.opening = opening{s.key != nil && (s.site.Fill.IsFirst || r.Restored == 0 && s.sweeps()), status.Committed}
 		switch {
@@ -167,7 +162,7 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		case status.Committed > r.Restored && (s.key == nil || r.Restored == 0):
 			return s.entry.Ahead(status.Committed, r.Restored)
 		case status.Committed == 0 && s.key != nil && s.target.Others == 0:
-			return s.warnOfRows(ctx, conn)
+			return client.Do(ctx, conn, func() error { return s.warnOfRows(ctx, conn) })
 		}
 		return err
 	})
@@ -191,7 +186,7 @@ func (s *sink) withSpill(ctx context.Context, stays time.Duration, f func(ledger
 		if err := s.createLedger(ctx, conn); err != nil {
 			return err
 		}
-		return f(ledger.Spill{Schema: s.entry.Schema}, conn)
+		return client.Do(ctx, conn, func() error { return f(ledger.Spill{Schema: s.entry.Schema}, conn) })
 	})
 }
 
@@ -204,7 +199,14 @@ func (s *sink) Put(ctx context.Context, id string, data []byte) error {
 	})
 }
 
+// commitConn is the context key for the connection of a commit that loads a piece. If it waited for a second connection
+// while it holds its own, commits could deadlock in a full pool.
+type commitConn struct{}
+
 func (s *sink) Get(ctx context.Context, id string) (data []byte, err error) {
+	if conn, ok := ctx.Value(commitConn{}).(*pgx.Conn); ok {
+		return ledger.Spill{Schema: s.entry.Schema}.Get(ctx, conn, id)
+	}
 	err = s.withSpill(ctx, spillPause, func(from ledger.Spill, conn *pgx.Conn) (err error) {
 		data, err = from.Get(ctx, conn, id)
 		return err

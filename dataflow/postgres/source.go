@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
@@ -110,7 +111,7 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	}
 
 	var all []*binding
-	if err = v.session.open(s.db); err == nil {
+	if err = v.session.open(s.db.primary(nil)); err == nil {
 		err = checkRivals(ctx, v.session.conn, claim, t)
 	}
 	if err == nil {
@@ -211,11 +212,11 @@ func (s *source) Forget(ctx context.Context, r operator.Recovery) error {
 }
 
 func (s *source) dropSlots(ctx context.Context, state string) error {
-	conn, err := s.db.connectPrimary(ctx)
+	conn, err := s.db.primary(nil).DialSession(ctx)
 	if err != nil {
 		return err
 	}
-	defer hangUp(conn)
+	defer client.HangUp(conn)
 	if s.restored.ID != "" {
 		found, err := catalog.DropAll(ctx, conn, s.restored.ID)
 		if err != nil {

@@ -68,7 +68,7 @@ func (l *feedLog) String() string {
 
 func newFeedFlow(t *testing.T, db pgtest.DB) *feedFlow {
 	f := &feedFlow{
-		DB: db, t: t, from: postgres.Database{URL: db.URL},
+		DB: db, t: t, from: postgres.Database{URL: db.Owner},
 		out:  map[string]*dataflowtest.Collected[feedLine]{},
 		opts: []dataflow.ReadOption[postgres.Event]{postgres.SmallSteps(100)},
 	}

@@ -68,7 +68,7 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 	f.mend("wal_level = replica")
 	server.Stop()
 	server.Start()
-	for _, want := range []string{"REPLICATION", "BYPASSRLS", "GRANT SELECT", "postgres.Publication"} {
+	for _, want := range []string{"REPLICATION", "CREATE POLICY", "GRANT SELECT", "postgres.Publication"} {
 		f.start()
 		f.mend(want)
 	}

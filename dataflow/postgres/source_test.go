@@ -33,7 +33,7 @@ func TestSourceKit(t *testing.T) {
 	dataflowtest.TestGrowing(t, func(t *testing.T) dataflowtest.Input[int] {
 		db = pgtest.New(t, "CREATE TABLE ids (id int PRIMARY KEY)")
 		return dataflowtest.Input[int]{
-			Source: func() dataflow.Source[int] { return postgres.KeySource(postgres.Database{URL: db.URL}, "ids") },
+			Source: func() dataflow.Source[int] { return postgres.KeySource(postgres.Database{URL: db.Owner}, "ids") },
 			Add: func(ids []int) error {
 				db.Exec("INSERT INTO ids SELECT unnest($1::int[])", ids)
 				return nil

@@ -63,7 +63,7 @@ func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
 		err = errors.Join(err, c.server.CheckPublish(p, tablesOf(added)))
 	}
 	if err == nil && (v.at.System == "" || v.lost != nil) && !v.mayBeBehind {
-		err = catalog.CheckFreeSlot(c.ctx, c.conn, v.slot)
+		err = c.server.CheckFreeSlot(c.ctx, c.conn, v.slot)
 	}
 	return all, p, err
 }
@@ -225,6 +225,8 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 		x.why, may = cmp.Or(x.why, "it has had bad rows"), true
 	}
 	switch d := t.Shape.Compare(&x.shape); {
+	case d.Broken == position.Relisted && b.keepsRows && len(b.holders()) == 0:
+		x.why, x.hasGap = "it "+d.Broken, true
 	case d.Broken != "" && !may:
 		return x, b.stale(" " + d.Broken)
 	case d.Broken != "":

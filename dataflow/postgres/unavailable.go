@@ -1,16 +1,12 @@
 package postgres
 
 import (
-	"crypto/tls"
 	"errors"
-	"io"
-	"net"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -23,11 +19,28 @@ func (d Database) causeOf(err error) remote.Cause {
 	if b, ok := errors.AsType[*blockedError](err); ok {
 		return b.cause
 	}
-	if state := absence(err); state != "" {
-		return remote.Cause{What: "the database " + d.address() + ", which " + state, Remedy: stateRemedies[state]}
+	if err == nil || operator.IsPermanent(err) {
+		return remote.Cause{}
 	}
-	return remote.Cause{}
+	state := absence(err)
+	advice := stateRemedies[state]
+	switch login, ok := errors.AsType[*client.LoginError](err); {
+	case !ok:
+	case login.IsStandby():
+		state, advice = isInStandby, stateRemedies[isInStandby]
+	case login.IsRefusal:
+		state, advice = "accepts no login: "+login.Reason(), loginRemedy
+	case state == "", operator.IsUnavailable(login.Err), client.IsLost(err) && catalog.SQLState(err) != "":
+		state = "accepts no connection: " + login.Reason()
+	}
+	if state == "" {
+		return remote.Cause{}
+	}
+	return remote.Cause{What: "the database " + d.address() + ", which " + state, Remedy: advice}
 }
+
+const loginRemedy = "check the password, the rights of the user and the certificates. The flow reads their files " +
+	"again for each try; a new environment variable needs a restart"
 
 // The passing states of a server.
 const (
@@ -50,12 +63,7 @@ var stateRemedies = map[string]string{
 
 // absence describes the passing state of a server that err shows, or returns "".
 func absence(err error) string {
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	_, network := errors.AsType[net.Error](err)
-	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	switch code := catalog.SQLState(err); {
-	case err == nil || operator.IsPermanent(err) || untrusted:
-		return ""
 	case code == "53300":
 		return isCrowded
 	case code == "53100":
@@ -65,13 +73,7 @@ func absence(err error) string {
 	case code == "25006":
 		return isReadOnly
 	case code == "57P01", code == "57P02", code == "57P03", code == "57P05",
-		strings.HasPrefix(code, "08") && code != "08P01":
-		return isDown
-	case code != "":
-		return ""
-	case connecting && strings.Contains(err.Error(), "server is in standby mode"):
-		return isInStandby
-	case network, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, pgconn.ErrConnClosed):
+		strings.HasPrefix(code, "08") && code != "08P01", client.IsLost(err):
 		return isDown
 	}
 	return ""

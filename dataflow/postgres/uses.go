@@ -1,12 +1,9 @@
 package postgres
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/semantics"
@@ -46,9 +43,9 @@ func (r *reader) warnOfUses(all []*binding) {
 
 // differences compares a script's uses of the columns of some tables against the catalog.
 func (v *survey) differences(all []*binding) (found []semantics.Difference, _ error) {
-	ctx := v.session.ctx
+	ctx, conn := v.session.ctx, v.session.conn
 	db := semantics.Database{
-		Conn: v.session.conn, Zone: sync.OnceValues(func() (*semantics.Zone, error) { return v.db.zone(ctx) }),
+		Conn: conn, Zone: sync.OnceValues(func() (*semantics.Zone, error) { return semantics.DefaultZone(ctx, conn) }),
 	}
 	for _, b := range all {
 		for _, c := range b.row {
@@ -63,19 +60,4 @@ func (v *survey) differences(all []*binding) (found []semantics.Difference, _ er
 		}
 	}
 	return found, nil
-}
-
-// zone returns the default time zone of the user's sessions. A session that has asked for another cannot see it.
-func (d Database) zone(ctx context.Context) (*semantics.Zone, error) {
-	config, err := d.primaryConfig()
-	if err != nil {
-		return nil, err
-	}
-	delete(config.RuntimeParams, "TimeZone")
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	defer hangUp(conn)
-	return semantics.ZoneOf(ctx, conn)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 // A cachedPlan is the latest plan of a slot on a connection.
@@ -56,6 +57,5 @@ func CachedPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan,
 // may be gone.
 func Rollback(ctx context.Context, conn *pgx.Conn) error {
 	delete(conn.PgConn().CustomData(), cacheKey)
-	_, err := conn.Exec(ctx, "ROLLBACK")
-	return err
+	return client.Rollback(ctx, conn)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -42,7 +43,8 @@ func (p *Plan) CheckTable(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // otherGrants has a statement for each sequence that the user may not use and that is the default of a column of the
-// table $1 other than $2. It has one for temporary tables if $3 is true and the user may not create them.
+// table $1 other than $2. It has one for temporary tables if $3 is true and the user may not create them, and one
+// if row security applies, which COPY does not support.
 const otherGrants = `
 SELECT format('GRANT USAGE ON SEQUENCE %I.%I TO %I', n.nspname, s.relname, current_user)
 FROM pg_catalog.pg_attrdef a
@@ -53,7 +55,9 @@ WHERE a.adrelid = $1 AND a.adnum <> ALL ($2)
 	AND CASE s.relkind WHEN 'S' THEN NOT has_sequence_privilege(s.oid, 'USAGE, UPDATE') ELSE false END
 UNION ALL
 SELECT format('GRANT TEMPORARY ON DATABASE %I TO %I', current_database(), current_user)
-WHERE $3 AND NOT has_database_privilege(current_database(), 'TEMPORARY')`
+WHERE $3 AND NOT has_database_privilege(current_database(), 'TEMPORARY')
+UNION ALL
+SELECT format('ALTER ROLE %I BYPASSRLS', current_user) WHERE row_security_active($1::oid)`
 
 // MissingGrants returns the statements that give the user the privileges for the plan, unless it has them.
 func (p *Plan) MissingGrants(ctx context.Context, conn *pgx.Conn) ([]string, error) {
@@ -75,21 +79,23 @@ func (p *Plan) MissingGrants(ctx context.Context, conn *pgx.Conn) ([]string, err
 
 // Check returns a permanent error if the table would take no record, or the user lacks a privilege.
 func (p *Plan) Check(ctx context.Context, conn *pgx.Conn) error {
-	if err := p.CheckTable(ctx, conn); err != nil {
-		return err
-	}
-	missing, err := p.MissingGrants(ctx, conn)
-	if err != nil {
-		return err
-	}
-	return schema.Lacking(conn, p.Table.SQL, missing)
+	return client.Do(ctx, conn, func() error {
+		if err := p.CheckTable(ctx, conn); err != nil {
+			return err
+		}
+		missing, err := p.MissingGrants(ctx, conn)
+		if err != nil {
+			return err
+		}
+		return schema.Lacking(conn, p.Table.SQL, missing)
+	})
 }
 
-// Explain lets the server plan the statements, to find what no other check knows of.
+// Explain lets the server plan the statements, to find what no other check knows of. It is for a dry run.
 func (p *Plan) Explain(ctx context.Context, conn *pgx.Conn) error {
 	if p.keys == 0 {
 		return nil
 	}
-	_, err := conn.Exec(ctx, fmt.Sprintf("BEGIN; %s; EXPLAIN %s; EXPLAIN %s; ROLLBACK", p.create, p.delete, p.upsert))
+	_, err := conn.Exec(ctx, fmt.Sprintf("%s; EXPLAIN %s; EXPLAIN %s", p.create, p.delete, p.upsert))
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 )
 
@@ -35,7 +36,15 @@ type Plan struct {
 }
 
 // NewPlan returns the plan for a layout. Plans of one transaction need different slots.
-func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, error) {
+func NewPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (p *Plan, err error) {
+	err = client.Do(ctx, conn, func() error {
+		p, err = newPlan(ctx, conn, l, slot)
+		return err
+	})
+	return p, err
+}
+
+func newPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, error) {
 	t, err := schema.Describe(ctx, conn, l.Table)
 	if err != nil {
 		return nil, err
@@ -90,7 +99,7 @@ func (p *Plan) planStage(slot int, more ...string) {
 	}
 	selected = append(selected, more...)
 
-	// The stage lasts as long as the connection. It gets another name when the types of the columns change.
+	// The stage lasts as long as the session. It gets another name when the types of the columns change.
 	sum := sha256.Sum256(fmt.Append(nil, slot, p.Table.OID, selected, p.columns))
 	p.stage = fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
 	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s AS SELECT 0::bigint AS n, "+
@@ -102,6 +111,16 @@ const (
 	maxStaged   = 256 << 10 // bytes from which a stage is truncated
 	rowOverhead = 40        // bytes of a staged row besides its values
 )
+
+// QueueFindStage queues a query for the stage of the session that a pooler has chosen for a transaction. Creating and
+// dropping a stage for each commit would bloat the catalog.
+func (p *Plan) QueueFindStage(b *pgx.Batch) {
+	if p.keys == 0 {
+		return
+	}
+	b.Queue("SELECT t IS NOT NULL, coalesce(pg_table_size(t), 0) FROM to_regclass($1) t", p.stage).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&p.hasStage, &p.staged) })
+}
 
 // emptyStage returns the statement that empties the stage. Vacuum cannot reach it, so only truncation frees its space.
 // But that takes as long as the rest of a small commit, also by ON COMMIT DELETE ROWS.

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 var (
@@ -21,7 +23,7 @@ var (
 // code for that, so it is known only when the same statements succeed without records.
 func IsRefusal(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok {
+	if !ok || client.IsLost(err) {
 		return false
 	}
 	has := func(code string) bool { return strings.HasPrefix(e.Code, code) }

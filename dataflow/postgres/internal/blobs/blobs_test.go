@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/url"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/blobs"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
 func open(t *testing.T, address string) *blobs.Store {
@@ -40,15 +42,15 @@ func put(t *testing.T, s blob.Store, data []byte) error {
 }
 
 // strict has defaults that no request may depend on.
-const strict = "?default_transaction_isolation=serializable&bytea_output=escape&synchronous_commit=off&pool_max_conns=1"
+const strict = "&default_transaction_isolation=serializable&bytea_output=escape&synchronous_commit=off&pool_max_conns=1"
 
 func TestConformance(t *testing.T) {
 	db := pgtest.New(t)
-	t.Run("without tables", func(t *testing.T) { blobtest.Conformance(t, open(t, db.URL+strict)) })
-	if err := put(t, open(t, db.URL+"?prefix=other"), nil); err != nil {
+	t.Run("without tables", func(t *testing.T) { blobtest.Conformance(t, open(t, db.Writer+strict)) })
+	if err := put(t, open(t, db.Writer+"&prefix=other"), nil); err != nil {
 		t.Fatal(err)
 	}
-	t.Run("beside another job", func(t *testing.T) { blobtest.Conformance(t, open(t, db.URL+"?prefix=o'ther")) })
+	t.Run("beside another job", func(t *testing.T) { blobtest.Conformance(t, open(t, db.Writer+"&prefix=o'ther")) })
 	if got := db.Value("SELECT prefix FROM flyball_blobs"); got != "other" {
 		t.Errorf("left are the prefixes %q", got)
 	}
@@ -56,7 +58,7 @@ func TestConformance(t *testing.T) {
 
 func TestRangesOfParts(t *testing.T) {
 	const part = 1 << 20
-	s := open(t, pgtest.New(t).URL)
+	s := open(t, pgtest.New(t).Writer)
 	for _, size := range []int64{2*part + 5, part, 0} { // each replaces a longer one
 		data := make([]byte, size)
 		rand.NewChaCha8([32]byte{byte(size)}).Read(data)
@@ -84,7 +86,7 @@ func TestRangesOfParts(t *testing.T) {
 
 // TestOneSwapWins also lets all rivals create the tables at once.
 func TestOneSwapWins(t *testing.T) {
-	s := open(t, pgtest.New(t).URL+strict)
+	s := open(t, pgtest.New(t).Writer+strict)
 	for round := range 5 {
 		old, err := s.ReadLease(t.Context())
 		if err != nil {
@@ -132,4 +134,55 @@ func TestPrivileges(t *testing.T) {
 			t.Errorf("%s is open to another role", table)
 		}
 	}
+}
+
+func TestAudit(t *testing.T) {
+	db := pgtest.New(t)
+	s := open(t, db.Writer)
+	if err := put(t, s, nil); err != nil {
+		t.Fatal(err)
+	}
+	db.Exec("GRANT SELECT ON flyball_blobs TO PUBLIC")
+	warning, err := s.Audit(t.Context())
+	_, remedy, ok := strings.Cut(warning, " run: ")
+	if !ok {
+		t.Fatalf("got %q, %v, want a remedy", warning, err)
+	}
+	db.Exec(remedy)
+	if warning, err := s.Audit(t.Context()); warning != "" || err != nil {
+		t.Errorf("after the remedy: %q, %v", warning, err)
+	}
+}
+
+func TestBehindPooler(t *testing.T) {
+	db := pgtest.New(t, "CREATE SCHEMA app")
+	blobtest.Conformance(t, open(t, pgserver.StartPooler(t, db.Owner).URL+strict+"&search_path=app"))
+	if got := db.Value("SELECT schemaname FROM pg_tables WHERE tablename = 'flyball_blobs'"); got != "app" {
+		t.Errorf("the table is in the schema %q", got)
+	}
+}
+
+// TestRotatedPassword has the password in a reference, and in a URL that is read again.
+func TestRotatedPassword(t *testing.T) {
+	db := pgtest.New(t)
+	user, address := db.User()
+	byURL := open(t, address)
+	byURL.ReloadWith(func() (*url.URL, error) { return url.Parse(address + "?password=" + os.Getenv("SECRET")) })
+	stores := []*blobs.Store{byURL, open(t, address+"?password_ref=env:SECRET")}
+	try := func(password string, isWanted func(error) bool) {
+		t.Helper()
+		t.Setenv("SECRET", password)
+		for i, s := range stores {
+			s.CloseIdleConnections()
+			if _, err := s.ReadLease(t.Context()); !isWanted(err) {
+				t.Errorf("store %d with the password %s: %v", i, password, err)
+			}
+		}
+	}
+	isNil := func(err error) bool { return err == nil }
+	try("wrong", operator.IsDenied)
+	try(pgtest.Password, isNil)
+	db.Exec("ALTER ROLE " + user + " PASSWORD 'new'")
+	try(pgtest.Password, func(err error) bool { return operator.IsUnavailable(err) && !operator.IsPermanent(err) })
+	try("new", isNil)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 // selectRange returns the bytes from $3 to $4 of each part, whose size is $5. The first part always has a row, which
@@ -37,6 +38,10 @@ func (s *Store) Get(ctx context.Context, name string, offset, n int64) (io.ReadC
 		return nil, s.explain(err)
 	}
 	r := &reader{ctx: ctx, pool: &s.pool, conn: conn}
+	if r.end, err = client.Hold(ctx, conn); err != nil {
+		s.pool.release(conn, err)
+		return nil, s.explain(err)
+	}
 	r.rows, _ = conn.Query(ctx, selectRange, s.prefix, []byte(name), offset, end, partBytes) // rows has the error
 	if err = explainDenied(conn, r.next()); err == nil {
 		return r, nil
@@ -52,7 +57,8 @@ func (s *Store) Get(ctx context.Context, name string, offset, n int64) (io.ReadC
 type reader struct {
 	ctx  context.Context
 	pool *pool
-	conn *pgx.Conn // nil after Close
+	conn *pgx.Conn    // nil after Close
+	end  func() error // of its transaction
 	rows pgx.Rows
 	data []byte // the rest of the current row
 }
@@ -81,7 +87,7 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) Close() error {
 	if r.conn != nil {
 		r.rows.Close()
-		r.pool.release(r.conn, r.rows.Err())
+		r.pool.release(r.conn, cmp.Or(r.rows.Err(), r.end()))
 		r.conn, r.data = nil, nil
 	}
 	return nil

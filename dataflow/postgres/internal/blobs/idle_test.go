@@ -24,7 +24,7 @@ func TestIdleFlow(t *testing.T) {
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE other (n int)")
 	db.Exec("CREATE PUBLICATION p FOR ALL TABLES")
 	g, err := dataflow.Define("idle", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		feed := postgres.Follow(g, "db", postgres.Database{URL: db.URL}, postgres.Publication("p"))
+		feed := postgres.Follow(g, "db", postgres.Database{URL: db.Owner}, postgres.Publication("p"))
 		dataflow.Serve(postgres.ReadTable[int64, struct{ N *int64 }](feed, "t", "t"), "rows")
 	}).Build(&struct{}{})
 	if err != nil {

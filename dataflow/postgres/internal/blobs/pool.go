@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 const (
@@ -56,10 +58,10 @@ func (p *pool) take(ctx context.Context) (*pgx.Conn, error) {
 func (p *pool) release(conn *pgx.Conn, err error) {
 	switch {
 	case err != nil && !isMissingTable(err):
-		hangUp(conn)
+		client.HangUp(conn)
 		p.closeIdle()
 	case conn.PgConn().TxStatus() != 'I' || !p.keep(conn):
-		hangUp(conn)
+		client.HangUp(conn)
 	}
 }
 
@@ -83,12 +85,6 @@ func (p *pool) closeIdle() {
 	p.idle = nil
 	p.mu.Unlock()
 	for _, conn := range idle {
-		hangUp(conn)
+		client.HangUp(conn)
 	}
-}
-
-func hangUp(conn *pgx.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = conn.Close(ctx) // the server rolls an open transaction back
 }

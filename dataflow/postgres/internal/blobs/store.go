@@ -16,12 +16,15 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"net/url"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/acl"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 // partBytes is the size of all parts of an object but the last. Stored objects depend on it.
@@ -29,27 +32,43 @@ const partBytes = 1 << 20
 
 // A Store has the objects with one prefix. It creates its tables at the first write.
 type Store struct {
-	prefix   string
-	pool     pool
-	classify func(error) error
+	prefix string
+	pool   pool
+	server Server
 }
 
 var _ interface {
 	blob.Store
+	blob.Auditor
 	blob.Leaser
+	blob.Reloader
 	blob.Shared
 	operator.CommitCoster
 } = (*Store)(nil)
 
-// New returns a store. Classify marks the errors of the server that are permanent.
-func New(prefix string, connect func(context.Context) (*pgx.Conn, error), classify func(error) error) *Store {
-	return &Store{prefix: prefix, pool: pool{connect: connect}, classify: classify}
+// New returns a store.
+func New(prefix string, server Server) *Store {
+	s := &Store{prefix: prefix, server: server}
+	s.pool.connect = s.server.dialer().Dial
+	return s
+}
+
+// ReloadWith implements [blob.Reloader].
+func (s *Store) ReloadWith(latest func() (*url.URL, error)) { s.server.reload = latest }
+
+// Audit implements [blob.Auditor].
+func (s *Store) Audit(ctx context.Context) (warning string, err error) {
+	err = s.pool.use(ctx, func(conn *pgx.Conn) (err error) {
+		warning, err = acl.Audit(ctx, conn, "flyball_blobs", "flyball_leases")
+		return err
+	})
+	return warning, s.explain(err)
 }
 
 // ForJob implements [blob.Shared].
 func (s *Store) ForJob(name string) (_ blob.Store, prefix string) {
 	prefix = cmp.Or(s.prefix, name)
-	return New(prefix, s.pool.connect, s.classify), prefix
+	return New(prefix, s.server), prefix
 }
 
 // CommitCost says that the store takes the commits between checkpoints.
@@ -66,6 +85,13 @@ func (s *Store) ifCreated(ctx context.Context, f func(*pgx.Conn) error) error {
 	return nil
 }
 
+// read is ifCreated for a query.
+func (s *Store) read(ctx context.Context, f func(*pgx.Conn) error) error {
+	return s.ifCreated(ctx, func(conn *pgx.Conn) error {
+		return client.Do(ctx, conn, func() error { return f(conn) })
+	})
+}
+
 // write calls f, and once more if it had to create the tables.
 func (s *Store) write(ctx context.Context, f func(*pgx.Conn) error) error {
 	err := s.pool.use(ctx, f)
@@ -77,37 +103,36 @@ func (s *Store) write(ctx context.Context, f func(*pgx.Conn) error) error {
 	return s.explain(err)
 }
 
-// explain classifies an error, which may be nil.
+// explain classifies an error, which may be nil. A missing socket or secret must not pass for a missing object.
 func (s *Store) explain(err error) error {
 	switch {
+	case errors.Is(err, fs.ErrNotExist) && operator.IsDenied(err):
+		return operator.Denied(errors.New(err.Error()))
+	case errors.Is(err, fs.ErrNotExist):
+		return errors.New(err.Error())
 	case err == nil || operator.IsPermanent(err):
 		return err
-	case errors.Is(err, fs.ErrNotExist): // of a socket or a certificate, which must not pass for a missing object
-		return errors.New(err.Error())
 	}
-	return s.classify(err)
+	return s.server.Classify(err)
 }
 
-// begin returns a batch that starts a transaction, whatever the defaults of the database are. The commit is durable,
-// and the server ends the transaction of a process that hangs, which would hold up vacuum and new slots.
-func begin() *pgx.Batch {
-	var b pgx.Batch
-	b.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
-	b.Queue(`SELECT set_config('statement_timeout', '0', true),
-		set_config('idle_in_transaction_session_timeout', '30s', true),
-		CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`)
-	return &b
-}
+// durably makes the commit of a transaction durable, whatever the default of the database is.
+const durably = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'"
 
-// Put implements [blob.Store]. An object of one part takes one round trip. The lock on the first part orders two calls
-// with one name.
+// Put implements [blob.Store]. An object of one part takes one round trip, or two behind a pooler. The lock on the first
+// part orders two calls with one name.
 func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
 	if err := blob.CheckName(name); err != nil {
 		return err
 	}
 	key, buffer := []byte(name), make([]byte, min(size, partBytes))
 	return s.write(ctx, func(conn *pgx.Conn) error {
-		b, r := begin(), io.NewSectionReader(body, 0, size)
+		b, err := client.Begin(ctx, conn)
+		if err != nil {
+			return err
+		}
+		b.Queue(durably)
+		r := io.NewSectionReader(body, 0, size)
 		for part, left := 0, size; ; part, b = part+1, new(pgx.Batch) {
 			data := buffer[:min(left, partBytes)]
 			if _, err := io.ReadFull(r, data); err != nil {
@@ -130,7 +155,7 @@ func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, error] {
 	return func(yield func(blob.Object, error) bool) {
 		var all []blob.Object
-		if err := s.ifCreated(ctx, func(conn *pgx.Conn) (err error) {
+		if err := s.read(ctx, func(conn *pgx.Conn) (err error) {
 			rows, _ := conn.Query(ctx, `SELECT name, sum(octet_length(data)) FROM flyball_blobs
 				WHERE prefix = $1 AND name >= $2 AND name < $3 GROUP BY name`,
 				s.prefix, []byte(prefix), []byte(prefix+"\xff")) // no name has that byte
@@ -163,16 +188,16 @@ func (s *Store) Delete(ctx context.Context, names []string) error {
 		keys = append(keys, []byte(name))
 	}
 	return s.ifCreated(ctx, func(conn *pgx.Conn) error {
-		b := begin()
-		b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = ANY($2)", s.prefix, keys)
-		b.Queue("COMMIT")
-		return conn.SendBatch(ctx, b).Close()
+		return client.Transact(ctx, conn, func(b *pgx.Batch) {
+			b.Queue(durably)
+			b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = ANY($2)", s.prefix, keys)
+		})
 	})
 }
 
 // ReadLease implements [blob.Leaser].
 func (s *Store) ReadLease(ctx context.Context) (value string, err error) {
-	err = s.ifCreated(ctx, func(conn *pgx.Conn) error {
+	err = s.read(ctx, func(conn *pgx.Conn) error {
 		const query = "SELECT coalesce((SELECT value FROM flyball_leases WHERE prefix = $1), '')"
 		return conn.QueryRow(ctx, query, s.prefix).Scan(&value)
 	})
@@ -181,14 +206,15 @@ func (s *Store) ReadLease(ctx context.Context) (value string, err error) {
 
 // SwapLease implements [blob.Leaser].
 func (s *Store) SwapLease(ctx context.Context, old, value string) (swapped bool, err error) {
+	const swap = `INSERT INTO flyball_leases AS l (prefix, value) VALUES ($1, $2)
+		ON CONFLICT (prefix) DO UPDATE SET value = excluded.value WHERE l.value IN ($3, '')`
 	err = s.write(ctx, func(conn *pgx.Conn) error {
-		tag, err := conn.Exec(ctx, `INSERT INTO flyball_leases AS l (prefix, value) VALUES ($1, $2)
-			ON CONFLICT (prefix) DO UPDATE SET value = excluded.value WHERE l.value IN ($3, '')`, s.prefix, value, old)
-		swapped = tag.RowsAffected() == 1
-		if catalog.SQLState(err) == serializationFailure { // a rival was faster, and the default isolation is strict
-			return nil
-		}
-		return err
+		return client.Transact(ctx, conn, func(b *pgx.Batch) {
+			b.Queue(swap, s.prefix, value, old).Exec(func(tag pgconn.CommandTag) error {
+				swapped = tag.RowsAffected() == 1
+				return nil
+			})
+		})
 	})
-	return swapped, err
+	return swapped && err == nil, err
 }

@@ -8,13 +8,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/acl"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 // Codes of errors.
 const (
 	invalidSchema         = "3F000"
-	serializationFailure  = "40001"
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
 )
@@ -25,26 +26,21 @@ func isMissingTable(err error) bool { return catalog.SQLState(err) == undefinedT
 //
 // Names are bytes, so their order depends on no encoding or collation. Rows are short-lived beside much stored state,
 // so vacuum does not wait for a share of the table. Nor does it truncate, whose lock would hold up commits.
-//
-// The last statement takes back the default privileges of other roles, such as the anonymous one of a REST gateway.
-// Checkpoints have the data of all tables that the flow reads.
-const definitions = `
+var definitions = `
 CREATE TABLE IF NOT EXISTS flyball_blobs (
 	prefix text COLLATE "C", name bytea, part int, data bytea NOT NULL, PRIMARY KEY (prefix, name, part)
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 1000, vacuum_truncate = false);
 ALTER TABLE flyball_blobs ALTER data SET STORAGE EXTERNAL;
 CREATE UNLOGGED TABLE IF NOT EXISTS flyball_leases (prefix text COLLATE "C" PRIMARY KEY, value text NOT NULL);
-DO $$ DECLARE r text; BEGIN
-	FOR r IN SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
-		FROM pg_catalog.pg_class, aclexplode(relacl)
-		WHERE oid IN ('flyball_blobs'::regclass, 'flyball_leases'::regclass) AND grantee <> relowner
-	LOOP EXECUTE 'REVOKE ALL ON flyball_blobs, flyball_leases FROM ' || r; END LOOP;
-END $$`
+` + acl.CloseNew("flyball_blobs") + "; " + acl.CloseNew("flyball_leases")
 
 // createTables runs the definitions in one transaction. Without the lock, one of two replicas that start together would
 // fail in spite of IF NOT EXISTS.
 func createTables(ctx context.Context, conn *pgx.Conn) error {
-	_, err := conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_blobs'));"+definitions)
+	err := client.Do(ctx, conn, func() error {
+		_, err := conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_blobs'));"+definitions)
+		return err
+	})
 	if code := catalog.SQLState(err); code == insufficientPrivilege || code == invalidSchema {
 		oneLine := strings.Join(strings.Fields(definitions), " ")
 		return operator.Permanent(fmt.Errorf("create the tables for checkpoints: %w; let the owner of a schema in the "+

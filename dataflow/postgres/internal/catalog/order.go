@@ -67,9 +67,10 @@ func (o *Order) parameters(first int) string {
 	return o.list(func(i int) string { return fmt.Sprintf("$%d::text", first+i) })
 }
 
-// Select returns the query for some columns of the first rows, or of those behind the key in its parameters.
+// Select returns the query for some columns of the first rows, or of those behind the key in its parameters. It is
+// for [ReadRange]: a further row comes first, with the snapshot of the query in a further column.
 func (o *Order) Select(columns []string, isBehind bool, limit int) string {
-	query := "SELECT t." + strings.Join(columns, ", t.") + " FROM " + o.table.SQL + " AS t"
+	query := "SELECT NULL, t." + strings.Join(columns, ", t.") + " FROM " + o.table.SQL + " AS t"
 	if isBehind {
 		key := o.list(func(i int) string { return "t." + o.table.Key[i].SQL })
 		query += " WHERE (" + key + ") > (" + o.parameters(1) + ")"
@@ -78,7 +79,8 @@ func (o *Order) Select(columns []string, isBehind bool, limit int) string {
 	for i, p := range o.parts {
 		order = append(order, "t."+o.table.Key[i].SQL+p.Collation)
 	}
-	return fmt.Sprint(query, " ORDER BY ", strings.Join(order, ", "), " LIMIT ", limit)
+	return fmt.Sprintf("SELECT pg_current_snapshot()::text%s UNION ALL (%s ORDER BY %s LIMIT %d)",
+		strings.Repeat(", NULL", len(columns)), query, strings.Join(order, ", "), limit)
 }
 
 // Rank returns for some keys how many of the bounds are below each. Keys has the texts of each column.
@@ -102,43 +104,25 @@ func (o *Order) Rank(ctx context.Context, conn *pgx.Conn, keys, bounds [][]strin
 	return pgx.CollectRows(rows, pgx.RowTo[int])
 }
 
-// ReadRange runs a query of a table in a transaction of its own, and calls row with each result. It returns the text of
-// the transaction's snapshot, also if the query fails after some rows.
+// ReadRange runs a query of [Order.Select] in a transaction of its own, and calls row with each result. It returns the
+// text of the query's snapshot, also if the query fails after some rows.
 //
-// The server gets all statements at once, so the transaction never waits for the client. A migration waits for it, and
-// writers wait for the migration, so each statement has a timeout in milliseconds. The lock is that of any query. It
-// comes before the snapshot, because an older snapshot would find a table empty that has been rewritten since.
+// A migration waits for the transaction, and writers wait for the migration, so each statement has a timeout in
+// milliseconds. The table is locked before the snapshot is taken, because an older snapshot would find it empty after a
+// rewrite. A parallel plan could change the order of the rows.
 func ReadRange(
 	ctx context.Context, conn *pgconn.PgConn, t *Table, query string, args [][]byte, timeout int64, row func([][]byte),
 ) (snapshot string, err error) {
-	var batch pgconn.Batch
-	for _, statement := range []string{
-		"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", fmt.Sprint("SET LOCAL statement_timeout = ", timeout),
+	each := func(values [][]byte) {
+		if values[0] != nil {
+			snapshot = string(values[0])
+		} else {
+			row(values[1:])
+		}
+	}
+	err = t.ReadAll(ctx, conn, query, args, each, fmt.Sprint("SET LOCAL statement_timeout = ", timeout),
 		"SET LOCAL lock_timeout = 100", "SET LOCAL enable_sort = off", "SET LOCAL jit = off",
-		"LOCK TABLE " + t.SQL + " IN ACCESS SHARE MODE", "SELECT pg_current_snapshot()",
-	} {
-		batch.ExecParams(statement, nil, nil, nil, nil)
-	}
-	batch.ExecParams(query, args, nil, nil, nil)
-	batch.ExecParams("COMMIT", nil, nil, nil, nil)
-
-	results := conn.ExecBatch(ctx, &batch)
-	for results.NextResult() {
-		result := results.ResultReader()
-		for result.NextRow() {
-			if snapshot == "" {
-				snapshot = string(result.Values()[0])
-			} else {
-				row(result.Values())
-			}
-		}
-		_, _ = result.Close() // results has the error
-	}
-	if err = results.Close(); SQLState(err) != "" && !conn.IsClosed() {
-		if failed := conn.Exec(ctx, "ROLLBACK").Close(); failed != nil {
-			return "", failed
-		}
-	}
+		"SET LOCAL max_parallel_workers_per_gather = 0")
 	return snapshot, err
 }
 

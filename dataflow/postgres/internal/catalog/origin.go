@@ -51,9 +51,10 @@ func HasRow(ctx context.Context, conn *pgx.Conn, t *Table, key []string) (bool, 
 		args = append(args, []byte(key[i]))
 	}
 	query := "SELECT 1 FROM " + t.SQL + " WHERE " + strings.Join(terms, " AND ")
-	result := conn.PgConn().ExecParams(ctx, query, args, nil, nil, nil).Read()
-	if strings.HasPrefix(SQLState(result.Err), "22") { // the key has another type now
+	var isFound bool
+	err := t.ReadAll(ctx, conn.PgConn(), query, args, func([][]byte) { isFound = true })
+	if strings.HasPrefix(SQLState(err), "22") { // the key has another type now
 		return false, nil
 	}
-	return len(result.Rows) > 0, result.Err
+	return isFound, err
 }

@@ -22,6 +22,8 @@ type Server struct {
 	SenderTimeout  time.Duration // 0 for none
 	KeepsAnyWAL    bool          // no limit applies to the WAL that slots retain
 	OutrunsStandby bool          // it has standbys, and may send a change before they have it
+	MaxSlots       int
+	ProviderRoles  []string // those of providerRoles that exist
 }
 
 const describeServer = `
@@ -31,14 +33,16 @@ SELECT current_setting('server_version_num')::int / 10000, quote_ident(current_u
 	(SELECT setting::int * interval '1 ms' FROM pg_catalog.pg_settings WHERE name = 'wal_sender_timeout'),
 	coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1',
 	coalesce(current_setting('synchronized_standby_slots', true), '') = ''
-		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical')`
+		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical'),
+	current_setting('max_replication_slots')::int,
+	ARRAY(SELECT rolname::text FROM pg_catalog.pg_roles WHERE rolname = ANY ($1::text[]))`
 
 // minVersion is the first version that sends a large key whose row has changed.
 const minVersion = 14
 
 // DescribeServer returns the settings of a server that allows logical replication.
 func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
-	rows, _ := conn.Query(ctx, describeServer) // rows has the error
+	rows, _ := conn.Query(ctx, describeServer, providerRoles()) // rows has the error
 	s, err := pgx.CollectExactlyOneRow(rows, pgx.RowToAddrOfStructByPos[Server])
 	switch {
 	case err != nil:
@@ -46,26 +50,12 @@ func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
 	case s.Version < minVersion:
 		return nil, refuse("the server has version %d; changes can be read from version %d on", s.Version, minVersion)
 	case s.WALLevel != "logical":
-		return nil, refuse("the server has wal_level = %s; restart it after you run: "+
-			"ALTER SYSTEM SET wal_level = logical", s.WALLevel)
+		return nil, refuse("the server has wal_level = %s; %s", s.WALLevel, s.settingRemedy("wal_level", "logical"))
 	case s.MaxSenders == 0:
-		return nil, refuse("the server allows no replication; restart it after you run: " +
-			"ALTER SYSTEM SET max_wal_senders = 10")
+		return nil, refuse("the server allows no replication; %s", s.settingRemedy("max_wal_senders", 10))
 	}
 	return s, nil
 }
-
-// ExplainReplication adds the remedy to the error of opening a replication connection.
-func (s *Server) ExplainReplication(err error) error {
-	if SQLState(err) == "42501" {
-		return refuse("user %s may not use replication; run: ALTER ROLE %[1]s REPLICATION", s.User)
-	}
-	return err
-}
-
-// LiftTimeouts removes the timeouts that only some versions have. Snapshots take long, and connections idle meanwhile.
-const LiftTimeouts = `SELECT set_config(name, '0', false) FROM pg_catalog.pg_settings
-WHERE name IN ('transaction_timeout', 'idle_session_timeout', 'lock_timeout')`
 
 func refuse(format string, args ...any) error { return operator.Permanent(fmt.Errorf(format, args...)) }
 

@@ -75,23 +75,25 @@ func (s *Server) CreateSlot(ctx context.Context, conn *pgx.Conn, name string) er
 	}
 	_, err := conn.Exec(ctx, statement, name)
 	if SQLState(err) == "53400" {
-		return errNoFreeSlot
+		return s.noFreeSlot()
 	}
 	return ExplainInUse(ctx, conn, name, err)
 }
 
-var errNoFreeSlot = refuse("the server has no free replication slot; drop one of pg_replication_slots, or restart it " +
-	"after you run: ALTER SYSTEM SET max_replication_slots = 20, or more")
+func (s *Server) noFreeSlot() error {
+	return refuse("the server has no free replication slot; drop one of pg_replication_slots, or %s",
+		s.settingRemedy("max_replication_slots", s.MaxSlots+10))
+}
 
 // CheckFreeSlot returns an error unless a slot exists or can be created.
-func CheckFreeSlot(ctx context.Context, conn *pgx.Conn, name string) error {
+func (s *Server) CheckFreeSlot(ctx context.Context, conn *pgx.Conn, name string) error {
 	const query = `SELECT count(*) < current_setting('max_replication_slots')::int
 FROM pg_catalog.pg_replication_slots WHERE slot_name <> $1`
 	var isFree bool
 	if err := conn.QueryRow(ctx, query, name).Scan(&isFree); err != nil || isFree {
 		return err
 	}
-	return errNoFreeSlot
+	return s.noFreeSlot()
 }
 
 // DropSlot drops a slot if it exists.

@@ -19,9 +19,10 @@ import (
 type Table struct {
 	*schema.Table
 	properties
-	Key     []schema.Column // of the replica identity, or else the primary key; it may be empty
-	Leaves  []Leaf          // the table itself, or its partitions
-	Details map[int16]Detail
+	Key      []schema.Column // of the replica identity, or else the primary key; it may be empty
+	Leaves   []Leaf          // the table itself, or its partitions
+	Details  map[int16]Detail
+	Security schema.RowSecurity
 	// Narrow names a publication that lacks columns of the table, or is "". With REPLICA IDENTITY FULL the server
 	// would refuse each update.
 	Narrow string
@@ -32,8 +33,6 @@ type properties struct {
 	IsLogged     bool
 	HasChildren  bool // by inheritance
 	IsOwned      bool
-	IsReadable   bool
-	HidesRows    bool // by row security
 	KeyNumbers   []int16
 	IsDeferrable bool // the primary key
 }
@@ -51,19 +50,20 @@ type Leaf struct {
 
 // A Detail has the properties of a column.
 type Detail struct {
-	Number    int16
-	Version   uint32
-	CanToast  bool
-	IsVirtual bool
-	IsText    bool              // its type is one of strings
-	Default   uint32            // OID of its default, or 0
-	Labels    map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
+	Number     int16
+	Version    uint32
+	CanToast   bool
+	IsVirtual  bool
+	IsReadable bool
+	IsText     bool              // its type is one of strings
+	Default    uint32            // OID of its default, or 0
+	Labels     map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
 }
 
 const describeProperties = `
 SELECT relreplident, relpersistence = 'p',
 	relkind = 'r' AND EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhparent = c.oid),
-	pg_has_role(relowner, 'USAGE'), has_table_privilege(c.oid, 'SELECT'), row_security_active(c.oid),
+	pg_has_role(relowner, 'USAGE'),
 	coalesce((SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisvalid
 		AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END), '{}'),
 	relreplident <> 'i' AND EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary
@@ -91,6 +91,7 @@ WHERE relkind <> 'p' ORDER BY 3`
 
 const describeDetails = `
 SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v',
+	has_column_privilege(attrelid, attnum, 'SELECT') IS NOT FALSE,
 	(SELECT typcategory = 'S' FROM pg_catalog.pg_type WHERE oid = atttypid),
 	coalesce((SELECT oid FROM pg_catalog.pg_attrdef WHERE adrelid = attrelid AND adnum = attnum), 0), (
 	WITH RECURSIVE types (oid) AS (
@@ -112,6 +113,9 @@ func DescribeTable(ctx context.Context, conn *pgx.Conn, name string) (*Table, er
 	}
 	rows, _ = conn.Query(ctx, describeLeaves, t.OID)
 	if t.Leaves, err = pgx.CollectRows(rows, pgx.RowToStructByPos[Leaf]); err != nil {
+		return nil, err
+	}
+	if t.Security, err = t.RowSecurity(ctx, conn); err != nil {
 		return nil, err
 	}
 	if t.Narrow, err = t.narrowPublication(ctx, conn); err != nil {
@@ -157,10 +161,15 @@ func (s *Server) Check(t *Table, n Needs) error {
 		return p.err
 	}
 
-	p.add(t.HasChildren, "has children by inheritance; read each of them by itself")
-	p.add(n.Snapshot && !t.IsReadable, "may not be read; run: GRANT SELECT ON %s TO %s", t.SQL, s.User)
-	p.add(n.Snapshot && t.HidesRows, "has row security, which would hide rows of the snapshot and none of the "+
-		"changes; if only the flow has this user, run: ALTER ROLE %s BYPASSRLS", s.User)
+	p.add(t.HasChildren, "has children by inheritance, whose changes the server sends under their own names; read "+
+		"each of them by itself. For a hypertable of TimescaleDB, read a plain table that a trigger fills")
+	denied := slices.DeleteFunc(slices.Clone(t.Columns), func(c schema.Column) bool {
+		return t.Details[c.Number].IsReadable || !slices.Contains(n.Columns, c) && !slices.Contains(t.Key, c)
+	})
+	p.add(n.Snapshot && len(denied) > 0, "may not be read; run: GRANT SELECT (%s) ON %s TO %s", schema.List(denied),
+		t.SQL, s.User)
+	p.add(n.Snapshot && t.Security.Remedy != "", "has row security, which would hide rows of the snapshot and none "+
+		"of the changes; if only the flow has this user, run: %s", t.Security.Remedy)
 	p.add(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
 		"the key anew without DEFERRABLE")
 	p.add(len(t.Key) == 0 && n.Key && !t.IsDeferrable, "has no primary key; %s", schema.AddPrimaryKey)

@@ -30,6 +30,7 @@ type spec struct {
 	URL, Dir string
 	IsSlow   bool // so that kills meet the snapshot
 	Commits  bool // between checkpoints
+	Bills    bool // the flow is bill, with its checkpoints in the database
 	Last     int  // if not 0, the child copies only this row of the table large
 }
 
@@ -98,7 +99,9 @@ func runChild(s spec) (r report, ok bool) {
 		Dir: s.Dir, Parallelism: 2, CheckpointInterval: 200 * time.Millisecond, StopTimeout: 5 * time.Minute,
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}
-	if s.Last == 0 {
+	if s.Bills {
+		build, cfg.Bucket = bill, bucketAt(s.URL)
+	} else if s.Last == 0 {
 		build, cfg.Hosts, cfg.Fabric = copyBench, 2, fabric.Connect
 	}
 	if s.Commits {

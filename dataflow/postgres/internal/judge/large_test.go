@@ -19,7 +19,7 @@ var rows = flag.Int("rows", 30_000, "rows of the transaction in TestLargeTransac
 func TestLargeTransaction(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, "CREATE TABLE large (id int PRIMARY KEY, name text); CREATE TABLE last (LIKE large)")
-	child := process.Start(t, spec{URL: db.URL, Dir: t.TempDir(), Last: *rows}, time.Hour)
+	child := process.Start(t, spec{URL: db.Owner, Dir: t.TempDir(), Last: *rows}, time.Hour)
 	await := func(what string, holds func() bool) {
 		child.Await(t, what, func() bool {
 			<-time.After(200 * time.Millisecond)

@@ -68,7 +68,7 @@ func readByFlow(b *testing.B, db pgtest.DB, dir string, last int64) {
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	flow := dataflow.Define("read", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		changes := postgres.ReadChanges[int64, order](postgres.Follow(g, "feed", postgres.Database{URL: db.URL}),
+		changes := postgres.ReadChanges[int64, order](postgres.Follow(g, "feed", postgres.Database{URL: db.Owner}),
 			"orders", "orders")
 		dataflowtest.Collect(dataflow.Filter(changes, "last", func(c postgres.Change[int64, order]) bool {
 			if c.Row.ID == last {

@@ -7,7 +7,8 @@
 // flyball_spill has the pieces of the outbox that did not fit into memory, until they are committed.
 //
 // The sink of a table keeps more in the same two tables, because its user may be unable to create or alter any. A
-// second row of the ledger has its [Target] in the column flow, and flyball_spill has the [Keys] of a fill.
+// second row of the ledger has its [Target] in the column flow, and flyball_spill has the [Keys] of a fill. A sink
+// behind a pooler has a further row, its [Lease].
 package ledger
 
 import (
@@ -21,7 +22,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/acl"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
@@ -41,7 +44,7 @@ func (e Entry) targetStep() string { return e.Step + " (target)" }
 func (e Entry) Status(ctx context.Context, conn *pgx.Conn) (s Status, err error) {
 	var b pgx.Batch
 	e.queueStatus(&b, &s)
-	err = conn.SendBatch(ctx, &b).Close()
+	err = client.Do(ctx, conn, func() error { return conn.SendBatch(ctx, &b).Close() })
 	if catalog.SQLState(err) == "42P01" {
 		return Status{}, nil
 	}
@@ -129,7 +132,7 @@ func Inspect(ctx context.Context, conn *pgx.Conn, schema string) (own, others []
 		if err != nil {
 			return nil, nil, err
 		}
-		create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", name, t.columns)
+		create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s); %s", name, t.columns, acl.CloseNew(name))
 		grant := fmt.Sprintf("GRANT %s ON %s TO %s", t.privileges, name, user)
 		switch {
 		case !exists && mayCreate:
@@ -145,10 +148,22 @@ func Inspect(ctx context.Context, conn *pgx.Conn, schema string) (own, others []
 
 // Create creates the tables in a schema, unless they exist or the user may not.
 func Create(ctx context.Context, conn *pgx.Conn, schema string) error {
-	own, _, err := Inspect(ctx, conn, schema)
-	if len(own) > 0 {
-		// Without the lock, one of two flows that start together would fail in spite of IF NOT EXISTS.
-		_, err = conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "+strings.Join(own, "; "))
+	return client.Do(ctx, conn, func() error {
+		own, _, err := Inspect(ctx, conn, schema)
+		if len(own) > 0 {
+			// Without the lock, one of two flows that start together would fail in spite of IF NOT EXISTS.
+			const lock = "SELECT pg_advisory_xact_lock(hashtext('flyball_ledger')); "
+			_, err = conn.Exec(ctx, lock+strings.Join(own, "; "))
+		}
+		return err
+	})
+}
+
+// Audit warns if other roles have privileges on the tables of a schema.
+func Audit(ctx context.Context, conn *pgx.Conn, schema string, warn func(string)) error {
+	warning, err := acl.Audit(ctx, conn, Entry{Schema: schema}.table(), Spill{schema}.table())
+	if warning != "" {
+		warn(warning)
 	}
 	return err
 }

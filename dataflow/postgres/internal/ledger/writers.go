@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 )
 
 // A Writer is a step of any state that has a row in a ledger.
@@ -15,8 +13,7 @@ type Writer struct {
 	Table       string // "" for a sink that appends
 }
 
-// Writers returns the writers whose labels begin with the name of a job, and whose states have a replication slot. The
-// ledger need not exist.
+// Writers returns the writers whose labels begin with the name of a job, and whose states have a replication slot.
 func Writers(ctx context.Context, conn *pgx.Conn, schema, job string) ([]Writer, error) {
 	e := Entry{Schema: schema}
 	query := `SELECT w.state, w.step, w.flow, coalesce(t.flow::json ->> 'name', '')
@@ -24,9 +21,5 @@ FROM ` + e.table() + ` w LEFT JOIN ` + e.table() + ` t ON t.state = w.state AND 
 WHERE starts_with(w.flow, $1) AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots
 	WHERE strpos(slot_name, regexp_replace(lower(w.state), '[^a-z0-9]', '', 'g')) > 0)`
 	rows, _ := conn.Query(ctx, query, job, e.targetStep()) // rows has the error
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Writer])
-	if catalog.SQLState(err) == "42P01" {
-		return nil, nil
-	}
-	return all, err
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[Writer])
 }

@@ -5,6 +5,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/decode"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/encode"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
@@ -31,6 +33,7 @@ type Query struct {
 	key      []encode.Cell
 	decoders []decode.Func
 	sql      string
+	security schema.RowSecurity
 }
 
 // NewQuery matches the types of keys and rows with a table or view, and checks its index and the user's privileges.
@@ -57,7 +60,13 @@ func NewQuery(ctx context.Context, conn *pgx.Conn, table string, key *schema.Key
 			return nil, err
 		}
 	}
+	if q.security, err = t.RowSecurity(ctx, conn); err != nil {
+		return nil, err
+	}
 	missing, err := t.MissingGrants(ctx, conn, slices.Concat(keyColumns, columns), "SELECT")
+	if q.security.Remedy != "" {
+		missing = append(missing, q.security.Remedy)
+	}
 	if err = errors.Join(err, schema.Lacking(conn, t.SQL, missing)); err != nil {
 		return nil, err
 	}
@@ -120,12 +129,12 @@ type Row []byte
 
 // Fetch sets rows[i] to the row of keys[i], or to nil. A key that is no value of its column has no row.
 func (q *Query) Fetch(ctx context.Context, conn *pgx.Conn, keys []string, rows []Row) error {
-	err := q.fetch(ctx, conn, keys, rows)
+	err := client.Do(ctx, conn, func() error { return q.fetch(ctx, conn, keys, rows) })
 	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || !strings.HasPrefix(e.Code, "22") || len(keys) == 0 {
 		return err
 	}
 	if len(keys) == 1 {
-		return q.excuse(ctx, conn, keys[0], err)
+		return client.Do(ctx, conn, func() error { return q.excuse(ctx, conn, keys[0], err) })
 	}
 	half := len(keys) / 2
 	if err := q.Fetch(ctx, conn, keys[:half], rows[:half]); err != nil {
@@ -158,20 +167,28 @@ func (q *Query) excuse(ctx context.Context, conn *pgx.Conn, key string, failure 
 
 func (q *Query) fetch(ctx context.Context, conn *pgx.Conn, keys []string, rows []Row) error {
 	clear(rows)
-	result := conn.PgConn().ExecParams(ctx, q.sql, q.arrays(keys), nil, nil, nil)
 	var ambiguous error
-	for result.NextRow() {
-		values := result.Values()
+	err := q.run(ctx, conn.PgConn(), q.arrays(keys), func(values [][]byte) {
 		n, _ := strconv.Atoi(string(values[0]))
 		if rows[n-1] != nil {
 			ambiguous = fmt.Errorf("%w has several rows; look rows up by a key that is unique", q.describe(keys[n-1]))
 		}
 		rows[n-1] = pack(values[1:])
+	})
+	return cmp.Or(err, operator.Permanent(ambiguous))
+}
+
+// run calls row with each result of the query.
+func (q *Query) run(ctx context.Context, conn *pgconn.PgConn, args [][]byte, row func([][]byte)) error {
+	if q.security.IsActive {
+		return q.table.ReadAll(ctx, conn, q.sql, args, row)
 	}
-	if _, err := result.Close(); err != nil {
-		return err
+	result := conn.ExecParams(ctx, q.sql, args, nil, nil, nil)
+	for result.NextRow() {
+		row(result.Values())
 	}
-	return operator.Permanent(ambiguous)
+	_, err := result.Close()
+	return err
 }
 
 // arrays returns an array of text for each column of the keys.

@@ -5,7 +5,9 @@ package pgtest
 import (
 	"context"
 	"crypto/rand"
+	"flag"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,21 +19,31 @@ import (
 // A DB is a database as its superuser sees it. Each call connects anew, so a DB outlasts restarts of its server.
 type DB struct {
 	URL string
-	t   testing.TB
+	// Roles has the URLs for flows.
+	pgserver.Roles
+
+	t testing.TB
 }
 
-// New returns a new database, in which it has run the statements.
+// IsPooled says that the URL Writer of each new database names a pooler.
+var IsPooled = flag.Bool("pooled", false, "put PgBouncer before sinks, lookups and the store")
+
+// New returns a new database with unusual defaults, in which it has run the statements.
 func New(t testing.TB, statements ...string) DB {
 	t.Helper()
 	db := At(t, pgserver.Database(t))
+	db.Roles = pgserver.Restrict(t, db.URL)
+	if *IsPooled {
+		db.Writer = pgserver.StartPooler(t, db.Writer).URL
+	}
 	for _, s := range statements {
 		db.Exec(s)
 	}
 	return db
 }
 
-// At returns the database at a URL, such as that of a [pgserver.Server].
-func At(t testing.TB, url string) DB { return DB{url, t} }
+// At returns the database at a URL, such as that of a [pgserver.Server]. Flows use the same URL.
+func At(t testing.TB, url string) DB { return DB{url, pgserver.Roles{Owner: url, Writer: url}, t} }
 
 // Connect returns a connection that ends with the test at the latest.
 func (db DB) Connect() *pgx.Conn {
@@ -93,7 +105,7 @@ func (db DB) Value(sql string, args ...any) string {
 }
 
 // Password is the password of the users that [DB.User] creates.
-const Password = "flyball-secret"
+const Password = pgserver.Password
 
 // User creates a user without privileges, and returns its name and its URL of the database, which has no password.
 func (db DB) User() (name, userURL string) {
@@ -107,4 +119,18 @@ func (db DB) User() (name, userURL string) {
 	}
 	u.User = url.User(name)
 	return name, u.String()
+}
+
+// Version returns the major version of the server.
+func (db DB) Version() int {
+	n, _ := strconv.Atoi(db.Value("SHOW server_version_num"))
+	return n / 10000
+}
+
+// NeedsVersion skips the rest of the test on an older server.
+func (db DB) NeedsVersion(major int) {
+	db.t.Helper()
+	if db.Version() < major {
+		db.t.Skipf("needs PostgreSQL %d", major)
+	}
 }

@@ -19,8 +19,9 @@ type Shape struct {
 	Files   map[uint32]uint32 `json:"files"`            // the file node of the table, or of each partition, by OID
 	Toasts  map[uint32]uint32 `json:"toasts,omitempty"` // the OID of the TOAST table of those that have one
 	Key     []Column          `json:"key"`
-	Columns []Column          `json:"columns"`        // that have fields
-	IsKept  bool              `json:"kept,omitempty"` // the flow stores the rows
+	Columns []Column          `json:"columns"`          // that have fields
+	IsKept  bool              `json:"kept,omitempty"`   // the flow stores the rows
+	Listed  []int16           `json:"listed,omitempty"` // the column list of Member, if it has one
 
 	// Only the present shape has these.
 	Names   []string `json:"-"` // of all columns of the table
@@ -82,12 +83,22 @@ type Difference struct {
 	Suspect string // rows may have come or gone without a change
 }
 
+// Relisted is the field Broken for a table with another column list in its publication. ALTER PUBLICATION … SET TABLE
+// replaces the entry without a gap, but the catalog looks the same if the table was dropped and added later. So the
+// table is read again, which needs no request where that repeats nothing.
+const Relisted = "has another column list in the publication, and may have left it in between"
+
 // Compare returns the gravest difference between a shape and the present one. It enters the former names and types of
 // columns into now.
 func (s *Shape) Compare(now *Shape) Difference {
 	switch {
 	case now.OID != s.OID:
 		return Difference{Broken: "is another table than the one that the flow has read"}
+	case now.Member != s.Member && now.Member != 0 && !slices.Equal(now.Listed, s.Listed):
+		relisted := *s
+		relisted.Member = now.Member
+		d := relisted.Compare(now)
+		return Difference{Broken: cmp.Or(d.Broken, Relisted)}
 	case now.Member != s.Member:
 		return Difference{Broken: "has been removed from the publication, so changes are missing"}
 	case !slices.EqualFunc(s.Key, now.Key, func(a, b Column) bool { return a.Number == b.Number }):

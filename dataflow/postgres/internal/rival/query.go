@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 )
 
@@ -22,54 +23,86 @@ WHERE slot_name ~ $1 AND slot_type = 'logical' AND ($2 OR database = current_dat
 
 // Look takes a census. It changes nothing.
 func (c Claim) Look(ctx context.Context, conn *pgx.Conn) (*Census, error) {
-	var b pgx.Batch
-	s := c.queueCensus(&b)
-	return s, s.complete(ctx, conn, &b)
+	return c.takeCensus(ctx, conn, func(b *pgx.Batch, s *Census) { s.queue(b) })
 }
 
-// Enter takes a census, and then shows the state as running for as long as the connection lasts. The exclusive lock is
-// held within one request, so a process that is paused blocks no other.
+// Enter takes a census, and then shows the state as running. The exclusive lock is held within one request, so a
+// process that is paused blocks no other. The connection of a feed must have a session of its own.
 func (c Claim) Enter(ctx context.Context, conn *pgx.Conn) (*Census, error) {
-	own, family := c.keys()
-	var b pgx.Batch
-	b.Queue("SELECT pg_advisory_xact_lock(hashtextextended('flyball job', $1))", family)
-	s := c.queueCensus(&b)
-	b.Queue("SELECT pg_advisory_lock_shared($1, $3), pg_advisory_lock_shared($2, $3)", own, family, keyOf(c.State))
-	if c.IsExclusive {
-		b.Queue("SELECT pg_advisory_lock_shared($1, $2)", c.sweepKey(), keyOf(c.State))
+	if client.IsPooled(conn) {
+		if err := ledger.Create(ctx, conn, c.Schema); err != nil {
+			return nil, err
+		}
 	}
-	return s, s.complete(ctx, conn, &b)
+	return c.takeCensus(ctx, conn, func(b *pgx.Batch, s *Census) {
+		_, family := c.keys()
+		b.Queue("SELECT pg_advisory_xact_lock(hashtextextended('flyball job', $1))", family)
+		s.queue(b)
+		if client.IsPooled(conn) {
+			c.entry().QueueRenewal(b, c.heldKeys()...)
+		} else {
+			b.Queue("SELECT pg_advisory_lock_shared(k, $2) FROM unnest($1::int4[]) k", c.heldKeys(), keyOf(c.State))
+		}
+	})
 }
 
-// Leave undoes all calls of Enter. If the connection were only closed, the server would do that a moment later.
-func Leave(ctx context.Context, conn *pgx.Conn) error {
-	_, err := conn.Exec(ctx, "SELECT pg_advisory_unlock_all()")
-	return err
+// Stay takes a census on a connection that has entered. It must be called several times within [ledger.LeaseTime].
+func (c Claim) Stay(ctx context.Context, conn *pgx.Conn) (*Census, error) {
+	return c.takeCensus(ctx, conn, func(b *pgx.Batch, s *Census) {
+		s.queue(b)
+		if client.IsPooled(conn) {
+			c.entry().QueueRenewal(b, c.heldKeys()...)
+		}
+	})
 }
 
-// queueCensus asks for the slots last, so that it cannot miss a state that creates one and stops.
-func (c Claim) queueCensus(b *pgx.Batch) *Census {
+// Leave undoes Enter, and releases all locks of the connection. Otherwise the state would show for a while longer.
+func (c Claim) Leave(ctx context.Context, conn *pgx.Conn) error {
+	if !client.IsPooled(conn) {
+		_, err := conn.Exec(ctx, "SELECT pg_advisory_unlock_all()")
+		return err
+	}
+	return client.Transact(ctx, conn, func(b *pgx.Batch) { c.entry().QueueRenewal(b) })
+}
+
+func (c Claim) entry() ledger.Entry {
+	return ledger.Entry{Schema: c.Schema, State: c.State, Step: c.Step}
+}
+
+// takeCensus runs a transaction that fills a census, and asks the ledger about the states of other slots.
+func (c Claim) takeCensus(ctx context.Context, conn *pgx.Conn, queue func(*pgx.Batch, *Census)) (*Census, error) {
 	s := &Census{claim: c}
+	var err error
+	if c.Table != "" {
+		s.hasLedger, err = c.entry().Exists(ctx, conn)
+	}
+	if err == nil {
+		err = client.Transact(ctx, conn, func(b *pgx.Batch) { queue(b, s) })
+	}
+	s.addLeases()
+	isOther := func(slot Slot) bool { return !IsSlotOf(slot.Name, c.State) }
+	if err != nil || !s.hasLedger || !slices.ContainsFunc(s.slots, isOther) {
+		return s, err
+	}
+	return s, client.Do(ctx, conn, func() (err error) {
+		s.entries, err = ledger.Writers(ctx, conn, c.Schema, c.Job.Name)
+		return err
+	})
+}
+
+// queue asks for the slots last, so that it cannot miss a state that creates one and stops.
+func (s *Census) queue(b *pgx.Batch) {
+	c := s.claim
 	own, family := c.keys()
 	b.Queue(listHolders, own, family, c.sweepKey()).Query(func(rows pgx.Rows) (err error) {
 		s.holders, err = pgx.CollectRows(rows, pgx.RowToStructByPos[holder])
 		return err
 	})
+	if s.hasLedger {
+		c.entry().QueueLeases(b, &s.leases)
+	}
 	b.Queue(listSlots, SlotName.String(), c.Table != "").Query(func(rows pgx.Rows) (err error) {
 		s.slots, err = pgx.CollectRows(rows, pgx.RowToStructByPos[Slot])
 		return err
 	})
-	return s
-}
-
-// complete sends the batch, and asks the ledger about the states of other slots. The ledger need not exist.
-func (s *Census) complete(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) error {
-	c := s.claim
-	isOther := func(slot Slot) bool { return !IsSlotOf(slot.Name, c.State) }
-	err := conn.SendBatch(ctx, b).Close()
-	if err != nil || c.Table == "" || !slices.ContainsFunc(s.slots, isOther) {
-		return err
-	}
-	s.entries, err = ledger.Writers(ctx, conn, c.Schema, c.Job.Name)
-	return err
 }

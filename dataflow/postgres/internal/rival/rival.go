@@ -9,6 +9,8 @@
 // the flow's steps and give up at the first refusal, so the same state is the first for each claim.
 //
 // The locks need a connection that does nothing else. So commits keep no state in their session on this account.
+// Behind a pooler, the locks of a session would outlast the process, and those of a transaction would take a connection
+// from the pool for good. There a sink renews a lease on the same keys in its ledger.
 package rival
 
 import (
@@ -18,6 +20,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
@@ -39,8 +42,9 @@ type Claim struct {
 
 // A Rival is another state that runs or has a slot.
 type Rival struct {
-	Process int32  // of the server, or 0 if only a slot shows the state
-	Client  string // the address of that process's client, if it is visible
+	Process int32     // of the server, or 0 if a slot or a lease shows the state
+	Renewed time.Time // of its lease, or zero
+	Client  string    // the address of that process's client, if it is visible
 	Slot    Slot
 	// IsVariant says that the job has the same name and table but other parameters, so it may be another job.
 	IsVariant bool
@@ -69,6 +73,15 @@ func (c Claim) keys() (own, family int32) {
 // sweepKey returns the key that the exclusive sinks of a table hold, whatever their jobs.
 func (c Claim) sweepKey() int32 { return keyOf("sweep", c.Table) }
 
+// heldKeys returns the keys that show the running step.
+func (c Claim) heldKeys() []int32 {
+	own, family := c.keys()
+	if c.IsExclusive {
+		return []int32{own, family, c.sweepKey()}
+	}
+	return []int32{own, family}
+}
+
 // Label returns the text by which the ledger knows the job of a sink.
 func (c Claim) Label() string {
 	own, _ := c.keys()
@@ -80,10 +93,17 @@ func (c Claim) familyLabel() string {
 	return fmt.Sprintf("%s #%08x", c.Job.Name, family)
 }
 
-// A holder is a process that holds a key for a state.
+// A holder is a process or a lease that holds a key for a state.
 type holder struct {
 	Key, State, Process int32
 	Client              string
+	Renewed             time.Time `db:"-"`
+}
+
+// holds reports whether a holder also has another key.
+func (s *Census) holds(h holder, key int32) bool {
+	h.Key = key
+	return slices.Contains(s.holders, h)
 }
 
 // A Census has the locks, slots and ledger rows of the states that may share a claim.
@@ -91,7 +111,22 @@ type Census struct {
 	claim   Claim
 	holders []holder
 	slots   []Slot
-	entries []ledger.Writer
+
+	hasLedger bool
+	entries   []ledger.Writer
+	leases    []ledger.Lease
+}
+
+// addLeases adds the leases that concern the claim to the holders.
+func (s *Census) addLeases() {
+	own, family := s.claim.keys()
+	for _, l := range s.leases {
+		for _, key := range l.Keys {
+			if key == own || key == family || key == s.claim.sweepKey() {
+				s.holders = append(s.holders, holder{Key: key, State: keyOf(l.State), Renewed: l.Renewed})
+			}
+		}
+	}
 }
 
 // HasOwn reports whether the state of the claim has been admitted before: it runs on another host, or has a slot.
@@ -105,13 +140,15 @@ func (s *Census) Rivals() (all []Rival) {
 	c := s.claim
 	own, family := c.keys()
 	for _, h := range s.holders {
-		if h.Key == family && h.State != keyOf(c.State) {
-			isSame := slices.Contains(s.holders, holder{own, h.State, h.Process, h.Client})
-			all = append(all, Rival{Process: h.Process, Client: h.Client, IsVariant: !isSame && !c.IsExclusive})
-		}
-		isOtherJob := !slices.Contains(s.holders, holder{family, h.State, h.Process, h.Client})
-		if h.Key == c.sweepKey() && h.State != keyOf(c.State) && isOtherJob {
-			all = append(all, Rival{Process: h.Process, Client: h.Client, IsSweeper: true})
+		r := Rival{Process: h.Process, Client: h.Client, Renewed: h.Renewed}
+		switch {
+		case h.State == keyOf(c.State):
+		case h.Key == family:
+			r.IsVariant = !s.holds(h, own) && !c.IsExclusive
+			all = append(all, r)
+		case h.Key == c.sweepKey() && !s.holds(h, family):
+			r.IsSweeper = true
+			all = append(all, r)
 		}
 	}
 	for _, slot := range s.slots {

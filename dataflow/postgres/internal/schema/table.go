@@ -83,6 +83,9 @@ func explain(ctx context.Context, conn *pgx.Conn, name string, err error) error 
 	case !ok:
 		return err
 	case refusal.Code == "42501":
+		if conn.PgConn().TxStatus() == 'E' {
+			_, _ = conn.Exec(ctx, "ROLLBACK AND CHAIN") // the query reports a failure
+		}
 		var grant string
 		const query = `SELECT format('GRANT USAGE ON SCHEMA %I TO %I', (parse_ident($1))[1], current_user)`
 		if conn.QueryRow(ctx, query, name).Scan(&grant) == nil {
@@ -111,16 +114,13 @@ func (t *Table) Match(fields []Field) ([]Column, error) {
 	return columns, nil
 }
 
-// missingGrants has a statement if the user lacks some of the privileges $2 on the columns $3 of the table $1, and one
-// if policies hide rows from the user.
+// missingGrants has a statement if the user lacks some of the privileges $2 on the columns $3 of the table $1.
 const missingGrants = `
 SELECT format('GRANT %s ON %s TO %I', string_agg(p, ', '), $4::text, current_user) FROM unnest($2::text[]) p
 WHERE CASE p
 	WHEN 'DELETE' THEN NOT has_table_privilege($1::oid, p)
 	ELSE EXISTS (SELECT FROM unnest($3::int2[]) c WHERE NOT has_column_privilege($1::oid, c, p)) END
-HAVING count(*) > 0
-UNION ALL
-SELECT format('ALTER ROLE %I BYPASSRLS', current_user) WHERE row_security_active($1::oid)`
+HAVING count(*) > 0`
 
 // MissingGrants returns the statements that give the user privileges on columns of the table, unless it has them.
 func (t *Table) MissingGrants(

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 )
 
 // A Zone is the time zone of a session. Zones are compared by their offsets, because each has several names.
@@ -21,10 +22,15 @@ const describeZone = `
 SELECT current_setting('timezone'), array_agg(t), array_agg(extract(timezone FROM t)::int)
 FROM generate_series(now() - interval '30 years', now() + interval '1 year', interval '1 week') t`
 
-// ZoneOf returns the zone of a session.
-func ZoneOf(ctx context.Context, conn *pgx.Conn) (*Zone, error) {
+// DefaultZone returns the zone with which the user's sessions begin.
+func DefaultZone(ctx context.Context, conn *pgx.Conn) (*Zone, error) {
 	z := &Zone{}
-	return z, conn.QueryRow(ctx, describeZone).Scan(&z.name, &z.times, &z.offsets)
+	return z, client.DryRun(ctx, conn, func() error {
+		if _, err := conn.Exec(ctx, "RESET timezone"); err != nil {
+			return err
+		}
+		return conn.QueryRow(ctx, describeZone).Scan(&z.name, &z.times, &z.offsets)
+	})
 }
 
 func (z *Zone) equals(other *time.Location) bool {

@@ -223,7 +223,7 @@ func TestServerAway(t *testing.T) {
 	writer := start(t, cfg, counting(db, 1<<60))
 	reader := start(t, cfg, func(g *dataflow.Graph) {
 		numbers := gen.Sequence(g, "in", -1, gen.Rate[int64](100))
-		index := postgres.Index{Database: postgres.Database{URL: db.URL}, Table: "items"}
+		index := postgres.Index{Database: postgres.Database{URL: db.Writer}, Table: "items"}
 		dataflowtest.Collect(postgres.Lookup[item](numbers, "find", index, func(n int64) int64 { return n }), "out")
 	})
 	writer.await("a commit", func() bool { return db.Value("SELECT count(*) FROM t") != "0" })

@@ -64,7 +64,7 @@ func (m *team) start() *job {
 		opts = append(opts, dataflow.EarlyResults())
 	}
 	m.job.Store(start(m.t, m.cfg, func(g *dataflow.Graph) {
-		feed := postgres.Follow(g, "feed", to.Database)
+		feed := postgres.Follow(g, "feed", postgres.Database{URL: m.Owner})
 		type change = postgres.Change[int64, item]
 		changes := dataflow.KeyBy(postgres.ReadChanges[int64, item](feed, "changes", "items"), "key",
 			func(c change) int64 { return c.Key }, dataflow.Parallelism(1))

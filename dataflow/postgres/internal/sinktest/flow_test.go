@@ -135,7 +135,7 @@ func wantRows(t testing.TB, db pgtest.DB, query string, want ...string) {
 }
 
 func target(db pgtest.DB, table string) postgres.Target {
-	return postgres.Target{Database: postgres.Database{URL: db.URL}, Table: table}
+	return postgres.Target{Database: postgres.Database{URL: db.Writer}, Table: table}
 }
 
 // hostOf returns the address of a database's server, and via the database at another address.
@@ -145,7 +145,7 @@ func hostOf(db pgtest.DB) string {
 }
 
 func via(db pgtest.DB, address string) postgres.Database {
-	return postgres.Database{URL: strings.Replace(db.URL, hostOf(db), address, 1)}
+	return postgres.Database{URL: strings.Replace(db.Owner, hostOf(db), address, 1)}
 }
 
 func set[K comparable, V any](key K, row V) dataflow.Update[K, V] {

@@ -20,7 +20,7 @@ import (
 type named struct{ Name string }
 
 func index(db pgtest.DB, table, key string) postgres.Index {
-	return postgres.Index{Database: postgres.Database{URL: db.URL}, Table: table, Key: key}
+	return postgres.Index{Database: postgres.Database{URL: db.Writer}, Table: table, Key: key}
 }
 
 // find returns the name that a lookup finds for each key, or "-".

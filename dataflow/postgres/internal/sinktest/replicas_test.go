@@ -15,7 +15,7 @@ import (
 func TestStandbyBesidePendingCommit(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables, "ALTER TABLE charges ADD PRIMARY KEY (id)")
-	cfg, build := newState(t), charging(postgres.Database{URL: db.URL}, "charges")
+	cfg, build := newState(t), charging(postgres.Database{URL: db.Owner}, "charges")
 	cfg.Bucket = &actors.Bucket{Store: blobtest.NewMemory(), URL: "mem://store", IsLeased: true}
 	leader := start(t, cfg, build).awaitValue(db, "TABLE charges", "0|a")
 	_, err := db.Connect().Exec(t.Context(), "BEGIN; INSERT INTO charges VALUES (1, 'in the way')")
@@ -35,7 +35,7 @@ func TestStandbyBesidePendingCommit(t *testing.T) {
 func TestStartAfterDrain(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables)
-	cfg, build := newState(t), charging(postgres.Database{URL: db.URL}, "charges")
+	cfg, build := newState(t), charging(postgres.Database{URL: db.Owner}, "charges")
 	drained := start(t, cfg, build).awaitValue(db, "TABLE charges", "0|a")
 	drained.Drain()
 	must(t, drained.wait())
@@ -47,8 +47,8 @@ func TestStartAfterDrain(t *testing.T) {
 func TestCopyOfState(t *testing.T) {
 	t.Parallel()
 	db, staging := pgtest.New(t, chargeTables), pgtest.New(t, chargeTables)
-	cfg, build := newState(t), charging(postgres.Database{URL: staging.URL})
-	start(t, cfg, charging(postgres.Database{URL: db.URL}, "charges")).awaitValue(db, "TABLE charges", "0|a").end()
+	cfg, build := newState(t), charging(postgres.Database{URL: staging.Owner})
+	start(t, cfg, charging(postgres.Database{URL: db.Owner}, "charges")).awaitValue(db, "TABLE charges", "0|a").end()
 	cfg.Reread = []string{"all"}
 	err := start(t, cfg, build).refusal()
 	wantPermanent(t, err, "leave that slot alone")

@@ -79,7 +79,7 @@ func TestReplicasAtOnce(t *testing.T) {
 	for _, kind := range []string{"reads", "writes", "both"} {
 		t.Run(kind, func(t *testing.T) {
 			db := pgtest.New(t, chargeTables)
-			at := postgres.Database{URL: db.URL}
+			at := postgres.Database{URL: db.Owner}
 			build := map[string]func(*dataflow.Graph){
 				"reads": charging(at), "writes": counting(db, 1), "both": charging(at, "charges", "others"),
 			}[kind]
@@ -142,7 +142,7 @@ func TestOneStateIsFirst(t *testing.T) {
 func TestLostDisk(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables)
-	at := postgres.Database{URL: db.URL}
+	at := postgres.Database{URL: db.Owner}
 	start(t, newState(t), charging(at)).awaitValue(db, slots+" AND confirmed_flush_lsn IS NOT NULL", "1").end()
 	start(t, newState(t), charging(at, "charges")).awaitValue(db, "TABLE charges", "0|a").end()
 
@@ -164,7 +164,7 @@ func TestLostDisk(t *testing.T) {
 func TestOtherJobsStart(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables)
-	at, named, variant := postgres.Database{URL: db.URL}, newState(t), newState(t)
+	at, named, variant := postgres.Database{URL: db.Owner}, newState(t), newState(t)
 	named.Identity.Name, variant.Identity.Variant = "named", "other parameters"
 	const charges = "SELECT count(*) FROM charges"
 	start(t, newState(t), charging(at, "charges")).awaitValue(db, charges, "1")
@@ -201,7 +201,7 @@ func TestExistingStatesGoOn(t *testing.T) {
 func TestOtherParametersBeforeFirstCheckpoint(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables)
-	cfg, build := newState(t), charging(postgres.Database{URL: db.URL}, "charges")
+	cfg, build := newState(t), charging(postgres.Database{URL: db.Owner}, "charges")
 	failed := start(t, actors.Config{Dir: cfg.Dir, CheckpointInterval: -1}, build)
 	failed.awaitValue(db, slots+" AND confirmed_flush_lsn IS NOT NULL", "1").Cancel()
 	failed.wait()
@@ -216,7 +216,7 @@ func TestOtherParametersBeforeFirstCheckpoint(t *testing.T) {
 func TestOtherJobDeletesRows(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, chargeTables, "ALTER TABLE others ADD PRIMARY KEY (id)")
-	at := postgres.Database{URL: db.URL}
+	at := postgres.Database{URL: db.Owner}
 	var jobs []*job
 	for _, name := range []string{"first", "second"} {
 		cfg := newState(t)

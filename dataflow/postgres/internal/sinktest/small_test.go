@@ -158,7 +158,7 @@ func TestOwnCommitsAreNoInput(t *testing.T) {
 		ALTER TABLE items REPLICA IDENTITY FULL`)
 	to := target(db, "copy")
 	j := start(t, actors.Config{CheckpointInterval: 10 * time.Millisecond}, func(g *dataflow.Graph) {
-		feed := postgres.Follow(g, "feed", to.Database, postgres.Publication("p"))
+		feed := postgres.Follow(g, "feed", postgres.Database{URL: db.Owner}, postgres.Publication("p"))
 		postgres.WriteTable(postgres.ReadTable[int64, item](feed, "items", "items"), "out", to)
 	})
 	j.await("the row", func() bool { return db.Value("TABLE copy") == "1|a" })

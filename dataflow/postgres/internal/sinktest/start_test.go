@@ -159,7 +159,7 @@ func TestURLOfService(t *testing.T) {
 	db := pgtest.New(t, `CREATE TABLE items (id bigint PRIMARY KEY, name text); INSERT INTO items VALUES (1, 'a');
 		CREATE TABLE copy (LIKE items INCLUDING ALL)`)
 	to := target(db, "copy")
-	to.Database.URL += "?pool_max_conns=3&pool_max_conn_lifetime=1h&default_query_exec_mode=simple_protocol" +
+	to.Database.URL = db.Owner + "&pool_max_conns=3&pool_max_conn_lifetime=1h&default_query_exec_mode=simple_protocol" +
 		"&statement_cache_capacity=0&description_cache_capacity=0"
 	j := start(t, actors.Config{CheckpointInterval: 20 * time.Millisecond}, func(g *dataflow.Graph) {
 		feed := postgres.Follow(g, "feed", to.Database)

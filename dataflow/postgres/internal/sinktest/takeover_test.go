@@ -44,7 +44,7 @@ func TestPausedLeader(t *testing.T) {
 		}
 	})
 	flow := func(at postgres.Database, each func()) func(*dataflow.Graph) {
-		at.URL += "?wal_sender_timeout=0"
+		at.URL += "&wal_sender_timeout=0"
 		return func(g *dataflow.Graph) {
 			changes := postgres.ReadChanges[int64, item](postgres.Follow(g, "feed", at), "items", "items")
 			items := dataflow.Map(changes, "row", func(c postgres.Change[int64, item]) item { each(); return c.Row })
@@ -54,7 +54,7 @@ func TestPausedLeader(t *testing.T) {
 	first, second := newState(t), newState(t)
 	first.Bucket = &actors.Bucket{Store: blobtest.NewMemory(), URL: "mem://flow"}
 	second.Bucket = first.Bucket
-	direct := flow(postgres.Database{URL: db.URL}, func() {})
+	direct := flow(postgres.Database{URL: db.Owner}, func() {})
 
 	old := start(t, first, flow(via(db, p.Address), pause)).awaitValue(db, "TABLE charges", "0|a")
 	isArmed.Store(true)

@@ -51,7 +51,7 @@ func newUsageDB(t *testing.T) usageDB {
 	return usageDB{db, t, actors.Config{Dir: t.TempDir(), CommitGap: 50 * time.Millisecond}}
 }
 
-func (db usageDB) address() postgres.Database { return postgres.Database{URL: db.URL} }
+func (db usageDB) address() postgres.Database { return postgres.Database{URL: db.Owner} }
 
 func (db usageDB) startCopy(opts ...postgres.TableOption) *job {
 	return start(db.t, db.cfg, func(g *dataflow.Graph) {

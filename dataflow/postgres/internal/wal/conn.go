@@ -37,7 +37,6 @@ type Conn struct {
 // Connect opens a connection. It changes config.
 func Connect(ctx context.Context, config *pgconn.Config) (*Conn, error) {
 	config.RuntimeParams["replication"] = "database"
-	config.RuntimeParams["client_min_messages"] = "warning" // only a warning reports skipped changes
 	config.DialFunc = dialSockets(config.DialFunc)
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
@@ -49,6 +48,10 @@ func Connect(ctx context.Context, config *pgconn.Config) (*Conn, error) {
 // Start starts the stream of a slot with the first transaction that commits at from or later. From then on the
 // connection reports to the server, also while nobody reads. Timeout is the server's wal_sender_timeout.
 func (c *Conn) Start(ctx context.Context, slot, publication string, from position.LSN, timeout time.Duration) error {
+	// Only a warning reports skipped changes.
+	if err := c.Exec(ctx, "SET client_min_messages = warning").Close(); err != nil {
+		return err
+	}
 	names := strings.ReplaceAll(pgx.Identifier{publication}.Sanitize(), "'", "''")
 	err := pglogrepl.StartReplication(ctx, c.PgConn, pgx.Identifier{slot}.Sanitize(), pglogrepl.LSN(from),
 		pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'",

@@ -1,0 +1,130 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/secret"
+)
+
+// A LoginError is a failure to connect. It is an outage unless it is marked as [operator.Denied].
+type LoginError struct {
+	Err error
+	// IsRefusal says that the credentials, the name of the database or the TLS settings are at fault.
+	IsRefusal bool
+}
+
+// Error returns the text of the cause, with the remedy for a read replica.
+func (e *LoginError) Error() string {
+	if e.IsStandby() {
+		return e.Err.Error() + "; give the URL of the primary. Only lookups can use a read replica, because sources " +
+			"write to the WAL, too"
+	}
+	return e.Err.Error()
+}
+
+// Unwrap returns the cause.
+func (e *LoginError) Unwrap() error { return e.Err }
+
+// IsStandby reports whether a primary was needed, and a standby has answered.
+func (e *LoginError) IsStandby() bool {
+	return strings.Contains(e.Err.Error(), "server is in standby mode") // pgx has no type for it
+}
+
+// Reason returns the cause without the details that differ between two tries.
+func (e *LoginError) Reason() string {
+	if refusal, ok := errors.AsType[*pgconn.PgError](e.Err); ok {
+		return refusal.Message
+	}
+	line, _, _ := strings.Cut(strings.ReplaceAll(e.Err.Error(), ":\n\t", ": "), "\n")
+	reason, _, _ := strings.Cut(line, ": current time") // of an expired certificate
+	return reason
+}
+
+// conclude applies the rule for outages to the result of a login.
+func (d *Dialer) conclude(err error) error {
+	if err == nil {
+		d.Login.Succeed()
+		return nil
+	}
+	e := &LoginError{Err: err}
+	if e.IsRefusal = !e.IsStandby() && isRefusal(err); e.IsRefusal {
+		return d.Login.Refused(e)
+	}
+	return e
+}
+
+func isRefusal(err error) bool {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		hasClass := func(class string) bool { return strings.HasPrefix(e.Code, class) }
+		return slices.ContainsFunc([]string{"22", "28", "3D", "42"}, hasClass) || isRefusedParameter(err) ||
+			strings.Contains(e.Message, "authentication failed") || strings.HasPrefix(e.Message, "no such ")
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*fs.PathError)) ||
+		!IsLost(err) && !operator.IsUnavailable(err) && !errors.Is(err, context.Canceled)
+}
+
+// IsLost reports whether an error is that of a broken connection, or of a proxy that has no server.
+func IsLost(err error) bool {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		// The server names the source file of each error. Proxies do not, and have no common code.
+		return e.File == "" && (e.Severity == "FATAL" || slices.Contains([]string{"08P01", "58000", "XX000"}, e.Code))
+	}
+	return errors.As(err, new(net.Error)) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, pgconn.ErrConnClosed)
+}
+
+// withPassword calls open with the password. The token of a cloud identity is for one host, so each gets a call.
+func withPassword(
+	ctx context.Context, config *pgx.ConnConfig, password secret.Ref, open func(*pgx.ConnConfig) error,
+) (failures error) {
+	if password == "" {
+		return open(config)
+	}
+	configs := []*pgx.ConnConfig{config}
+	if password.IsIdentity() {
+		configs = splitHosts(config)
+	}
+	for _, c := range configs {
+		address := net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
+		credential, err := password.Credential(ctx, secret.Target{Service: secret.Postgres, Address: address, User: c.User})
+		if err != nil {
+			return fmt.Errorf("the password of the database: %w", err)
+		}
+		c.Password = credential.Secret
+		if err = open(c); err == nil {
+			return nil
+		}
+		failures = errors.Join(failures, err)
+	}
+	return failures
+}
+
+// splitHosts returns a configuration for each host. Its fallbacks differ only in their use of TLS.
+func splitHosts(config *pgx.ConnConfig) []*pgx.ConnConfig {
+	last := config.Copy()
+	last.Fallbacks = nil
+	all := []*pgx.ConnConfig{last}
+	for _, f := range config.Fallbacks {
+		if f.Host == last.Host && f.Port == last.Port {
+			last.Fallbacks = append(last.Fallbacks, f)
+			continue
+		}
+		last = config.Copy()
+		last.Host, last.Port, last.TLSConfig, last.Fallbacks = f.Host, f.Port, f.TLSConfig, nil
+		all = append(all, last)
+	}
+	return all
+}
