@@ -96,7 +96,7 @@ func (w *watcher) look() {
 		}
 	}
 	w.starved = starved
-	w.blockers.report(describeBlockers(ctx, w.admin, w.blockade.update(hidden, time.Now())))
+	w.blockers.report(describeBlockers(ctx, w.adviser, w.blockade.update(hidden, time.Now())))
 }
 
 // checkTopics returns the topics of the feeds that exist, and reports their partitions without a
@@ -177,11 +177,14 @@ func (b *blockade) update(hidden offsets, now time.Time) (blocked []topicPartiti
 }
 
 // describeBlockers describes the open transactions that hide records of partitions, each once. It
-// omits details that the user has no permission to read.
+// omits details that the brokers do not tell.
 func describeBlockers(ctx context.Context, admin *kadm.Client, partitions []topicPartition) (all []string) {
 	if len(partitions) == 0 {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, adviceTime)
+	defer cancel()
+
 	var set kadm.TopicsSet
 	for _, p := range partitions {
 		set.Add(p.topic, p.number)

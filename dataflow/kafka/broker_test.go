@@ -17,14 +17,19 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
+// oneBroker returns a cluster that can have a proxy before it.
+func oneBroker(t *testing.T) Cluster {
+	t.Helper()
+	if c := brokers(t); len(c.Brokers) == 1 {
+		return c
+	}
+	return startBrokers(t, 1).Cluster
+}
+
 // proxied returns a broker behind a proxy, which a test may stop.
 func proxied(t *testing.T) (Cluster, *proxy.Proxy) {
 	t.Helper()
-	c := brokers(t)
-	if len(c.Brokers) > 1 { // a proxy is for one broker
-		c = startBrokers(t, 1).Cluster
-	}
-	p := proxy.Kafka(t, c.Brokers[0])
+	p := proxy.Kafka(t, oneBroker(t).Brokers[0])
 	return Cluster{Brokers: []string{p.Address}}, p
 }
 

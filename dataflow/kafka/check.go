@@ -75,10 +75,13 @@ func (r *reading) checkPositions(
 	return nil
 }
 
-// Check returns the error of Start or Claim, or says that the topic does not exist.
+// Check returns the error of Start or Claim, or says that the topic or the timeout cannot be used.
 func (w *writing) Check(ctx context.Context, t operator.Trial) error {
 	if t.IsRepeated {
 		return nil
+	}
+	if err := w.checkBrokers(ctx); err != nil {
+		return err
 	}
 	if !w.atLeastOnce {
 		if err := w.checkTimeout(ctx, t.Interval); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -65,9 +64,16 @@ func (c Cluster) Client(more ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(options, more...)...)
 }
 
-// connect is Client for the connector. Its errors are permanent, and its metadata is fresh.
+// connect is Client for the connector. Its errors are permanent, and its metadata and certificates
+// are fresh.
 func (c Cluster) connect(more ...kgo.Opt) (*kgo.Client, error) {
+	if c.usesTLS() {
+		more = append(more, kgo.DialTLSConfig(nil), kgo.Dialer(c.dialTLS))
+	}
 	client, err := c.Client(append(more, kgo.MetadataMinAge(newTopicPause))...)
+	if isLoginFailure(err) {
+		return nil, operator.Denied(err)
+	}
 	return client, operator.Permanent(err)
 }
 
@@ -91,7 +97,7 @@ func (c Cluster) options() ([]kgo.Opt, error) {
 	}
 
 	if c.usesTLS() {
-		config, err := remote.TLS{CA: c.CA, Cert: c.Cert, Key: c.Key}.Config()
+		config, err := c.tlsConfig()
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +109,10 @@ func (c Cluster) options() ([]kgo.Opt, error) {
 		if err != nil {
 			return nil, err
 		}
-		options = append(options, kgo.SASL(mechanism))
+		options = append(options, kgo.SASL(secretMechanism{mechanism}))
+	}
+	if c.TokenURL != "" {
+		options = append(options, kgo.WithHooks(tokenRenewer{c}))
 	}
 	return options, nil
 }
@@ -121,7 +130,7 @@ func (c Cluster) sasl() (sasl.Mechanism, error) {
 		return c.oauth()
 	}
 	if _, err := c.Password.Value(); err != nil {
-		return nil, err
+		return nil, &secretError{err}
 	}
 	if c.TokenURL != "" {
 		return c.oauth()

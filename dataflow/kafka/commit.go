@@ -38,7 +38,7 @@ func (s *sink[T]) Commit(ctx context.Context, b []byte) error {
 	}
 
 	if err := s.commit(ctx, k); err != nil {
-		return err
+		return s.markLogin(err)
 	}
 	return notes.noteCommitted(k, s.hasHealed(k))
 }
@@ -88,18 +88,21 @@ func (s *sink[T]) endByToken(ctx context.Context, k token, running bool) error {
 			remedy.Say(remedy.StartAnew)))
 	}
 
-	client, err := s.cluster.connect(kgo.WithHooks(s.hook()))
+	client, err := s.cluster.connect(kgo.WithHooks(s.currentOutage()))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 
-	err = endTransaction(ctx, client, k, !mustRepeat)
+	isRotation := func(err error) bool { return isLoginFailure(err) && s.currentOutage().isAwaited(err) }
+	err = repeat(ctx, isRotation, func() error { return endTransaction(ctx, client, k, !mustRepeat) })
 	over := errors.Is(err, kerr.InvalidTxnState) || errors.Is(err, kerr.ProducerFenced) ||
 		errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidProducerIDMapping)
 	switch {
 	case err == nil && !mustRepeat:
 		return nil
+	case isRefusal(err) && !over:
+		return transactionError("commit a transaction", s.cluster, err)
 	case err != nil && !over:
 		return clusterError("commit a transaction", s.cluster, err)
 	}
@@ -111,9 +114,7 @@ func (s *sink[T]) endByToken(ctx context.Context, k token, running bool) error {
 func endTransaction(ctx context.Context, client *kgo.Client, k token, commit bool) error {
 	q := kmsg.NewPtrEndTxnRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Commit = k.ID, k.Producer, k.Epoch, commit
-	isBusy := isAnyOf(kerr.ConcurrentTransactions, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator,
-		kerr.CoordinatorNotAvailable)
-	return repeat(ctx, isBusy, func() error {
+	return repeat(ctx, isCoordinatorBusy, func() error {
 		answer, err := q.RequestWith(ctx, client)
 		if err != nil {
 			return err

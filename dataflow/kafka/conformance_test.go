@@ -18,10 +18,11 @@ func TestSinkConformance(t *testing.T) {
 	place := func(opts ...WriteOption) func(t *testing.T) dataflowtest.Output[string] {
 		return func(t *testing.T) dataflowtest.Output[string] {
 			topic := topicOf(t, c, 1)
+			user := member(t, c, "", topic)
 			return dataflowtest.Output[string]{
 				Sink: func() dataflow.Sink[string] {
 					return dataflowtest.SinkOf(t, func(s dataflow.Stream[string]) {
-						WriteFunc(s, "out", c.Topic(topic), func(v string, into *Record) error {
+						WriteFunc(s, "out", user.Topic(topic), func(v string, into *Record) error {
 							into.Value = []byte(v)
 							return nil
 						}, opts...)
@@ -62,10 +63,11 @@ func TestGrowingConformance(t *testing.T) {
 	c := brokers(t)
 	place := func(t *testing.T) dataflowtest.Input[string] {
 		topic := topicOf(t, c, 3)
+		user := member(t, c, topic, "")
 		return dataflowtest.Input[string]{
 			Source: func() dataflow.Source[string] {
 				return dataflowtest.SourceOf[string](t, func(g *dataflow.Graph) {
-					ReadFunc(g, "in", c.Topic(topic), valueOf)
+					ReadFunc(g, "in", user.Topic(topic), valueOf)
 				})
 			},
 			Add: func(values []string) error {
@@ -129,9 +131,10 @@ func TestSourceConformance(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	user := member(t, c, topic, "")
 	dataflowtest.TestSource(t, func() dataflow.Source[string] {
 		return dataflowtest.SourceOf[string](t, func(g *dataflow.Graph) {
-			ReadFunc(g, "in", c.Topic(topic), valueOf, UntilEnd[string]())
+			ReadFunc(g, "in", user.Topic(topic), valueOf, UntilEnd[string]())
 		})
 	})
 }

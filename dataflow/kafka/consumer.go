@@ -22,6 +22,7 @@ type consumer struct {
 	reading
 	client     *kgo.Client
 	admin      *kadm.Client // sends requests through client
+	adviser    *kadm.Client // for recurring advisory requests, which must not hold up others; see advise
 	outage     *outage
 	budget     fetchBudget
 	sizer      *fetchSizer
@@ -60,6 +61,7 @@ func newConsumer(ctx context.Context, r reading, s site) (*consumer, error) {
 	fetchBytes, partitionBytes := sizer.limits()
 	client, err := r.cluster.connect(
 		kgo.WithHooks(outage, sizer),
+		kgo.MaxVersions(consumerVersions(r.lacksEpochs)),
 		kgo.WithDecompressor(sizer),
 		kgo.FetchIsolationLevel(r.isolation()),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), // without the checkpoint's position the flow stops
@@ -72,11 +74,16 @@ func newConsumer(ctx context.Context, r reading, s site) (*consumer, error) {
 	if err != nil {
 		return nil, err
 	}
+	adviser, err := newAdmin(r.cluster)
+	if err != nil {
+		client.Close()
+		return nil, err
+	}
 
 	c := &consumer{
 		reading: r, client: client, admin: kadm.NewClient(client), outage: outage, site: s, budget: budget,
 		sizer: sizer, feeds: map[topicPartition]*feed{}, ends: offsets{}, topics: map[string]bool{},
-		fetchRequests: make(chan struct{}, 1), pollRequests: make(chan struct{}, 1),
+		fetchRequests: make(chan struct{}, 1), pollRequests: make(chan struct{}, 1), adviser: adviser,
 	}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.roundEnded = sync.NewCond(&c.mu)
@@ -168,6 +175,9 @@ func (c *consumer) evict() {
 			break
 		}
 		if from, ok := f.evict(); ok {
+			if c.lacksEpochs {
+				from.Epoch = -1
+			}
 			if again[f.partition.Topic] == nil {
 				again[f.partition.Topic] = map[int32]kgo.EpochOffset{}
 			}
@@ -205,7 +215,7 @@ func (c *consumer) distribute(fetches kgo.Fetches) {
 
 	var polled int64
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if isTransient(p.Err) {
+		if isTransient(p.Err) || isLoginFailure(p.Err) && c.outage.isAwaited(p.Err) {
 			p.Err = nil
 		}
 		if p.Partition < 0 {
@@ -248,6 +258,9 @@ func (c *consumer) open(p partition, at position) *feed {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.feeds[p.key()], c.topics[p.Topic] = f, true
+	if c.lacksEpochs {
+		at.epoch = -1
+	}
 	from := kgo.NewOffset().At(at.offset).WithEpoch(at.epoch)
 	c.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{p.Topic: {p.Number: from}})
 	return f
@@ -291,6 +304,7 @@ func (c *consumer) close() {
 	c.goroutines.Wait()
 	c.detachTopics()
 	c.client.Close()
+	c.adviser.Close()
 	c.outage.close()
 }
 

@@ -178,5 +178,5 @@ func (r *reading) endOffsets(ctx context.Context, admin *kadm.Client, topics []s
 	if r.uncommitted {
 		return offsetsOf(admin.ListEndOffsets(ctx, topics...))
 	}
-	return committedEnds(ctx, admin, topics)
+	return committedEnds(ctx, r.cluster, admin, topics)
 }

@@ -67,6 +67,31 @@
 // hosts of a job use the same rack. If only some brokers are down, a start waits up to 30 seconds for
 // the others to take over.
 //
+// Passwords and certificates are read for each connection. Once a step has logged in, it waits if a
+// login fails. If its client has given up a request by then, the flow restarts until the login succeeds.
+//
+// # Requests
+//
+// A source needs Metadata, ListOffsets and Fetch, and for [Committed] also FindCoordinator and
+// OffsetFetch. A sink needs Metadata and Produce. For transactions it needs FindCoordinator,
+// InitProducerId, EndTxn and, before Kafka 4.0, AddPartitionsToTxn. It checks an uncertain commit with
+// ListOffsets and Fetch. [Cluster.Transactions] needs ListTransactions and DescribeTransactions.
+//
+// All other requests are advisory. If a service refuses one in any way, or does not answer it within
+// seconds, the flow goes on without it:
+//
+//   - DescribeConfigs for a broker: a [Timeout] that is too long is refused at the start, but not by plan.
+//   - DescribeConfigs for a topic: the sink assumes Kafka's default limits, or [MaxMessageBytes]. A source
+//     does not read a topic again whose first records are gone, even if it is compacted.
+//   - ListTransactions: the sink computes the transactional IDs of earlier runs, and fences them one by
+//     one. It can miss some if it has no notes of the last run and the checkpoint has no transaction,
+//     above all after a change of the prefix. They hide later records until their timeout, and a sink
+//     with one topic warns of that. [UntilEnd] waits a second for commits that are under way.
+//   - DescribeProducers and DescribeTransactions: a source does not name the transaction that it waits for.
+//   - OffsetForLeaderEpoch: a source warns that it may not notice if brokers lose records.
+//   - OffsetCommit: the log has an error, and the [Group] shows no progress.
+//   - InitProducerId with [AtLeastOnce]: a request that is repeated may repeat its records.
+//
 // # Details of sources
 //
 // If no topic matches a pattern at the first start, the flow warns and waits. With [UntilEnd], [Latest]
@@ -109,9 +134,6 @@
 // Brokers forget transactions after a week, so the sink also notes its commits on the host that made
 // them. If a cluster job resumes on another host after that week, it stops. Rename the sink, and start
 // once with -drop-state.
-//
-// Without DescribeConfigs on a topic, the sink assumes Kafka's default limits. Without it on the
-// cluster, the timeout is not checked.
 //
 // If a Kafka 4.4 broker shuts down during a commit, the transaction can stay open in unreplicated
 // partitions and block consumers. kafka-transactions.sh find-hanging shows it.

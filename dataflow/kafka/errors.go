@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,9 +21,6 @@ var permanentErrors = []struct {
 	err    error
 	remedy string
 }{
-	{kerr.SaslAuthenticationFailed, "check user, password and mechanism"},
-	{kerr.UnsupportedSaslMechanism, "use a mechanism that the brokers offer"},
-	{kerr.IllegalSaslState, "the brokers want no user, or another mechanism"},
 	{kerr.TopicAuthorizationFailed, "allow the user to use the topic (ACL)"},
 	{kerr.GroupAuthorizationFailed, "allow the user to use the consumer group (ACL)"},
 	{kerr.ClusterAuthorizationFailed, "allow the user to write idempotently to the cluster (ACL)"},
@@ -33,9 +29,15 @@ var permanentErrors = []struct {
 }
 
 // clusterError adds the action, the cluster and a remedy to an error. It marks an error that a
-// retry cannot change as permanent, and the absence of brokers as unavailable.
+// retry cannot change as permanent, a refused login as denied, and the absence of brokers as unavailable.
 func clusterError(action string, c Cluster, err error) error {
 	at := fmt.Sprintf("%s at %s", action, c.addresses())
+	if advice, ok := loginRemedy(err); ok {
+		if advice != "" {
+			err = fmt.Errorf("%w; %s", err, advice)
+		}
+		return operator.Denied(fmt.Errorf("%s: %w", at, err))
+	}
 	for _, l := range permanentErrors {
 		if errors.Is(err, l.err) {
 			return operator.Permanent(fmt.Errorf("%s: %w; %s", at, err, l.remedy))
@@ -50,10 +52,10 @@ func clusterError(action string, c Cluster, err error) error {
 		return operator.Permanent(fmt.Errorf("%s: %w; allow transactional IDs that begin with %q (ACL), or choose "+
 			"an allowed prefix with "+remedy.Say("-kafka-transaction-prefix"), at, err, c.prefix()))
 	}
-	if token, ok := errors.AsType[*tokenError](err); ok {
-		if token.isPassing {
-			return operator.Unavailable(fmt.Errorf("%s: %w", at, err))
-		}
+	if errors.As(err, new(*tokenError)) {
+		return operator.Unavailable(fmt.Errorf("%s: %w", at, err))
+	}
+	if isUnsupported(err) {
 		return operator.Permanent(fmt.Errorf("%s: %w", at, err))
 	}
 	return connectionError(at, c, err)
@@ -62,14 +64,6 @@ func clusterError(action string, c Cluster, err error) error {
 // connectionError is clusterError for errors without a fixed remedy. At names the action and the
 // cluster.
 func connectionError(at string, c Cluster, err error) error {
-	if isCertificateError(err) {
-		return operator.Permanent(fmt.Errorf("%s: %w; give the authority that signed the brokers' certificates (%s)",
-			at, err, remedy.Say(remedy.BrokerCA)))
-	}
-	if strings.Contains(err.Error(), "tls alert") { // the client has no type for this error
-		return operator.Permanent(fmt.Errorf("%s: %w; connect by TLS", at, err))
-	}
-
 	if hint := tlsHint(c, err); hint != "" {
 		// A broker that is stopping causes the same error, so a running flow tries again.
 		return operator.Unavailable(fmt.Errorf("%s: %w; %s", at, err, hint))

@@ -129,7 +129,7 @@ func serveMetadata(conn net.Conn, brokers []kmsg.MetadataResponseBroker) {
 	}
 }
 
-// TestFirstBrokerDown starts a sink while the metadata lists a broker that has crashed before a healthy
+// TestFirstBrokerDown checks a sink while the metadata lists a broker that has crashed before a healthy
 // one. The sink must get the limit of its timeout from the second.
 func TestFirstBrokerDown(t *testing.T) {
 	t.Parallel()
@@ -152,5 +152,5 @@ func TestFirstBrokerDown(t *testing.T) {
 	}
 	seed := fmt.Sprint("127.0.0.1:", listen(func(conn net.Conn) { serveMetadata(conn, all) }))
 	s := newTrial(t, writing{cluster: Cluster{Brokers: []string{seed}}, timeout: time.Hour}).sink()
-	wantPermanent(t, s.Start(t.Context(), operator.Site{}), "allow transactions of up to 15m0s")
+	wantPermanent(t, s.Check(t.Context(), operator.Trial{}), "allow transactions of up to 15m0s")
 }

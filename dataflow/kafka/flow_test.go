@@ -107,9 +107,10 @@ func TestDiscovery(t *testing.T) {
 	t.Parallel()
 	c := brokers(t)
 	topic := topicOf(t, c, 1)
+	from := member(t, c, topic, "").Topic(topic)
 	client := producer(t, c)
 	write(t, client, numbers(topic, 0, 1, 10))
-	f := start(t, func(g *dataflow.Graph) dataflow.Stream[string] { return ReadFunc(g, "in", c.Topic(topic), valueOf) })
+	f := start(t, func(g *dataflow.Graph) dataflow.Stream[string] { return ReadFunc(g, "in", from, valueOf) })
 	f.want(t, numbers(topic, 0, 1, 10))
 
 	kafkatest.Grow(t, c.Brokers, topic, 3)
@@ -127,7 +128,7 @@ func TestSlowPartition(t *testing.T) {
 	for p := range int32(2) {
 		write(t, client, numbers(topic, p, 1, most))
 	}
-	s := texts(c, topic)
+	s := texts(member(t, c, topic, ""), topic)
 	if err := s.Start(t.Context(), newConsole().site()); err != nil {
 		t.Fatal(err)
 	}
@@ -149,6 +150,7 @@ func TestManyPartitions(t *testing.T) {
 	const partitions = 1000
 	c := brokers(t)
 	topic := topicOf(t, c, partitions)
+	from := member(t, c, topic, "").Topic(topic)
 	var all []*kgo.Record
 	for p := range int32(partitions) {
 		all = append(all, numbers(topic, p, 10*int(p), 10*int(p)+9)...)
@@ -158,7 +160,7 @@ func TestManyPartitions(t *testing.T) {
 	client.Close()
 	before := sockets()
 	t.Log("before: ", footprint())
-	f := start(t, func(g *dataflow.Graph) dataflow.Stream[string] { return ReadFunc(g, "in", c.Topic(topic), valueOf) })
+	f := start(t, func(g *dataflow.Graph) dataflow.Stream[string] { return ReadFunc(g, "in", from, valueOf) })
 	f.want(t, all)
 	t.Log("after:  ", footprint())
 	if n := sockets() - before; n > 4 {

@@ -121,7 +121,7 @@ func writeAgain(ctx context.Context, client *kgo.Client, k token, producer int64
 func (s *sink[T]) findEnding(ctx context.Context, k token, producer int64) (ending, error) {
 	from := map[string]map[int32]kgo.Offset{k.Last.Topic: {k.Last.Partition: kgo.NewOffset().At(k.Last.Offset)}}
 	client, err := s.cluster.connect(
-		kgo.WithHooks(s.hook()),
+		kgo.WithHooks(s.currentOutage()),
 		kgo.ConsumePartitions(from),
 		kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),

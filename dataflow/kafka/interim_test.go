@@ -47,7 +47,7 @@ func TestManyCommits(t *testing.T) {
 			want = append(want, fmt.Sprint(len(want)))
 			h.publish(want[len(want)-1])
 		}
-		listed, err := listTransactions(t.Context(), adminOf(t, h.w.cluster), ".*"+h.place.State+".*")
+		listed, err := listTransactions(t.Context(), h.w.cluster, ".*"+h.place.State+".*")
 		must(t, err)
 		producers := map[string]int64{}
 		for id, l := range listed {
@@ -77,7 +77,7 @@ func TestResumeFromInterim(t *testing.T) {
 	h.sees("a", "b")
 	k, err := parseToken(h.tokens[2])
 	must(t, err)
-	must(t, h.s.fence(t.Context(), k.ID))
+	h.fence(k.ID)
 	wantPermanent(t, h.resume(1), "-kafka-repeat-from 1")
 
 	deleteRecords(t, h.w.cluster, h.w.topic, 4)
@@ -91,7 +91,7 @@ func (h *history) abort(token []byte) {
 	h.t.Helper()
 	k, err := parseToken(token)
 	must(h.t, err)
-	must(h.t, h.s.fence(h.t.Context(), k.ID))
+	h.fence(k.ID)
 }
 
 // TestHealByDefault lets transactions time out without the option Heal.

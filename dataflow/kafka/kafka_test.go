@@ -171,8 +171,9 @@ func TestCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	user := member(t, c, in, out)
 	dataflowtest.Run(t, func(g *dataflow.Graph) {
-		Write(Read(g, "in", c.Topic(in), UntilEnd[Record]()), "out", c.Topic(out))
+		Write(Read(g, "in", user.Topic(in), UntilEnd[Record]()), "out", user.Topic(out))
 	})
 	got, err := visible(t, c, out)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
@@ -155,6 +156,7 @@ func keyOf(r Record) string { return string(r.Key) }
 type siege struct {
 	t      *testing.T
 	r      *rand.Rand
+	admin  Cluster // for the test's own requests
 	child  child
 	most   int
 	faults map[string]int
@@ -249,7 +251,7 @@ func (s *siege) expire() {
 // writes reports whether the flow has an open transaction.
 func (s *siege) writes() bool {
 	s.t.Helper()
-	all, err := s.child.Cluster.Transactions(s.t.Context())
+	all, err := s.admin.Transactions(s.t.Context())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -321,17 +323,30 @@ func state(pid int) byte {
 // checkpoints.
 func TestKills(t *testing.T) {
 	t.Parallel()
+	testKills(t, brokers(t), func(c Cluster) Cluster { return c })
+}
+
+// TestKillsWithoutListing is TestKills at a service that tells neither its transactions nor its configuration.
+func TestKillsWithoutListing(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	testKills(t, oneBroker(t), func(c Cluster) Cluster {
+		c, _ = hosted(t, c, byAbsence, append(listings, kmsg.DescribeConfigs)...)
+		return c
+	})
+}
+
+func testKills(t *testing.T, c Cluster, through func(Cluster) Cluster) {
 	const keys, each = 200, 500
-	c := brokers(t)
 	in, out := topicOf(t, c, 4), topicOf(t, c, 4)
 	fill(t, c, in, keys, each)
 
-	s := siege{t: t, r: rand.New(rand.NewPCG(*seed, 0)), most: *kills, faults: map[string]int{}}
+	s := siege{t: t, admin: c, r: rand.New(rand.NewPCG(*seed, 0)), most: *kills, faults: map[string]int{}}
 	if !long.All() {
 		s.most = min(s.most, 6)
 	}
 	s.child = child{
-		Cluster: c, In: in, Out: out, State: t.TempDir(), Timeout: time.Minute,
+		Cluster: through(member(t, c, in, out)), In: in, Out: out, State: t.TempDir(), Timeout: time.Minute,
 		Pace: max(3, time.Duration(s.most)) * time.Millisecond,
 	}
 	for n := 0; !s.run(n); n++ {
@@ -357,7 +372,7 @@ func TestBrokerCrash(t *testing.T) {
 	in, out := topicOf(t, b.Cluster, 4), topicOf(t, b.Cluster, 4)
 	fill(t, b.Cluster, in, keys, each)
 
-	s := siege{t: t, faults: map[string]int{}, child: child{
+	s := siege{t: t, admin: b.Cluster, faults: map[string]int{}, child: child{
 		Cluster: b.Cluster, In: in, Out: out, State: t.TempDir(), Timeout: time.Minute, Parallelism: 2,
 	}}
 	run := s.child
@@ -382,8 +397,8 @@ func TestKillsAtLeastOnce(t *testing.T) {
 	fill(t, c, in, keys, each)
 	r := rand.New(rand.NewPCG(*seed, 0))
 	run := child{
-		Cluster: c, In: in, Out: out, State: t.TempDir(), Timeout: time.Minute, Pace: 3 * time.Millisecond,
-		AtLeastOnce: true,
+		Cluster: member(t, c, in, out), In: in, Out: out, State: t.TempDir(), Timeout: time.Minute,
+		Pace: 3 * time.Millisecond, AtLeastOnce: true,
 	}
 	killed := 0
 	for done := false; !done; {

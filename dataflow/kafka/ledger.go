@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A ledger is a file in the state directory in which a sink notes what it has written and committed
@@ -58,6 +59,8 @@ type ledgerEntries struct {
 	// Committed has the latest committed transaction of each writer, see token.writer. A writer's
 	// transactions are committed in order.
 	Committed map[string]commitEntry `json:"committed"`
+	// Opened is a transactional ID of the latest attempt that has opened writers on this host, for a [sweep].
+	Opened string `json:"opened,omitempty"`
 }
 
 type commitEntry struct {
@@ -130,6 +133,26 @@ func (l *ledger) noteWritten(topic string, checkpoint uint64, isInterim bool) er
 		delete(e.Active, topic)
 		return isNew || wasActive
 	})
+}
+
+// noteOpened notes the prefix, the generation and the last subtask of an attempt, before a writer uses them.
+func (l *ledger) noteOpened(prefix string, p operator.Place) error {
+	p.Subtask = max(p.Subtask, p.Parallelism-1)
+	return l.update(func(e *ledgerEntries) bool {
+		before := e.Opened
+		e.Opened = transactionID(prefix, p, 0)
+		return e.Opened != before
+	})
+}
+
+// opened returns the ID that noteOpened has noted last, or "".
+func (l *ledger) opened() string {
+	if l == nil {
+		return ""
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.entries.Opened
 }
 
 // isActive reports whether a commit since the latest checkpoint has records.

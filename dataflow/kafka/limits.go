@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // limits are a topic's rules for records. The sink refuses a record that breaks them before it is
@@ -26,7 +28,8 @@ type limits struct {
 	// before and after are how far the time of a record may be from the current time, in milliseconds.
 	before, after int64
 	retention     int64 // age in milliseconds at which the broker deletes records; 0 for none
-	isKnown       bool  // read from the broker, for which the user may lack the permission
+	isKnown       bool  // the brokers have told max.message.bytes
+	isChosen      bool  // maxBatch is that of [MaxMessageBytes]
 }
 
 // defaultLimits are the defaults of brokers, for a topic whose configuration cannot be read.
@@ -45,7 +48,9 @@ func (s *sink[T]) knownLimits(topic string) limits {
 	if l, ok := s.limits[topic]; ok {
 		return l
 	}
-	return defaultLimits
+	l := defaultLimits
+	l.maxBatch = cmp.Or(s.maxMessageBytes, l.maxBatch)
+	return l
 }
 
 // limitsOf returns the limits of a topic. The first call for a topic reads them from the broker.
@@ -73,6 +78,8 @@ func (s *sink[T]) limitsOf(ctx context.Context, topic string) (limits, error) {
 	return l, nil
 }
 
+// readLimits returns the limits of a topic, or the defaults if the brokers do not tell them. It waits
+// while they cannot be reached, so that an outage is not taken for that.
 func (s *sink[T]) readLimits(ctx context.Context, topic string) (l limits, err error) {
 	admin, err := s.admin()
 	if err != nil {
@@ -80,39 +87,45 @@ func (s *sink[T]) readLimits(ctx context.Context, topic string) (l limits, err e
 	}
 	defer admin.Close()
 
-	var answer kadm.ResourceConfig
-	describe := func() error {
-		all, err := admin.DescribeTopicConfigs(ctx, topic)
-		if err == nil && len(all) > 0 {
-			answer, err = all[0], all[0].Err
-		}
+	err = repeat(ctx, s.currentOutage().isAwaited, func() error {
+		_, err := describeTopic(ctx, admin, s.cluster, topic)
 		return err
-	}
-	err = repeat(ctx, isUnreachable, describe)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		if _, err := describeTopic(ctx, admin, s.cluster, topic); err != nil {
-			return l, err
-		}
-		patience, cancel := context.WithTimeout(ctx, newTopicTime) // the topic is new
-		defer cancel()
-		err = repeat(patience, isPassing, describe)
+	})
+	if err != nil && !kerr.IsRetriable(err) { // the producer waits for leaders
+		return l, err
 	}
 
-	var denied *kadm.AuthError
-	switch {
-	case errors.As(err, &denied), errors.Is(err, kerr.TopicAuthorizationFailed):
-		return defaultLimits, nil
-	case err != nil:
-		return l, clusterError("read the configuration of topic "+topic, s.cluster, err)
+	configs, err := askTopicConfig(ctx, s.cluster, topic)
+	if l = parseLimits(configs); !l.isKnown {
+		l.maxBatch, l.margin = cmp.Or(s.maxMessageBytes, defaultLimits.maxBatch), 0
+		s.currentSite().log().Info("the brokers do not tell the limits of a topic", "topic", topic,
+			"assumed_bytes", l.maxBatch, "err", err)
 	}
+	if s.maxMessageBytes > 0 && s.maxMessageBytes <= l.maxBatch {
+		l.maxBatch, l.isChosen = s.maxMessageBytes, true
+	}
+	return l, ctx.Err()
+}
 
-	return parseLimits(answer.Configs), nil
+// checkLimitsUnknown returns an error if the brokers now tell the limits of a topic. Only the clients
+// of the next attempt can apply them.
+func (s *sink[T]) checkLimitsUnknown(ctx context.Context, topic string) error {
+	l, err := s.readLimits(ctx, topic)
+	if err == nil && l.isKnown {
+		return operator.Unavailable(fmt.Errorf("the limits of topic %s have become known only now", topic))
+	}
+	return err
+}
+
+// adviseLimits returns the remedy for a record that does not fit unknown limits.
+func adviseLimits() string {
+	return "allow the user to describe the topic's configuration (ACL), or give its limit with the " +
+		remedy.Say("option kafka.MaxMessageBytes")
 }
 
 // parseLimits returns the limits in a topic's configuration.
 func parseLimits(configs []kadm.Config) limits {
 	l := defaultLimits
-	l.isKnown = true
 	appendTime, deletes, compresses := false, true, false
 	for _, c := range configs {
 		value := c.MaybeValue()
@@ -130,7 +143,7 @@ func parseLimits(configs []kadm.Config) limits {
 		case c.Key == "retention.ms":
 			l.retention = max(0, n)
 		case c.Key == "max.message.bytes":
-			l.maxBatch = int32(min(max(n, smallestBatch), largestBatch))
+			l.maxBatch, l.isKnown = int32(min(max(n, smallestBatch), largestBatch)), true
 		case c.Key == "message.timestamp.before.max.ms":
 			l.before = n
 		case c.Key == "message.timestamp.after.max.ms":
@@ -157,6 +170,12 @@ func parseLimits(configs []kadm.Config) limits {
 func (l limits) check(r *kgo.Record, now time.Time) error {
 	ahead := r.Timestamp.UnixMilli() - now.UnixMilli()
 	switch n := batchBytes(r); {
+	case n > int(l.maxBatch) && l.isChosen:
+		return fmt.Errorf("%w: it takes %d bytes, and the %s allows %d", kerr.MessageTooLarge, n,
+			remedy.Say("option kafka.MaxMessageBytes"), l.maxBatch)
+	case n > int(l.maxBatch) && !l.isKnown:
+		return fmt.Errorf("%w: it takes %d bytes, and topic %s is assumed to allow %d (max.message.bytes); %s",
+			kerr.MessageTooLarge, n, r.Topic, l.maxBatch, adviseLimits())
 	case n > int(l.maxBatch) && l.margin > 0:
 		return fmt.Errorf("%w: it takes %d bytes, and topic %s allows %d (max.message.bytes), of which its "+
 			"compression.type may need %d", kerr.MessageTooLarge, n, r.Topic, l.maxBatch+l.margin, l.margin)
@@ -199,8 +218,9 @@ func isRecordError(err error) bool {
 
 // Sizes of parts of encoded batches.
 const (
-	lengthBytes = 4  // before a batch in a request
-	frameBytes  = 61 // of a batch without its records
+	requestBytes = 1 << 10 // left for a request without its batches
+	lengthBytes  = 4       // before a batch in a request
+	frameBytes   = 61      // of a batch without its records
 )
 
 // batchBytes returns the size of an uncompressed batch with only this record.
@@ -230,8 +250,12 @@ func (s *sink[T]) writeError(ctx context.Context, err error) error {
 	if !ok {
 		return clusterError("write records", s.cluster, err)
 	}
+	if s.giveUpIdempotence(err) {
+		return operator.Unavailable(fmt.Errorf("write to topic %s at %s: %w; the next attempt writes without "+
+			"idempotence", at.topic, s.cluster.addresses(), err))
+	}
 	if !isRecordError(err) {
-		return clusterError("write to topic "+at.topic, s.cluster, err)
+		return s.explainFormat(clusterError("write to topic "+at.topic, s.cluster, err))
 	}
 
 	current, why := s.readLimits(ctx, at.topic)
@@ -240,8 +264,8 @@ func (s *sink[T]) writeError(ctx context.Context, err error) error {
 	}
 	err = fmt.Errorf("topic %s at %s refuses a batch of records: %w", at.topic, s.cluster.addresses(), err)
 	if !current.isKnown {
-		return operator.Permanent(fmt.Errorf("%w; allow the user to describe the topic's configuration (ACL), so that "+
-			"the flow can tell which record is at fault", err))
+		err = fmt.Errorf("%w; to let the flow tell which record is at fault, %s", err, adviseLimits())
+		return operator.Permanent(s.explainFormat(err))
 	}
 
 	s.mu.Lock()
@@ -249,7 +273,7 @@ func (s *sink[T]) writeError(ctx context.Context, err error) error {
 
 	// An invalid time may be due to different clocks, so it is not permanent.
 	if s.limits[at.topic] == current && !errors.Is(err, kerr.InvalidTimestamp) {
-		return operator.Permanent(err)
+		return operator.Permanent(s.explainFormat(err))
 	}
 	delete(s.limits, at.topic)
 	return fmt.Errorf("%w; its configuration has changed", err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -30,9 +31,20 @@ func awaitMarkers(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
+// askForMarkers is awaitMarkers as an advisory request.
+func askForMarkers(ctx context.Context, c Cluster) {
+	_, _ = advise(ctx, c, func(ctx context.Context, client *kgo.Client) (struct{}, error) {
+		return struct{}{}, awaitMarkers(ctx, kadm.NewClient(client))
+	})
+}
+
+// markerTime is how long markers are assumed to take if brokers do not list their transaction.
+const markerTime = time.Second
+
 // committedEnds returns the end of the committed records of each partition. It includes all
-// transactions whose commit was confirmed before the call, if the user may describe them.
-func committedEnds(ctx context.Context, admin *kadm.Client, topics []string) (offsets, error) {
+// transactions whose commit was confirmed before the call, if the user may describe them or their
+// markers take less than markerTime.
+func committedEnds(ctx context.Context, c Cluster, admin *kadm.Client, topics []string) (offsets, error) {
 	ends, err := offsetsOf(admin.ListEndOffsets(ctx, topics...))
 	if err != nil {
 		return nil, err
@@ -42,9 +54,15 @@ func committedEnds(ctx context.Context, admin *kadm.Client, topics []string) (of
 		return stable, err
 	}
 
-	// Brokers before Kafka 3.0 list no transactions, and one of another topic may be stuck.
-	limited, cancel := context.WithTimeout(ctx, answerTime/2)
+	// A listing omits the transactions that the user may not describe, so even an answer does not end the wait.
+	patience, cancel := context.WithTimeout(ctx, markerTime)
 	defer cancel()
-	_ = awaitMarkers(limited, admin)
-	return offsetsOf(admin.ListCommittedOffsets(ctx, topics...))
+	askForMarkers(ctx, c)
+	for pauses := (remote.Backoff{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}); ; {
+		stable, err = offsetsOf(admin.ListCommittedOffsets(ctx, topics...))
+		maps.DeleteFunc(ends, func(p topicPartition, end int64) bool { return stable[p] >= end })
+		if err != nil || len(ends) == 0 || pauses.Pause(patience) != nil {
+			return stable, err
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -14,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
@@ -55,7 +58,6 @@ func (c Cluster) oauth() (sasl.Mechanism, error) {
 type tokenEndpoint struct {
 	cluster Cluster
 	name    string // the URL without a password
-	client  *http.Client
 }
 
 // tokenTimeout limits a request for a token, so that its error comes within answerTime.
@@ -69,17 +71,23 @@ func newTokenEndpoint(c Cluster) (*tokenEndpoint, error) {
 	if c.User == "" {
 		return nil, errors.New("a token URL needs the ID of the OAuth client as the user")
 	}
-	config, err := remote.TLS{CA: c.TokenCA}.Config()
+	e := &tokenEndpoint{c, u.Redacted()}
+	_, err = e.newClient()
+	return e, err
+}
+
+// newClient returns a client for one request, with the present content of the file of authorities.
+func (e *tokenEndpoint) newClient() (*http.Client, error) {
+	config, err := remote.TLS{CA: e.cluster.TokenCA}.Config()
 	if err != nil {
-		return nil, fmt.Errorf("token endpoint: %w", err)
+		return nil, &secretError{fmt.Errorf("token endpoint: %w", err)}
 	}
 
 	transport := remote.Transport(config, tokenTimeout)
 	transport.DisableKeepAlives = true
 	// A redirect could take the secret to another host.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	client := &http.Client{Transport: lenientTransport{transport}, CheckRedirect: stay}
-	return &tokenEndpoint{c, u.Redacted(), client}, nil
+	return &http.Client{Transport: lenientTransport{transport}, CheckRedirect: stay}, nil
 }
 
 // A lenientTransport asks for JSON, and mends two answers of endpoints that package oauth2 would refuse: JSON that is
@@ -108,7 +116,11 @@ func (t lenientTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // request asks for a token. The credentials go into the header, as RFC 6749 prefers. Some endpoints take them only in
 // the form, so a refusal is followed by a second request. The library's own second try would follow outages, too.
 func (e *tokenEndpoint) request(ctx context.Context, secret string) (*oauth2.Token, error) {
-	ctx = context.WithValue(ctx, oauth2.HTTPClient, e.client)
+	client, err := e.newClient()
+	if err != nil {
+		return nil, err
+	}
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, client)
 	config := clientcredentials.Config{
 		ClientID: e.cluster.User, ClientSecret: secret, TokenURL: e.cluster.TokenURL, Scopes: e.cluster.Scopes,
 		AuthStyle: oauth2.AuthStyleInHeader,
@@ -136,6 +148,36 @@ type grant struct {
 	mu             sync.Mutex
 	token          string
 	renew, expires time.Time
+	refused        time.Time // when a broker's refusal has last caused a renewal
+}
+
+func grantOf(c Cluster, secret string) *grant {
+	shared, _ := grants.LoadOrStore(grantKey{c.TokenURL, c.User, secret, strings.Join(c.Scopes, " ")}, &grant{})
+	return shared.(*grant)
+}
+
+// A tokenRenewer is a hook that has a token renewed if a broker refuses it, as after the issuer has
+// changed its keys.
+type tokenRenewer struct{ cluster Cluster }
+
+// refusedTokenPause is the least time between two such renewals, because issuers limit and bill tokens.
+const refusedTokenPause = 30 * time.Second
+
+// OnBrokerConnect takes the result of a login.
+func (r tokenRenewer) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if !errors.Is(err, kerr.SaslAuthenticationFailed) {
+		return
+	}
+	secret, err := r.cluster.Password.Value()
+	if err != nil {
+		return
+	}
+	g := grantOf(r.cluster, secret)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now := time.Now(); now.Sub(g.refused) >= refusedTokenPause {
+		g.renew, g.refused = now, now
+	}
 }
 
 // unknownLifetime is assumed for a token if the endpoint does not say when it expires.
@@ -149,8 +191,7 @@ func (e *tokenEndpoint) token(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	shared, _ := grants.LoadOrStore(grantKey{c.TokenURL, c.User, secret, strings.Join(c.Scopes, " ")}, &grant{})
-	g := shared.(*grant)
+	g := grantOf(c, secret)
 
 	// The time runs while other connections ask, so that they do not wait for one timeout after the other.
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)

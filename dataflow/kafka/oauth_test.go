@@ -103,6 +103,26 @@ func TestTokenEndpoint(t *testing.T) {
 	}
 }
 
+// TestRefusedToken has a broker refuse a token that has not expired. The next login gets a new one.
+func TestRefusedToken(t *testing.T) {
+	t.Parallel()
+	var issued atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		token := unsignedToken("alice")
+		if issued.Add(1) == 1 {
+			token = "revoked"
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"access_token": token, "expires_in": 3600})
+	}))
+	defer server.Close()
+	at := listener(t, brokers(t), userListener).as(t, "", t.Name(), clientSecret)
+	at.TokenURL = server.URL
+	if err := producer(t, at).Ping(t.Context()); !isLoginFailure(err) {
+		t.Errorf("got %v, want a refused login", err)
+	}
+	must(t, producer(t, at).Ping(t.Context()))
+}
+
 // TestTokenAnswers has endpoints that depart from RFC 6749.
 func TestTokenAnswers(t *testing.T) {
 	for _, c := range []struct {

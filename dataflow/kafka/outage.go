@@ -11,13 +11,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // An outage shows at the step which brokers its clients wait for. A client repeats its requests
 // until the brokers answer, and the step waits as long. Clients report to the outage as a hook:
 // kgo.WithHooks(outage).
 type outage struct {
-	site site
+	site  site
+	login remote.Login
 
 	mu          sync.Mutex
 	unreachable map[string]*absence // by address
@@ -27,10 +31,11 @@ type outage struct {
 
 // An absence is the time during which a broker does not answer.
 type absence struct {
-	seed   bool // the client knows the address only from its options
-	since  time.Time
-	done   func()      // ends the wait of the site; nil before it starts
-	expiry *time.Timer // fires when no client asks the broker any more
+	seed     bool // the client knows the address only from its options
+	isDenied bool // the latest error was a refused login
+	since    time.Time
+	done     func()      // ends the wait of the site; nil before it starts
+	expiry   *time.Timer // fires when no client asks the broker any more
 }
 
 const (
@@ -47,11 +52,30 @@ func newOutage(s site) *outage { return &outage{site: s, unreachable: map[string
 
 // OnBrokerConnect records a connection, or the error of connecting.
 func (o *outage) OnBrokerConnect(b kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
+	if err == nil {
+		o.noteLogin(addressOf(b))
+	}
 	o.record(b, took, err)
 }
 
+// noteLogin ends the refusal of logins at a broker. Answers do not, because older connections stay open.
+func (o *outage) noteLogin(address string) {
+	o.login.Succeed()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for other, a := range o.unreachable {
+		if a.seed || other == address {
+			o.endAbsence(other)
+		}
+	}
+}
+
 // OnBrokerE2E records an answer, or the error of a request.
-func (o *outage) OnBrokerE2E(b kgo.BrokerMetadata, _ int16, request kgo.BrokerE2E) {
+func (o *outage) OnBrokerE2E(b kgo.BrokerMetadata, key int16, request kgo.BrokerE2E) {
+	switch kmsg.Key(key) {
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
+		return // a broker also answers these before it refuses a login
+	}
 	o.record(b, request.DurationE2E(), request.Err())
 }
 
@@ -65,7 +89,7 @@ func (o *outage) record(b kgo.BrokerMetadata, took time.Duration, err error) {
 		o.markReachable(address)
 	case errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || errors.Is(err, kgo.ErrClientClosed):
 		// The client has ended the connection itself.
-	case o.members != nil && !o.members[address]:
+	case o.members != nil && !o.members[address] && !isLoginFailure(err):
 		// The broker has left the cluster.
 	default:
 		o.markUnreachable(address, b.NodeID < 0, took, err)
@@ -104,8 +128,8 @@ func (o *outage) setMembers(brokers []kgo.BrokerMetadata) {
 	for _, b := range brokers {
 		o.members[addressOf(b)] = true
 	}
-	for address := range o.unreachable {
-		if !o.members[address] {
+	for address, a := range o.unreachable {
+		if !o.members[address] && !a.isDenied {
 			o.endAbsence(address)
 		}
 	}
@@ -115,7 +139,7 @@ func (o *outage) setMembers(brokers []kgo.BrokerMetadata) {
 // clients use only to find the brokers.
 func (o *outage) markReachable(address string) {
 	for other, a := range o.unreachable {
-		if a.seed || other == address {
+		if (a.seed || other == address) && !a.isDenied {
 			o.endAbsence(other)
 		}
 	}
@@ -131,6 +155,11 @@ func (o *outage) markUnreachable(address string, seed bool, took time.Duration, 
 	}
 
 	a.expiry.Reset(forgetAfter)
+	if a.done != nil && a.isDenied != isLoginFailure(err) { // the step shows the new cause
+		a.done()
+		a.done = nil
+	}
+	a.isDenied = isLoginFailure(err)
 	if a.done == nil && time.Since(a.since) >= reportAfter {
 		a.done = o.site.WaitFor(describeAbsence(address, err))
 	}
@@ -142,7 +171,7 @@ func describeAbsence(address string, err error) (what, remedy string) {
 		return fmt.Sprintf("a token for broker %s: %v", address, token),
 			"check the issuer of tokens, and the client's credentials there"
 	}
-	if isUnreachable(err) {
+	if isUnreachable(err) && !isLoginFailure(err) {
 		return fmt.Sprintf("broker %s, which does not answer", address), ""
 	}
 	return fmt.Sprintf("broker %s, which accepts no connection: %v", address, err),

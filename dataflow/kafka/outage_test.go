@@ -12,7 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-var away = flag.Duration("away", 0, "for how long TestUnreachable leaves the broker cut off")
+var away = flag.Duration("away", 0, "for how long TestUnreachable and TestRotation leave the broker cut off")
 
 // TestUnreachable cuts off the broker while a flow reads. The flow names the broker, waits, and
 // continues when it is back.

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"context"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,6 +13,28 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
+
+// member returns the cluster for a new user with only the ACLs that the manual lists for an input and an output topic.
+// Either may be empty. The user's consumer group has the name of the input.
+func member(t *testing.T, c Cluster, in, out string) Cluster {
+	t.Helper()
+	user := rand.Text()
+	grant := func(acl *kadm.ACLBuilder, pattern kadm.ACLPattern, operations ...kadm.ACLOperation) {
+		grantACL(t, c, acl.Allow("User:"+user).AllowHosts().ResourcePatternType(pattern).Operations(operations...))
+		admin := adminOf(t, c)
+		t.Cleanup(func() { _, _ = admin.DeleteACLs(context.Background(), acl) })
+	}
+	if in != "" {
+		grant(kadm.NewACLs().Topics(in), kadm.ACLPatternLiteral, kadm.OpRead, kadm.OpDescribe)
+		grant(kadm.NewACLs().Groups(in), kadm.ACLPatternLiteral, kadm.OpRead)
+	}
+	if out != "" {
+		grant(kadm.NewACLs().Topics(out), kadm.ACLPatternLiteral,
+			kadm.OpWrite, kadm.OpRead, kadm.OpDescribe, kadm.OpDescribeConfigs)
+		grant(kadm.NewACLs().TransactionalIDs(idPrefix), kadm.ACLPatternPrefixed, kadm.OpWrite, kadm.OpDescribe)
+	}
+	return listener(t, c, userListener).as(t, "OAUTHBEARER", user, unsignedToken(user))
+}
 
 // TestPermissions writes as a user who may not read configurations. Everything but the checks of timeouts and records
 // works. The error for a record that the broker refuses names the missing permission.

@@ -60,7 +60,7 @@ func (f *feed) catchUp(ctx context.Context, in loader) (bool, error) {
 	}
 	end, err := f.consumer.firstEnd(ctx, f.partition)
 	if err != nil {
-		return false, hideEOF(err)
+		return false, hideEOF(f.consumer.outage.markLogin(err))
 	}
 	if f.reached() < end {
 		f.firstEnd = end

@@ -118,7 +118,7 @@ func (r *reader[T]) handle(err error) error {
 		r.feed.consumer.countDeleted(r.feed)
 		return io.EOF
 	}
-	return hideEOF(err)
+	return hideEOF(r.feed.consumer.outage.markLogin(err))
 }
 
 // skipExpired continues after records that have expired, if the option [SkipExpired] is set. The

@@ -1,8 +1,11 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -22,65 +25,112 @@ func (s *sink[T]) Recover(ctx context.Context, r operator.Recovery) error {
 	clear(s.healed) // the engine has committed all transactions of the checkpoint
 	s.mu.Unlock()
 
-	admin, err := s.admin()
+	client, err := s.cluster.connect(append(fewRetries(), kgo.WithHooks(s.currentOutage()))...)
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
+	defer client.Close()
 
 	if s.atLeastOnce {
 		// An earlier run may have used transactions, which would block consumers until their timeout. This
 		// sink must also work with brokers and users that have none.
 		ctx, cancel := context.WithTimeout(ctx, answerTime)
 		defer cancel()
-		if err := s.abortAbandoned(ctx, admin, r); err != nil {
+		if err := s.abortAbandoned(ctx, client, r, ""); err != nil {
 			s.currentSite().log().Info("could not look for open transactions of earlier runs", "err", err)
 		}
 		return nil
 	}
 
 	if s.topic != "" {
-		if _, err := describeTopic(ctx, admin, s.cluster, s.topic); err != nil {
+		if _, err := describeTopic(ctx, kadm.NewClient(client), s.cluster, s.topic); err != nil {
 			return err
 		}
 	}
-	return s.abortAbandoned(ctx, admin, r)
+	// Before anything is written, this shows whether the user gets transactions with the prefix and the timeout.
+	probe := s.cluster.prefix() + stepPath(r.State, r.Step) + "probe"
+	if _, err := initProducer(ctx, client, probe, s.timeout); err != nil {
+		return transactionError("create a transactional producer", s.cluster, err)
+	}
+	return s.abortAbandoned(ctx, client, r, probe)
 }
 
-// abortAbandoned fences the producers of earlier attempts, whatever prefix their IDs have.
-func (s *sink[T]) abortAbandoned(ctx context.Context, admin *kadm.Client, r operator.Recovery) error {
+// abortAbandoned fences the producers of earlier attempts, whatever prefix their IDs have. Probe is
+// empty, or an ID that exists. A listing without it is filtered, and counts as refused.
+func (s *sink[T]) abortAbandoned(ctx context.Context, client *kgo.Client, r operator.Recovery, probe string) error {
+	var paths []string
 	for _, step := range append([]string{r.Step}, s.aliases...) {
-		path := stepPath(r.State, step)
-		listed, err := listTransactions(ctx, admin, ".*"+regexp.QuoteMeta(path)+".*")
-		if err != nil {
-			return clusterError("list transactions", s.cluster, err)
-		}
+		paths = append(paths, stepPath(r.State, step))
+	}
+	listed, err := listTransactions(ctx, s.cluster, ".*"+regexp.QuoteMeta(r.State)+".*")
+	if _, ok := listed[probe]; err != nil || probe != "" && !ok {
+		s.currentSite().log().Info("the brokers do not list transactions", "err", err)
+		return s.sweepAbandoned(ctx, client, r, paths)
+	}
 
+	for _, path := range paths {
 		for _, t := range abandonedTransactions(listed, path, r.Generation) {
-			if err := s.fence(ctx, t.TxnID); err != nil {
-				return clusterError("abort transaction "+t.TxnID, s.cluster, err)
+			if _, err := s.fence(ctx, client, t.TxnID); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
+// sweepAbandoned is abortAbandoned without a listing.
+func (s *sink[T]) sweepAbandoned(ctx context.Context, client *kgo.Client, r operator.Recovery, paths []string) error {
+	s.mu.Lock()
+	attempt, at := s.attempt, s.site
+	s.mu.Unlock()
+	var known []string
+	if id := s.currentLedger().opened(); id != "" {
+		known = append(known, id)
+	}
+	for _, b := range r.Tokens {
+		if k, err := parseToken(b); err == nil {
+			known = append(known, k.ID)
+		}
+	}
+	if s.atLeastOnce && len(known) == 0 {
+		return nil
+	}
+
+	// The first epoch of an ID is 0 in Kafka, but the protocol does not promise that.
+	first, err := s.fence(ctx, client, s.cluster.prefix()+paths[0]+"new-"+rand.Text())
+	if err != nil {
+		return err
+	}
+	fence := func(id string) (int, error) {
+		epoch, err := s.fence(ctx, client, id)
+		return int(epoch) - int(first), err
+	}
+	for _, path := range paths {
+		x := sweep{prefix: s.cluster.prefix(), path: path, present: cmp.Or(r.Generation, at.Generation), fence: fence}
+		for _, id := range known {
+			x.learn(id)
+		}
+		if err := x.run(); err != nil {
+			return err
+		}
+	}
+	if s.topic != "" && attempt != nil {
+		watchLeftovers(attempt, at, s.cluster.Topic(s.topic), stuckAfter)
+	}
+	return nil
+}
+
 // listTransactions returns the transactions whose IDs match a pattern. Brokers before Kafka 4.1 return
-// all. It needs an answer of each broker, so it waits until one that has crashed is replaced.
-func listTransactions(ctx context.Context, admin *kadm.Client, pattern string) (all kadm.ListedTransactions, _ error) {
+// all. The request is advisory, but it needs an answer of each broker, so it waits until one that has
+// crashed is replaced.
+func listTransactions(ctx context.Context, c Cluster, pattern string) (all kadm.ListedTransactions, err error) {
 	ctx, cancel := context.WithTimeout(ctx, failoverTime)
 	defer cancel()
 
-	mayPass := func(err error) bool {
-		// The client has no type for a broker that has left the metadata, so only refusals are final.
-		_, isRefusal := errors.AsType[*kerr.Error](err)
-		_, isPartial := errors.AsType[*kadm.ShardErrors](err)
-		return isPassing(err) || isPartial && !isRefusal
-	}
-	err := repeat(ctx, mayPass, func() (err error) {
-		ctx, cancel := context.WithTimeout(ctx, answerTime)
-		defer cancel()
-		all, err = admin.ListTransactionsByTxPattern(ctx, nil, nil, pattern)
+	err = repeat(ctx, isDown, func() (err error) {
+		all, err = advise(ctx, c, func(ctx context.Context, client *kgo.Client) (kadm.ListedTransactions, error) {
+			return kadm.NewClient(client).ListTransactionsByTxPattern(ctx, nil, nil, pattern)
+		})
 		return err
 	})
 	return all, err
@@ -124,13 +174,14 @@ func generationOf(id, path string) (uint64, bool) {
 }
 
 // fence aborts a transaction by creating a producer with the same ID. The old producer can then not
-// write any more.
-func (s *sink[T]) fence(ctx context.Context, id string) error {
-	client, err := s.client(ctx, kgo.TransactionalID(id), kgo.TransactionTimeout(time.Second)) // it begins none
-	if err != nil {
-		return err
+// write any more. It returns the new epoch.
+func (s *sink[T]) fence(ctx context.Context, client *kgo.Client, id string) (epoch int16, err error) {
+	if epoch, err = initProducer(ctx, client, id, min(s.timeout, time.Minute)); err != nil {
+		if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) && !strings.HasPrefix(id, s.cluster.prefix()) {
+			return 0, operator.Permanent(fmt.Errorf("abort transaction %s at %s: %w; allow the user to use the "+
+				"earlier prefix, too, for one run (ACL)", id, s.cluster.addresses(), err))
+		}
+		return 0, clusterError("abort transaction "+id, s.cluster, err)
 	}
-	defer client.Close()
-	_, _, err = client.ProducerID(ctx)
-	return err
+	return epoch, nil
 }

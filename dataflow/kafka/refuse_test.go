@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -222,7 +221,7 @@ func TestLimitsChange(t *testing.T) {
 	}
 }
 
-// TestTimeout starts a flow with a timeout, and then with a checkpoint interval, that the broker
+// TestTimeout checks a flow with a timeout, and then with a checkpoint interval, that the broker
 // does not allow.
 func TestTimeout(t *testing.T) {
 	c := brokers(t)
@@ -235,7 +234,7 @@ func TestTimeout(t *testing.T) {
 		{time.Minute, 8 * time.Minute, "the checkpoint interval is 8m0s"},
 	} {
 		s := newSink(writing{cluster: c, timeout: x.timeout}, encodeText).(*sink[string])
-		err := s.Start(context.WithoutCancel(t.Context()), operator.Site{Interval: x.interval})
+		err := s.Check(t.Context(), operator.Trial{Interval: x.interval})
 		if x.want == "" && err != nil {
 			t.Errorf("%v: %v", x.timeout, err)
 		}

@@ -43,6 +43,9 @@ func (h *history) resume(from uint64) error {
 		Dir: func() (string, error) { return h.dir, nil },
 	})
 	r := operator.Recovery{State: h.place.State, Step: h.place.Step, Restored: from, Kept: h.kept}
+	if token := h.tokens[from]; token != nil {
+		r.Tokens = [][]byte{token}
+	}
 	commit := func(ctx context.Context, _ operator.Recovery) error { return h.s.Commit(ctx, h.tokens[from]) }
 	for _, step := range []func(context.Context, operator.Recovery) error{h.s.Claim, commit, h.s.Recover} {
 		if err == nil {
@@ -74,6 +77,12 @@ func (h *history) publish(values ...string) { h.commit(h.s, h.checkpoint(values.
 func (h *history) leaveOpen(value string) {
 	h.write(h.out, value)
 	must(h.t, h.out.(*writer[string]).current.client.Flush(h.t.Context()))
+}
+
+// fence aborts the transaction with an ID.
+func (h *history) fence(id string) {
+	_, err := h.s.fence(h.t.Context(), producer(h.t, h.w.cluster), id)
+	must(h.t, err)
 }
 
 // deleteRecords lets the records of partition 0 before an offset expire.
@@ -194,10 +203,7 @@ func TestPrefix(t *testing.T) {
 		grantACL(t, c, acl.Allow("User:"+user).AllowHosts().Operations(kadm.OpAll))
 	}
 	h := newHistory(t, listener(t, c, userListener).as(t, "OAUTHBEARER", "", unsignedToken(user)), topic)
-	must(t, h.resume(0))
-	b := operator.NewPool[string]().Get()
-	b.Append("a", 0)
-	wantPermanent(t, h.out.Write(t.Context(), b), `"flyball/"`, "-kafka-transaction-prefix")
+	wantPermanent(t, h.resume(0), `"flyball/"`, "-kafka-transaction-prefix")
 
 	h.w.cluster.TransactionPrefix = prefix
 	must(t, h.resume(0))

@@ -31,7 +31,7 @@ func (r *reading) CheckRewind(ctx context.Context, positions []operator.Committe
 		case !exists || before.ID != "" && now.ID != "" && now.ID != before.ID:
 			return fmt.Errorf("topic %q has been deleted since the flow read it", key.topic)
 		case now.Start <= before.Start:
-		case r.start.kind == latest || r.start.kind == committed || !onlyCompacts(ctx, admin, key.topic):
+		case r.start.kind == latest || r.start.kind == committed || !onlyCompacts(ctx, r.cluster, key.topic):
 			return fmt.Errorf("the flow has read %v from offset %d, and would now begin at %d",
 				key, before.Start, now.Start)
 		}
@@ -43,11 +43,9 @@ func (r *reading) CheckRewind(ctx context.Context, positions []operator.Committe
 }
 
 // onlyCompacts reports whether a topic is known to keep the latest record of each key.
-func onlyCompacts(ctx context.Context, admin *kadm.Client, topic string) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	all, err := admin.DescribeTopicConfigs(ctx, topic)
-	return err == nil && len(all) > 0 && slices.ContainsFunc(all[0].Configs, func(c kadm.Config) bool {
+func onlyCompacts(ctx context.Context, cluster Cluster, topic string) bool {
+	configs, _ := askTopicConfig(ctx, cluster, topic)
+	return slices.ContainsFunc(configs, func(c kadm.Config) bool {
 		return c.Key == "cleanup.policy" && c.MaybeValue() == "compact"
 	})
 }

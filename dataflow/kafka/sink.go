@@ -20,7 +20,8 @@ type sink[T any] struct {
 	encode func(T, *Record) error
 
 	mu       sync.Mutex
-	site     site // of the current attempt
+	attempt  context.Context // nil before Start
+	site     site            // of the current attempt
 	outage   *outage
 	replicas *replicaWatch
 	counts   *partitionCounts
@@ -29,6 +30,8 @@ type sink[T any] struct {
 	// by transactional ID: transactions of this process that wait for their commit
 	prepared map[string]*transaction
 	healed   map[string]bool // writers whose earlier transactions were written again
+	// identifies the attempt in which giveUpIdempotence has first applied; nil before
+	idempotenceRefused *outage
 }
 
 var _ interface {
@@ -78,7 +81,7 @@ func (s *sink[T]) Expires() time.Duration {
 	return s.timeout
 }
 
-// Start opens the ledger, checks that the brokers allow the timeout, and starts the format.
+// Start opens the ledger, checks the brokers, and starts the format.
 func (s *sink[T]) Start(ctx context.Context, of operator.Site) error {
 	notes, err := openLedger(site{of}, of.Host == "" && !s.atLeastOnce)
 	if err != nil {
@@ -95,13 +98,12 @@ func (s *sink[T]) Start(ctx context.Context, of operator.Site) error {
 
 	s.mu.Lock()
 	s.site, s.outage, s.replicas, s.counts, s.ledger = site{of}, o, replicas, &partitionCounts{}, notes
+	s.attempt = ctx
 	clear(s.limits)
 	clear(s.prepared) // from writers of an earlier attempt
 	s.mu.Unlock()
-	if !s.atLeastOnce {
-		if err := s.checkTimeout(ctx, of.Interval, kgo.WithHooks(o)); err != nil {
-			return err
-		}
+	if err := s.checkBrokers(ctx, kgo.WithHooks(o)); err != nil {
+		return err
 	}
 
 	return startAll(ctx, of, s.format, s.converter)
@@ -121,8 +123,8 @@ func (s *sink[T]) currentLedger() *ledger {
 	return s.ledger
 }
 
-// hook returns the hook with which clients report absent brokers.
-func (s *sink[T]) hook() kgo.Hook {
+// currentOutage returns the hook with which the clients of the current attempt report absent brokers.
+func (s *sink[T]) currentOutage() *outage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.outage
@@ -130,6 +132,19 @@ func (s *sink[T]) hook() kgo.Hook {
 
 // Open returns a writer. Its clients end with the attempt.
 func (s *sink[T]) Open(ctx context.Context, p operator.Place) (dataflow.Writer[T], error) {
+	w, err := s.openWriter(ctx, p)
+	return w, s.markLogin(err)
+}
+
+// markLogin is [outage.markLogin] for the current attempt.
+func (s *sink[T]) markLogin(err error) error {
+	if err == nil {
+		return nil
+	}
+	return s.currentOutage().markLogin(err)
+}
+
+func (s *sink[T]) openWriter(ctx context.Context, p operator.Place) (dataflow.Writer[T], error) {
 	s.mu.Lock()
 	w := &writer[T]{sink: s, ctx: ctx, place: p, site: s.site, counts: s.counts}
 	s.mu.Unlock()
@@ -144,7 +159,7 @@ func (s *sink[T]) Open(ctx context.Context, p operator.Place) (dataflow.Writer[T
 	}
 
 	if s.atLeastOnce {
-		client, err := s.client(ctx, w.bufferOptions()...)
+		client, err := s.client(ctx, append(w.bufferOptions(), s.idempotenceOptions(ctx)...)...)
 		if err != nil {
 			return nil, err
 		}
@@ -152,6 +167,9 @@ func (s *sink[T]) Open(ctx context.Context, p operator.Place) (dataflow.Writer[T
 		return w, nil
 	}
 
+	if err := s.currentLedger().noteOpened(s.cluster.prefix(), p); err != nil {
+		return nil, err
+	}
 	if err := w.addProducer(); err != nil {
 		return nil, err
 	}
@@ -172,20 +190,24 @@ func (s *sink[T]) client(ctx context.Context, more ...kgo.Opt) (*kgo.Client, err
 	s.mu.Lock()
 	hooks := kgo.WithHooks(s.outage, s.replicas)
 	s.mu.Unlock()
-	client, err := s.cluster.Client(append([]kgo.Opt{
+	if s.maxMessageBytes > 0 {
+		more = append(more, kgo.BrokerMaxWriteBytes(s.maxMessageBytes+requestBytes))
+	}
+	client, err := s.cluster.connect(append([]kgo.Opt{
 		hooks,
 		kgo.MetadataMaxAge(metadataAge),
-		kgo.MetadataMinAge(newTopicPause), // a batch that a broker has put off waits for new metadata
 		kgo.RecordPartitioner(s.rule()),
 		kgo.ProducerBatchCompression(s.compression, kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytesFn(func(topic string) int32 { return s.knownLimits(topic).maxBatch + lengthBytes }),
 	}, more...)...)
 	if err != nil {
-		return nil, operator.Permanent(err)
+		return nil, err
 	}
 	context.AfterFunc(ctx, client.Close)
 	return client, nil
 }
 
 // admin returns a client for requests about the cluster. The caller must close it.
-func (s *sink[T]) admin() (*kadm.Client, error) { return newAdmin(s.cluster, kgo.WithHooks(s.hook())) }
+func (s *sink[T]) admin() (*kadm.Client, error) {
+	return newAdmin(s.cluster, kgo.WithHooks(s.currentOutage()))
+}

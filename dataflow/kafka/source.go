@@ -26,6 +26,7 @@ type reading struct {
 	skipExpired     bool
 	group           string
 	fixedPartitions bool          // an added partition is an error
+	lacksEpochs     bool          // see checkEpochs
 	zeroUnavailable bool          // see [ZeroUnavailable]
 	stuckAfter      time.Duration // see the constant
 	goal            *goal         // of [WhenCaughtUp]; nil otherwise
@@ -69,25 +70,36 @@ var _ interface {
 	operator.Starter
 } = (*source[any])(nil)
 
-// Start creates the only client of this host, which ends with ctx, and checks that the topic can be
-// read.
+// Start checks that the topic can be read, and creates the consumer of this host, which ends with ctx.
 func (s *source[T]) Start(ctx context.Context, at operator.Site) error {
-	c, err := newConsumer(ctx, s.reading, site{at})
+	admin, err := newAdmin(s.cluster)
 	if err != nil {
-		return operator.Permanent(err)
+		return err
 	}
+	defer admin.Close()
+	topics, err := s.describe(ctx, admin)
+	if err != nil {
+		return err
+	}
+	options, log := s.reading, site{at}.log()
+	if len(topics) == 0 {
+		log.Warn("no topic matches yet", "pattern", s.topic)
+	}
+	if err := checkEpochs(ctx, s.cluster, topics); err != nil {
+		options.lacksEpochs = true
+		log.Warn("the brokers do not tell leader epochs, so the source may not notice if they lose records", "err", err)
+	}
+
+	c, err := newConsumer(ctx, options, site{at})
+	if err != nil {
+		return err
+	}
+	c.outage.login.Succeed()
 	c.endsWithAttempt = true
 	context.AfterFunc(ctx, c.close)
 	s.mu.Lock()
 	s.consumer = c
 	s.mu.Unlock()
-	topics, err := s.describe(ctx, c.admin)
-	if err != nil {
-		return err
-	}
-	if len(topics) == 0 {
-		c.site.log().Warn("no topic matches yet", "pattern", s.topic)
-	}
 
 	return startAll(ctx, at, s.format, s.converter)
 }
@@ -150,6 +162,9 @@ func (s *source[T]) Splits(ctx context.Context) ([]operator.Split, error) {
 	known := s.partitions
 	s.mu.Unlock()
 	all, err := s.discover(ctx, admin, known)
+	if c := s.attemptConsumer(); c != nil {
+		err = c.outage.markLogin(err)
+	}
 	if known != nil && operator.IsUnavailable(err) && !operator.IsPermanent(err) {
 		return known.splits(), nil
 	}
@@ -163,13 +178,20 @@ func (s *source[T]) Splits(ctx context.Context) ([]operator.Split, error) {
 	return all.splits(), nil
 }
 
+// attemptConsumer returns the consumer of the attempt, or nil if none runs.
+func (s *source[T]) attemptConsumer() *consumer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.consumer; c != nil && c.endsWithAttempt && c.ctx.Err() == nil {
+		return c
+	}
+	return nil
+}
+
 // admin returns a client for requests about the cluster. It is the client of the attempt if there
 // is one. The caller must call release.
 func (s *source[T]) admin() (admin *kadm.Client, release func(), err error) {
-	s.mu.Lock()
-	c := s.consumer
-	s.mu.Unlock()
-	if c != nil && c.endsWithAttempt && c.ctx.Err() == nil {
+	if c := s.attemptConsumer(); c != nil {
 		return c.admin, func() {}, nil
 	}
 
@@ -254,6 +276,9 @@ func (s *source[T]) Committed(ctx context.Context, id uint64, positions []operat
 		return err
 	}
 	defer release()
+	if c := s.attemptConsumer(); c != nil {
+		admin = c.adviser
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()

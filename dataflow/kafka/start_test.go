@@ -86,7 +86,7 @@ func TestGroup(t *testing.T) {
 	topic := topicOf(t, c, 2)
 	write(t, producer(t, c), numbers(topic, 1, 1, 10))
 	dataflowtest.Run(t, func(g *dataflow.Graph) {
-		in := ReadFunc(g, "in", c.Topic(topic), valueOf, UntilEnd[string](), Group[string](topic))
+		in := ReadFunc(g, "in", member(t, c, topic, "").Topic(topic), valueOf, UntilEnd[string](), Group[string](topic))
 		dataflowtest.Collect(in, "out")
 	})
 	admin, err := newAdmin(c)

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -17,19 +16,11 @@ import (
 )
 
 // checkTimeout returns an error if the brokers do not allow the timeout, or if it is too short for
-// the checkpoint interval.
-func (w *writing) checkTimeout(ctx context.Context, interval time.Duration, more ...kgo.Opt) error {
-	client, err := w.cluster.connect(more...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-
-	most, err := maxTransactionTimeout(ctx, client)
+// the checkpoint interval. If they do not tell their limit, they refuse the producer of Recover.
+func (w *writing) checkTimeout(ctx context.Context, interval time.Duration) error {
+	most, err := advise(ctx, w.cluster, maxTransactionTimeout)
 	switch {
-	case err != nil:
-		return clusterError("read the brokers' configuration", w.cluster, err)
-	case most == 0 || w.timeout <= most && 2*interval <= most:
+	case err != nil || most <= 0 || w.timeout <= most && 2*interval <= most:
 		return nil
 	case w.timeout > most:
 		return operator.Permanent(fmt.Errorf(remedy.Say("kafka.Timeout")+" is %v, and the brokers at %s allow "+
@@ -42,14 +33,11 @@ func (w *writing) checkTimeout(ctx context.Context, interval time.Duration, more
 		"shorter interval or raise the limit", interval, 2*interval, w.cluster.addresses(), most))
 }
 
-// maxTransactionTimeout returns the longest timeout that brokers allow, or 0 if the user may not
-// read it. It asks one broker after the other, because the metadata lists a broker for some seconds
+// maxTransactionTimeout returns the longest timeout that brokers allow, or 0 if they do not
+// tell it. It asks one broker after the other, because the metadata lists a broker for some seconds
 // after it has crashed.
 func maxTransactionTimeout(ctx context.Context, client *kgo.Client) (most time.Duration, err error) {
-	listing, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-
-	brokers, err := kadm.NewClient(client).ListBrokers(listing)
+	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 	for _, b := range brokers {
 		if most, err = askMaxTimeout(ctx, client, b.NodeID); err == nil {
 			break
@@ -60,9 +48,6 @@ func maxTransactionTimeout(ctx context.Context, client *kgo.Client) (most time.D
 
 // askMaxTimeout is maxTransactionTimeout for one broker. It does not repeat the request.
 func askMaxTimeout(ctx context.Context, client *kgo.Client, broker int32) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(broker),
@@ -73,7 +58,7 @@ func askMaxTimeout(ctx context.Context, client *kgo.Client, broker int32) (time.
 		return 0, err
 	}
 	for _, r := range answer.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 			return 0, err
 		}
 		for _, c := range r.Configs {

@@ -15,7 +15,18 @@ import (
 // transactionID returns the ID of producer n of a writer. It contains the generation, so that a
 // producer never shares its ID with one of an earlier attempt that still runs.
 func transactionID(prefix string, p operator.Place, n int) string {
-	return fmt.Sprintf("%s%s%d/%d/%d", prefix, stepPath(p.State, p.Step), p.Generation, p.Subtask, n)
+	return producerName{prefix, p.Generation, p.Subtask, n}.id(stepPath(p.State, p.Step))
+}
+
+// A producerName has the parts of a transactional ID that differ within a step.
+type producerName struct {
+	prefix          string
+	generation      uint64
+	subtask, number int
+}
+
+func (p producerName) id(path string) string {
+	return fmt.Sprintf("%s%s%d/%d/%d", p.prefix, path, p.generation, p.subtask, p.number)
 }
 
 // stepPath returns what follows the prefix in the transactional IDs of a step.
@@ -67,9 +78,9 @@ func (u *deliveryError) Error() string { return u.err.Error() }
 func (u *deliveryError) Unwrap() error { return u.err }
 
 // requestProducerID requests a producer ID in the background.
-func (t *transaction) requestProducerID(ctx context.Context) {
+func (t *transaction) requestProducerID(ctx context.Context, o *outage) {
 	t.admission = inBackground(func() error {
-		return repeat(ctx, isUnreachable, func() error {
+		return repeat(ctx, o.isAwaited, func() error {
 			_, _, err := t.client.ProducerID(ctx)
 			return err
 		})
@@ -164,11 +175,11 @@ func (preparedTransaction[T]) Remainder() (open []byte, isEmpty bool) { return n
 // Persist returns the token when all records have reached the brokers.
 func (p preparedTransaction[T]) Persist(ctx context.Context) ([]byte, error) {
 	if err := p.t.flushing.wait(ctx); err != nil {
-		return nil, p.sink.writeError(ctx, err)
+		return nil, p.sink.markLogin(p.sink.writeError(ctx, err))
 	}
 	producer, epoch, err := p.t.client.ProducerID(ctx)
 	if err != nil {
-		return nil, clusterError("write a transaction", p.sink.cluster, err)
+		return nil, p.sink.markLogin(clusterError("write a transaction", p.sink.cluster, err))
 	}
 	if err := p.sink.currentLedger().noteWritten(p.sink.topic, p.t.checkpoint, p.t.isInterim); err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A Transaction is an open transaction of a flow. Consumers of committed records do not see the
@@ -46,7 +48,7 @@ func (c Cluster) Transactions(ctx context.Context) ([]Transaction, error) {
 
 	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
 	if err != nil {
-		return nil, clusterError("list transactions", c, err)
+		return nil, listingError(c, err)
 	}
 	ids := slices.DeleteFunc(listed.TransactionalIDs(), func(id string) bool {
 		rest, ok := strings.CutPrefix(id, c.prefix())
@@ -58,11 +60,14 @@ func (c Cluster) Transactions(ctx context.Context) ([]Transaction, error) {
 	}
 	described, err := admin.DescribeTransactions(ctx, ids...)
 	if err != nil {
-		return nil, clusterError("list transactions", c, err)
+		return nil, listingError(c, err)
 	}
 
 	var open []Transaction
 	for _, d := range described.Sorted() {
+		if d.Err != nil && !errors.Is(d.Err, kerr.TransactionalIDNotFound) {
+			return nil, listingError(c, d.Err)
+		}
 		if d.Err == nil && d.StartTimestamp > 0 { // otherwise it has ended meanwhile
 			open = append(open, describedTransaction(d, c.prefix()))
 		}
@@ -70,6 +75,16 @@ func (c Cluster) Transactions(ctx context.Context) ([]Transaction, error) {
 
 	slices.SortFunc(open, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
 	return open, nil
+}
+
+// listingError is clusterError for the requests that list and describe transactions.
+func listingError(c Cluster, err error) error {
+	named := clusterError("list transactions", c, err)
+	if isLoginFailure(err) || isDown(err) {
+		return named
+	}
+	return fmt.Errorf("%w. If the service lists none, run the flow once more to end its transactions, or wait for "+
+		"their timeout", named)
 }
 
 // idParts is the number of parts of a transactional ID after its prefix, see transactionID.
@@ -104,8 +119,6 @@ func (c Cluster) EndTransaction(ctx context.Context, t Transaction, commit bool)
 	if err := endTransaction(ctx, client, token{ID: t.ID, Producer: t.producer, Epoch: t.epoch}, commit); err != nil {
 		return clusterError(fmt.Sprintf("end transaction %s", t.ID), c, err)
 	}
-	if err := awaitMarkers(ctx, kadm.NewClient(client)); err != nil {
-		return clusterError(fmt.Sprintf("wait for the end of transaction %s", t.ID), c, err)
-	}
+	askForMarkers(ctx, c)
 	return nil
 }

@@ -37,7 +37,8 @@ type writing struct {
 	partitioner kgo.Partitioner
 	shareValues bool
 
-	atCheckpoints bool // see [CommitAtCheckpoints]
+	maxMessageBytes int32 // see [MaxMessageBytes]; 0 without it
+	atCheckpoints   bool  // see [CommitAtCheckpoints]
 }
 
 // Write writes records to a topic without encoding them, each to the partition of its key. If the
@@ -106,7 +107,8 @@ func (w *writing) adjust(opts []WriteOption) (others []dataflow.Option, err erro
 }
 
 // AtLeastOnce makes records visible as soon as they are written. After a failure some may be
-// written again. The sink then needs no transactions, and consumers do not wait for commits.
+// written again. The sink then needs neither transactions nor idempotence, and consumers do not
+// wait for commits.
 func AtLeastOnce() WriteOption {
 	return writeOption(func(w *writing) error {
 		w.atLeastOnce = true
@@ -155,6 +157,20 @@ func Heal(bytes int64) WriteOption {
 			return fmt.Errorf("option kafka.Heal: %d bytes; want more than 0", bytes)
 		}
 		w.heal = bytes
+		return nil
+	})
+}
+
+// MaxMessageBytes limits records, batches and requests, for services that do not tell their limits.
+// A request may have 1 KiB more. A lower max.message.bytes of the topic still applies. Without the
+// option, a topic whose limit is unknown gets batches of up to 1,048,588 bytes, Kafka's default.
+func MaxMessageBytes(bytes int64) WriteOption {
+	return writeOption(func(w *writing) error {
+		if bytes < smallestBatch || bytes > largestBatch {
+			return fmt.Errorf("%s: %d bytes; want %d to %d", remedy.Say("option kafka.MaxMessageBytes"), bytes,
+				smallestBatch, largestBatch)
+		}
+		w.maxMessageBytes = int32(bytes)
 		return nil
 	})
 }

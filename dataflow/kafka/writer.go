@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,6 +31,7 @@ type writer[T any] struct {
 	limits    limits    // of topic
 	topic     string    // of the latest record
 	warned    time.Time // of the latest report of expired records
+	asked     time.Time // of the latest request for limits that were unknown
 	troubles  trouble.Set
 
 	// The sink's lock protects these fields.
@@ -71,7 +73,7 @@ func (w *writer[T]) addProducer() error {
 	w.producers++
 	t := newTransaction(w.ctx, id, client)
 	t.partitioner = p
-	t.requestProducerID(w.ctx)
+	t.requestProducerID(w.ctx, w.sink.currentOutage())
 	w.sink.mu.Lock()
 	defer w.sink.mu.Unlock()
 
@@ -128,6 +130,10 @@ func (w *writer[T]) takeProducer() (*transaction, error) {
 
 // Write passes records to the producer. It blocks while too many are unacknowledged.
 func (w *writer[T]) Write(ctx context.Context, b *operator.Records[T]) error {
+	return w.sink.markLogin(w.write(ctx, b))
+}
+
+func (w *writer[T]) write(ctx context.Context, b *operator.Records[T]) error {
 	if len(b.Values) == 0 {
 		return nil
 	}
@@ -209,7 +215,13 @@ func (w *writer[T]) checkLimits(ctx context.Context, r *kgo.Record, now time.Tim
 		}
 		w.topic = r.Topic
 	}
-	return w.limits.check(r, now)
+	err = w.limits.check(r, now)
+	if err != nil && !w.limits.isKnown && now.Sub(w.asked) >= time.Minute {
+		// The brokers may only have been slow, and the topic may take the record.
+		w.asked = now
+		return cmp.Or(w.sink.checkLimitsUnknown(ctx, r.Topic), err)
+	}
+	return err
 }
 
 // warnExpired reports records that the topic will not keep.
@@ -303,7 +315,7 @@ type flushedRecords[T any] struct {
 // Persist waits for the brokers.
 func (f flushedRecords[T]) Persist(ctx context.Context) ([]byte, error) {
 	if err := f.t.flushing.wait(ctx); err != nil {
-		return nil, f.sink.writeError(ctx, err)
+		return nil, f.sink.markLogin(f.sink.writeError(ctx, err))
 	}
 	return nil, nil
 }

@@ -13,8 +13,9 @@ import (
 var errorTextReaders = map[string]string{
 	// Errors of libraries and servers that have no type.
 	"command.convertUsageError": "urfave/cli",
-	"kafka.connectionError":     "franz-go",
 	"kafka.isCorrupt":           "franz-go",
+	"kafka.isUnsupported":       "franz-go",
+	"kafka.loginRemedy":         "franz-go",
 	"member.joinNode":           "memberlist",
 	"plaintext.explainTime":     "package time",
 	"postgres.absence":          "PostgreSQL",
