@@ -56,19 +56,31 @@ func (m *makeTopics) run(ctx context.Context, out io.Writer, _ []string) error {
 		{m.status().Name, statusPartitions, map[string]*string{"cleanup.policy": &compact}},
 	} {
 		_, err := admin.CreateTopic(ctx, t.partitions, m.Replication, t.configs, t.name)
-		if err == nil {
+		isMade := err == nil
+		if isMade {
 			err = awaitTopic(ctx, admin, t.name)
 		}
 		switch {
 		case err == nil:
 			fmt.Fprintf(out, "made the topic %s\n", t.name)
-		case errors.Is(err, kerr.TopicAlreadyExists):
+		case errors.Is(err, kerr.TopicAlreadyExists), !isMade && exists(ctx, admin, t.name):
 			fmt.Fprintf(out, "the topic %s exists\n", t.name)
+		case !isMade:
+			return fmt.Errorf("make the topic %s: %w; if the service lets no client make topics, use its "+
+				"console, and give %s %d partitions and cleanup.policy=compact",
+				t.name, err, m.status().Name, statusPartitions)
 		default:
 			return fmt.Errorf("make the topic %s: %w", t.name, err)
 		}
 	}
 	return nil
+}
+
+// exists reports whether the brokers know a topic. Services that let no client make topics refuse the request
+// before they look.
+func exists(ctx context.Context, admin *kadm.Client, name string) bool {
+	topics, err := admin.ListTopics(ctx, name)
+	return err == nil && topics.Has(name) && topics[name].Err == nil
 }
 
 // newTopicTime limits the wait for a topic that was just made.

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"net/netip"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -53,5 +56,37 @@ func TestNewTopicIsAwaited(t *testing.T) {
 	ends, err := connect().ListEndOffsets(t.Context(), name)
 	if err != nil || ends.Error() != nil || len(ends[name]) != 2 {
 		t.Errorf("got the offsets %v, %v; want those of two partitions", ends, err)
+	}
+}
+
+// TestTopicsAreMadeElsewhere runs the command topics as a user who may not make any.
+func TestTopicsAreMadeElsewhere(t *testing.T) {
+	t.Setenv("PASSWORD", "bob")
+	open := kafka.Cluster{Brokers: strings.Split(os.Getenv("KAFKA_BROKERS"), ",")}
+	forUsers := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(open.Brokers[0]).Port()+2) // see kafka.sh
+	name := t.Name() + time.Now().Format("-150405.000000")
+	console := makeTopics{Topics: Topics{open, name}, Partitions: 1, Replication: -1}
+	user := console
+	user.Kafka = kafka.Cluster{Brokers: []string{forUsers}, User: "bob", Password: "env:PASSWORD"}
+	client, err := open.Client()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	acl := kadm.NewACLs().Allow("User:bob").AllowHosts().Topics(name).
+		ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpDescribe)
+	if _, err := kadm.NewClient(client).CreateACLs(t.Context(), acl); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := user.run(t.Context(), io.Discard, nil); !strings.Contains(fmt.Sprint(err), "use its console") {
+		t.Errorf("got %v, want an error with a remedy", err)
+	}
+	defer deleteTopic(t, console.files().Name)
+	defer deleteTopic(t, console.status().Name)
+	for _, m := range []makeTopics{console, user} {
+		if err := m.run(t.Context(), io.Discard, nil); err != nil {
+			t.Error(err)
+		}
 	}
 }
