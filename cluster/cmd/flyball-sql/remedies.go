@@ -140,6 +140,9 @@ var phrases = []struct{ inGo, inSQL string }{
 		"give the table the columns of a version, register its schema, or leave registry_read_only out"},
 
 	// Kafka.
+	{"the option kafka.AtLeastOnce in a flow with the guarantee dataflow.AtLeastOnce", "at_least_once = true"},
+	{"option kafka.Compression", "option compression"},
+	{"option kafka.MaxMessageBytes", "option max_message_bytes"},
 	{"option kafka.Timeout", "option timeout"},
 	{", or accept duplicates with -kafka-repeat-from %s (Cluster.RepeatFrom)",
 		", or accept duplicates: %.0s" + startAnew},
