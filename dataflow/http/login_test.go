@@ -52,7 +52,7 @@ func TestRotationDropsNothing(t *testing.T) {
 	}
 }
 
-// TestMissingSecret starts a flow without its secret, first anew and then as after a failover.
+// TestMissingSecret starts a flow without its secret, first without state and then as after a failover.
 func TestMissingSecret(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r, cfg := new(receiver), slow("")
@@ -71,7 +71,7 @@ func TestMissingSecret(t *testing.T) {
 	})
 }
 
-// TestReplacedCertificates mends the file of authorities, and then the client's certificate, while a sink waits.
+// TestReplacedCertificates replaces the file of authorities, and then the client's certificate, while a sink waits.
 func TestReplacedCertificates(t *testing.T) {
 	long.Gate(t)
 	r, right, wrong := new(receiver), authority.New(t), authority.New(t)

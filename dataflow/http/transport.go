@@ -43,7 +43,7 @@ func (t *renewingTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	return r, err
 }
 
-// mayBeCertificate reports whether a status may be that of isCertificateDenial.
+// mayBeCertificate reports whether a status may mean a refused certificate; see isCertificateDenial.
 func (t *renewingTransport) mayBeCertificate(status int) bool {
 	return t.files.Cert != "" && status == http.StatusBadRequest
 }

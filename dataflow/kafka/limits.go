@@ -29,7 +29,7 @@ type limits struct {
 	before, after int64
 	retention     int64 // age in milliseconds at which the broker deletes records; 0 for none
 	isKnown       bool  // the brokers have told max.message.bytes
-	isChosen      bool  // maxBatch is that of [MaxMessageBytes]
+	isChosen      bool  // maxBatch comes from [MaxMessageBytes]
 }
 
 // defaultLimits are the defaults of brokers, for a topic whose configuration cannot be read.

@@ -17,12 +17,12 @@ import (
 )
 
 // A secretError says that a password or a certificate cannot be read or used. It does not wrap its cause, because the
-// error of a file would be taken for that of a connection.
+// error of a file would be taken for a network error.
 type secretError struct{ cause error }
 
 func (e *secretError) Error() string { return e.cause.Error() }
 
-// loginRemedy reports whether an error is that of a login which only a user can mend. The advice is empty if the
+// loginRemedy reports whether an error is a login failure that only a user can fix. The advice is empty if the
 // error needs none.
 func loginRemedy(err error) (advice string, ok bool) {
 	if token, ok := errors.AsType[*tokenError](err); ok {

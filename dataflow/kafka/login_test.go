@@ -184,7 +184,7 @@ func TestWrongPassword(t *testing.T) {
 	}
 }
 
-// TestReplacedAuthority lets a source connect while its file has the wrong authority, and then mends the file.
+// TestReplacedAuthority lets a source connect while its file has the wrong authority, and then replaces the file.
 func TestReplacedAuthority(t *testing.T) {
 	t.Parallel()
 	c := brokers(t)
