@@ -74,7 +74,7 @@ func transactionError(action string, c Cluster, err error) error {
 }
 
 // initProducer becomes the only producer with a transactional ID, which aborts its open transaction, and returns the
-// new epoch. It waits for a coordinator, but not for a broker that closes the connection or is silent.
+// new epoch. It waits for a coordinator that is slow or being elected, but not for one that closes the connection.
 func initProducer(ctx context.Context, client *kgo.Client, id string, timeout time.Duration) (epoch int16, err error) {
 	patience, cancel := context.WithTimeout(ctx, failoverTime)
 	defer cancel()
@@ -83,8 +83,11 @@ func initProducer(ctx context.Context, client *kgo.Client, id string, timeout ti
 		if errors.As(err, new(*kerr.Error)) {
 			return isCoordinatorBusy(err)
 		}
+		if isDown(err) || errors.Is(err, context.DeadlineExceeded) {
+			return true
+		}
 		// The client has no type for a coordinator that has left the metadata.
-		return isDown(err) || !isUnreachable(err) && !isUnsupported(err) && !isLoginFailure(err)
+		return !isUnreachable(err) && !isUnsupported(err) && !isLoginFailure(err)
 	}
 	err = repeat(patience, mayPass, func() error {
 		ctx, cancel := context.WithTimeout(ctx, answerTime)
