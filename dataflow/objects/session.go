@@ -103,6 +103,9 @@ const maxFaults = 30
 func (s *session) do(ctx context.Context, request func() error) error {
 	faults, isLogged := 0, false
 	return s.outage.RetryFor(ctx, request, func(err error) remote.Cause {
+		if operator.IsPermanent(err) { // it may wrap an Errno, which would pass for an error of the network
+			return remote.Cause{}
+		}
 		if cause := s.client.loginCause(err); cause.What != "" {
 			if !isLogged { // a cause has no details
 				s.site.Log.Warn("cannot log in to the store; the request is repeated", "err", err)
