@@ -111,6 +111,9 @@ func produceOptions(g *dataflow.Graph, t *connector.Table) (opts []kafka.WriteOp
 	if bytes := o.Count("heal"); bytes > 0 {
 		opts = append(opts, kafka.Heal(int64(bytes)))
 	}
+	if bytes := o.Count("max_message_bytes"); bytes > 0 {
+		opts = append(opts, kafka.MaxMessageBytes(int64(bytes)))
+	}
 	if o.Bool("commit_at_checkpoints", false) {
 		opts = append(opts, kafka.CommitAtCheckpoints())
 	}

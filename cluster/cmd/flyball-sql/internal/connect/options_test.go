@@ -88,7 +88,15 @@ func TestTopicOptions(t *testing.T) {
 	}
 }
 
-// TestProtobuf reads what Confluent's serializer writes, with a tombstone.
+func TestMaxMessageBytes(t *testing.T) {
+	t.Parallel()
+	k := newKafka(newPlace(t))
+	sink := `CREATE TABLE t WITH (connector = ` + k.options(k.topic()) + `, max_message_bytes = 20000) AS SELECT `
+	k.must(k.run(sink + `repeat('x', 10000) AS s`))
+	k.refuses(k.run(sink+`repeat('x', 30000) AS s`), "20000")
+}
+
+// TestProtobuf reads the records of Confluent's serializer, with a tombstone.
 func TestProtobuf(t *testing.T) {
 	t.Parallel()
 	k := newKafka(newPlace(t))
