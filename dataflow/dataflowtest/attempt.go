@@ -2,6 +2,7 @@ package dataflowtest
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,9 +14,8 @@ import (
 	"sync"
 	"testing"
 
-	"crypto/rand"
-
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -34,7 +34,11 @@ type checkpoint struct {
 }
 
 func newHistory(t testing.TB, step string) *history {
-	return &history{state: rand.Text(), step: step, dir: sync.OnceValue(t.TempDir)}
+	return &history{state: rand.Text(), step: step, dir: sync.OnceValue(func() string {
+		dir := t.TempDir()
+		t.Cleanup(durable.MarkTemporary(dir))
+		return dir
+	})}
 }
 
 // restored returns the checkpoint that the next attempt resumes from. Its ID is 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/internal/memnet"
 )
 
@@ -19,6 +20,7 @@ import (
 // functions can change these settings. If the flow fails, the test fails.
 //
 // The engine has stopped when Run returns, so the output of the sinks is final.
+// The state directory is not synced to the disk.
 func Run(t testing.TB, build func(g *dataflow.Graph), configure ...func(*actors.Config)) {
 	t.Helper()
 	f := dataflow.Define("test", dataflow.ExactlyOnce,
@@ -41,6 +43,9 @@ func RunFlow(t testing.TB, f *dataflow.Flow, params any, configure ...func(*acto
 	}
 	for _, c := range configure {
 		c(&cfg)
+	}
+	if cfg.Dir != "" {
+		defer durable.MarkTemporary(cfg.Dir)()
 	}
 
 	j, err := actors.New(g, cfg)

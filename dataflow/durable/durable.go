@@ -6,15 +6,39 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"syscall"
 )
 
-// SyncDir makes the names in a directory durable.
+// SyncDir makes the names in a directory durable. Windows and some network file systems cannot sync a directory. That
+// is no error: there, names are as durable as the file system makes them by itself.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(syncHandle(d), d.Close())
+	if runtime.GOOS != "windows" {
+		err = SyncFile(d)
+	}
+	if IsUnsupported(err) {
+		err = nil
+	}
+	return errors.Join(err, d.Close())
+}
+
+// SyncFile makes the content of a file durable, unless the file [IsTemporary]. Windows syncs only files that are open
+// for writing.
+func SyncFile(f *os.File) error {
+	if IsTemporary(f.Name()) {
+		return nil
+	}
+	return f.Sync()
+}
+
+// IsUnsupported reports whether the error of a call with valid arguments, such as the sync of a directory, says that
+// the file system lacks the operation.
+func IsUnsupported(err error) bool {
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF)
 }
 
 // ErrIsFile is the error for a directory that would have the name of a file.
@@ -53,7 +77,7 @@ func WriteFile(path string, content []byte, perm os.FileMode) error {
 		return err
 	}
 	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(err, SyncFile(f), f.Close()); err != nil {
 		_ = os.Remove(next) // the next call truncates it
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -60,21 +61,7 @@ func (r *reports[T]) Commit(_ context.Context, token []byte) error {
 	if err := json.Unmarshal(token, &t); err != nil {
 		return err
 	}
-	path := filepath.Join(r.dir, t.Name)
-	file, err := os.Create(path + ".part")
-	if err != nil {
-		return err
-	}
-
-	_, err = file.Write(t.Lines)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	dir, err := os.Open(r.dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(path+".part", path), dir.Sync(), dir.Close())
+	return durable.WriteFile(filepath.Join(r.dir, t.Name), t.Lines, 0o666)
 }
 
 type writer[T any] struct {
