@@ -88,7 +88,7 @@ func (f *commitFile) sync() {
 	for f.isDirty {
 		f.isDirty = false
 		f.mu.Unlock()
-		err := f.withFile((*os.File).Sync)
+		err := f.withFile(durable.SyncFile)
 		f.mu.Lock()
 		f.err = cmp.Or(f.err, err)
 	}
