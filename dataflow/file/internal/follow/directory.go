@@ -122,7 +122,7 @@ func (c *contents) read(dir string) {
 				continue
 			}
 			if info, err := e.Info(); err == nil {
-				number, _ := inode(info)
+				number := inodeAt(dir+e.Name(), info)
 				all[number] = append(all[number], dir+e.Name())
 			}
 		}
@@ -146,7 +146,7 @@ func (c contents) open(p split.Piece) (*os.File, error) {
 // inode returns the number of the directory's inode, or 0 if that is unknown.
 func (d *directory) inode() (number uint64) {
 	if info, err := os.Stat(d.path + "."); err == nil {
-		number, _ = inode(info)
+		number = inodeAt(d.path+".", info)
 	}
 	return number
 }

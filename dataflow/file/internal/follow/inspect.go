@@ -68,7 +68,7 @@ func (f *Files) inspect(
 }
 
 func (f *Files) inspectContent(ctx context.Context, path string) (found inspection, err error) {
-	opened, err := os.Open(path)
+	opened, err := paths.OpenShared(path)
 	if err != nil {
 		return found, err
 	}
@@ -107,7 +107,7 @@ func (f *Files) inspectContent(ctx context.Context, path string) (found inspecti
 	if found.piece.FirstRecord, _, err = f.cfg.firstRecord(in); err != nil {
 		return found, err
 	}
-	found.piece.Inode, _ = inode(found.info)
+	found.piece.Inode, _ = inode(opened, found.info)
 	if real, err := f.round.resolve(path); err == nil && real != filepath.Clean(path) {
 		found.piece.RealPath = []byte(real)
 	}

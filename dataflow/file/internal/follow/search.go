@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -52,10 +53,10 @@ func (r *registry) open(p split.Piece, paths []string) (*os.File, error) {
 func openPiece(path string, p split.Piece) (f *os.File, err error) {
 	info, err := os.Stat(path)
 	if err == nil {
-		if number, _ := inode(info); number != p.Inode || !info.Mode().IsRegular() {
+		if number := inodeAt(path, info); number != p.Inode && number != 0 || !info.Mode().IsRegular() {
 			return nil, nil
 		}
-		f, err = os.Open(path)
+		f, err = paths.OpenShared(path)
 	}
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -64,7 +65,7 @@ func openPiece(path string, p split.Piece) (f *os.File, err error) {
 	}
 	if info, err = f.Stat(); err == nil {
 		// Another file may have replaced the one that os.Stat saw.
-		if number, _ := inode(info); number == p.Inode && (p.Created == 0 || createdAt(f) == p.Created) {
+		if number, _ := inode(f, info); number == p.Inode && (p.Created == 0 || createdAt(f) == p.Created) {
 			return f, nil
 		}
 	}
@@ -225,7 +226,7 @@ func (c candidate) close() error {
 // openCandidate opens the file at path if it has the text up to the position. A file that cannot be
 // read is not a candidate; it returns an error only if no descriptor is free or ctx has ended.
 func (t *Tail) openCandidate(ctx context.Context, path string) (c candidate, err error) {
-	f, err := os.Open(path)
+	f, err := paths.OpenShared(path)
 	if isScarcity(err) {
 		return c, err
 	} else if err != nil {
@@ -253,7 +254,7 @@ func (t *Tail) openCandidate(ctx context.Context, path string) (c candidate, err
 		return candidate{}, c.close()
 	}
 
-	number, _ := inode(info)
+	number, _ := inode(f, info)
 	id, _ := t.registry.idOf(split.Piece{Inode: number, Created: createdAt(f), FirstRecord: t.piece.FirstRecord})
 	if !t.registry.claimCopy(id, t.id) {
 		return candidate{otherPiece: path}, c.close()

@@ -375,7 +375,7 @@ func (t *Tail) isGone() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if _, links := inode(info); links == 0 {
+	if _, links := inode(t.file, info); links == 0 {
 		return true, nil
 	}
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 )
 
 // A File is an open file with its state when it was opened.
@@ -26,7 +28,7 @@ type File struct {
 // Open opens a regular file. On all systems, other programs may rename and delete the file
 // meanwhile.
 func Open(path string) (*File, error) {
-	f, err := openShared(path)
+	f, err := paths.OpenShared(path)
 	if err != nil {
 		return nil, err
 	}

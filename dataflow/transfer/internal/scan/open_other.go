@@ -10,8 +10,6 @@ import (
 // hasExactListings is true, because a listing has the current attributes of files.
 const hasExactListings = true
 
-func openShared(path string) (*os.File, error) { return os.Open(path) }
-
 // isInUse reports whether a file cannot be opened because another program has locked it.
 func isInUse(error) bool { return false }
 
