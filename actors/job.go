@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -30,6 +31,7 @@ type Job struct {
 	host   *host.Host // of this process
 	others *neighbors // further hosts in this process, nil if there are none
 	temp   string     // the state directory, if Close must remove it
+	unmark func()     // ends the mark of temp in package durable
 	stats  *jobStats
 	tuning *tuning
 	bucket *bucket.Tier // nil if there is none
@@ -79,11 +81,10 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 	}
 
 	if cfg.Dir == "" {
-		if j.temp, err = makeTemp(cfg); err != nil {
-			return nil, errors.Join(fmt.Errorf("run flow %q: make a temporary state directory: %w", g.Flow, err),
-				others.Close())
+		if j.temp, err = snapshot.MakeTempDir(cfg.Bucket != nil && cfg.Bucket.IsLeased); err != nil {
+			return nil, errors.Join(fmt.Errorf("run flow %q: %w", g.Flow, err), others.Close())
 		}
-		j.cfg.Dir = j.temp
+		j.cfg.Dir, j.unmark = j.temp, durable.MarkTemporary(j.temp)
 	}
 
 	hostConfig := j.cfg.host(g)
@@ -96,14 +97,6 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 		return nil, errors.Join(err, j.Close())
 	}
 	return j, nil
-}
-
-// makeTemp creates a temporary state directory.
-func makeTemp(cfg Config) (string, error) {
-	if cfg.Bucket != nil && cfg.Bucket.IsLeased {
-		return snapshot.MakeCacheDir()
-	}
-	return os.MkdirTemp("", "flyball-")
 }
 
 // emptyJob returns a job without a configuration, a layout and a host.
@@ -249,6 +242,7 @@ func (j *Job) removeTemp() error {
 	if j.temp == "" {
 		return nil
 	}
+	defer j.unmark()
 	volume.Release(j.temp)
 	return os.RemoveAll(j.temp)
 }

@@ -60,7 +60,7 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 	}
 
 	if cfg.Dir == "" {
-		cfg.Dir, p.lacksFiles = os.TempDir(), true
+		cfg.Dir, p.lacksFiles = os.TempDir(), true // only for the paths of files that do not exist
 	}
 	t := p.trial(g, cfg)
 	t.Warn = func(text string) {

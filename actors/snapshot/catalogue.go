@@ -140,7 +140,7 @@ func (s *Store) readCatalogue(manifests, logs []uint64) error {
 	}
 
 	x.catalogue = catalogue{}
-	x.catalogueDamage = []Damage{{Path: s.originalPath(path), Err: err}}
+	x.catalogueDamage = []Damage{{Path: path, Err: err}}
 	for _, id := range manifests {
 		m, err := s.loadManifest(id)
 		if volume.FailedIO(err) {

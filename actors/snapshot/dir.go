@@ -27,7 +27,7 @@ func ReadManifests(dir string) (owner Identity, all []*Manifest, err error) {
 			return owner, nil, err
 		}
 
-		s := Store{cfg: Config{Dir: dir, Flow: owner.Flow, disk: d}, origin: dir} // only for loadManifest
+		s := Store{cfg: Config{Dir: dir, Flow: owner.Flow, disk: d}} // only for loadManifest
 		all = nil
 		for _, e := range c.entries {
 			if m, err := s.loadManifest(e.ID); err == nil {

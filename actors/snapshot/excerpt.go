@@ -41,7 +41,7 @@ func (m *Manifest) isOf(flow string) bool {
 // refuseExcerpt passes on the result of a load, unless that is an excerpt.
 func (s *Store) refuseExcerpt(m *Manifest, err error) (*Manifest, error) {
 	if err == nil && m.Excerpt != nil {
-		return nil, Damage{Checkpoint: m.ID, Path: s.originalPath(s.manifestPath(m.ID)), Err: ErrExcerpt}
+		return nil, Damage{Checkpoint: m.ID, Path: s.manifestPath(m.ID), Err: ErrExcerpt}
 	}
 	return m, err
 }

@@ -9,8 +9,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // exported is the first record of an archive. An archive consists of the length of this record as 8 bytes, big-endian,
@@ -66,20 +68,28 @@ func WriteArchive(ctx context.Context, to io.Writer, state string, m *Manifest, 
 // The directory must be empty or not exist. After an error it is unchanged.
 func Import(ctx context.Context, cfg Config, from io.Reader) (m *Manifest, err error) {
 	defer wrap(&err, "import a checkpoint into %s", cfg.Dir)
-	if files, err := os.ReadDir(cfg.Dir); err == nil && len(files) > 0 {
-		return nil, fmt.Errorf("it holds %s; name a new directory", files[0].Name())
+	files, _ := os.ReadDir(cfg.Dir) // it need not exist
+	for _, f := range files {
+		if f.Name() != "lost+found" {
+			return nil, fmt.Errorf("it holds %s; name a new directory", f.Name())
+		}
 	}
 	first, err := readExported(from)
 	if err != nil {
 		return nil, fmt.Errorf("want an archive that checkpoints export has written: %w", err)
 	}
 
-	// The state is gathered in a temporary directory next to the final one, which gets its name in one step.
-	dir := cfg.Dir
-	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
+	// The state is gathered in a temporary directory next to the final one, which gets its name in one step. An
+	// existing directory may be a mount point or the only writable place, so there it is gathered inside.
+	dir := filepath.Clean(cfg.Dir)
+	parent, move := filepath.Dir(dir), durable.Rename
+	if _, err := os.Stat(dir); err == nil {
+		parent, move = dir, moveFiles
+	}
+	if err := os.MkdirAll(parent, 0o700); err != nil {
 		return nil, err
 	}
-	cfg.Dir, err = os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+"-*"+volume.PartSuffix)
+	cfg.Dir, err = os.MkdirTemp(parent, filepath.Base(dir)+"-*"+volume.PartSuffix)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +111,27 @@ func Import(ctx context.Context, cfg Config, from io.Reader) (m *Manifest, err e
 	if err = errors.Join(err, s.Close()); err != nil {
 		return nil, err
 	}
-	return m, errors.Join(os.Rename(cfg.Dir, dir), cfg.disk.SyncDir(filepath.Dir(dir)))
+	return m, move(cfg.Dir, dir)
+}
+
+// moveFiles moves the files of a closed state directory to an empty one. The identity goes last, so that [Open] refuses
+// what a crash leaves.
+func moveFiles(from, to string) (err error) {
+	names, err := volume.Disk{}.List(from)
+	if err != nil {
+		return err
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == identityName || name == lockName })
+	names = append(names, identityName)
+	for i, name := range names {
+		if err := durable.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			for _, moved := range slices.Backward(names[:i+1]) {
+				err = errors.Join(err, os.RemoveAll(filepath.Join(to, moved)))
+			}
+			return err
+		}
+	}
+	return nil
 }
 
 // readExported reads the first record of an archive.

@@ -191,7 +191,7 @@ func (sc *scenario) end() error {
 // but no longer writes to them.
 func (sc *scenario) abandon() {
 	if sc.store != nil {
-		if err := sc.store.lock.Unlock(); err != nil {
+		if err := sc.store.unlock(); err != nil {
 			sc.t.Fatal(err)
 		}
 	}

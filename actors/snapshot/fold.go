@@ -47,7 +47,7 @@ func (f *Fold) Add(other Fold) {
 func (s *Store) readLog(base commitlog.Base) ([]*commitlog.File, error) {
 	files, err := commitlog.Read(s.cfg.disk, s.cfg.Dir, base)
 	if err != nil && !volume.FailedIO(err) {
-		err = Damage{Path: s.origin, Err: fmt.Errorf("the commits after checkpoint %d: %w", base.Checkpoint, err)}
+		err = Damage{Path: s.cfg.Dir, Err: fmt.Errorf("the commits after checkpoint %d: %w", base.Checkpoint, err)}
 	}
 	return files, err
 }
@@ -111,7 +111,7 @@ func (s *Store) FoldLog(g Generation, from *Store, base commitlog.Base, upto uin
 		return Fold{}, err
 	}
 	if last := endOf(base, files).Last; last < upto {
-		return Fold{}, Damage{Path: from.origin, Err: fmt.Errorf("its commit log ends at %d, before %d", last, upto)}
+		return Fold{}, Damage{Path: from.cfg.Dir, Err: fmt.Errorf("its commit log ends at %d, before %d", last, upto)}
 	}
 	return s.foldFiles(g, files, upto)
 }

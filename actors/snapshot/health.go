@@ -59,7 +59,7 @@ func (s *Store) reportDamage(path string, cause error) {
 }
 
 func (s *Store) logDamage(path string, cause error) {
-	if s.origin == s.cfg.Dir { // the reader of a view gets the error
+	if !s.cfg.disk.IsView() { // the reader of a view gets the error
 		s.cfg.Logger.Error("stored state is damaged; check the disk, and that no other program touches its files",
 			"path", path, "err", cause)
 	}

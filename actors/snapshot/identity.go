@@ -8,11 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/gofrs/flock"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 const (
@@ -67,6 +69,10 @@ func LockDir(dir string) (*flock.Flock, error) {
 
 	lock := flock.New(filepath.Join(dir, lockName))
 	locked, err := lock.TryLock()
+	if lacksLocks(err) {
+		return nil, fmt.Errorf("lock it: %w; without locks two processes could destroy the state, so name a "+
+			"directory on another file system, or mount this one with locks", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lock it: %w", err)
 	}
@@ -76,11 +82,24 @@ func LockDir(dir string) (*flock.Flock, error) {
 	return lock, nil
 }
 
+// lacksLocks reports whether the error of a lock says that the file system has none.
+func lacksLocks(err error) bool { return durable.IsUnsupported(err) || errors.Is(err, syscall.ENOLCK) }
+
+// statNow is [os.Stat] for a later call of [os.SameFile]. On Windows, the first comparison looks the file up by its
+// path, which another file may have by then.
+func statNow(path string) (fs.FileInfo, error) {
+	info, err := os.Stat(path)
+	if err == nil {
+		os.SameFile(info, info)
+	}
+	return info, err
+}
+
 // checkUnlocked returns [ErrLocked] if a directory is locked. It changes nothing in the directory.
 func checkUnlocked(dir string) error {
 	lock := flock.New(filepath.Join(dir, lockName), flock.SetFlag(os.O_RDONLY))
 	locked, err := lock.TryRLock()
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || lacksLocks(err) {
 		return nil
 	}
 	if err == nil && !locked {
@@ -157,7 +176,7 @@ func (s *Store) writeIdentity(id Identity) error {
 	if err := writeRecord(s.cfg.disk, path, &id); err != nil {
 		return err
 	}
-	written, err := os.Stat(path)
+	written, err := statNow(path)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (s *Store) Latest(checkOthers func(*Manifest) error) (*Manifest, []Damage, 
 		damage = append(damage, d)
 	}
 	if len(damage) > 0 {
-		return nil, damage, fmt.Errorf("find the latest checkpoint in %s: %w", s.originalPath(s.cfg.Dir), ErrDamaged)
+		return nil, damage, fmt.Errorf("find the latest checkpoint in %s: %w", s.cfg.Dir, ErrDamaged)
 	}
 	return nil, nil, nil
 }
@@ -134,7 +134,6 @@ func (s *Store) findSegments(m *Manifest) (found []*segment, err error) {
 		case g == nil && err == nil:
 			errs := []error{errors.New("the segment is missing")}
 			for _, d := range s.index.unreadable { // the segment may have been in one of these volumes
-				d.Path = s.originalPath(d.Path)
 				errs = append(errs, d)
 			}
 			err = s.segmentDamage(m.ID, *r, s.cfg.Dir, errors.Join(errs...))
@@ -150,7 +149,7 @@ func (s *Store) findSegments(m *Manifest) (found []*segment, err error) {
 
 func (s *Store) segmentDamage(id uint64, r Ref, path string, err error) Damage {
 	return Damage{
-		Checkpoint: id, Path: s.originalPath(path), Step: r.Step, State: r.State, KeyGroup: r.KeyGroup, Err: err,
+		Checkpoint: id, Path: path, Step: r.Step, State: r.State, KeyGroup: r.KeyGroup, Err: err,
 	}
 }
 
@@ -162,7 +161,7 @@ func (s *Store) loadManifest(id uint64) (*Manifest, error) {
 		err = fmt.Errorf("it is checkpoint %d of flow %q", m.ID, m.Flow)
 	}
 	if err != nil {
-		return nil, Damage{Checkpoint: id, Path: s.originalPath(path), Err: fmt.Errorf("read manifest: %w", err)}
+		return nil, Damage{Checkpoint: id, Path: path, Err: fmt.Errorf("read manifest: %w", err)}
 	}
 	return m, nil
 }

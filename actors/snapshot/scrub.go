@@ -40,7 +40,7 @@ func (r Rate) Pause(ctx context.Context, bytes int64) error {
 // Scrub verifies everything in the directory that the retained checkpoints need, the oldest volume first. It notes the
 // damage for [Store.Repair], and returns only other errors. The store can be used as usual meanwhile.
 func (s *Store) Scrub(ctx context.Context, rate Rate) (err error) {
-	defer wrap(&err, "verify state directory %s", s.origin)
+	defer wrap(&err, "verify state directory %s", s.cfg.Dir)
 	s.mu.Lock()
 	if err = s.repairRecords(); err == nil {
 		if why := s.verifyLogs(); volume.FailedIO(why) {
@@ -135,7 +135,7 @@ func (s *Store) verifyManifests() error {
 		isNew := x.catalogue.find(e.ID) >= 0 && x.damaged[e.ID] == nil
 		if isNew {
 			x.damaged[e.ID] = Damage{
-				Checkpoint: e.ID, Path: s.originalPath(path), Err: fmt.Errorf("read manifest: %w", err),
+				Checkpoint: e.ID, Path: path, Err: fmt.Errorf("read manifest: %w", err),
 			}
 			x.health = nil
 		}
@@ -190,7 +190,7 @@ func (s *Store) firstDamage() error {
 	}
 	for _, v := range x.volumes {
 		if err := v.Damage(); err != nil {
-			return Damage{Path: s.originalPath(v.dir), Err: err}
+			return Damage{Path: v.dir, Err: err}
 		}
 	}
 	return nil

@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"github.com/gofrs/flock"
 
 	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
@@ -73,11 +70,10 @@ const (
 // Locks are taken in the order collecting, mu, the log, index.
 type Store struct {
 	cfg          Config
-	lock         *flock.Flock
+	unlock       func() error
 	id           Identity
 	identityFile fs.FileInfo // tells whether the directory was replaced
 	dirFile      fs.FileInfo // the same, if the identity is gone
-	origin       string      // directory that a view shows; otherwise cfg.Dir
 	sequence     atomic.Uint64
 	sealing      sync.WaitGroup // the previous active volume is being sealed
 	replicas     volume.Replicas
@@ -128,24 +124,23 @@ func (s *Store) IsOwner(g Generation) bool {
 // fails if the directory is locked, belongs to another flow or holds files of other software.
 func Open(cfg Config) (s *Store, err error) {
 	defer wrap(&err, "open state directory %s", cfg.Dir)
-	return open(cfg.withDefaults(), cfg.Dir)
-}
-
-// open opens cfg.Dir, which is origin itself or a view of it.
-func open(cfg Config, origin string) (*Store, error) {
 	lock, err := LockDir(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
+	return open(cfg.withDefaults(), lock.Unlock)
+}
 
-	s := &Store{cfg: cfg, lock: lock, origin: origin, collecting: newSlowMutex(), mu: newSlowMutex()}
+// open opens a store or a view. It calls unlock if it fails, and otherwise Close does.
+func open(cfg Config, unlock func() error) (*Store, error) {
+	s := &Store{cfg: cfg, unlock: unlock, collecting: newSlowMutex(), mu: newSlowMutex()}
 	s.replicas.Root = cfg.Dir
 	s.repairs.wake, s.repairs.running = make(chan struct{}, 1), newSlowMutex()
 	s.cfg.disk.Replicas, s.cfg.disk.Damaged = &s.replicas, s.reportDamage
 
 	s.log = commitlog.New(s.cfg.disk, cfg.Dir)
 	if err := s.scan(); err != nil {
-		return nil, errors.Join(err, s.closeVolumes(), lock.Unlock())
+		return nil, errors.Join(err, s.closeVolumes(), unlock())
 	}
 	if err := s.FoldLocalLog(); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -170,11 +165,7 @@ func (s *Store) Close() (err error) {
 	s.closed = true
 	s.log.Close()
 	s.sealing.Wait()
-	err = errors.Join(err, s.closeVolumes(), s.lock.Unlock())
-	if s.origin != s.cfg.Dir {
-		err = errors.Join(err, os.RemoveAll(s.cfg.Dir))
-	}
-	return err
+	return errors.Join(err, s.closeVolumes(), s.unlock())
 }
 
 // sealActive seals the active volume. If a volume of this process turns out to be damaged, it rescues the segments that
@@ -221,13 +212,13 @@ func (s *Store) scan() error {
 	if s.id, err = identify(d, s.cfg.Dir, s.cfg.Flow); err != nil {
 		return err
 	}
-	if s.identityFile, err = os.Stat(filepath.Join(s.cfg.Dir, identityName)); err != nil {
+	if s.identityFile, err = statNow(filepath.Join(s.cfg.Dir, identityName)); err != nil {
 		return err
 	}
-	if s.dirFile, err = os.Stat(s.cfg.Dir); err != nil {
+	if s.dirFile, err = statNow(s.cfg.Dir); err != nil {
 		return err
 	}
-	if err := volume.CheckBadger(s.cfg.Dir, s.cfg.Logger); err != nil {
+	if err := volume.CheckBadger(d, s.cfg.Dir, s.cfg.Logger); err != nil {
 		return err
 	}
 

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
@@ -17,8 +16,8 @@ import (
 // opening it. The error wraps [ErrLocked] while a flow has the directory open, and [fs.ErrNotExist] if it holds no
 // state.
 //
-// The store works in a temporary directory of links to the files, which Close removes. There it can seal the volumes
-// that a crash left unsealed.
+// The store writes no file anywhere, so the directory may be read-only. It keeps in memory what [Open] would store
+// after a crash: the tables of unsealed volumes, and the fold of the commit log.
 func View(cfg Config) (s *Store, err error) {
 	defer wrap(&err, "read state directory %s", cfg.Dir)
 	cfg = cfg.withDefaults()
@@ -32,22 +31,17 @@ func View(cfg Config) (s *Store, err error) {
 		return nil, err
 	}
 
-	dir := cfg.Dir
-	if cfg.Dir, err = os.MkdirTemp("", "flyball-view-"); err != nil {
-		return nil, err
-	}
-	if err = linkTree(dir, cfg.Dir); err == nil {
-		s, err = open(cfg, dir)
-	}
+	cfg.disk = cfg.disk.View()
+	s, err = open(cfg, func() error { return nil })
 
 	// A flow may have opened the directory meanwhile and changed the files while they were read.
-	if err = cmp.Or(checkUnlocked(dir), err); err == nil {
+	if err = cmp.Or(checkUnlocked(cfg.Dir), err); err == nil {
 		return s, nil
 	}
 	if s != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return nil, errors.Join(err, os.RemoveAll(cfg.Dir))
+	return nil, err
 }
 
 // Checkpoints returns the retained checkpoints of any flow's state directory, oldest first, and an error that names
@@ -121,29 +115,4 @@ func readCatalogueIn(d volume.Disk, dir string) (c catalogue, err error) {
 		return c, Damage{Path: filepath.Join(dir, catalogueName), Err: errors.New("the file is missing")}
 	}
 	return c, nil
-}
-
-// originalPath returns the path that users know. In a view, it leads to the viewed directory instead of the links.
-func (s *Store) originalPath(path string) string {
-	return strings.Replace(path, s.cfg.Dir, s.origin, 1)
-}
-
-// linkTree fills the directory to with links to the files of the state directory from. A store that works there does
-// not change the original files: it only adds, replaces and removes names, and does not trim files behind links.
-func linkTree(from, to string) error {
-	from, err := filepath.Abs(from)
-	if err != nil {
-		return err
-	}
-	from += string(filepath.Separator) // WalkDir would not follow a link to the directory
-	return filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
-		link := filepath.Join(to, strings.TrimPrefix(path, from))
-		switch {
-		case err != nil || path == from || e.Name() == lockName:
-			return err
-		case e.IsDir():
-			return os.Mkdir(link, 0o700)
-		}
-		return os.Symlink(path, link)
-	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // inBucket reports whether a command on checkpoints works on a bucket. A state directory comes first, because the
@@ -112,6 +113,7 @@ func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Stor
 		return fmt.Errorf("%w; set TMPDIR to a directory with room for the checkpoint", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	defer durable.MarkTemporary(dir)()
 
 	read := &counter{}
 	done := a.showProgress("downloading the checkpoint", read)

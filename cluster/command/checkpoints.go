@@ -78,14 +78,17 @@ func (a *app) needState() error {
 // needStateOrJob is needCheckpoints for a command that also works on a job.
 func (a *app) needStateOrJob() error { return a.needCheckpointsOr(", or a job of a cluster") }
 
-// changeCheckpoint opens the state directory, calls change and closes the directory. It prints what change returns,
+// A storeOpener is [snapshot.Open] or [snapshot.View].
+type storeOpener func(snapshot.Config) (*snapshot.Store, error)
+
+// useCheckpoint opens the state directory, calls use and closes the directory. It prints what use returns,
 // such as "is deleted", after the checkpoint's number.
-func (a *app) changeCheckpoint(id uint64, change func(*snapshot.Store) (done string, err error)) error {
-	s, err := openStore(a.settings.State, a.logger())
+func (a *app) useCheckpoint(open storeOpener, id uint64, use func(*snapshot.Store) (done string, err error)) error {
+	s, err := openStore(open, a.settings.State, a.logger())
 	if err != nil {
 		return err
 	}
-	done, err := change(s)
+	done, err := use(s)
 	if err == nil {
 		err = a.printOutcome(id, done)
 	}
@@ -108,7 +111,7 @@ func (a *app) keepCheckpoint(_ context.Context, id uint64, label string) error {
 		return a.errNeedsOwner("take a savepoint of the flow, or export the checkpoint")
 	}
 
-	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
+	return a.useCheckpoint(snapshot.Open, id, func(s *snapshot.Store) (string, error) {
 		return fmt.Sprintf("is kept as %q", label), s.MakeSavepoint(id, label)
 	})
 }
@@ -117,7 +120,7 @@ func (a *app) verifyCheckpoint(ctx context.Context, id uint64, _ string) error {
 	if a.inBucket() {
 		return a.verifyInBucket(ctx, id)
 	}
-	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
+	return a.useCheckpoint(snapshot.View, id, func(s *snapshot.Store) (string, error) {
 		defer a.showProgress("reading the checkpoint", nil)()
 		var damages []error
 		for _, d := range s.Verify(id) {
@@ -137,7 +140,7 @@ func (a *app) deleteCheckpoint(ctx context.Context, id uint64, _ string) error {
 	if a.inBucket() {
 		return a.deleteInBucket(ctx, id)
 	}
-	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
+	return a.useCheckpoint(snapshot.Open, id, func(s *snapshot.Store) (string, error) {
 		force := a.deleteFlags.Force
 		if err := s.Delete(id, force); err != nil {
 			if !force && !errors.Is(err, snapshot.ErrNotFound) {
@@ -158,7 +161,7 @@ func (a *app) exportCheckpoint(ctx context.Context, id uint64, path string) erro
 	if a.inBucket() {
 		return a.exportFromBucket(ctx, id, path)
 	}
-	return a.changeCheckpoint(id, func(s *snapshot.Store) (string, error) {
+	return a.useCheckpoint(snapshot.View, id, func(s *snapshot.Store) (string, error) {
 		return a.writeArchive(ctx, s, id, path)
 	})
 }
@@ -212,7 +215,7 @@ func (a *app) importCheckpoint(ctx context.Context, cmd *cli.Command) error {
 }
 
 // openStore opens an existing state directory, whatever its flow is.
-func openStore(dir string, log *slog.Logger) (*snapshot.Store, error) {
+func openStore(open storeOpener, dir string, log *slog.Logger) (*snapshot.Store, error) {
 	owner, err := snapshot.Owner(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, noCheckpoints(dir)
@@ -222,7 +225,7 @@ func openStore(dir string, log *slog.Logger) (*snapshot.Store, error) {
 	}
 
 	// Retain everything: only a run of the flow may delete its old checkpoints.
-	return snapshot.Open(snapshot.Config{Dir: dir, Flow: owner.Flow, Retain: math.MaxInt, Logger: log})
+	return open(snapshot.Config{Dir: dir, Flow: owner.Flow, Retain: math.MaxInt, Logger: log})
 }
 
 func noCheckpoints(dir string) error {

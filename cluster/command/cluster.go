@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiserver "github.com/flyball-stream/flyball/cluster/internal/api"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/link"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -114,7 +115,7 @@ var errInterrupted = errors.New("the node has stopped")
 // isConnectionLost reports whether a node or its connection has ended after the node may have received the request and
 // fulfilled it.
 func isConnectionLost(err error) bool {
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+	return errors.Is(err, io.ErrUnexpectedEOF) || errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE) ||
 		errors.Is(err, errInterrupted)
 }
 

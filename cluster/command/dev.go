@@ -56,7 +56,7 @@ func (a *app) dev(ctx context.Context) error {
 	data := a.devFlags.Data
 	if data == "" {
 		if data, err = os.MkdirTemp("", "flyball-dev-"); err != nil {
-			return fmt.Errorf("dev: %w", err)
+			return fmt.Errorf("dev: %w; name a directory with -data DIR, or set TMPDIR", err)
 		}
 		defer os.RemoveAll(data)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 	"github.com/flyball-stream/flyball/cluster/internal/runner"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -51,7 +52,7 @@ func (a *app) describeError(err error) (cause, advice string, code int) {
 		return cause, fmt.Sprintf("\nRun \"%s -help\" for the flags.", a.called), ExitUsage
 	}
 
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		advice += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
 	}
 	if refused, ok := errors.AsType[*restore.Error](err); ok {
@@ -89,7 +90,7 @@ func (a *app) describeTakenNames() (note string) {
 
 // isStateDiskFull reports whether an error is that of a full disk, and names no file outside the state directory.
 func (a *app) isStateDiskFull(err error) bool {
-	if !errors.Is(err, syscall.ENOSPC) || a.settings.State == "" {
+	if !errno.Is(err, syscall.ENOSPC) || a.settings.State == "" {
 		return false
 	}
 	file, isOfFile := errors.AsType[*fs.PathError](err)

@@ -38,7 +38,7 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 	if owner, err := snapshot.Owner(dir); err == nil && owner.Flow != flow {
 		return fmt.Errorf("forget %s: it has the state of flow %s, not of %s", dir, owner.Flow, flow)
 	}
-	store, err := openStore(dir, a.logger())
+	store, err := openStore(snapshot.Open, dir, a.logger())
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 )
 
 // accept accepts connections until the network is closed.
@@ -47,7 +48,7 @@ func (n *Network) isHarmless(err error) bool {
 	for _, ended := range []error{
 		io.EOF, io.ErrUnexpectedEOF, syscall.EPIPE, syscall.ECONNRESET, net.ErrClosed, ErrSession,
 	} {
-		if errors.Is(err, ended) {
+		if errno.Is(err, ended) {
 			return true
 		}
 	}

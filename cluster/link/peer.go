@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/wire"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 )
 
 // State describes the link to another node.
@@ -30,7 +31,7 @@ type State struct {
 func (s State) HasEnded() bool { return !s.Connected && hasEnded(s.Why) }
 
 func hasEnded(why error) bool {
-	return errors.Is(why, syscall.ECONNREFUSED) || errors.Is(why, ErrForeign)
+	return errno.Is(why, syscall.ECONNREFUSED) || errors.Is(why, ErrForeign)
 }
 
 // A peer is another node. It implements [wire.Peer].

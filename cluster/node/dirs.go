@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -34,7 +34,7 @@ import (
 
 func (n *Node) jobsDir() string { return filepath.Join(n.Dir, "jobs") }
 
-func (n *Node) jobDir(name string) string { return filepath.Join(n.jobsDir(), url.PathEscape(name)) }
+func (n *Node) jobDir(name string) string { return snapshot.DirFor(n.jobsDir(), name) }
 
 // stateDir returns the directory with this node's part of a job's state. An earlier job of the name has another
 // identity and another directory. The state that an earlier release has stored for the job moves there first.
@@ -158,7 +158,7 @@ func (n *Node) moveState(name, dir string) (s ownedState, back func() error, err
 	if err == nil {
 		err = os.Rename(dir, to)
 	}
-	if errors.Is(err, syscall.EXDEV) {
+	if errno.Is(err, syscall.EXDEV) {
 		err = fmt.Errorf("%w; move it to the file system of %s first", err, n.Dir)
 	}
 	if err != nil {

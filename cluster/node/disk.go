@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/internal/errno"
 	"github.com/flyball-stream/flyball/cluster/link"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
@@ -134,7 +135,7 @@ func (d *disk) repeat(ctx context.Context, due <-chan struct{}, probe func()) {
 // probe takes the node out unless it can write a file. A lack of space or of other resources is no failure.
 func (d *disk) probe() {
 	err := d.writeFile(d.dir)
-	if err != nil && !slices.ContainsFunc(shortages, func(short error) bool { return errors.Is(err, short) }) {
+	if err != nil && !slices.ContainsFunc(shortages, func(short error) bool { return errno.Is(err, short) }) {
 		d.fail(err)
 	}
 }

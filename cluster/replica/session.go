@@ -383,11 +383,11 @@ func (s *session) replaceCertificates(known []header) error {
 
 	last := header{op: opDurable, epoch: s.epoch, sum: s.chain}
 	name := filepath.Join(s.dir, certificatesName)
+	_ = s.certificates.Close() // Windows replaces no open file; nil in a new session, which Close allows
 	err = errors.Join(volume.Disk{}.WriteFile(name, last.appendTo(b, 0)), volume.Disk{}.SyncDir(s.dir))
 	if err != nil {
 		return err
 	}
-	_ = s.certificates.Close() // nil in a new session, which Close allows
 	s.certificates, err = os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
 	s.certificateBytes = 0
 	return err

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -147,7 +146,7 @@ const filesDir = "connectors"
 
 // DirOf returns the directory of a step's files in a state directory. The name of a step may contain characters that
 // are not allowed in file names.
-func DirOf(dir, step string) string { return filepath.Join(dir, filesDir, url.PathEscape(step)) }
+func DirOf(dir, step string) string { return snapshot.DirFor(filepath.Join(dir, filesDir), step) }
 
 // RemoveFiles removes the files that connectors keep in a state directory.
 func RemoveFiles(dir string) error { return os.RemoveAll(filepath.Join(dir, filesDir)) }

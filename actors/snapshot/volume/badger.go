@@ -74,20 +74,47 @@ func openBadger(d Disk, o badger.Options) (db *badger.DB, err error) {
 	return db, nil
 }
 
-// A writer is the open Badger database of a volume that is not sealed.
-type writer struct {
-	disk   Disk
-	dir    string
-	db     io.Closer    // see dbOf
-	mapped mapping      // memory mapping of the value log; it stays in place until db is closed
-	read   atomic.Int64 // bytes read since the mapping was last released, roughly
+// A badgerWriter is the open Badger database of a volume that is not sealed.
+type badgerWriter struct {
+	disk     Disk
+	dir      string
+	reserved logEnds
+	db       io.Closer    // see dbOf
+	mapped   mapping      // memory mapping of the value log; it stays in place until db is closed
+	read     atomic.Int64 // bytes read since the mapping was last released, roughly
 }
+
+// newBadgerWriter reserves all disk space that a volume can need, and opens its database.
+func (v *Volume) newBadgerWriter() (writer, error) {
+	if err := v.reserveSpace(); err != nil {
+		return nil, err
+	}
+	db, err := openBadger(v.disk, badgerOptions(v.workPath(""), v.capacity, v.memtable).WithValueDir(v.dir))
+	if err != nil {
+		return nil, err
+	}
+	values, reserved := filepath.Join(v.dir, valueLog), logEnds{values: v.capacity, keys: 2 * v.memtable}
+	err = errors.Join(v.disk.Reserve(values, reserved.values), v.disk.Reserve(v.workPath(keyLogName), reserved.keys))
+	if err != nil {
+		v.closeWriter(db)
+		return nil, err
+	}
+	return &badgerWriter{disk: v.disk, dir: v.dir, reserved: reserved, db: db, mapped: mappingOf(values)}, nil
+}
+
+// refusals are the errors of a file system that cannot sync a directory or map a file.
+var refusals = []syscall.Errno{syscall.EINVAL, syscall.EBADF, syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP}
+
+func (w *badgerWriter) lengths() logEnds { return w.reserved }
+
+// Close closes the database.
+func (w *badgerWriter) Close() error { return w.db.Close() }
 
 // dbOf returns the database of a writer. If a field or a method named its type, each package that can reach a Volume
 // would compile Badger's generic caches.
-func dbOf(w *writer) *badger.DB { return w.db.(*badger.DB) }
+func dbOf(w *badgerWriter) *badger.DB { return w.db.(*badger.DB) }
 
-func (w *writer) write(recs []Record) error {
+func (w *badgerWriter) write(recs []Record) error {
 	defer w.mapped.release()
 	return w.disk.callBadger("badger commit", w.dir, func() error {
 		txn := dbOf(w).NewTransaction(true)
@@ -102,7 +129,7 @@ func (w *writer) write(recs []Record) error {
 }
 
 // sync makes both logs durable.
-func (w *writer) sync() error {
+func (w *badgerWriter) sync() error {
 	if err := dbOf(w).Sync(); err != nil {
 		return err
 	}
@@ -110,7 +137,7 @@ func (w *writer) sync() error {
 		syncedPoint.At(filepath.Join(w.dir, valueLog)), syncedPoint.At(filepath.Join(w.dir, workDir, keyLogName)))
 }
 
-func (w *writer) get(key, buf []byte) ([]byte, error) {
+func (w *badgerWriter) get(key, buf []byte) ([]byte, error) {
 	err := dbOf(w).View(func(txn *badger.Txn) error {
 		item, err := txn.Get(key)
 		if err != nil {
@@ -133,7 +160,7 @@ func (w *writer) get(key, buf []byte) ([]byte, error) {
 	return buf, err
 }
 
-func (w *writer) eachKey(f func(key []byte)) error {
+func (w *badgerWriter) eachKey(f func(key []byte)) error {
 	return dbOf(w).View(func(txn *badger.Txn) error {
 		it := txn.NewIterator(badger.IteratorOptions{})
 		defer it.Close()
@@ -147,13 +174,13 @@ func (w *writer) eachKey(f func(key []byte)) error {
 // closeTimeout limits how long closing waits for Badger, which retries without end if it cannot create a file.
 const closeTimeout = 5 * time.Second
 
-// closeBadger closes the database of a sealed volume, or of one that is not used. It reports whether Badger has
+// closeWriter closes the writer of a sealed volume, or of one that is not used. It reports whether the call has
 // returned.
 //
 // When Badger closes, it first writes its memtable to a table file through a memory mapping. Nothing needs that table,
-// but the write would end the process with SIGBUS if the disk were full. So closeBadger first removes the ballast file,
+// but the write would end the process with SIGBUS if the disk were full. So closeWriter first removes the ballast file,
 // whose only purpose is to keep that space free.
-func (v *Volume) closeBadger(db io.Closer) bool {
+func (v *Volume) closeWriter(db io.Closer) bool {
 	err := v.disk.RemoveAll(v.workPath(ballastName))
 	if err == nil {
 		done := make(chan error, 1)

@@ -42,7 +42,7 @@ type pass struct {
 
 // openBody opens a part of a file. The part grows to include all spans, so that a truncated file counts as damaged.
 func openBody(path string, offset, length int64, spans []span) (*fileBody, error) {
-	f, err := os.Open(path)
+	f, err := openFile(path, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}

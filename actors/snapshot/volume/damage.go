@@ -56,9 +56,13 @@ func (v *Volume) CheckFiles() {
 }
 
 func (v *Volume) checkFiles() {
+	if v.isInMemory() {
+		return
+	}
 	if !v.sealed {
-		v.checkMapped(valueLog, v.capacity)
-		v.checkMapped(filepath.Join(workDir, keyLogName), 2*v.memtable)
+		logs := v.writer.lengths()
+		v.checkMapped(valueLog, logs.values)
+		v.checkMapped(filepath.Join(workDir, keyLogName), logs.keys)
 		return
 	}
 	_ = v.checkFile(valueLog, v.valueBytes)
@@ -70,14 +74,14 @@ func (v *Volume) checkFiles() {
 // checkFile quarantines the volume if a file is missing or too short. Other errors say nothing about the file.
 func (v *Volume) checkFile(name string, least int64) error {
 	path := filepath.Join(v.dir, name)
-	fi, err := os.Stat(path)
-	if err == nil && fi.Size() < least {
-		err = fmt.Errorf("%s is truncated to %d bytes: %w", path, fi.Size(), ErrChecksum)
+	size, err := v.disk.sizeOf(path)
+	if err == nil && size < least {
+		err = fmt.Errorf("%s is truncated to %d bytes: %w", path, size, ErrChecksum)
 	}
 	return v.observe(err)
 }
 
-// checkMapped is checkFile for a file that Badger has mapped. It gives a truncated file its length back, because an
+// checkMapped is checkFile for a file that Badger may have mapped. It gives a truncated file its length back, because an
 // access beyond the end raises SIGBUS.
 func (v *Volume) checkMapped(name string, size int64) {
 	if errors.Is(v.checkFile(name, size), ErrChecksum) {
@@ -111,11 +115,11 @@ func (v *Volume) Scrub(isLive Filter, pause func(bytes int) error) error {
 	}
 }
 
-// openValues verifies the keys of the volume, and opens its value log. It returns nil for a closed volume.
+// openValues verifies the keys of the volume, and opens its value log. It returns nil if there is nothing to read.
 func (v *Volume) openValues(isLive Filter) (*fileBody, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if v.closed {
+	if v.closed || v.isInMemory() {
 		return nil, nil
 	}
 
@@ -219,7 +223,7 @@ func (l ownLog) spans(from int64, isLive Filter) (spans []span) {
 func (v *Volume) Abandon() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.writer == nil || v.Damage() == nil {
+	if v.writer == nil || v.Damage() == nil || v.isInMemory() {
 		return
 	}
 	// Badger does not close without its directories.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -29,6 +30,8 @@ type Disk struct {
 	Damaged func(dir string, cause error)
 	// Replicas is the set of replicas that receive all changes; nil if there are none.
 	Replicas *Replicas
+
+	overlay *overlay // nil unless it is a view
 }
 
 // try calls f, unless the point of the call or Fault returns an error.
@@ -57,7 +60,7 @@ var ioErrors = []syscall.Errno{
 
 // FailedIO reports whether an error comes from the system instead of the contents of a file. It also looks for the text
 // of such errors, because Badger does not wrap them.
-func FailedIO(err error) bool { return isAny(err, ioErrors) }
+func FailedIO(err error) bool { return isAny(err, ioErrors) || isAny(err, systemErrors) }
 
 // deviceErrors lists the errors of a broken device, and of a file system that has shut down or has become read-only.
 var deviceErrors = []syscall.Errno{syscall.EIO, syscall.EROFS, syscall.ENXIO, syscall.ENODEV, syscall.ESTALE}
@@ -80,7 +83,7 @@ func (d Disk) List(dir string) (names []string, err error) {
 		}
 		return err
 	})
-	return names, err
+	return d.overlay.list(dir, names), err
 }
 
 // ReadFile returns the contents of a file.
@@ -88,6 +91,9 @@ func (d Disk) ReadFile(path string) ([]byte, error) { return d.readFirst(path, m
 
 // readFirst returns the first n bytes of a file, or all if it is shorter.
 func (d Disk) readFirst(path string, n int64) (b []byte, err error) {
+	if b, isChanged, err := d.overlay.read(path); isChanged {
+		return slices.Clone(b[:min(n, int64(len(b)))]), err
+	}
 	err = d.withFile(path, os.O_RDONLY, func(f *os.File) error {
 		return d.try("read", path, func() error {
 			fi, err := f.Stat()
@@ -102,12 +108,28 @@ func (d Disk) readFirst(path string, n int64) (b []byte, err error) {
 	return b, err
 }
 
+// sizeOf returns the length of a file.
+func (d Disk) sizeOf(path string) (int64, error) {
+	if b, isChanged, err := d.overlay.read(path); isChanged {
+		return int64(len(b)), err
+	}
+	fi, err := os.Stat(path)
+	if err != nil {
+		return 0, err
+	}
+	return fi.Size(), nil
+}
+
 func (d Disk) mkdir(path string) error {
 	return d.try("mkdir", path, func() error { return os.Mkdir(path, 0o700) })
 }
 
 // RemoveAll removes a file or a directory with all its files. It does nothing if the path does not exist.
 func (d Disk) RemoveAll(path string) error {
+	if d.IsView() {
+		d.overlay.remove(path)
+		return nil
+	}
 	if err := d.try("remove", path, func() error { return os.RemoveAll(path) }); err != nil {
 		return err
 	}
@@ -115,10 +137,19 @@ func (d Disk) RemoveAll(path string) error {
 }
 
 // RemoveTree removes a directory. A crash leaves the directory either complete or under a name with [GoneSuffix].
+//
+// Windows renames no directory with an open file, such as one on its way to a replica. A crash may then leave a part of
+// a volume, which the next store finds unreadable and removes.
 func (d Disk) RemoveTree(dir string) error {
+	if d.IsView() {
+		return d.RemoveAll(dir)
+	}
 	Release(dir)
 	gone := dir + GoneSuffix
 	err := d.try("rename", dir, func() error { return os.Rename(dir, gone) })
+	if err != nil && runtime.GOOS == "windows" {
+		return d.RemoveAll(dir)
+	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -132,10 +163,9 @@ func (d Disk) truncate(path string, n int64) error {
 	return d.try("truncate", path, func() error { return os.Truncate(path, n) })
 }
 
-// trim truncates a file to its used length, which frees the space that was reserved beyond. It does nothing to symbolic
-// links: in a view of a state directory, they lead to the original files.
+// trim truncates a file to its used length, which frees the space that was reserved beyond.
 func (d Disk) trim(path string, used int64) error {
-	if fi, err := os.Lstat(path); err != nil || !fi.Mode().IsRegular() || fi.Size() <= used {
+	if size, err := d.sizeOf(path); err != nil || size <= used {
 		return err
 	}
 	return d.truncate(path, used)
@@ -183,6 +213,10 @@ func reserveByWriting(f *os.File, from, n int64) error {
 // WriteFile creates or replaces a file in one step: a crash leaves the old contents or the new. The new contents are
 // durable on return, the name after [Disk.SyncDir].
 func (d Disk) WriteFile(path string, data []byte) (err error) {
+	if d.IsView() {
+		d.overlay.write(path, data)
+		return nil
+	}
 	part := path + PartSuffix
 	err = d.withFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f *os.File) error {
 		return errors.Join(
@@ -190,7 +224,7 @@ func (d Disk) WriteFile(path string, data []byte) (err error) {
 			d.SyncFile(f))
 	})
 	if err == nil {
-		err = d.try("rename", path, func() error { return os.Rename(part, path) })
+		err = d.try("rename", path, func() error { return replaceFile(part, path) })
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(part))
@@ -201,15 +235,18 @@ func (d Disk) WriteFile(path string, data []byte) (err error) {
 	return err
 }
 
-// SyncDir makes the names in a directory durable.
-func (d Disk) SyncDir(dir string) error {
-	return d.withFile(dir, os.O_RDONLY, d.SyncFile)
+// open opens a file. A view opens none for writing.
+func (d Disk) open(path string, flags int) (*os.File, error) {
+	if d.IsView() && flags != os.O_RDONLY {
+		return nil, &os.PathError{Op: "write", Path: path, Err: errors.New("the state is open only for reading")}
+	}
+	return openFile(path, flags)
 }
 
 // withFile opens a file, calls use, and closes the file.
 func (d Disk) withFile(path string, flags int, use func(*os.File) error) error {
 	return d.try("open", path, func() error {
-		f, err := os.OpenFile(path, flags, 0o600)
+		f, err := d.open(path, flags)
 		if err != nil {
 			return err
 		}

@@ -30,6 +30,15 @@
 // Badger never opens a volume a second time. The package verifies the table of a sealed volume with the seal, and
 // then reads the keys with Badger's package for tables and the values with plain reads.
 //
+// # Where Badger cannot write
+//
+// In three places the package appends to the two logs itself, in the same format:
+//
+//   - On Windows. There DB.Sync does nothing, because ristretto's msync is empty, and a mapped file can be neither
+//     truncated nor removed.
+//   - On a file system that cannot sync a directory, where Badger does not open.
+//   - In temporary directories. No option keeps Badger from syncing, and its mappings need reserved space.
+//
 // # Versions of Badger
 //
 // The package knows the formats of Badger's logs and tables, which Badger does not promise. [CheckBadger] tries any

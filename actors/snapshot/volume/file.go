@@ -17,8 +17,11 @@ type File struct {
 func (d Disk) OpenFile(path string) (*File, error) {
 	f := &File{disk: d}
 	err := d.try("open", path, func() (err error) {
-		if f.info, err = os.Stat(path); err == nil {
-			f.file, err = os.OpenFile(path, os.O_WRONLY, 0)
+		if f.file, err = d.open(path, os.O_WRONLY); err != nil {
+			return err
+		}
+		if f.info, err = f.file.Stat(); err != nil {
+			_ = f.file.Close() // nothing is written
 		}
 		return err
 	})

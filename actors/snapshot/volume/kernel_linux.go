@@ -7,6 +7,8 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // A mapping lists the address ranges at which this process has mapped a file.
@@ -68,7 +70,7 @@ func dropCached(file string, n int64) {
 // process with SIGBUS if there is no space for a page that it writes.
 func reserve(f *os.File, from, n int64) error {
 	err := syscall.Fallocate(int(f.Fd()), 0, from, n)
-	if err == syscall.EOPNOTSUPP {
+	if durable.IsUnsupported(err) || err == syscall.EPERM { // the answer of a seccomp filter
 		return reserveByWriting(f, from, n)
 	}
 	if err != nil {

@@ -95,8 +95,8 @@ func TestRelease(t *testing.T) {
 	if now := mappedKiB(t, file); now > 2*mappedBytes>>10 { // the kernel also maps neighboring pages
 		t.Errorf("%d KiB of the log are mapped after it was read", now)
 	}
-	if now := mappingOf(file); len(now) == 0 || !reflect.DeepEqual(now, v.writer.mapped) {
-		t.Errorf("the log is mapped at %v, and was at %v", now, v.writer.mapped)
+	if now := mappingOf(file); len(now) == 0 || !reflect.DeepEqual(now, v.writer.(*badgerWriter).mapped) {
+		t.Errorf("the log is mapped at %v, and was at %v", now, v.writer.(*badgerWriter).mapped)
 	}
 }
 

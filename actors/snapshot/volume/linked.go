@@ -2,6 +2,7 @@ package volume
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -10,6 +11,9 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"sync/atomic"
+
+	"github.com/dgraph-io/badger/v4/table"
+	"github.com/dgraph-io/badger/v4/y"
 )
 
 // A user's module can raise the version of Badger, whose private formats this package knows. A version that changed
@@ -32,18 +36,21 @@ var trialPassed atomic.Bool
 
 // CheckBadger returns an error unless this package reads what the Badger in this program writes, and that Badger reads
 // the tables of stored volumes. If it is not the version that Flyball is tested with, CheckBadger writes a small volume
-// in dir, and removes it.
-func CheckBadger(dir string, log *slog.Logger) error {
+// in dir, and removes it. Where Badger will write nothing, it tries only the tables.
+func CheckBadger(d Disk, dir string, log *slog.Logger) error {
 	info, _ := debug.ReadBuildInfo()
 	linked := badgerOf(info)
 	if linked == testedBadger || trialPassed.Load() {
 		return nil
 	}
 
-	err := Disk{}.tryBadger(filepath.Join(dir, trialDir), log)
+	err := tryTables()
+	if err == nil && !d.IsView() && !needsPlainWriter(dir) {
+		err = Disk{}.tryBadger(filepath.Join(dir, trialDir), log)
+		trialPassed.Store(err == nil)
+	}
 	switch {
 	case err == nil:
-		trialPassed.Store(true)
 		return nil
 	case FailedIO(err):
 		return fmt.Errorf("try Badger %s: %w", linked, err)
@@ -76,6 +83,24 @@ func trialRecords() (recs []Record) {
 		recs = append(recs, Record{Key: []byte{'a' + byte(i)}, Value: bytes.Repeat([]byte{'A' + byte(i)}, n)})
 	}
 	return recs
+}
+
+// tryTables reads a short value from storedTable and from a new table. It needs no files.
+func tryTables() error {
+	want := trialRecords()[1]
+	return Disk{}.callBadger("badger table", trialDir, func() error {
+		built := buildTable([]logEntry{{key: y.KeyWithTs(want.Key, 1), value: want.Value}})
+		for _, b := range [][]byte{storedTable, built} {
+			keys, err := table.OpenInMemoryTable(b, 1, &table.Options{})
+			if err != nil {
+				return err
+			}
+			if got, err := (&reader{keys: keys}).get(want.Key, nil); err != nil || !bytes.Equal(got, want.Value) {
+				return fmt.Errorf("table: %w", cmp.Or(err, ErrChecksum))
+			}
+		}
+		return nil
+	})
 }
 
 // tryBadger takes a volume through all that depends on Badger's formats.

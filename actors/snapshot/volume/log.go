@@ -20,8 +20,9 @@ const (
 	logHeader   = 20      // bytes: the number of the encryption key, always 0 here, and a random part
 	maxLogEntry = 5 << 28 // bytes; far more than any entry that this package writes
 
-	flagPointer = 1 << 1 // the value is a pointer
-	flagEnd     = 1 << 7 // the entry ends a transaction and is not a record
+	flagPointer     = 1 << 1 // the value is a pointer
+	flagTransaction = 1 << 6 // the entry is part of a transaction
+	flagEnd         = 1 << 7 // the entry ends a transaction and is not a record
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -61,6 +62,31 @@ func parseEntry(b []byte) (e logEntry, size int) {
 		return e, 0
 	}
 	return logEntry{b[0], b[at:value], b[value:end]}, end + crc32.Size
+}
+
+// appendHead appends the bytes of the entry that precede its value.
+func (e logEntry) appendHead(b []byte) []byte {
+	b = append(b, e.flags, 0)
+	b = binary.AppendUvarint(b, uint64(len(e.key)))
+	b = binary.AppendUvarint(b, uint64(len(e.value)))
+	b = binary.AppendUvarint(b, 0) // it does not expire
+	return append(b, e.key...)
+}
+
+// appendTo is the inverse of parseEntry.
+func (e logEntry) appendTo(b []byte) []byte {
+	start := len(b)
+	b = append(e.appendHead(b), e.value...)
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
+}
+
+// pointerTo is the inverse of [logEntry.pointer].
+func pointerTo(key []byte, offset, size int64) logEntry {
+	e := logEntry{flags: flagPointer, key: key}
+	for _, n := range []int64{1, size, offset} {
+		e.value = binary.NativeEndian.AppendUint32(e.value, uint32(n))
+	}
+	return e
 }
 
 // pointer returns the place of the entry in the value log, or 0 and 0 if the entry contains its value. Badger stores

@@ -3,6 +3,7 @@ package volume
 import (
 	"os"
 
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 )
 
@@ -35,12 +36,24 @@ func pointOf(call string) *failpoint.Point {
 	return callPoint
 }
 
-// SyncFile makes an open file or directory durable.
+// SyncFile makes a file durable that is open for writing.
 func (d Disk) SyncFile(f *os.File) error {
-	return d.try("sync", f.Name(), func() error {
-		if err := f.Sync(); err != nil {
+	return d.sync(f.Name(), func() error { return durable.SyncFile(f) })
+}
+
+// SyncDir calls [durable.SyncDir] between the points of a sync.
+func (d Disk) SyncDir(dir string) error {
+	return d.sync(dir, func() error { return durable.SyncDir(dir) })
+}
+
+func (d Disk) sync(path string, call func() error) error {
+	if d.IsView() {
+		return nil
+	}
+	return d.try("sync", path, func() error {
+		if err := call(); err != nil {
 			return err
 		}
-		return syncedPoint.At(f.Name())
+		return syncedPoint.At(path)
 	})
 }

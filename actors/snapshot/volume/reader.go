@@ -44,7 +44,7 @@ func (d Disk) newReader(dir string, b []byte) (r *reader, err error) {
 
 	path := filepath.Join(dir, valueLog)
 	err = d.try("open", path, func() (err error) {
-		r.values, err = os.Open(path)
+		r.values, err = d.open(path, os.O_RDONLY)
 		return err
 	})
 	if err != nil {
@@ -65,21 +65,20 @@ func (r *reader) get(key, buf []byte) ([]byte, error) {
 	}
 
 	found := it.Value()
-	e := logEntry{flags: found.Meta, value: found.Value}
+	return r.disk.readValue(r.values, logEntry{flags: found.Meta, value: found.Value}, key, buf)
+}
+
+// readValue appends the value that e has or points to. In the value log, the value is part of an entry with the same
+// key and a checksum.
+func (d Disk) readValue(values *os.File, e logEntry, key, buf []byte) ([]byte, error) {
 	if e.flags&flagPointer == 0 {
 		return append(buf, e.value...), nil
 	}
-	return r.readValue(e, key, buf)
-}
-
-// readValue appends the value to which e points to buf. In the value log, the value is part of an entry with the same
-// key and a checksum.
-func (r *reader) readValue(e logEntry, key, buf []byte) ([]byte, error) {
 	offset, size := e.pointer()
 	all := slices.Grow(buf, int(size))[:len(buf)+int(size)]
 	entry := all[len(buf):]
-	err := r.disk.try("read", r.values.Name(), func() error {
-		_, err := r.values.ReadAt(entry, offset)
+	err := d.try("read", values.Name(), func() error {
+		_, err := values.ReadAt(entry, offset)
 		return err
 	})
 	if err == io.EOF {

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // A Replica keeps a copy of a directory elsewhere. It receives changes in the order in which they became durable here.
@@ -221,7 +223,9 @@ func (v *Volume) keyLogLimit() int64 { return v.memtableUsed + 4096 }
 func (v *Volume) sendLogs() error {
 	replicas := v.disk.Replicas.list()
 	if len(replicas) == 0 {
-		dropCached(filepath.Join(v.dir, valueLog), v.used) // pages beyond were read ahead and are written next
+		if !durable.IsTemporary(v.dir) { // it would make the kernel write the pages
+			dropCached(filepath.Join(v.dir, valueLog), v.used) // pages beyond were read ahead and are written next
+		}
 		return nil
 	}
 

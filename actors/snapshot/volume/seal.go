@@ -69,6 +69,9 @@ func (d Disk) sealAfterCrash(dir string) error {
 	if err != nil {
 		return err
 	}
+	if d.IsView() {
+		return d.writeSeal(dir, entries)
+	}
 	values := filepath.Join(dir, valueLog)
 	if err := d.trim(values, valuesEnd); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (v *Volume) dropWriter() {
 	if v.writer == nil {
 		return
 	}
-	db := v.writer.db
+	w := v.writer
 	v.writer, v.sealed, v.closed = nil, true, true
-	v.closeBadger(db)
+	v.closeWriter(w)
 }

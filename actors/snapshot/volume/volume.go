@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -49,7 +50,7 @@ type Volume struct {
 	damage   atomic.Pointer[error] // see Quarantine
 
 	mu     sync.RWMutex // held for reading while records are read; guards the fields below
-	writer *writer      // nil once the volume is sealed
+	writer writer       // nil once the volume is sealed
 	reader *reader      // opened by the first read of a sealed volume; nil while it is suspended
 	sealed bool
 	closed bool  // the reader must not be opened again
@@ -91,34 +92,46 @@ func TableBytes(key, value int) int64 {
 }
 
 // Create makes an empty volume in a new directory. The capacity limits the value log and memtable limits the keys,
-// both in bytes. Create reserves all disk space that the volume can need.
+// both in bytes.
 func Create(d Disk, dir string, capacity, memtable int64, log *slog.Logger) (v *Volume, err error) {
 	v = &Volume{disk: d, dir: dir, log: log, capacity: capacity, memtable: memtable, sent: map[Replica]logEnds{}}
-	if err := d.mkdir(dir); err != nil {
+	switch {
+	case d.IsView():
+		v.writer = memoryWriter{}
+	case needsPlainWriter(dir):
+		err = v.create(v.newPlainWriter)
+	default:
+		if err = v.create(v.newBadgerWriter); isAny(err, refusals) {
+			err = v.create(v.newPlainWriter)
+		}
+	}
+	if err != nil {
 		return nil, err
+	}
+	return v, nil
+}
+
+// create makes the directories of the volume and its writer. After an error it leaves nothing.
+func (v *Volume) create(newWriter func() (writer, error)) (err error) {
+	d := v.disk
+	if err := d.mkdir(v.dir); err != nil {
+		return err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, os.RemoveAll(dir))
+			err = errors.Join(err, os.RemoveAll(v.dir))
 		}
 	}()
-	if err := errors.Join(d.mkdir(v.workPath("")), v.reserveSpace()); err != nil {
-		return nil, err
+	if err := d.mkdir(v.workPath("")); err != nil {
+		return err
 	}
-
-	db, err := openBadger(d, badgerOptions(v.workPath(""), capacity, memtable).WithValueDir(dir))
-	if err != nil {
-		return nil, err
+	if v.writer, err = newWriter(); err != nil {
+		return err
 	}
-	err = errors.Join(
-		d.Reserve(filepath.Join(dir, valueLog), capacity), d.Reserve(v.workPath(keyLogName), 2*memtable),
-		d.SyncDir(v.workPath("")), d.SyncDir(dir), d.SyncDir(filepath.Dir(dir)))
-	if err != nil {
-		v.closeBadger(db)
-		return nil, err
+	if err = errors.Join(d.SyncDir(v.workPath("")), d.SyncDir(v.dir), d.SyncDir(filepath.Dir(v.dir))); err != nil {
+		v.closeWriter(v.writer)
 	}
-	v.writer = &writer{disk: d, dir: dir, db: db, mapped: mappingOf(filepath.Join(dir, valueLog))}
-	return v, nil
+	return err
 }
 
 // workPath returns the path of a file that exists only until the volume is sealed.
@@ -209,6 +222,15 @@ type records interface {
 	eachKey(f func(key []byte)) error
 }
 
+// A writer has the records of a volume that is not sealed.
+type writer interface {
+	records
+	io.Closer
+	write(recs []Record) error
+	sync() error
+	lengths() logEnds // that the files of the logs have, at least
+}
+
 // Get appends the value of a key to buf and returns the extended buffer. The error wraps [ErrChecksum] if the value has
 // changed since it was written, and [fs.ErrClosed] if the volume has been closed.
 func (v *Volume) Get(key, buf []byte) ([]byte, error) {
@@ -271,7 +293,7 @@ func (v *Volume) Close() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	err := v.suspend()
-	if v.writer != nil && !v.closed {
+	if v.writer != nil && !v.closed && !v.isInMemory() {
 		v.strand()
 	}
 	v.closed = true
@@ -279,6 +301,9 @@ func (v *Volume) Close() error {
 }
 
 func (v *Volume) suspend() error {
+	if v.isInMemory() {
+		return nil
+	}
 	if v.failed != nil {
 		return nil // the next process seals the volume
 	}
@@ -308,9 +333,9 @@ func (v *Volume) seal() error {
 		return err
 	}
 
-	db := v.writer.db
+	w := v.writer
 	v.writer, v.sealed, v.valueBytes = nil, true, log.values
-	if v.closeBadger(db) {
+	if v.closeWriter(w) {
 		if err := v.disk.removeWorkFiles(v.dir); err != nil {
 			v.log.Warn("remove what a sealed volume does not need", "dir", v.dir, "err", err)
 		}
@@ -332,7 +357,8 @@ func (v *Volume) Size() (n int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !v.sealed {
-		return v.capacity + 3*v.memtable
+		logs := v.writer.lengths()
+		return logs.values + logs.keys + v.memtable // the table needs less than that
 	}
 	if v.sealedBytes > 0 {
 		return v.sealedBytes

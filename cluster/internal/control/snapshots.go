@@ -1,6 +1,7 @@
 package control
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,6 +14,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // snapshots keeps the latest snapshot of the state in the files of hashicorp/raft. Those have a checksum of the state,
@@ -112,9 +115,17 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{m}, nil
 }
 
-// Open implements [raft.SnapshotStore].
+// Open implements [raft.SnapshotStore]. It keeps no file open, because Windows could not remove that for the next
+// snapshot.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	return s.files.Open(id)
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	m, file, err := s.files.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	state, err := io.ReadAll(file)
+	return m, io.NopCloser(bytes.NewReader(state)), errors.Join(err, file.Close())
 }
 
 // Create implements [raft.SnapshotStore].
@@ -155,6 +166,9 @@ func (w *snapshotSink) Close() error {
 
 	w.all.mu.Lock()
 	err = w.SnapshotSink.Close()
+	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Path == w.all.dir && durable.IsUnsupported(e) {
+		err = w.all.files.ReapSnapshots() // all that raft had left to do after the sync of the directory
+	}
 	latest, listErr := w.all.latest() // one of the leader may have overtaken this one
 	w.all.mu.Unlock()
 	if err = errors.Join(err, listErr); err != nil || latest == nil {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/lease"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -63,9 +64,12 @@ type View struct {
 	isOver      bool
 }
 
-// New checks the configuration. It makes no request.
+// New checks the configuration and the state directory. It makes no request.
 func New(c Config) (*Replica, error) {
 	_, bound, err := actors.BoundOn(c.Graph, c.Engine, 0)
+	if err == nil {
+		err = snapshot.CheckWritable(c.Engine.Dir)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,41 @@
+package snapshot
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+)
+
+// DirFor returns the directory below parent for a name that a user has chosen, such as that of a job. Different names
+// get different directories, also on macOS and Windows, which ignore case.
+func DirFor(parent, name string) string {
+	escaped := url.PathEscape(name)
+	if runtime.GOOS != "linux" && portableName(name) != escaped {
+		stored, _ := volume.Disk{}.List(parent) // the first use of the directory reports an error that matters
+		if !slices.Contains(stored, escaped) {  // by an earlier release, or on Linux
+			escaped = portableName(name)
+		}
+	}
+	return filepath.Join(parent, escaped)
+}
+
+// portableName is [url.PathEscape], and also escapes capitals and what Windows refuses: colons, a final dot, and the
+// names of devices.
+func portableName(name string) string {
+	stem, _, _ := strings.Cut(name, ".")
+	isDevice := slices.Contains([]string{"con", "prn", "aux", "nul", "com", "lpt"}, strings.TrimRight(stem, "0123456789"))
+	var b strings.Builder
+	for i, c := range []byte(name) {
+		if 'A' <= c && c <= 'Z' || c == ':' || c == '.' && i == len(name)-1 || isDevice && i == 0 {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteString(url.PathEscape(name[i : i+1]))
+		}
+	}
+	return b.String()
+}
