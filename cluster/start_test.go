@@ -33,6 +33,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -354,7 +355,7 @@ func TestStartWhileServiceIsAway(t *testing.T) {
 		flow := dataflow.Define("reads", dataflow.BestEffort, func(g *dataflow.Graph, b broker) {
 			dataflow.Read[int](g, "broker", b)
 		})
-		c := cluster.Config{State: t.TempDir(), CopiesURL: "file://" + filepath.ToSlash(t.TempDir())}
+		c := cluster.Config{State: t.TempDir(), CopiesURL: platform.FileURL(t.TempDir())}
 		_, err := cluster.Start(t.Context(), flow, broker{isAway: true}, c)
 		wantAll(t, fmt.Sprint(err), "the broker is away")
 

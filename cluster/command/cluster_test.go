@@ -19,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/test/kit/authority"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // countFlow counts numbers, and never ends unless it has a limit.
@@ -177,7 +178,7 @@ func TestNodeFlags(t *testing.T) {
 		" -key " + key
 	for args, want := range map[string]string{
 		"node -data d -peers x:1 -join y:1":                            "leave one out",
-		"node -data d -listen 127.0.0.1:0 -join x:1 -gossip-keys none": "no such file",
+		"node -data d -listen 127.0.0.1:0 -join x:1 -gossip-keys none": platform.NoSuchFile,
 		"node -data d -listen 127.0.0.1:0 -join x:1 -network fast":     "use lan or wan",
 		"node -data d -listen :7400 -join x:1 -insecure":               "-advertise",
 		"node -data d -listen 0.0.0.0:7400 -join x:1 -insecure":        "-advertise",

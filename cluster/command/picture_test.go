@@ -13,6 +13,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestPicture runs a flow on the real engine. The picture must show its final checkpoint.
@@ -92,8 +93,8 @@ func TestPicturePathIsChecked(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "file"), "kept")
 	for path, want := range map[string]string{
-		"none/run.svg": "no such file or directory",
-		"file/run.svg": "not a directory",
+		"none/run.svg": platform.NoSuchFile,
+		"file/run.svg": platform.NotADirectory,
 		".":            "it is not a file",
 	} {
 		path = filepath.Join(dir, path)

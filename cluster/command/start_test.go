@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // A release is the parameters of a flow that is deployed again and again.
@@ -145,8 +146,8 @@ func (d deployment) refusals() []refusal {
 		{"-out taken -drop-state", "from checkpoint 99", 16},
 		{"-more missing", "no such file", 16},
 		{"-send missing", "create it, or correct the path", 16},
-		{"-hook " + l.Addr().String(), "address already in use", 16},
-		{"-http " + l.Addr().String(), "address already in use", 16},
+		{"-hook " + l.Addr().String(), platform.AddressInUse, 16},
+		{"-http " + l.Addr().String(), platform.AddressInUse, 16},
 	}
 }
 

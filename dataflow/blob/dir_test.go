@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 func must(t *testing.T, err error) {
@@ -35,11 +36,11 @@ func TestOpenDirRefuses(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
 	for text, remedy := range map[string]string{
-		"file://" + dir + "/missing": "create the directory",
-		"file://" + dir + "/file":    "name a directory",
-		"file://" + dir + "?a=b":     "three slashes",
-		"file://relative/path":       "three slashes",
-		"file:relative":              "three slashes",
+		platform.FileURL(dir) + "/missing": "create the directory",
+		platform.FileURL(dir) + "/file":    "name a directory",
+		platform.FileURL(dir) + "?a=b":     "three slashes",
+		"file://relative/path":             "three slashes",
+		"file:relative":                    "three slashes",
 	} {
 		u, err := url.Parse(text)
 		must(t, err)

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
@@ -173,15 +172,6 @@ func measureRival(b *testing.B, r *rival, keys uint64) {
 	}
 	measure("delete", ops, func(i uint64) { r.del(i) })
 	runtime.KeepAlive(r)
-}
-
-// cpuTime returns the nanoseconds that all threads of the process have used.
-func cpuTime() int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err)
-	}
-	return u.Utime.Nano() + u.Stime.Nano()
 }
 
 // residentBytes returns the memory that the process holds after a collection.

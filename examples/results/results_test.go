@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/examples/results"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 type row struct{ N int }
@@ -49,7 +50,7 @@ func TestDir(t *testing.T) {
 }
 
 func TestDirOfAnotherUser(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	platform.SetTempDir(t, t.TempDir())
 	if err := os.Mkdir(results.TempDir("a"), 0o555); err != nil {
 		t.Fatal(err)
 	}

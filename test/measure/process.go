@@ -4,14 +4,16 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/prometheus/procfs"
+
+	"github.com/flyball-stream/flyball/actors/meter"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // Process is another process of this program, which runs a trial.
@@ -59,10 +61,7 @@ func (p *Process[R]) Finish() (r R, err error) {
 // Peak returns the highest resident memory of the process in bytes, as counted by the kernel. It is valid after
 // Finish, and 0 if the system does not provide it.
 func (p *Process[R]) Peak() int64 {
-	if used, ok := p.cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		return used.Maxrss << 10
-	}
-	return 0
+	return platform.Peak(p.cmd.ProcessState)
 }
 
 // Resident returns the resident memory of this process in bytes, or 0 if the system does not provide it.
@@ -76,11 +75,11 @@ func Resident() int64 {
 
 // CPUTime returns the CPU time of this process in seconds, including the time in the kernel.
 func CPUTime() (float64, error) {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0, fmt.Errorf("read the CPU time: %w", err)
+	used := meter.CPUTime()
+	if used == 0 {
+		return 0, errors.New("the system does not tell the CPU time")
 	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds(), nil
+	return used.Seconds(), nil
 }
 
 func stat() (procfs.ProcStat, error) {

@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -265,6 +266,7 @@ func testRejoin(t *testing.T, damage func(*testCluster)) {
 // TestDamageWhileRunning changes an entry or the snapshot of a leader before a new node needs it. The leader fails
 // instead of sending it, and the node gets it from the next one.
 func TestDamageWhileRunning(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	inSnapshot := func(file, old, new string) func(*testCluster, string) {
 		return func(w *testCluster, leader string) {
 			r := w.nodes[leader].raft

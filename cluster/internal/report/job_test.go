@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestTrend adds more totals than a trend keeps.
@@ -30,6 +31,7 @@ func TestTrend(t *testing.T) {
 
 // TestQuote lets a shell read the quoted arguments.
 func TestQuote(t *testing.T) {
+	platform.NeedUnix(t, "the shell")
 	for _, text := range []string{"a", "a b/c", "", "it's", `$HOME "x" \ * ; #`, "-x", "ä\nb"} {
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+Quote(text)).Output()
 		if err != nil || string(out) != text {

@@ -8,9 +8,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // childEnv is the environment variable with the spec of a child as JSON.
@@ -92,4 +93,4 @@ func (d Death) Hook() func(point string) {
 	}
 }
 
-func die() { _ = syscall.Kill(os.Getpid(), syscall.SIGKILL) }
+func die() { _ = platform.Signal(os.Getpid(), os.Kill) }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/invariants"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // Process is a child that runs or has run. Its exported fields are valid after [Process.Wait] or [Process.End].
@@ -55,6 +56,7 @@ func Program(t *testing.T, timeout time.Duration, path string, args ...string) *
 
 func start(t testing.TB, timeout time.Duration, env, path string, args ...string) *Process {
 	t.Helper()
+	platform.NeedUnix(t, "the signals")
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	p := &Process{cmd: exec.CommandContext(ctx, path, args...), over: ctx.Done(), cancel: cancel}
 	p.cmd.Env = append(os.Environ(), "GOTRACEBACK=all")

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/measure"
 )
 
@@ -82,9 +82,8 @@ func (c *contender) run(b *testing.B) digest {
 	}
 
 	c.elapsed = append(c.elapsed, time.Since(began).Seconds())
-	used := p.ProcessState.SysUsage().(*syscall.Rusage)
 	c.seconds = append(c.seconds, (p.ProcessState.UserTime() + p.ProcessState.SystemTime()).Seconds())
-	c.peaks = append(c.peaks, float64(used.Maxrss)/1024)
+	c.peaks = append(c.peaks, float64(platform.Peak(p.ProcessState))/(1<<20))
 	return digestOf(b, out)
 }
 

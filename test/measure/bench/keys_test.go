@@ -5,11 +5,11 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -139,11 +139,11 @@ func startAccounts(b *testing.B, keys int64) *accountJob {
 
 // replace sends events and returns the CPU time until all of them are saved.
 func (a *accountJob) replace(b *testing.B, events int64) time.Duration {
-	began := cpuTime(b)
+	began := meter.CPUTime()
 	a.from.rounds <- events
 	a.sent += events
 	a.wait(b)
-	return cpuTime(b) - began
+	return meter.CPUTime() - began
 }
 
 // wait waits until all events are processed, and then for a checkpoint that has begun after that.
@@ -161,15 +161,6 @@ func (a *accountJob) wait(b *testing.B) {
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
-}
-
-// cpuTime returns the CPU time that this process has used.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // BenchmarkKeys compares the CPU time of events in a flow with ten million keys and in one with a million. Each

@@ -18,7 +18,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
+
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 const (
@@ -124,11 +125,7 @@ func (m *module) compile(program string) (cost, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return cost{}, fmt.Errorf("compile %s in %s: %w\n%s", program, filepath.Base(m.dir), err, out)
 	}
-	memory := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss
-	if runtime.GOOS == "linux" {
-		memory <<= 10
-	}
-	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), int64(memory)}, nil
+	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), platform.Peak(cmd.ProcessState)}, nil
 }
 
 // output runs a command in a directory and returns what it prints, without white space at the ends.

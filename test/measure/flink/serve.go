@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -67,19 +67,10 @@ func (t trial) measure(ctx context.Context) (r result, err error) {
 	}
 
 	debug.FreeOSMemory() // of the trial before
-	began, cpu := time.Now(), cpuTime()
+	began, cpu := time.Now(), meter.CPUTime().Seconds()
 	err = run(ctx, &r)
-	r.CPU, r.Seconds = cpuTime()-cpu, time.Since(began).Seconds()
+	r.CPU, r.Seconds = meter.CPUTime().Seconds()-cpu, time.Since(began).Seconds()
 	return r, err
-}
-
-// cpuTime returns the core-seconds that this process has used.
-func cpuTime() float64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0 // it fails only for wrong arguments
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()
 }
 
 // spillFlags returns the flags that leave memory for only a part of the state, if the trial asks for that. It first

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"text/tabwriter"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/jszwec/csvutil"
 	"github.com/valyala/fastjson"
 
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/format"
 )
 
@@ -52,12 +52,12 @@ func compare(b *testing.B, text []byte, parsers []*parser) {
 		for range rounds {
 			for i, p := range parsers {
 				records, sum := 0, 0
-				began := cpuTime(b)
+				began := float64(meter.CPUTime())
 				err := p.parse(text, func(f *flight) {
 					records++
 					sum += f.Delay*f.Distance + len(f.Date) + int(f.Origin[0])*int(f.Destination[2])
 				})
-				nanos := cpuTime(b) - began
+				nanos := float64(meter.CPUTime()) - began
 				if i == 0 {
 					want = sum
 				}
@@ -85,16 +85,6 @@ func compare(b *testing.B, text []byte, parsers []*parser) {
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
-
-// cpuTime returns the CPU time of this process in nanoseconds.
-func cpuTime(b *testing.B) float64 {
-	b.Helper()
-	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		b.Fatal(err)
-	}
-	return float64(used.Utime.Nano() + used.Stime.Nano())
-}
 
 // sample returns the sample of flights as CSV without a header.
 func sample(b *testing.B) []byte {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"syscall"
 	"testing"
 	"time"
 
@@ -76,8 +75,6 @@ const listening = "listening"
 // runFlow runs the flow to its end or until an interrupt.
 func (c child) runFlow() (r report) {
 	if c.FileLimit > 0 {
-		// Without the signal, writes beyond the limit return an error.
-		signal.Ignore(syscall.SIGXFSZ)
 		if err := limitFiles(c.FileLimit); err != nil {
 			return report{Err: err.Error()}
 		}

@@ -8,9 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gofrs/flock"
 
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
@@ -157,18 +158,17 @@ func TestStateInUse(t *testing.T) {
 // awaitLock waits until a process has locked the state directory.
 func awaitLock(t *testing.T, dir string) {
 	t.Helper()
-	f, err := os.Open(filepath.Join(dir, "LOCK"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
+	lock := flock.New(filepath.Join(dir, "LOCK"), flock.SetFlag(os.O_RDONLY))
 	deadline := time.Now().Add(childTimeout)
 	for time.Now().Before(deadline) {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		isFree, err := lock.TryLock()
 		if err != nil {
+			t.Fatal(err)
+		}
+		if !isFree {
 			return
 		}
-		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_UN); err != nil {
+		if err := lock.Unlock(); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Millisecond)

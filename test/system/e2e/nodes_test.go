@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -151,9 +151,9 @@ func (c *testCluster) cause(f fault) {
 		<-time.After(f.lasts)
 		c.startNode(f.node)
 	case "stopped":
-		_ = c.nodes[f.node].Signal(syscall.SIGSTOP)
+		_ = c.nodes[f.node].Signal(platform.Stop)
 		<-time.After(f.lasts)
-		_ = c.nodes[f.node].Signal(syscall.SIGCONT)
+		_ = c.nodes[f.node].Signal(platform.Continue)
 	default:
 		end := c.network.faults()[f.kind](f.node)
 		<-time.After(f.lasts)

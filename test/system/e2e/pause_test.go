@@ -5,12 +5,12 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/flyball-stream/flyball/cluster/timeouts"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestPauses stops the process that leads the cluster for most of the tolerance, and then all processes for longer than
@@ -34,11 +34,11 @@ func TestPauses(t *testing.T) {
 	out.await(time.Now())
 
 	for _, p := range c.nodes {
-		_ = p.Signal(syscall.SIGSTOP)
+		_ = p.Signal(platform.Stop)
 	}
 	<-time.After(times.Loss + time.Second)
 	for _, p := range c.nodes {
-		_ = p.Signal(syscall.SIGCONT)
+		_ = p.Signal(platform.Continue)
 	}
 	out.await(time.Now())
 

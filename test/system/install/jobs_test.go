@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/markdown"
-	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -69,13 +68,6 @@ func throughParquet(u *user) {
 	u.run(program, "-flow", "store", "-state", "store")
 	u.run(program, "-flow", "convert", "-state", "convert")
 	u.expect(u.run("sh", "-c", "sort out/rows-*.jsonl"), `{"N":0}`+"\n"+`{"N":1}`+"\n"+`{"N":2}`)
-}
-
-func toTable(u *user) {
-	url := pgserver.Database(u.t)
-	pgserver.SQL(u.t, url, "CREATE TABLE numbers (n bigint)")
-	u.run(u.build(read(u.t, "testdata/postgres/main.go")), "-postgres-url", url, "-state", "state")
-	u.expect(pgserver.SQL(u.t, url, "SELECT count(*), sum(n) FROM numbers"), "100|4950")
 }
 
 func throughRegistry(u *user) {

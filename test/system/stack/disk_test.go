@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // A disk is the directory of one process, and what is durable of it.
@@ -83,7 +83,7 @@ func (d *disk) inodeAt(path string) (*inode, fs.FileInfo, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	number := info.Sys().(*syscall.Stat_t).Ino
+	number := platform.Inode(info)
 	if d.inodes[number] == nil {
 		pin, err := os.Open(path)
 		if err != nil {
@@ -210,7 +210,7 @@ func (d *disk) copyDir(dir string, next *disk, c crash, r stream, count func(str
 func (d *disk) adopt(path string, n *inode) error {
 	_, info, err := d.inodeAt(path)
 	if err == nil {
-		d.inodes[info.Sys().(*syscall.Stat_t).Ino] = n
+		d.inodes[platform.Inode(info)] = n
 	}
 	return err
 }
@@ -251,9 +251,9 @@ func readContents(path string) (c contents, err error) {
 	c.sectors = map[int64][]byte{}
 	var zeros [sectorBytes]byte
 	for end := int64(0); ; {
-		at, err := f.Seek(end, unix.SEEK_DATA)
+		at, err := f.Seek(end, platform.SeekData)
 		if err == nil {
-			end, err = f.Seek(at, unix.SEEK_HOLE)
+			end, err = f.Seek(at, platform.SeekHole)
 		}
 		if errors.Is(err, syscall.ENXIO) { // only a hole follows
 			return c, nil
