@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -59,9 +60,9 @@ func BenchmarkSink(b *testing.B) {
 // taken returns the CPU time that f takes, in nanoseconds.
 func taken(b *testing.B, f func()) float64 {
 	runtime.GC()
-	began := cpuTime(b)
+	began := meter.CPUTime()
 	f()
-	return float64(cpuTime(b) - began)
+	return float64(meter.CPUTime() - began)
 }
 
 // produceAll writes records like a program without Flyball.

@@ -7,26 +7,17 @@ import (
 	"runtime/pprof"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
-
-// cpuTime returns the CPU time that the process has used.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
 
 const (
 	benchPartitions = 4
@@ -138,9 +129,9 @@ func BenchmarkSource(b *testing.B) {
 	for b.Loop() {
 		for i, way := range ways {
 			runtime.GC()
-			began := cpuTime(b)
+			began := meter.CPUTime()
 			pprof.Do(b.Context(), pprof.Labels("way", way.name), func(context.Context) { way.run(b, c, topic) })
-			used[i] = append(used[i], float64(cpuTime(b)-began)/benchRecords)
+			used[i] = append(used[i], float64(meter.CPUTime()-began)/benchRecords)
 		}
 	}
 

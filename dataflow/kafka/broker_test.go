@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
@@ -133,7 +133,7 @@ func (b *ownCluster) kill(id int) error {
 	if err != nil {
 		return errors.Join(readErr, err)
 	}
-	return syscall.Kill(pid, syscall.SIGKILL)
+	return platform.Signal(pid, os.Kill)
 }
 
 // crash kills a broker and starts it again with its data. It does not stop the broker in order, because Kafka 4.4

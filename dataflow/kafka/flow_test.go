@@ -8,16 +8,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka/internal/kafkatest"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // A running flow passes its records to a test.
@@ -84,11 +85,8 @@ func (f *running) want(t *testing.T, records []*kgo.Record) {
 func footprint() string {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	processor := time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	return fmt.Sprintf("%d MiB of memory, %d MiB at most, %d goroutines, %.1f s of CPU time, %d sockets",
-		m.HeapInuse>>20, u.Maxrss>>10, runtime.NumGoroutine(), processor.Seconds(), sockets())
+		m.HeapInuse>>20, platform.Peak(nil)>>20, runtime.NumGoroutine(), meter.CPUTime().Seconds(), sockets())
 }
 
 // sockets returns the number of open sockets of the process.

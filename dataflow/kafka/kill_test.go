@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -23,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/process"
 )
 
@@ -133,7 +133,7 @@ func (c child) faults() func(point string) {
 	var passed atomic.Int32
 	return func(point string) {
 		if point == c.Pause && passed.Add(1) == 2 {
-			_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+			_ = platform.Signal(os.Getpid(), platform.Stop)
 		}
 	}
 }
@@ -294,7 +294,7 @@ func (s *siege) pause(run child) (done bool) {
 	next.Parallelism = 2
 	next.Death = process.Death{Point: env.AfterCommit, Nth: 2}
 	done = s.end(process.Start(s.t, next, 2*time.Minute), "killed elsewhere")
-	if err := p.Signal(syscall.SIGCONT); err != nil {
+	if err := p.Signal(platform.Continue); err != nil {
 		s.t.Fatal(err)
 	}
 	if !done {

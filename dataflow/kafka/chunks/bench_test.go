@@ -3,23 +3,16 @@ package chunks
 import (
 	"fmt"
 	"math/rand/v2"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/meter"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
 	"github.com/flyball-stream/flyball/dataflow/transfer"
 )
-
-// cpuTime returns the CPU time that this process has used.
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
 
 // BenchmarkTopic sends chunks through a real topic and reports the CPU time of this process
 // for each byte, first of the writing flow and then of the reading one. One kind of content cannot
@@ -50,16 +43,16 @@ func BenchmarkTopic(b *testing.B) {
 				var write, read time.Duration
 				for b.Loop() {
 					topic := newTopic(b, 2)
-					start := cpuTime()
+					start := meter.CPUTime()
 					dataflowtest.Run(b, func(g *dataflow.Graph) {
 						Write(dataflowtest.FromSlice(g, "chunks", all), "out", topic, kafka.Compression(compression))
 					}, everySecond)
-					middle := cpuTime()
+					middle := meter.CPUTime()
 					dataflowtest.Run(b, func(g *dataflow.Graph) {
 						chunks := Read(g, "in", topic, kafka.UntilEnd[transfer.Chunk]())
 						dataflowtest.Collect(dataflow.Filter(chunks, "large", isLarge), "none")
 					}, everySecond)
-					write, read = write+middle-start, read+cpuTime()-middle
+					write, read = write+middle-start, read+meter.CPUTime()-middle
 				}
 				sent := float64(b.N * len(all) * size)
 				b.ReportMetric(float64(write)/sent, "write-ns/B")
