@@ -17,6 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -190,7 +191,7 @@ func TestGroup(t *testing.T) {
 // TestSpill writes 20 MiB in a flow that takes only its final checkpoint. The first run fails in the middle of it.
 func TestSpill(t *testing.T) {
 	long.Gate(t)
-	for _, damage := range []string{"", "no such file", "checksum is wrong"} {
+	for _, damage := range []string{"", platform.NoSuchFile, "checksum is wrong"} {
 		t.Run(damage, func(t *testing.T) {
 			const n = 5000
 			cfg := actors.Config{Dir: t.TempDir(), CheckpointInterval: -1}
@@ -215,7 +216,7 @@ func TestSpill(t *testing.T) {
 
 			s.after = nil
 			switch damage {
-			case "no such file":
+			case platform.NoSuchFile:
 				os.Remove(spilled()[0])
 			case "checksum is wrong":
 				os.Truncate(spilled()[0], 1000)
