@@ -135,5 +135,6 @@ func (a Moments) merge(b Moments) Moments {
 		return a
 	}
 	d, share := b.Mean-a.Mean, float64(b.N)/float64(a.N+b.N)
-	return Moments{a.N + b.N, a.Mean + d*share, a.Squares + b.Squares + d*d*float64(a.N)*share}
+	// The conversions round the products. Otherwise arm64 would fuse them with the sums, and get other last bits.
+	return Moments{a.N + b.N, a.Mean + float64(d*share), a.Squares + b.Squares + float64(d*d*float64(a.N)*share)}
 }

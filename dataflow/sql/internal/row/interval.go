@@ -157,12 +157,12 @@ func (s *intervalSum) add(number, unit string) {
 	case u.Months > 1:
 		months, f = math.RoundToEven(f*float64(u.Months)), 0
 	case u.Micros == 0:
-		days, f = math.Modf(f * float64(u.Days+30*u.Months))
+		days, f = math.Modf(float64(f * float64(u.Days+30*u.Months))) // rounded, or arm64 fuses it into Modf
 	case u.Micros == Second && f != 0:
 		s.add("0", "millisecond")
 		s.add("0", "microsecond")
 	}
-	micros, f := math.Modf(f * float64(cmp.Or(u.Micros, Day)))
+	micros, f := math.Modf(float64(f * float64(cmp.Or(u.Micros, Day))))
 	plus := func(sum, unit int64, spilled float64) int64 {
 		return s.check(Add(sum, s.check(Add(s.check(Mul(n, unit)), int64(spilled)))))
 	}
