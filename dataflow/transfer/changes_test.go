@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 func must(t testing.TB, err error) {
@@ -94,6 +95,7 @@ func TestLaterFileWins(t *testing.T) {
 }
 
 func TestWithdraw(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	s := newSending(t, UntilEnd(), Settle(0), ChunkSize(1), Withdraw())
 	write(t, s.dir, "acquiring", "01234")
 	s.start(nil)

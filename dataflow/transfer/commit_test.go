@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // A receiving calls a store as the engine does, with an attempt for each checkpoint.
@@ -182,6 +183,7 @@ func TestFilesOfOthersStay(t *testing.T) {
 
 // TestTwoPathsOfOneFile has two paths that the volume does not distinguish in one checkpoint.
 func TestTwoPathsOfOneFile(t *testing.T) {
+	platform.NeedUnix(t, "the symbolic links")
 	r := newReceiving(t)
 	must(t, errors.Join(os.Mkdir(filepath.Join(r.dir, "run"), 0o777), os.Symlink("run", filepath.Join(r.dir, "alias"))))
 	wantError(t, r.receive(slices.Concat(version("run/a", 1, "first"), version("alias/a", 2, "second"))...),
@@ -213,6 +215,7 @@ func TestSpellings(t *testing.T) {
 
 // TestPathIsImpossible has a link to a volume that is not there.
 func TestPathIsImpossible(t *testing.T) {
+	platform.NeedUnix(t, "the symbolic links")
 	r := newReceiving(t)
 	must(t, os.Symlink(filepath.Join(t.TempDir(), "missing"), filepath.Join(r.dir, "movies")))
 	wantError(t, r.receive(slices.Concat(version("movies/a", 1, "1"), version("b", 2, "2"))...),

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
@@ -82,11 +83,8 @@ func (d *directory) Buffers(int) (least, most int64) {
 // Reads reports whether the resource of a sink is in the directory. The source would then send the
 // files of the sink.
 func (d *directory) Reads(resource string) bool {
-	dir := absolute(d.cfg.Dir)
-	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = real
-	}
-	return isWithin(dir, resource)
+	dir, err := paths.Resolve(d.cfg.Dir)
+	return err == nil && isWithin(dir, resource)
 }
 
 // isWithin reports whether a path is a directory or is below it.

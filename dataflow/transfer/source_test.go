@@ -16,6 +16,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // pathsOf returns the paths of the files whose last chunks were sent, in order.
@@ -185,6 +186,7 @@ func TestDirectoryIsUnavailable(t *testing.T) {
 }
 
 func TestVersionsGrowWithoutJournal(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	s := newSending(t, UntilEnd(), Settle(0))
 	write(t, s.dir, "file", "1")
 	s.start(nil)

@@ -108,12 +108,9 @@ func (s *store) Resource() string {
 	if !s.shows {
 		return ""
 	}
-	dir, err := filepath.Abs(s.dir)
+	dir, err := paths.Resolve(s.dir)
 	if err != nil {
 		return ""
-	}
-	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = real
 	}
 	return filepath.Join(dir, hiddenDir, s.step)
 }

@@ -217,6 +217,9 @@ func TestStore(t *testing.T) {
 // TestLoopIsRefused copies a directory into itself, which would never end.
 func TestLoopIsRefused(t *testing.T) {
 	dir := t.TempDir()
+	if link := filepath.Join(t.TempDir(), "link"); os.Symlink(dir, link) == nil {
+		dir = link // as /var and /tmp are on macOS
+	}
 	flow := dataflow.Define("loop", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		WriteDirectory(ReadDirectory(g, "files", dir), "copies", filepath.Join(dir, "copies"))
 	})

@@ -20,6 +20,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
@@ -93,7 +94,7 @@ func (f *tree) hashes(t testing.TB) map[string]hash {
 			return err
 		}
 		name, _ := filepath.Rel(dir, path)
-		state := fmt.Sprint(name, info.Size(), info.ModTime(), info.Sys().(*syscall.Stat_t).Ino)
+		state := fmt.Sprint(name, info.Size(), info.ModTime(), platform.Inode(info))
 		if _, ok := f.known[state]; !ok {
 			b, err := os.ReadFile(path)
 			if err != nil {

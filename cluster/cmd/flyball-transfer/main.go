@@ -60,11 +60,16 @@ func run(flow *dataflow.Flow, name string, args []string) {
 	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(interrupts, syscall.SIGHUP)
 	}
+	env := withDefaults(os.Getenv, name, args)
+	if lacksState(env, args) {
+		fmt.Fprintf(os.Stderr, "flyball-transfer %s: there is no home directory for the state; set -state DIR\n", name)
+		os.Exit(cluster.ExitUsage)
+	}
 	adviseFlags(name)
 	code := cluster.Run(context.Background(), cluster.Options{
 		Flows:      []*dataflow.Flow{flow},
 		Args:       append([]string{os.Args[0] + " " + name}, args...),
-		Env:        withDefaults(os.Getenv, name, args),
+		Env:        env,
 		Interrupts: interrupts,
 	})
 	if err := single.failure(); code == cluster.ExitOK && err != nil {

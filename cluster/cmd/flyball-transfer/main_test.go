@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // asProgram makes the test binary behave as the program.
@@ -132,7 +134,7 @@ func (e *end) wait() error {
 	err := <-e.ended
 	state := e.cmd.ProcessState
 	e.used += state.UserTime() + state.SystemTime()
-	e.rss = max(e.rss, state.SysUsage().(*syscall.Rusage).Maxrss<<10)
+	e.rss = max(e.rss, platform.Peak(state))
 	return err
 }
 

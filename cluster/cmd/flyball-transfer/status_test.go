@@ -120,3 +120,13 @@ func TestStateBelongsToDirectory(t *testing.T) {
 		t.Errorf("got %s, want the user's choice", got)
 	}
 }
+
+func TestLacksState(t *testing.T) {
+	for line, want := range map[string]bool{
+		"": true, "-dir state": true, "run -dir a": true, "-state a": false, "--state=": false, "-h": false, "plan": false,
+	} {
+		if got := lacksState(func(string) string { return "" }, strings.Fields(line)); got != want {
+			t.Errorf("%q without a home: got %v, want %v", line, got, want)
+		}
+	}
+}
