@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // advance lists the files every two minutes of a duration, and returns the forgotten splits.
@@ -28,6 +29,7 @@ func (p *process) advance(clock *script, d time.Duration) (gone []string) {
 // TestForgotten removes, renames and hides files that were read. The position of a file is
 // forgotten only if complete listings have missed the file for an hour.
 func TestForgotten(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	for name, c := range map[string]struct {
 		change func(dir string)
 		back   func(dir string) // after half an hour

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -102,7 +102,7 @@ func (s *sink) finishLog(w io.Writer, t token) error {
 	if !errors.Is(notLog, errChanged) || t.Prefix.Length == 0 {
 		return notLog
 	}
-	f, err := os.Open(s.pendingPath(t.Open))
+	f, err := paths.OpenShared(s.pendingPath(t.Open))
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // passCheckpoint finishes files that were open at a checkpoint, writes further ones, and goes back to the checkpoint.
@@ -30,6 +31,7 @@ func (r *rig) passCheckpoint() (latest rigCheckpoint) {
 
 // runRemedy runs the commands that follow some words in the refusal of a start.
 func (r *rig) runRemedy(words string) (output string) {
+	platform.NeedUnix(r.t, "the shell")
 	r.t.Helper()
 	_, commands, _ := strings.Cut(r.wantRefusal(words).Error(), words)
 	out, err := exec.CommandContext(r.t.Context(), "sh", "-ec", commands).CombinedOutput()

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 func symlink(t *testing.T, to, path string) {
@@ -29,6 +30,7 @@ func symlink(t *testing.T, to, path string) {
 // bounded source fails and names the path. A source that follows lists the other files, and that
 // file as well when it can be read.
 func TestUnreadableInput(t *testing.T) {
+	platform.NeedUnix(t, "the permissions")
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, dir string)
 		path  string // that the error names

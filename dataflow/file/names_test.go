@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestInvalidNames builds sinks with names that no file system stores, and with the longest valid
@@ -86,6 +87,7 @@ func TestRepeatedCall(t *testing.T) {
 
 // TestRemedies runs the shell commands in errors.
 func TestRemedies(t *testing.T) {
+	platform.NeedUnix(t, "the shell")
 	s := lineSink(filepath.Join(t.TempDir(), "it's an-out"))
 	begin(t, s, "first")
 	w := mustOpen(t, s, place(1<<36+1, 0))

@@ -121,6 +121,9 @@ func TestEscapeFormulas(t *testing.T) {
 func TestOutputNameIsNotUTF8(t *testing.T) {
 	dir := t.TempDir()
 	const base = "caf\xe9\xe9 \ufffd"
+	if runtime.GOOS != "linux" {
+		t.Skip("macOS refuses such names, and Windows changes them")
+	}
 	s := lineSink(filepath.Join(dir, base))
 	token := commitOne(t, s, mustOpen(t, s, place(1, 0)), 1, "a")
 	s = lineSink(filepath.Join(dir, base))

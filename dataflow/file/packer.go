@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -42,7 +43,9 @@ type packing struct {
 func (k *packer) begin() *packing {
 	w := k.writer
 	scratch := w.newPart("").path() // so Recover would remove it
-	spool := container.NewSpool(w.sink.format, k.limit, func() (*os.File, error) { return os.Create(scratch) })
+	spool := container.NewSpool(w.sink.format, k.limit, func() (*os.File, error) {
+		return paths.OpenOwn(scratch, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	})
 	spool.PieceLimit = k.pieceLimit
 	return &packing{
 		transaction: transaction{writer: w, byName: map[string]*part{}, byDir: map[string]*part{}},

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 )
 
 // writeBytes is the size of a part's buffer.
@@ -63,7 +65,7 @@ func (p *part) open(buf *bufio.Writer, header []byte) (err error) {
 	if !p.created {
 		flags |= os.O_CREATE | os.O_EXCL
 	}
-	if p.file, err = os.OpenFile(p.path(), flags, 0o666); err != nil {
+	if p.file, err = paths.OpenOwn(p.path(), flags); err != nil {
 		return p.sink.pathError("create", p.path(), err)
 	}
 
@@ -168,7 +170,7 @@ func (p *part) persist() (err error) {
 	// The file is closed if there are many partitions, or if an earlier call has synced it.
 	if p.file != nil {
 		err = p.endMember()
-	} else if p.file, err = os.OpenFile(p.path(), os.O_WRONLY, 0); err != nil {
+	} else if p.file, err = paths.OpenOwn(p.path(), os.O_WRONLY); err != nil {
 		return p.sink.pathError("write", p.path(), err)
 	}
 

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -176,7 +176,7 @@ func (s *sink) joinLog(w io.Writer, log token, further []*io.SectionReader) erro
 	if !log.isOpen() {
 		return s.format.Join(w, further)
 	}
-	f, err := os.Open(s.pendingPath(log.Open))
+	f, err := paths.OpenShared(s.pendingPath(log.Open))
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -134,7 +135,7 @@ func (t *rollTransaction) Persist(context.Context) ([]byte, error) {
 			s.linkLegacy(k.Pending)
 		}
 		path := s.pendingPath(k.hiddenName())
-		f, err := os.OpenFile(path, os.O_WRONLY, 0) // the writer may close its own descriptor at any time
+		f, err := paths.OpenOwn(path, os.O_WRONLY) // the writer may close its own descriptor at any time
 		if err != nil {
 			return nil, s.pathError("write", path, err)
 		}

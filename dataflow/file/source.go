@@ -170,7 +170,7 @@ const (
 
 // pieces inspects a file and cuts it into pieces, or leaves it whole.
 func (s *source) pieces(path string, mayHash bool) ([]split.Piece, error) {
-	f, err := os.Open(path)
+	f, err := paths.OpenShared(path)
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
@@ -299,7 +299,7 @@ func (s *source) openInput(
 		p.Identity = at.Identity
 	}
 
-	f, err := os.Open(p.Path)
+	f, err := paths.OpenShared(p.Path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("read %q: the file was removed after it was listed, or this machine does not see it; "+
 			"restore it, let all machines share the directory"+

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -129,7 +130,7 @@ func (s *sink) finishCopy(t token) (err error) {
 
 // copyLines writes a complete file with the lines that the token of an open file names.
 func (s *sink) copyLines(w io.Writer, t token) error {
-	f, err := os.Open(s.pendingPath(t.Open))
+	f, err := paths.OpenShared(s.pendingPath(t.Open))
 	if err != nil {
 		return err
 	}

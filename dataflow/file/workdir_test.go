@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // addOldFiles gives the output more files of the first checkpoint.
@@ -175,6 +176,7 @@ func TestStoredOpenFiles(t *testing.T) {
 
 // TestRemoveCommand follows the remedy for the output of another run that was killed.
 func TestRemoveCommand(t *testing.T) {
+	platform.NeedUnix(t, "the shell")
 	for _, partitions := range []int{0, 2} {
 		r := &rig{t: t, dir: t.TempDir(), partitions: partitions}
 		r.start()

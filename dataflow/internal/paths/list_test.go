@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestMatchesLikeGlob compares patterns with filepath.Glob on a random tree. The
@@ -57,6 +59,7 @@ func hiddenFrom(pattern, path string) bool {
 }
 
 func TestLinkToDirectory(t *testing.T) {
+	platform.NeedUnix(t, "the symbolic links")
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, "a"), nil, 0o666), os.Symlink(dir, link)); err != nil {
 		t.Fatal(err)

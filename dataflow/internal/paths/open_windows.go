@@ -2,6 +2,7 @@ package paths
 
 import (
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -22,4 +23,15 @@ func OpenShared(path string) (*os.File, error) {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
 	return os.NewFile(uintptr(handle), path), nil
+}
+
+// OpenOwn is [os.OpenFile] for a file of a sink, which is no symbolic link. Like all files of an [os.Root], it can be
+// renamed and deleted while it is open.
+func OpenOwn(path string, flags int) (*os.File, error) {
+	dir, err := os.OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return dir.OpenFile(filepath.Base(path), flags, 0o666)
 }
