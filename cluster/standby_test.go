@@ -25,6 +25,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -246,7 +247,7 @@ func TestSummaryOfDrainedLeader(t *testing.T) {
 
 func TestAbandonedCacheIsRemoved(t *testing.T) {
 	kept, temp := t.TempDir(), t.TempDir()
-	t.Setenv("TMPDIR", temp)
+	platform.SetTempDir(t, temp)
 	virtual.Test(t, func(t *testing.T) {
 		running := mustStart(t, blobtest.NewMemory())
 		_ = mustStart(t, blobtest.NewMemory(), func(_ *cable, c *cluster.Config) { c.State = kept }).stop()
@@ -382,6 +383,26 @@ func TestForgetStore(t *testing.T) {
 		_ = r.stop()
 		if got := forget(); !strings.Contains(got, "is forgotten") || len(store.Objects()) > 0 {
 			t.Errorf("%s; left are %v", got, objectsIn(store, ""))
+		}
+	})
+}
+
+// TestStandbyNeedsItsDirectory starts replicas that would fail only when they take over.
+func TestStandbyNeedsItsDirectory(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	platform.SetTempDir(t, filepath.Join(dir, "missing"))
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		mustStart(t, store, func(_ *cable, c *cluster.Config) { c.State = filepath.Join(dir, "leader") })
+		for state, want := range map[string]string{"": "TMPDIR", filepath.Join(file, "state"): "can write"} {
+			_, err := startReplica(t, store, "sum", func(_ *cable, c *cluster.Config) { c.State = state })
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("state %q: got %v, want an error with %q", state, err, want)
+			}
 		}
 	})
 }

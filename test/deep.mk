@@ -48,17 +48,21 @@ deep/install:
 
 # Other builds and modules.
 
-# Nobody runs these programs, so they need neither optimization nor symbols.
-UNOPTIMIZED := '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w' -tags= -o /dev/null
-
 PARTS += platforms
-about.platforms := Compile for Linux on arm64, macOS and Windows
+about.platforms := Check the types of all packages and tests for macOS, Windows and Linux on arm64
 paths.platforms := $(foreach s,linux nolinux unix darwin bsd windows amd64 arm64 other,*_$s.go) *.s *go.mod \
-	actors/spill/unlink.go dataflow/codec/prefetch.go cluster/cmd/flyball-transfer/*.go
+	actors/spill/unlink.go dataflow/codec/prefetch.go *_test.go test/kit
 deep/platforms:
-	GOOS=linux GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
-	GOOS=darwin GOARCH=arm64 go build $(UNOPTIMIZED) ./examples/flights
-	GOOS=windows GOARCH=amd64 go build $(UNOPTIMIZED) ./cluster/cmd/flyball-transfer
+	go run ./test/kit/typecheck -tags system,servers darwin/arm64 windows/amd64 linux/arm64
+
+PARTS += arm64
+about.arm64 := Run the main examples, SQL and the tests of arithmetic on arm64; needs qemu-user
+paths.arm64 := *_arm64.go *_amd64.go *.s dataflow/agg dataflow/codec dataflow/spatial dataflow/sql/internal/expr \
+	dataflow/sql/internal/row test/system/emulated
+deep/arm64:
+	$(PART) 'go test -tags system $(SLOW) ./test/system/emulated -qemu qemu-aarch64'
+	$(WITH_SERVERS) env GOARCH=arm64 go test -exec qemu-aarch64 -short $(SLOW) ./dataflow/agg ./dataflow/spatial \
+		./dataflow/sql/internal/expr
 
 PARTS += plain
 about.plain := Run go test ./... and kill a flow, in the build that users get: without invariants

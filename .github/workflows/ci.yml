@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [make lint, go test ./..., make test, make race, make vuln]
+        command: [make lint, go test ./..., make test, make race, make vuln, make deep/platforms]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -35,6 +35,29 @@ jobs:
         with:
           node-version: 22
       - run: ${{ matrix.command }}
+
+  # The commands of the README on the other platforms.
+  platform:
+    name: ${{ matrix.runner }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-latest, ubuntu-24.04-arm, windows-latest]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: go run ./examples/flights run -out out/flights -state out/state
+      - run: go run ./cluster/cmd/flyball-sql run examples/sql/flights.sql
+      - run: go test -timeout 30m ./...
 
   # These tests mount file systems, make network namespaces or start servers.
   root:

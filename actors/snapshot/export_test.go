@@ -11,6 +11,15 @@ import (
 // TestExport exports the second of three checkpoints and imports it into another directory, where checkpoint 3 follows.
 func TestExport(t *testing.T) {
 	t.Parallel()
+	mounted := t.TempDir()
+	if err := os.Mkdir(filepath.Join(mounted, "lost+found"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("new", func(t *testing.T) { testExport(t, filepath.Join(t.TempDir(), "new", "state")) })
+	t.Run("mount point", func(t *testing.T) { testExport(t, mounted) })
+}
+
+func testExport(t *testing.T, dir string) {
 	s := openTest(t, t.TempDir())
 	o := begin(t, s)
 	for id := uint64(1); id <= 3; id++ {
@@ -21,7 +30,7 @@ func TestExport(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	cfg := testConfig(t, filepath.Join(t.TempDir(), "new", "state"))
+	cfg := testConfig(t, dir)
 	if _, err := Import(t.Context(), cfg, bytes.NewReader(archive.Bytes())); err != nil {
 		t.Fatal(err)
 	}

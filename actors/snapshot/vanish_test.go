@@ -4,11 +4,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // TestDirectoryVanishes removes the state directory while the store is open. Close must return, with an error that
 // names the directory.
 func TestDirectoryVanishes(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	t.Parallel()
 	dir := t.TempDir()
 	s, err := Open(testConfig(t, dir))
@@ -28,6 +31,7 @@ func TestDirectoryVanishes(t *testing.T) {
 // TestNothingIsPublishedElsewhere moves the state directory away while the store is open. Publish must fail until the
 // directory is back, although the open files can still be written.
 func TestNothingIsPublishedElsewhere(t *testing.T) {
+	platform.NeedUnix(t, "the rules for open files")
 	t.Parallel()
 	dir := t.TempDir() + "/state"
 	s, err := Open(testConfig(t, dir))

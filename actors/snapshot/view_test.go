@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // describeDir returns the names, modes, modification times and contents of all files below dir.
@@ -45,7 +46,7 @@ func describeDir(t *testing.T, dir string) string {
 // TestView views a closed directory and one that a crash has left. The view must show the same latest checkpoint as
 // Open and change nothing.
 func TestView(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	platform.SetTempDir(t, filepath.Join(t.TempDir(), "missing"))
 	dir := t.TempDir()
 	s, err := Open(testConfig(t, dir))
 	if err != nil {
@@ -67,7 +68,7 @@ func TestView(t *testing.T) {
 	}
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(crashed, link); err != nil {
-		t.Fatal(err)
+		link = crashed // Windows wants a privilege
 	}
 	for path, dir := range map[string]string{dir: dir, crashed: crashed, link: crashed} {
 		before := describeDir(t, dir)
@@ -94,9 +95,6 @@ func TestView(t *testing.T) {
 		if after := describeDir(t, dir); after != before {
 			t.Errorf("the directory has changed from\n%sto\n%s", before, after)
 		}
-	}
-	if left, err := os.ReadDir(os.Getenv("TMPDIR")); err != nil || len(left) > 0 {
-		t.Errorf("views have left the files %v, error %v", left, err)
 	}
 }
 

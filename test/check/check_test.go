@@ -52,6 +52,15 @@ var rules = map[string]struct {
 		"actors/a.go":      `package a; func a() { if done = true; err != nil {}; if n := f(); n > 0 {} }`,
 		"actors/a_test.go": `package a; func a() { if f(); done {}; if s.n++; s.n > 9 {} }`,
 	}},
+	"syncs": {checkSyncs, map[string]string{
+		"actors/a.go": `package a; func a() { d, _ := os.Open(dir); d.Sync(); f, _ := os.Create(name); f.Sync() }`,
+		"actors/b.go": `package a; func a() { d, _ := os.OpenFile(dir, os.O_RDONLY, 0); durable.SyncFile(d) }`,
+		"actors/c.go": `package a; func a() { d.withFile(dir, os.O_RDONLY, d.SyncFile) }`,
+	}},
+	"temporary directories": {checkTempDirs, map[string]string{
+		"actors/a.go": `package a; func a() { os.MkdirTemp("", "a"); os.MkdirTemp(dir, "a") }`,
+		"actors/b.go": `package a; var a = os.TempDir()`,
+	}},
 	"edge": {checkEdge, map[string]string{
 		"actors/a/a.go":    "// Package a (engine only; do not import) is new.\npackage a",
 		"actors/host/a.go": "// Package host runs. It is (engine only; do not import).\npackage host",

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
 // must returns a function that returns v, or ends a test with err.
@@ -75,11 +77,28 @@ func TestOtherFormats(t *testing.T) {
 
 // TestBadgerOpensVolumes reads each kind of stored volume with Badger's own API, and with this package.
 func TestBadgerOpensVolumes(t *testing.T) {
+	testBadgerOpensVolumes(t, t.TempDir())
+}
+
+func TestBadgerOpensVolumesOfPlainWriter(t *testing.T) {
+	root := t.TempDir()
+	defer durable.MarkTemporary(root)()
+	testBadgerOpensVolumes(t, root)
+}
+
+func TestTablesPassTheirTrial(t *testing.T) {
+	if err := tryTables(); err != nil {
+		t.Error(err)
+	}
+}
+
+func testBadgerOpensVolumes(t *testing.T, root string) {
 	replica := dirReplica{t, t.TempDir()}
-	replicas := &Replicas{Root: t.TempDir()}
+	replicas := &Replicas{Root: root}
 	replicas.Add(replica)
 	v := must(Create(Disk{Replicas: replicas}, filepath.Join(replicas.Root, "v"), 4<<20, 1<<20, testLog(t)))(t)
 	fill(t, v, 0, 50)
+	checkWhole(t, v, 50)
 	dirs := map[string]string{
 		"crashed": crashed(t, v), "sealed after a crash": crashed(t, v), "open replica": copyOf(t, replica.dir+"/v"),
 		"sealed": v.dir, "sealed replica": replica.dir + "/v",

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/platform"
 )
 
 // content returns n pseudorandom bytes that depend on i.
@@ -342,6 +343,7 @@ func TestBadgerDoesNotClose(t *testing.T) {
 // TestBadgerDoesNotOpen adds a file to a new volume with which Badger does not open it. Create must fail and remove the
 // volume, and the next attempt must succeed.
 func TestBadgerDoesNotOpen(t *testing.T) {
+	platform.NeedUnix(t, "the writer")
 	dir, fails := filepath.Join(t.TempDir(), "volume"), true
 	d := Disk{Fault: func(call, path string) error {
 		if call != "badger open" || !fails {
@@ -446,7 +448,7 @@ func FuzzParseLog(f *testing.F) {
 	if err := errors.Join(err, v.Close()); err != nil {
 		f.Fatal(err)
 	}
-	f.Add(b[:4096])
+	f.Add(b[:min(len(b), 4096)])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		entries, _, end := parseLog(b)
 		if end < logHeader {

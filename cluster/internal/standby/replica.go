@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/spill"
 	"github.com/flyball-stream/flyball/cluster/internal/lease"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -64,11 +65,14 @@ type View struct {
 	isOver      bool
 }
 
-// New checks the configuration and the state directory. It makes no request.
+// New checks the configuration and the directories that a leader needs. It makes no request.
 func New(c Config) (*Replica, error) {
 	_, bound, err := actors.BoundOn(c.Graph, c.Engine, 0)
 	if err == nil {
 		err = snapshot.CheckWritable(c.Engine.Dir)
+	}
+	if err == nil && c.Engine.SpillDir != "" && c.Engine.Goals.Disk > 0 {
+		err = spill.CheckDir(c.Engine.SpillDir)
 	}
 	if err != nil {
 		return nil, err

@@ -1,0 +1,18 @@
+package snapshot
+
+import (
+	"net/url"
+	"testing"
+)
+
+func TestPortableName(t *testing.T) {
+	for name, want := range map[string]string{
+		"orders": "orders", "Orders": "%4Frders", "%4Frders": "%254%46rders", "a:b/é": "a%3Ab%2F%C3%A9",
+		"v1.": "v1%2E", "nul": "%6Eul", "com1.log": "%63om1.log", "console": "console",
+	} {
+		got := portableName(name)
+		if back, err := url.PathUnescape(got); got != want || back != name || err != nil {
+			t.Errorf("%q: got %q, which stands for %q, %v; want %q", name, got, back, err, want)
+		}
+	}
+}
