@@ -21,6 +21,8 @@ spec:
       automountServiceAccountToken: false
       # The variables for a Service whose name begins with "flyball" would look like flags.
       enableServiceLinks: false
+      # The architecture of the image.
+      nodeSelector: {kubernetes.io/os: linux, kubernetes.io/arch: amd64}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
