@@ -115,7 +115,7 @@ func Import(ctx context.Context, cfg Config, from io.Reader) (m *Manifest, err e
 }
 
 // moveFiles moves the files of a closed state directory to an empty one. The identity goes last, so that [Open] refuses
-// what a crash leaves.
+// the directory after a crash.
 func moveFiles(from, to string) (err error) {
 	names, err := volume.Disk{}.List(from)
 	if err != nil {

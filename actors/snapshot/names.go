@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
-// DirFor returns the directory below parent for a name that a user has chosen, such as that of a job. Different names
+// DirFor returns the directory below parent for a name that a user has chosen, such as a job's name. Different names
 // get different directories, also on macOS and Windows, which ignore case.
 func DirFor(parent, name string) string {
 	escaped := url.PathEscape(name)
@@ -24,11 +24,12 @@ func DirFor(parent, name string) string {
 	return filepath.Join(parent, escaped)
 }
 
-// portableName is [url.PathEscape], and also escapes capitals and what Windows refuses: colons, a final dot, and the
+// portableName is [url.PathEscape], and also escapes capitals and, for Windows, colons, a final dot, and the
 // names of devices.
 func portableName(name string) string {
 	stem, _, _ := strings.Cut(name, ".")
-	isDevice := slices.Contains([]string{"con", "prn", "aux", "nul", "com", "lpt"}, strings.TrimRight(stem, "0123456789"))
+	devices := []string{"con", "prn", "aux", "nul", "com", "lpt"}
+	isDevice := slices.Contains(devices, strings.TrimRight(stem, "0123456789"))
 	var b strings.Builder
 	for i, c := range []byte(name) {
 		if 'A' <= c && c <= 'Z' || c == ':' || c == '.' && i == len(name)-1 || isDevice && i == 0 {

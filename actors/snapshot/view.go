@@ -16,7 +16,7 @@ import (
 // opening it. The error wraps [ErrLocked] while a flow has the directory open, and [fs.ErrNotExist] if it holds no
 // state.
 //
-// The store writes no file anywhere, so the directory may be read-only. It keeps in memory what [Open] would store
+// The store writes no file anywhere, so the directory may be read-only. It keeps in memory the repairs of [Open]
 // after a crash: the tables of unsealed volumes, and the fold of the commit log.
 func View(cfg Config) (s *Store, err error) {
 	defer wrap(&err, "read state directory %s", cfg.Dir)

@@ -81,7 +81,7 @@ func (v *Volume) checkFile(name string, least int64) error {
 	return v.observe(err)
 }
 
-// checkMapped is checkFile for a file that Badger may have mapped. It gives a truncated file its length back, because an
+// checkMapped is checkFile for a file that may be mapped. It gives a truncated file its length back, because an
 // access beyond the end raises SIGBUS.
 func (v *Volume) checkMapped(name string, size int64) {
 	if errors.Is(v.checkFile(name, size), ErrChecksum) {

@@ -31,11 +31,12 @@ func withDefaults(env func(string) string, program string, args []string) func(s
 // lacksState reports whether a command line would run the flow without any place for its checkpoints, so that each
 // start would transfer all files again. The environment is a result of withDefaults.
 func lacksState(env func(string) string, args []string) bool {
+	exempting := []string{"state", "copies-url", "h", "help", "version"}
 	isRun := len(args) == 0 || args[0] == "run" || strings.HasPrefix(args[0], "-")
 	return isRun && env("FLYBALL_STATE") == "" && env("FLYBALL_COPIES_URL") == "" &&
 		!slices.ContainsFunc(args, func(arg string) bool {
 			name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-			return strings.HasPrefix(arg, "-") && slices.Contains([]string{"state", "copies-url", "h", "help", "version"}, name)
+			return strings.HasPrefix(arg, "-") && slices.Contains(exempting, name)
 		})
 }
 

@@ -123,7 +123,8 @@ func TestStateBelongsToDirectory(t *testing.T) {
 
 func TestLacksState(t *testing.T) {
 	for line, want := range map[string]bool{
-		"": true, "-dir state": true, "run -dir a": true, "-state a": false, "--state=": false, "-h": false, "plan": false,
+		"": true, "-dir state": true, "run -dir a": true,
+		"-state a": false, "--state=": false, "-h": false, "plan": false,
 	} {
 		if got := lacksState(func(string) string { return "" }, strings.Fields(line)); got != want {
 			t.Errorf("%q without a home: got %v, want %v", line, got, want)

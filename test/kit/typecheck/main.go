@@ -94,7 +94,9 @@ func (c *checker) checkPlatform(platform, tags string) error {
 		if err != nil {
 			return err
 		}
-		config := types.Config{Importer: p, IgnoreFuncBodies: p.DepOnly, Sizes: types.SizesFor("gc", arch), Error: report}
+		config := types.Config{
+			Importer: p, IgnoreFuncBodies: p.DepOnly, Sizes: types.SizesFor("gc", arch), Error: report,
+		}
 		path, _, _ := strings.Cut(p.ImportPath, " ") // without the name of a test
 		checked[p.ImportPath], _ = config.Check(path, c.fset, files, nil)
 	}

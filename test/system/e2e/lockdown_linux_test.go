@@ -57,7 +57,8 @@ func newContainer(t *testing.T) container {
 }
 
 func (c container) command(writable ...string) []string {
-	return append([]string{"unshare", "--mount", "sh", "-ec", lockDown, filepath.Join(string(c), "program")}, writable...)
+	program := filepath.Join(string(c), "program")
+	return append([]string{"unshare", "--mount", "sh", "-ec", lockDown, program}, writable...)
 }
 
 // lockedNodes is a network whose nodes start with a command.
@@ -88,7 +89,9 @@ func testLockedDownFailover(t *testing.T) {
 		t: t, dir: string(box), names: []string{"a", "b", "c"},
 		nodes: make([]*process.Process, 3), earlier: make([]string, 3),
 	}
-	c.network = lockedNodes{newLoopback(t, 3), func(i int) []string { return box.command(c.dataDir(i), c.outputDir(job)) }}
+	c.network = lockedNodes{newLoopback(t, 3), func(i int) []string {
+		return box.command(c.dataDir(i), c.outputDir(job))
+	}}
 	for i := range c.names {
 		c.startNode(i)
 	}

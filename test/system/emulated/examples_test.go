@@ -153,7 +153,8 @@ func TestSQL(t *testing.T) {
 	rows := func(command []string) []string {
 		dir := t.TempDir()
 		views, _, _ := strings.Cut(string(example), "\nSELECT *")
-		script, text := filepath.Join(dir, "job.sql"), views+strings.ReplaceAll(moreSQL, "OUT", filepath.Join(dir, "out"))
+		script := filepath.Join(dir, "job.sql")
+		text := views + strings.ReplaceAll(moreSQL, "OUT", filepath.Join(dir, "out"))
 		if err := os.WriteFile(script, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
