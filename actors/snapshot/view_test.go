@@ -82,6 +82,18 @@ func TestView(t *testing.T) {
 			checkWhole(t, v, m)
 		}
 
+		// The fold of a commit log writes in this way.
+		inView := begin(t, v)
+		inView.publish(t, 9, inView.write(t, 9, 300_000, 1, 2, 3))
+		if m := latest(t, v); m.ID != 9 {
+			t.Errorf("latest after a write: got %d, want 9", m.ID)
+		} else {
+			checkWhole(t, v, m)
+		}
+		if err := errors.Join(v.Collect(t.Context()), v.Scrub(t.Context(), FullSpeed), v.firstDamage()); err != nil {
+			t.Error(err)
+		}
+
 		opened := filepath.Join(t.TempDir(), "opened")
 		copyOpenDir(t, opened, dir)
 		s := openTest(t, opened)
