@@ -14,14 +14,17 @@ import (
 // DirFor returns the directory below parent for a name that a user has chosen, such as a job's name. Different names
 // get different directories, also on macOS and Windows, which ignore case.
 func DirFor(parent, name string) string {
-	escaped := url.PathEscape(name)
-	if runtime.GOOS != "linux" && portableName(name) != escaped {
+	usual, other := url.PathEscape(name), portableName(name)
+	if runtime.GOOS != "linux" {
+		usual, other = other, usual
+	}
+	if other != usual {
 		stored, _ := volume.Disk{}.List(parent) // the first use of the directory reports an error that matters
-		if !slices.Contains(stored, escaped) {  // by an earlier release, or on Linux
-			escaped = portableName(name)
+		if slices.Contains(stored, other) {     // by an earlier release, or on another system
+			return filepath.Join(parent, other)
 		}
 	}
-	return filepath.Join(parent, escaped)
+	return filepath.Join(parent, usual)
 }
 
 // portableName is [url.PathEscape], and also escapes capitals and, for Windows, colons, a final dot, and the

@@ -2,6 +2,8 @@ package snapshot
 
 import (
 	"net/url"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -13,6 +15,19 @@ func TestPortableName(t *testing.T) {
 		got := portableName(name)
 		if back, err := url.PathUnescape(got); got != want || back != name || err != nil {
 			t.Errorf("%q: got %q, which stands for %q, %v; want %q", name, got, back, err, want)
+		}
+	}
+}
+
+// State keeps its directories when it moves between systems.
+func TestDirForFindsBothNames(t *testing.T) {
+	for _, stored := range []string{"Orders", "%4Frders"} {
+		want := filepath.Join(t.TempDir(), stored)
+		if err := os.Mkdir(want, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if got := DirFor(filepath.Dir(want), "Orders"); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (s Store) fixedKeys(origin string, base credentials.Value) (keySource, erro
 		key := base
 		key.SecretAccessKey = cmp.Or(secret, key.SecretAccessKey)
 		key.SessionToken = cmp.Or(token, key.SessionToken)
-		if s.SecretKey != "" && secret == "" && secretErr == nil { // the request would be anonymous
+		if key.AccessKeyID != "" && s.SecretKey != "" && secret == "" && secretErr == nil { // it would be anonymous
 			secretErr = fmt.Errorf("secret %s is empty; put the secret of the access key there", s.SecretKey)
 		}
 		return key, operator.Unavailable(errors.Join(secretErr, tokenErr))

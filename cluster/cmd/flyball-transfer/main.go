@@ -63,8 +63,8 @@ func run(flow *dataflow.Flow, name string, args []string) {
 	}
 	env := withDefaults(os.Getenv, name, args)
 	if lacksState(env, args) {
-		fmt.Fprintf(os.Stderr, "flyball-transfer %s: there is no home directory for the state; set -state DIR\n", name)
-		os.Exit(cluster.ExitUsage)
+		fmt.Fprintf(os.Stderr, "flyball-transfer %s: warning: there is no home directory for the state, so each "+
+			"start transfers all files again; set -state DIR\n", name)
 	}
 	adviseFlags(name)
 	code := cluster.Run(context.Background(), cluster.Options{
