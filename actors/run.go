@@ -64,8 +64,8 @@ func (j *Job) Run(ctx context.Context) (err error) {
 			clear(faults.counts)
 		}
 		isRestart, isLasting := number > 1 || j.cfg.hasOpenedBefore(), message.IsLasting(o.Err)
-		if isRestart && operator.IsDenied(o.Err) {
-			o.Kind, isLasting = message.Unavailable, false
+		if operator.IsDenied(o.Err) && (isRestart || j.stats.completed() > 0) { // a host may join in a rotation
+			o.Kind, o.Retriable, isLasting = message.Unavailable, true, false
 		}
 		wait, restart := restarts.next(o.Kind)
 		retriable := isRestart || o.Retriable || o.Kind == message.Lost

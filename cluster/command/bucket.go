@@ -74,7 +74,7 @@ func parseStoreURL(address string) (_ *url.URL, err error) {
 			"the environment")
 	case isDatabase(u) && place == "" && (hasPassword || u.Query().Has("password") || u.Query().Has("sslpassword")):
 		return nil, errors.New("the URL has a password, which would be stored and shown; give the place of the URL " +
-			"instead, such as env:DATABASE_URL or @FILE")
+			"instead, such as env:DATABASE_URL or @FILE, or use the parameter password_ref=@FILE or iam:aws")
 	}
 	return u, nil
 }
