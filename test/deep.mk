@@ -127,6 +127,23 @@ deep/$(1):
 endef
 $(foreach m,$(CONNECTORS),$(eval $(call connector_part,race-$(notdir $m),$m)))
 
+# Other servers.
+
+OLDEST = POSTGRES_VERSION=14 test/servers/postgres.sh $(1) "$(SERVERS)/postgres-14"
+
+PARTS += oldest
+about.oldest := Test the connector on PostgreSQL 14, the oldest supported version
+paths.oldest := dataflow/postgres test/kit/pgserver
+deep/oldest:
+	trap '$(call OLDEST,stop)' EXIT; url=$$($(call OLDEST,start)); programs=$$($(call OLDEST,programs)); \
+		POSTGRES_URL=$$url POSTGRES_PROGRAMS=$$programs $(PART) 'go test -C dataflow/postgres $(TEST) ./...'
+
+PARTS += pooled
+about.pooled := Run the tests of sinks, lookups and the store through PgBouncer in transaction mode
+paths.pooled := $(paths.oldest)
+deep/pooled:
+	$(WITH_SERVERS) $(PART) 'go test -C dataflow/postgres $(TEST) ./internal/sinktest ./internal/blobs -pooled'
+
 # More cases.
 
 # all_cases runs the tagged and untagged tests of some packages with -long.

@@ -153,6 +153,7 @@ func TestTimeInKey(t *testing.T) {
 // The application can still update its tables after each statement that an error names.
 func TestRemediesDoNoHarm(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 18)
 	const generated = "ALTER TABLE items ADD g int GENERATED ALWAYS AS (n) STORED;"
 	db := pgtest.New(t)
 	for _, c := range []struct{ setUp, want string }{
@@ -193,13 +194,17 @@ func TestMembers(t *testing.T) {
 		"ALL TABLES", "TABLE ONLY a (n) WHERE (id > 0), top", "TABLE top, leaf, a", "TABLE s.middle, one",
 		"TABLES IN SCHEMA s, TABLE leaf, s.b WHERE (id > 0)",
 	} {
+		if strings.Contains(tables, "WHERE") && pgtest.Version(t) < 15 {
+			continue
+		}
 		for _, viaRoot := range []bool{false, true} {
 			name := fmt.Sprint("p", len(want))
 			db.Exec(fmt.Sprintf("CREATE PUBLICATION %s FOR %s WITH (publish_via_partition_root = %v)",
 				name, tables, viaRoot))
 			want[name] = db.Rows(`SELECT DISTINCT concat_ws(' ', schemaname || '.' || tablename,
-				(rowfilter IS NOT NULL)::text, CASE attnames WHEN '{n}' THEN '[2]' ELSE '[]' END) COLLATE "C"
-				FROM pg_publication_tables WHERE pubname = $1 ORDER BY 1`, name)
+				(j ->> 'rowfilter' IS NOT NULL)::text,
+				CASE j ->> 'attnames' WHEN '["n"]' THEN '[2]' ELSE '[]' END) COLLATE "C"
+				FROM pg_publication_tables p, to_jsonb(p) j WHERE pubname = $1 ORDER BY 1`, name)
 		}
 	}
 	_, err := db.Connect().Exec(t.Context(), "BEGIN; LOCK a, top, s.b")

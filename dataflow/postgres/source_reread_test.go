@@ -129,6 +129,7 @@ func TestCausesOfRereads(t *testing.T) {
 // and read again, and the flow crashes and gets other numbers of tasks.
 func TestRereadsUnderWrites(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 16)
 	type row struct {
 		ID, Body string
 		N        int

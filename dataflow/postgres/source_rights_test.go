@@ -93,8 +93,8 @@ func TestRangeIsNeverFiltered(t *testing.T) {
 // A flow goes on with another column list, and has all changes even if the table has left the publication in between.
 func TestOtherColumnList(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 15)
 	m := newMeter(t, serialID)
-	m.NeedsVersion(15)
 	m.Exec("ALTER TABLE events ADD more int; " + feedItems + "; ALTER TABLE items ADD more int")
 	m.Exec("CREATE PUBLICATION p FOR TABLE events (id, day, customer, units), items (id, n) " +
 		"WITH (publish_via_partition_root)")

@@ -66,6 +66,7 @@ func TestSnapshotBesideStream(t *testing.T) {
 // The operators of this key are not in the search path, and its order is not that of its text.
 func TestKeysAreReadByTheirIndex(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 15)
 	f := newFeedFlow(t, pgtest.New(t, "CREATE SCHEMA x; CREATE EXTENSION citext SCHEMA x",
 		`CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN felt AS mood;
 		CREATE TABLE items (mood felt, name x.citext, code varchar(9), PRIMARY KEY (mood, name, code));

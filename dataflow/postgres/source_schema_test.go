@@ -34,6 +34,9 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 			"run: SET lock_timeout = '1s'; ALTER TABLE public.items REPLICA IDENTITY DEFAULT"},
 		{plain + "ALTER TABLE items SET UNLOGGED", "run: SET lock_timeout = '1s'; ALTER TABLE public.items SET LOGGED"},
 	} {
+		if strings.Contains(c.create, "GENERATED") && pgtest.Version(t) < 18 {
+			continue
+		}
 		db.Exec("DROP SCHEMA public CASCADE; CREATE SCHEMA public;" + c.create)
 		f := newFeedFlow(t, db)
 		f.config.Dir = "" // the end of the run drops the slot
@@ -79,6 +82,9 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 		{"SET TABLE items (id)", "only some rows or columns"},
 		{"DROP TABLE items", "does not have table"},
 	} {
+		if strings.HasPrefix(c.change, "SET TABLE") && pgtest.Version(t) < 15 {
+			continue
+		}
 		f.Exec("ALTER PUBLICATION flyball " + c.change)
 		f.start()
 		f.mend(c.want)
@@ -102,6 +108,7 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 
 func TestGeneratedColumn(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 18)
 	f := newFeedFlow(t, pgtest.New(t, "CREATE TABLE items (id int PRIMARY KEY, n int GENERATED ALWAYS AS (id * 2) "+
 		"STORED)",
 		"ALTER TABLE items REPLICA IDENTITY FULL", "INSERT INTO items VALUES (1)"))

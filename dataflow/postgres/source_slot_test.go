@@ -273,6 +273,7 @@ func TestOtherServers(t *testing.T) {
 // The server holds all changes back while a standby that must have them first is away.
 func TestAbsentStandbyIsNamed(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 17)
 	f := newItemFlow(t, pgtest.At(t, pgserver.Start(t).URL()))
 	f.startConsistent()
 	pgserver.SQL(t, f.URL, "SELECT pg_create_physical_replication_slot('spare', true)",

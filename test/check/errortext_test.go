@@ -12,13 +12,14 @@ import (
 // errorTextReaders has the functions that may search the text of an error, by directory and name, with the reason.
 var errorTextReaders = map[string]string{
 	// Errors of libraries and servers that have no type.
+	"client.IsStandby":          "pgx",
+	"client.Reason":             "pgx and crypto/x509",
 	"command.convertUsageError": "urfave/cli",
 	"kafka.isCorrupt":           "franz-go",
 	"kafka.isUnsupported":       "franz-go",
 	"kafka.loginRemedy":         "franz-go",
 	"member.joinNode":           "memberlist",
 	"plaintext.explainTime":     "package time",
-	"postgres.absence":          "PostgreSQL",
 	"schemas.serverError":       "encoding/json",
 	"volume.isAny":              "Badger",
 

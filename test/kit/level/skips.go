@@ -23,6 +23,7 @@ var excuses = []excuse{
 	{Message: "the deep tier runs this", Why: "its parts run each package that calls long.Only"},
 	{Level: "race", Message: "the race detector crashes in virtual time",
 		Why: "https://go.dev/issue/78156; the default level runs these tests"},
+	{Level: "oldest", Message: "needs PostgreSQL", Why: "the gate runs these tests on the latest version"},
 
 	{Package: "cluster/link", Test: "Fuzz*", Message: "not in the shortest form",
 		Why: "such an input has no single encoding to compare with"},

@@ -98,7 +98,8 @@ func TestPgBouncer(t *testing.T) {
 	awaitCommits()
 	child.Signal(syscall.SIGTERM)
 	var r report
-	if child.Wait(t, &r); r.Err != "" || !strings.HasPrefix(db.Value(judge), "t|") {
+	child.Wait(t, &r)
+	if r.Err != "" || !strings.HasPrefix(db.Value(judge), "t|") {
 		t.Errorf("at the end: %+v, %s", r, db.Value(judge))
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"context"
 	"crypto/rand"
 	"flag"
+	"fmt"
 	"net/url"
-	"strconv"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -121,16 +122,36 @@ func (db DB) User() (name, userURL string) {
 	return name, u.String()
 }
 
-// Version returns the major version of the server.
-func (db DB) Version() int {
-	n, _ := strconv.Atoi(db.Value("SHOW server_version_num"))
-	return n / 10000
+// Version returns the major version of the server's programs.
+func Version(t testing.TB) (major int) {
+	t.Helper()
+	out, err := exec.Command(pgserver.Program(t, "pg_config"), "--version").Output()
+	if err == nil {
+		_, err = fmt.Sscanf(string(out), "PostgreSQL %d", &major)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return major
 }
 
-// NeedsVersion skips the rest of the test on an older server.
-func (db DB) NeedsVersion(major int) {
-	db.t.Helper()
-	if db.Version() < major {
-		db.t.Skipf("needs PostgreSQL %d", major)
+// NeedVersion skips the test on an older server.
+func NeedVersion(t testing.TB, major int) {
+	t.Helper()
+	if Version(t) < major {
+		t.Skipf("needs PostgreSQL %d", major)
 	}
+}
+
+// WithICU is [New] for statements that need ICU, which some builds of older servers lack.
+func WithICU(t testing.TB, statements ...string) DB {
+	t.Helper()
+	db := New(t)
+	if db.Value("SELECT EXISTS (SELECT FROM pg_collation WHERE collprovider = 'i')") == "f" {
+		t.Skip("needs PostgreSQL with ICU")
+	}
+	for _, s := range statements {
+		db.Exec(s)
+	}
+	return db
 }

@@ -30,7 +30,7 @@ func commitAll(t *testing.T, to postgres.Target, all ...dataflow.Update[string, 
 // TestCoarseKeys replaces a key by another that the table takes for the same, in an order that two subtasks can have.
 func TestCoarseKeys(t *testing.T) {
 	t.Parallel()
-	db := pgtest.New(t, coarseTypes)
+	db := pgtest.WithICU(t, coarseTypes)
 	for i, c := range []struct{ kind, index, old, next, other string }{
 		{"x.citext", "", "Ann", "ann", "bo"},
 		{"numeric(5,2)", "", "1.001", "1.002", "2"},
@@ -80,7 +80,7 @@ func TestCoarseKeys(t *testing.T) {
 // TestRespelledParent deletes the old spelling of a key after the new one is written. The row keeps its children.
 func TestRespelledParent(t *testing.T) {
 	t.Parallel()
-	db := pgtest.New(t, coarseTypes, `CREATE TABLE t (k x.citext PRIMARY KEY, n int);
+	db := pgtest.WithICU(t, coarseTypes, `CREATE TABLE t (k x.citext PRIMARY KEY, n int);
 		CREATE TABLE child (k x.citext REFERENCES t ON DELETE CASCADE);
 		INSERT INTO t VALUES ('Ann', 1), ('Bo', 1); INSERT INTO child SELECT k FROM t`)
 	commitAll(t, target(db, "t"), set("ann", 2), set("bo", 2), del[int]("Ann"))

@@ -335,7 +335,7 @@ func TestCheckChangesNothing(t *testing.T) {
 	wantRows(t, db, "SELECT relname FROM pg_class WHERE relname LIKE 'flyball%'")
 
 	must(t, insert(t, target(db, "t"), item{1, "a"}))
-	trial := operator.Trial{Step: "out", State: db.Value("SELECT state FROM flyball_ledger")}
+	trial := operator.Trial{Step: "out", State: db.Value("SELECT DISTINCT state FROM flyball_ledger")}
 	must(t, checker.Check(t.Context(), trial))
 	trial.IsOwner = true
 	wantPermanent(t, checker.Check(t.Context(), trial), "resume from the latest checkpoint")
@@ -345,6 +345,7 @@ func TestCheckChangesNothing(t *testing.T) {
 func TestIdleConnections(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, "CREATE TABLE t (n bigint)")
+	db.Writer = db.Owner // a pooler has its own connections
 	j := start(t, actors.Config{CheckpointInterval: 20 * time.Millisecond}, func(g *dataflow.Graph) {
 		all := gen.Sequence(g, "in", -1, gen.Rate[int64](20))
 		for i := range 4 {

@@ -58,7 +58,8 @@ func TestFailedLogins(t *testing.T) {
 		reader.awaitSamples(db)
 	}
 	for _, j := range []*job{reader, writer} {
-		if j.end(); j.restarts() > 0 {
+		j.end()
+		if j.restarts() > 0 {
 			t.Error("the flow has restarted")
 		}
 	}

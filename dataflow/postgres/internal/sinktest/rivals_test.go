@@ -28,7 +28,7 @@ const (
 		CREATE TABLE charges (LIKE items); CREATE TABLE others (LIKE items); CREATE TABLE t (n bigint)`
 	slots        = "SELECT count(*) FROM pg_replication_slots WHERE database = current_database()"
 	publications = "SELECT count(*) FROM pg_publication"
-	ledgerStates = "SELECT count(DISTINCT state) FROM flyball_ledger"
+	ledgerStates = "SELECT count(DISTINCT state) FROM flyball_ledger WHERE step NOT LIKE '% (lease)'"
 )
 
 // charging appends the rows of the table items to some tables.

@@ -79,7 +79,7 @@ func TestTypes(t *testing.T) {
 
 func TestKeys(t *testing.T) {
 	t.Parallel()
-	db := pgtest.New(t, `CREATE EXTENSION citext;
+	db := pgtest.WithICU(t, `CREATE EXTENSION citext;
 		CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false)`)
 
 	t.Run("one key several times", func(t *testing.T) {

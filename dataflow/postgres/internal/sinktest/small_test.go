@@ -129,7 +129,7 @@ func TestStageIsBounded(t *testing.T) {
 	for range 64 {
 		commit()
 	}
-	wantRows(t, db, `SELECT pg_total_relation_size(oid) < 500000 FROM pg_class
+	wantRows(t, db, `SELECT max(pg_total_relation_size(oid)) < 500000 FROM pg_class
 		WHERE relpersistence = 't' AND relkind = 'r'`, "t")
 }
 

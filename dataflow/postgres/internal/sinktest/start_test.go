@@ -148,6 +148,7 @@ func TestMigration(t *testing.T) {
 // TestTransactionTimeout checks that a commit is free of a limit that a large one would meet each time.
 func TestTransactionTimeout(t *testing.T) {
 	t.Parallel()
+	pgtest.NeedVersion(t, 17)
 	db := pgtest.New(t, `CREATE TABLE t (n int, timeout text DEFAULT current_setting('transaction_timeout'));
 		DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET transaction_timeout = 900000', current_database()); END$$`)
 	must(t, insert(t, target(db, "t"), 1))
