@@ -90,7 +90,8 @@
 //
 // Each process of a running flow has one more connection to each database. It holds advisory locks, which show that the
 // state runs, and looks for other states of the job every five seconds. It writes nothing. A state that has lost this
-// connection shows only by its slots until it has connected again.
+// connection shows only by its slots until it has connected again. Behind a proxy, a flow that only writes renews
+// a row of the ledger instead.
 //
 // # Keys that a column merges
 //
