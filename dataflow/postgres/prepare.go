@@ -283,7 +283,7 @@ func (r *reader) reviewIfDue() error {
 	if began.Before(r.reviewDue) {
 		return nil
 	}
-	err := r.review()
+	err := r.at.Revise(func() error { return r.review() })
 	took := time.Since(began)
 	r.reviewDue = began.Add(took + max(r.reviewPeriod, min(4*took, 10*time.Minute)))
 	r.site.Log.Debug("compared the tables with the catalog", "took", took)

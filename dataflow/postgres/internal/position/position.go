@@ -93,6 +93,16 @@ func (p *Position) Changed() {
 	}
 }
 
+// Revise calls f, whose edits count only if they change the encoding. Each edit costs an idle flow a checkpoint.
+func (p *Position) Revise(f func() error) error {
+	before, edits := p.encoded, p.Edits
+	err := f()
+	if before != nil && bytes.Equal(before, p.encodeTables()) {
+		p.Edits = edits
+	}
+	return err
+}
+
 // Advance moves the position behind a transaction, or to a place before the next one.
 func (p *Position) Advance(to LSN) {
 	p.LSN = max(p.LSN, to)
@@ -108,11 +118,15 @@ func (p *Position) Advance(to LSN) {
 
 // Encode returns two lines of JSON: the head, and the tables.
 func (p *Position) Encode() []byte {
+	head, _ := json.Marshal(&p.Head)
+	return bytes.Join([][]byte{head, p.encodeTables()}, []byte("\n"))
+}
+
+func (p *Position) encodeTables() []byte {
 	if p.encoded == nil {
 		p.encoded, _ = json.Marshal(p.Tables) // it cannot fail for these types
 	}
-	head, _ := json.Marshal(&p.Head)
-	return bytes.Join([][]byte{head, p.encoded}, []byte("\n"))
+	return p.encoded
 }
 
 // DecodeHead returns the head of an encoded position.
