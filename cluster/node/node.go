@@ -240,7 +240,7 @@ func QuickBuild() string {
 func hashExecutable(bytes int64) (string, error) {
 	path, err := os.Executable()
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%w; mount /proc", err)
 	}
 	f, err := os.Open(path)
 	if err != nil {

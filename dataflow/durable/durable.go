@@ -11,7 +11,7 @@ import (
 )
 
 // SyncDir makes the names in a directory durable. Windows and some network file systems cannot sync a directory. That
-// is no error: there, names are as durable as the file system makes them by itself.
+// is no error: there, names are as durable as the file system makes them.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -46,7 +46,7 @@ const (
 	attemptBits = 32
 )
 
-// learn notes the ID of a producer that an attempt has had. It ignores those of other steps.
+// learn notes the ID of a producer that an attempt has had. It ignores other steps' IDs.
 func (s *sweep) learn(id string) {
 	prefix, rest, _ := strings.Cut(id, s.path)
 	p := producerName{prefix: prefix}

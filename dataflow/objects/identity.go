@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
-// hasIdentity reports whether the keys are those of a cloud identity, such as iam:aws.
+// hasIdentity reports whether the keys come from a cloud identity, such as iam:aws.
 func (s Store) hasIdentity() bool { return secret.Ref(s.AccessKey).IsIdentity() }
 
 // identityKeys returns the keys of the store's cloud identity. Its provider caches and renews them.

@@ -35,7 +35,7 @@ func (c *client) loginCause(err error) remote.Cause {
 	if operator.IsUnavailable(err) { // only the source of keys returns such errors
 		return remote.Cause{
 			What:   fmt.Sprintf("the keys of %s, which are unavailable", c.keys.origin),
-			Remedy: "check what provides or renews these keys; the job goes on by itself",
+			Remedy: "check what provides or renews these keys; the job keeps retrying",
 		}
 	}
 	if state := loginFailure(err); state != "" && c.login.HasSucceeded() {

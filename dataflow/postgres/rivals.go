@@ -88,7 +88,9 @@ func checkRivals(ctx context.Context, conn *pgx.Conn, c rival.Claim, t operator.
 
 // awaitLeases takes a new census while only leases stand in the way of a state, until one is renewed or all have
 // expired. A lease outlasts a process that is killed.
-func awaitLeases(ctx context.Context, conn *pgx.Conn, c rival.Claim, census *rival.Census) (_ *rival.Census, err error) {
+func awaitLeases(
+	ctx context.Context, conn *pgx.Conn, c rival.Claim, census *rival.Census,
+) (_ *rival.Census, err error) {
 	first := blockers(census)
 	isAlive := func(r rival.Rival) bool { return r.Renewed.IsZero() || !slices.Contains(first, r) }
 	pauses := remote.Backoff{First: confirmPause, Max: confirmPause}

@@ -136,7 +136,9 @@ WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interv
 // watch reports the cause of a slow request, until ctx ends. It closes the socket if the server does not work on the
 // request, as after a failover or behind a stalled proxy. A timeout could not tell that from a large commit. It
 // keeps the latest cause in seen.
-func (s *sessions) watch(ctx context.Context, socket io.Closer, process func() int32, seen *atomic.Pointer[remote.Cause]) {
+func (s *sessions) watch(
+	ctx context.Context, socket io.Closer, process func() int32, seen *atomic.Pointer[remote.Cause],
+) {
 	end, served := func() {}, time.Now()
 	defer func() { end() }()
 	for pauses := (remote.Backoff{First: slowRequest, Max: slowRequest}); ctx.Err() == nil; _ = pauses.Pause(ctx) {

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -29,9 +30,9 @@ func (d Database) causeOf(err error) remote.Cause {
 	case login.IsStandby():
 		state, advice = isInStandby, stateRemedies[isInStandby]
 	case login.IsRefusal:
-		state, advice = "accepts no login: "+login.Reason(), loginRemedy
+		state, advice = "accepts no login: "+login.Reason(), cmp.Or(login.Remedy(), loginRemedy)
 	case state == "", operator.IsUnavailable(login.Err), client.IsLost(err) && catalog.SQLState(err) != "":
-		state = "accepts no connection: " + login.Reason()
+		state, advice = "accepts no connection: "+login.Reason(), cmp.Or(login.Remedy(), advice)
 	}
 	if state == "" {
 		return remote.Cause{}

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// compile returns the types of the file at a path, and those of its imports.
+// compile returns the types of the file at a path and of its imports.
 func compile(path string, files map[string]sr.Schema) (linker.Resolver, error) {
 	find := func(path string) (found protocompile.SearchResult, err error) {
 		s, ok := files[path]

@@ -29,7 +29,7 @@ func CloseNew(table string) string {
 	return "DO " + quote + body + quote
 }
 
-// listOthers has those of the tables $1 on which other roles have privileges, and these roles. A group does not count
+// listOthers has the tables in $1 on which other roles have privileges, and these roles. A group does not count
 // if the user's own access depends on it.
 const listOthers = `
 WITH grants AS (

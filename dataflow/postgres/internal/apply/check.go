@@ -57,7 +57,8 @@ UNION ALL
 SELECT format('GRANT TEMPORARY ON DATABASE %I TO %I', current_database(), current_user)
 WHERE $3 AND NOT has_database_privilege(current_database(), 'TEMPORARY')
 UNION ALL
-SELECT format('ALTER ROLE %I BYPASSRLS', current_user) WHERE row_security_active($1::oid)`
+SELECT format('ALTER ROLE %I BYPASSRLS /* for the row security of the target */', current_user)
+WHERE row_security_active($1::oid)`
 
 // MissingGrants returns the statements that give the user the privileges for the plan, unless it has them.
 func (p *Plan) MissingGrants(ctx context.Context, conn *pgx.Conn) ([]string, error) {

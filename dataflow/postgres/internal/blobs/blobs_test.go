@@ -136,6 +136,24 @@ func TestPrivileges(t *testing.T) {
 	}
 }
 
+func TestRowSecurity(t *testing.T) {
+	db := pgtest.New(t)
+	s := open(t, db.Writer)
+	if err := put(t, s, nil); err != nil {
+		t.Fatal(err)
+	}
+	db.Exec("ALTER TABLE flyball_blobs ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
+	err := put(t, s, nil)
+	_, remedy, ok := strings.Cut(fmt.Sprint(err), " run: ")
+	if !ok {
+		t.Fatalf("got %v, want a remedy", err)
+	}
+	db.Exec(remedy)
+	if err := put(t, s, nil); err != nil {
+		t.Errorf("after the remedy: %v", err)
+	}
+}
+
 func TestAudit(t *testing.T) {
 	db := pgtest.New(t)
 	s := open(t, db.Writer)

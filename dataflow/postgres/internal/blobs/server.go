@@ -15,7 +15,7 @@ type Server struct {
 	URL *url.URL
 	// Parse is called for each connection, because it reads files of passwords and certificates.
 	Parse func(*url.URL) (*pgx.ConnConfig, error)
-	// Password replaces that of the URL, unless it is empty.
+	// Password overrides the URL's, unless it is empty.
 	Password secret.Ref
 	// Classify marks the errors of the server that are permanent.
 	Classify func(error) error

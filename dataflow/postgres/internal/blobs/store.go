@@ -117,10 +117,11 @@ func (s *Store) explain(err error) error {
 }
 
 // durably makes the commit of a transaction durable, whatever the default of the database is.
-const durably = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'"
+const durably = "SELECT set_config('synchronous_commit', 'on', true) " +
+	"WHERE current_setting('synchronous_commit') = 'off'"
 
-// Put implements [blob.Store]. An object of one part takes one round trip, or two behind a pooler. The lock on the first
-// part orders two calls with one name.
+// Put implements [blob.Store]. An object of one part takes one round trip, or two behind a pooler. The lock on the
+// first part orders two calls with one name.
 func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
 	if err := blob.CheckName(name); err != nil {
 		return err

@@ -2,10 +2,12 @@ package blobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/acl"
@@ -59,6 +61,10 @@ func grantStatement(conn *pgx.Conn) string {
 func explainDenied(conn *pgx.Conn, err error) error {
 	if catalog.SQLState(err) != insufficientPrivilege || operator.IsPermanent(err) {
 		return err
+	}
+	if e, _ := errors.AsType[*pgconn.PgError](err); e.Routine == "check_enable_rls" {
+		return operator.Permanent(fmt.Errorf("%w; if only the flow has this user, run: ALTER ROLE %s BYPASSRLS",
+			err, pgx.Identifier{conn.Config().User}.Sanitize()))
 	}
 	return operator.Permanent(fmt.Errorf("%w; let the owner of the tables run: %s", err, grantStatement(conn)))
 }

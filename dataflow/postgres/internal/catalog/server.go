@@ -23,7 +23,7 @@ type Server struct {
 	KeepsAnyWAL    bool          // no limit applies to the WAL that slots retain
 	OutrunsStandby bool          // it has standbys, and may send a change before they have it
 	MaxSlots       int
-	ProviderRoles  []string // those of providerRoles that exist
+	ProviderRoles  []string // the providerRoles that exist
 }
 
 const describeServer = `

@@ -162,7 +162,7 @@ func (s *Server) Check(t *Table, n Needs) error {
 	}
 
 	p.add(t.HasChildren, "has children by inheritance, whose changes the server sends under their own names; read "+
-		"each of them by itself. For a hypertable of TimescaleDB, read a plain table that a trigger fills")
+		"each of them separately. For a hypertable of TimescaleDB, read a plain table that a trigger fills")
 	denied := slices.DeleteFunc(slices.Clone(t.Columns), func(c schema.Column) bool {
 		return t.Details[c.Number].IsReadable || !slices.Contains(n.Columns, c) && !slices.Contains(t.Key, c)
 	})

@@ -31,7 +31,7 @@ func backendOf(conn *pgx.Conn) *backend {
 	return &backend{}
 }
 
-// listSettings has the process, and those of the settings $1 that a statement can apply. The role comes last, because it
+// listSettings has the process, and the settings in $1 that a statement can apply. The role comes last, because it
 // may lack the right to apply the others.
 const listSettings = `
 SELECT pg_backend_pid(), string_agg(format('(%L, %L)', key, value), ', ' ORDER BY key = 'role')
@@ -47,9 +47,14 @@ func describeBackend(ctx context.Context, conn *pgx.Conn, s Settings, isDurable 
 	}
 	text, _ := json.Marshal(s) // it has only strings
 	var batch pgconn.Batch
-	batch.ExecParams("SELECT set_config('statement_timeout', '0', true)", nil, nil, nil, nil)
+	batch.ExecParams(begin, nil, nil, nil, nil)
+	batch.ExecParams("SET LOCAL statement_timeout = 0", nil, nil, nil, nil)
+	batch.ExecParams("SET LOCAL idle_in_transaction_session_timeout = 0", nil, nil, nil, nil)
 	batch.ExecParams(listSettings, [][]byte{text}, nil, nil, nil)
 	results, err := conn.PgConn().ExecBatch(ctx, &batch).ReadAll()
+	if err == nil {
+		err = finish(ctx, conn, "COMMIT") // a round trip of its own, which a pooler in statement mode refuses
+	}
 	if err != nil {
 		return nil, err
 	}

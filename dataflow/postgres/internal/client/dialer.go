@@ -26,9 +26,9 @@ import (
 type Dialer struct {
 	// Config is called for each connection, because secrets and certificates are rotated.
 	Config func() (*pgx.ConnConfig, error)
-	// Password replaces that of the configuration, unless it is empty.
+	// Password overrides the configuration's, unless it is empty.
 	Password secret.Ref
-	// Settings override those of the server, the database, the user and the URL.
+	// Settings take precedence over the server, the database, the user and the URL.
 	Settings Settings
 	// IsDurable turns synchronous_commit on if it is off.
 	IsDurable bool
@@ -40,7 +40,7 @@ type Dialer struct {
 }
 
 // ErrPooled is the error for a pooler where a session or replication is needed.
-var ErrPooled = errors.New("the address is that of a pooler, and reading changes needs a session of its own; give " +
+var ErrPooled = errors.New("the address belongs to a pooler, and reading changes needs a session of its own; give " +
 	"the source the direct address of the server. Sinks and lookups may stay behind the pooler")
 
 // poolerHint is the parameter with which URLs for Prisma say that they name a pooler.

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -26,14 +27,46 @@ type LoginError struct {
 	IsRefusal bool
 }
 
-// Error returns the text of the cause, with the remedy for a read replica.
+// Error returns the causes on one line, with a remedy if one is known.
 func (e *LoginError) Error() string {
-	if e.IsStandby() {
-		return e.Err.Error() + "; give the URL of the primary. Only lookups can use a read replica, because sources " +
-			"write to the WAL, too"
+	if advice := e.Remedy(); advice != "" {
+		return e.causes() + "; " + advice
 	}
-	return e.Err.Error()
+	return e.causes()
 }
+
+// causes joins the distinct lines of the error. pgx has one for each try, and by default tries with and without TLS.
+func (e *LoginError) causes() string {
+	heading, list, hasList := strings.Cut(e.Err.Error(), ":\n\t")
+	if !hasList {
+		return strings.ReplaceAll(heading, "\n", "; ")
+	}
+	tries := slices.Compact(strings.Split(strings.ReplaceAll(list, "\t", ""), "\n"))
+	lacksTLS := func(try string) bool { return strings.HasSuffix(try, "server refused TLS connection") }
+	if !lacksTLS(tries[len(tries)-1]) {
+		tries = slices.DeleteFunc(tries, lacksTLS)
+	}
+	return heading + ": " + strings.Join(tries, "; ")
+}
+
+// Remedy returns advice that is specific to the cause, or "".
+func (e *LoginError) Remedy() string {
+	switch {
+	case e.IsStandby():
+		return "give the URL of the primary. Only lookups can use a read replica, because sources write to the WAL, too"
+	case errors.As(e.Err, new(x509.UnknownAuthorityError)):
+		return "add sslrootcert=FILE to the URL, with the current CA certificate of the provider"
+	case isStatementMode(e.Err):
+		return "set pool_mode = transaction for this user in the pooler"
+	case strings.Contains(e.Err.Error(), "ValidateConnect failed: timeout"):
+		return "the login has succeeded, so a pooler may have no free connection; enlarge its pool, or use " +
+			"transaction mode"
+	}
+	return ""
+}
+
+// isStatementMode recognizes the error of a PgBouncer that allows no transactions.
+func isStatementMode(err error) bool { return strings.Contains(err.Error(), "statement pooling mode") }
 
 // Unwrap returns the cause.
 func (e *LoginError) Unwrap() error { return e.Err }
@@ -48,8 +81,7 @@ func (e *LoginError) Reason() string {
 	if refusal, ok := errors.AsType[*pgconn.PgError](e.Err); ok {
 		return refusal.Message
 	}
-	line, _, _ := strings.Cut(strings.ReplaceAll(e.Err.Error(), ":\n\t", ": "), "\n")
-	reason, _, _ := strings.Cut(line, ": current time") // of an expired certificate
+	reason, _, _ := strings.Cut(e.causes(), ": current time") // of an expired certificate
 	return reason
 }
 
@@ -69,14 +101,15 @@ func (d *Dialer) conclude(err error) error {
 func isRefusal(err error) bool {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		hasClass := func(class string) bool { return strings.HasPrefix(e.Code, class) }
-		return slices.ContainsFunc([]string{"22", "28", "3D", "42"}, hasClass) || isRefusedParameter(err) ||
+		return slices.ContainsFunc([]string{"22", "28", "3D", "42"}, hasClass) ||
+			isRefusedParameter(err) || isStatementMode(err) ||
 			strings.Contains(e.Message, "authentication failed") || strings.HasPrefix(e.Message, "no such ")
 	}
 	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*fs.PathError)) ||
 		!IsLost(err) && !operator.IsUnavailable(err) && !errors.Is(err, context.Canceled)
 }
 
-// IsLost reports whether an error is that of a broken connection, or of a proxy that has no server.
+// IsLost reports whether an error comes from a broken connection, or from a proxy that has no server.
 func IsLost(err error) bool {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		// The server names the source file of each error. Proxies do not, and have no common code.

@@ -48,7 +48,7 @@ func bucketAt(address string) *actors.Bucket {
 }
 
 // TestPgBouncer has sinks, a lookup and the checkpoints behind a pooler. It kills the flow with its disk, the pooler
-// and the sessions in drawn order. Each state that a reader sees must be that of a prefix of the input.
+// and the sessions in drawn order. Each state that a reader sees must match a prefix of the input.
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, `CREATE TABLE prices (id bigint PRIMARY KEY, cents bigint);

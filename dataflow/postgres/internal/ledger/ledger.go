@@ -119,16 +119,18 @@ var tables = []struct{ name, columns, privileges string }{
 const inspect = `
 SELECT to_regclass($1) IS NOT NULL, has_schema_privilege($2::text::regnamespace, 'CREATE'), quote_ident(current_user),
 	(SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), false)
-	FROM unnest(string_to_array($3, ', ')) p)`
+	FROM unnest(string_to_array($3, ', ')) p),
+	coalesce(row_security_active(to_regclass($1)), false)`
 
 // Inspect returns the statements that create the missing tables in a schema, which the server has quoted. Those that
 // the user can run are for [Create], and another user must run the others.
 func Inspect(ctx context.Context, conn *pgx.Conn, schema string) (own, others []string, err error) {
 	for _, t := range tables {
-		var exists, mayCreate, mayUse bool
+		var exists, mayCreate, mayUse, hasRowSecurity bool
 		var user string
 		name := schema + "." + t.name
-		err := conn.QueryRow(ctx, inspect, name, schema, t.privileges).Scan(&exists, &mayCreate, &user, &mayUse)
+		err := conn.QueryRow(ctx, inspect, name, schema, t.privileges).
+			Scan(&exists, &mayCreate, &user, &mayUse, &hasRowSecurity)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -141,6 +143,9 @@ func Inspect(ctx context.Context, conn *pgx.Conn, schema string) (own, others []
 			others = append(others, create, grant)
 		case !mayUse:
 			others = append(others, grant)
+		}
+		if hasRowSecurity {
+			others = append(others, "ALTER ROLE "+user+" BYPASSRLS /* for the row security of "+t.name+" */")
 		}
 	}
 	return own, others, nil

@@ -43,7 +43,7 @@ func New(t testing.TB, statements ...string) DB {
 	return db
 }
 
-// At returns the database at a URL, such as that of a [pgserver.Server]. Flows use the same URL.
+// At returns the database at a URL, such as a [pgserver.Server]'s. Flows use the same URL.
 func At(t testing.TB, url string) DB { return DB{url, pgserver.Roles{Owner: url, Writer: url}, t} }
 
 // Connect returns a connection that ends with the test at the latest.

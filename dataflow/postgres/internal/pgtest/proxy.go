@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// A Proxy behaves like that of a managed service. It drops the settings of the startup message, and hides the ID of the
+// A Proxy imitates a managed service's proxy. It drops the settings of the startup message, and hides the ID of the
 // backend process. Each client has a session of its own.
 type Proxy struct {
 	Address string

@@ -9,7 +9,7 @@
 // the flow's steps and give up at the first refusal, so the same state is the first for each claim.
 //
 // The locks need a connection that does nothing else. So commits keep no state in their session on this account.
-// Behind a pooler, the locks of a session would outlast the process, and those of a transaction would take a connection
+// Behind a pooler, session locks would outlast the process, and transaction locks would take a connection
 // from the pool for good. There a sink renews a lease on the same keys in its ledger.
 package rival
 

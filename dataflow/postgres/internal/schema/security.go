@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// judgePolicies tells of the table $1 whether one of the user's policies passes every row, and whether one may hold some
+// judgePolicies reports whether one of the user's policies on table $1 passes every row, and whether one may hold some
 // back. Only the constant true counts. Deparsing any other expression would lock the table.
 const judgePolicies = `
 SELECT bool_or(polpermissive AND is_true) IS TRUE AS is_open,

@@ -29,7 +29,8 @@ type sample struct {
 }
 
 // The tables of the schema public must stay empty.
-const sampleTables = `CREATE TABLE samples (id bigint PRIMARY KEY, ratio real, at timestamptz, span interval, data bytea,
+const sampleTables = `
+	CREATE TABLE samples (id bigint PRIMARY KEY, ratio real, at timestamptz, span interval, data bytea,
 		names text[]);
 	CREATE TABLE copy (LIKE samples INCLUDING ALL); CREATE TABLE found (LIKE samples);
 	CREATE SCHEMA "my app"; CREATE TABLE "my app".samples (LIKE samples INCLUDING ALL);
@@ -127,6 +128,26 @@ func TestPoolStaysClean(t *testing.T) {
 	for line := range strings.Lines(session()) {
 		if !strings.Contains(before+"\n", line) {
 			t.Errorf("the session has got %s", line)
+		}
+	}
+}
+
+// TestRefusedLogins wants one line that has the cause, although pgx tries twice.
+func TestRefusedLogins(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t, itemsTable)
+	pooled := pgserver.StartPooler(t, db.Owner, "pool_mode = statement").URL
+	withoutDatabase, _ := url.Parse(db.Writer)
+	withoutDatabase.Path = "/missing"
+	for address, want := range map[string]string{
+		pooled:                   "set pool_mode = transaction",
+		withoutDatabase.String(): "does not exist",
+	} {
+		db.Writer = address
+		err := insert(t, target(db, "t"), item{1, "a"})
+		wantPermanent(t, err, want)
+		if strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "TLS") {
+			t.Errorf("the cause is buried in %q", err)
 		}
 	}
 }

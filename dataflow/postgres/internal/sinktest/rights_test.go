@@ -59,3 +59,18 @@ func TestLookupUnderRowSecurity(t *testing.T) {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
+
+// TestSinkUnderRowSecurity follows the remedy for row security on each table that a sink writes.
+func TestSinkUnderRowSecurity(t *testing.T) {
+	t.Parallel()
+	for _, table := range []string{"t", "flyball_ledger", "flyball_spill"} {
+		db := pgtest.New(t, itemsTable)
+		must(t, insert(t, target(db, "t"), item{1, "a"}))
+		db.Exec("ALTER TABLE " + table + " ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
+		err := insert(t, target(db, "t"), item{2, "b"})
+		wantPermanent(t, err, "row security")
+		mend(t, db, err)
+		must(t, insert(t, target(db, "t"), item{2, "b"}))
+		wantRows(t, db, "SELECT id FROM t ORDER BY id", "1", "2")
+	}
+}

@@ -38,7 +38,7 @@ func senderOf(o *connector.Options) (http.Sender, bool) {
 	return http.Sender{}, false
 }
 
-// postOptions returns the options of a sink, except for those of its endpoint.
+// postOptions returns the options of a sink, except for its endpoint's.
 func postOptions(g *dataflow.Graph, t *connector.Table) (opts []http.PostOption) {
 	o := t.Options
 	switch rows, lines := o.Count("batch"), o.Count("batch_lines"); {
