@@ -53,7 +53,7 @@ func describeBackend(ctx context.Context, conn *pgx.Conn, s Settings, isDurable 
 	batch.ExecParams(listSettings, [][]byte{text}, nil, nil, nil)
 	results, err := conn.PgConn().ExecBatch(ctx, &batch).ReadAll()
 	if err == nil {
-		err = finish(ctx, conn, "COMMIT") // a round trip of its own, which a pooler in statement mode refuses
+		err = Rollback(ctx, conn) // a round trip of its own, which a pooler in statement mode refuses
 	}
 	if err != nil {
 		return nil, err
