@@ -98,12 +98,18 @@ func (d *Dialer) conclude(err error) error {
 	return e
 }
 
+// poolerRefusals are recognized by their text, because PgBouncer replaces the server's code with its own.
+var poolerRefusals = []string{
+	"authentication failed", "no such user", "no such database", "does not exist", "permission denied",
+	"not permitted to log in", "pg_hba.conf",
+}
+
 func isRefusal(err error) bool {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		hasClass := func(class string) bool { return strings.HasPrefix(e.Code, class) }
+		says := func(text string) bool { return strings.Contains(e.Message, text) }
 		return slices.ContainsFunc([]string{"22", "28", "3D", "42"}, hasClass) ||
-			isRefusedParameter(err) || isStatementMode(err) ||
-			strings.Contains(e.Message, "authentication failed") || strings.HasPrefix(e.Message, "no such ")
+			isRefusedParameter(err) || isStatementMode(err) || slices.ContainsFunc(poolerRefusals, says)
 	}
 	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(*fs.PathError)) ||
 		!IsLost(err) && !operator.IsUnavailable(err) && !errors.Is(err, context.Canceled)

@@ -137,11 +137,15 @@ func TestRefusedLogins(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, itemsTable)
 	pooled := pgserver.StartPooler(t, db.Owner, "pool_mode = statement").URL
-	withoutDatabase, _ := url.Parse(db.Writer)
-	withoutDatabase.Path = "/missing"
+	misspell := func(address string) string {
+		u, _ := url.Parse(address)
+		u.Path += "_missing"
+		return u.String()
+	}
 	for address, want := range map[string]string{
-		pooled:                   "set pool_mode = transaction",
-		withoutDatabase.String(): "does not exist",
+		pooled:             "set pool_mode = transaction",
+		misspell(pooled):   "does not exist",
+		misspell(db.Owner): "does not exist",
 	} {
 		db.Writer = address
 		err := insert(t, target(db, "t"), item{1, "a"})
