@@ -3,14 +3,14 @@ module github.com/flyball-stream/flyball/cluster/cmd/flyball-sql
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270102092122-8fcd9a9beeef
-	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270102092122-8fcd9a9beeef
+	github.com/flyball-stream/flyball v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270102142635-9417bcedbd62
+	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270102142635-9417bcedbd62
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
@@ -24,7 +24,24 @@ require (
 	github.com/Workiva/go-datastructures v1.1.7 // indirect
 	github.com/andybalholm/brotli v1.3.0 // indirect
 	github.com/asynkron/protoactor-go v0.0.0-20240822202345-3c0e61ca19c9 // indirect
+	github.com/aws/aws-msk-iam-sasl-signer-go v1.0.4 // indirect
+	github.com/aws/aws-sdk-go-v2 v1.51.2 // indirect
+	github.com/aws/aws-sdk-go-v2/config v1.34.3 // indirect
+	github.com/aws/aws-sdk-go-v2/credentials v1.22.3 // indirect
+	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.17 // indirect
+	github.com/aws/aws-sdk-go-v2/feature/rds/auth v1.7.21 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/configsources v1.5.20 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/endpoints/v2 v2.8.20 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/v4a v1.5.20 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/accept-encoding v1.13.32 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.20 // indirect
+	github.com/aws/aws-sdk-go-v2/service/signin v1.16.3 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sso v1.41.3 // indirect
+	github.com/aws/aws-sdk-go-v2/service/ssooidc v1.46.3 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sts v1.57.3 // indirect
+	github.com/aws/smithy-go v1.32.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
+	github.com/bufbuild/protocompile v0.14.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/cockroachdb/apd/v3 v3.2.3 // indirect
 	github.com/dgraph-io/badger/v4 v4.9.6 // indirect
@@ -55,6 +72,7 @@ require (
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/pgx/v5 v5.13.0 // indirect
+	github.com/jhump/protoreflect/v2 v2.0.1 // indirect
 	github.com/klauspost/compress v1.21.0 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
 	github.com/klauspost/crc32 v1.3.0 // indirect
@@ -103,6 +121,7 @@ require (
 	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/oauth2 v0.38.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/term v0.49.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
