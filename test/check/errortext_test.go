@@ -13,7 +13,8 @@ import (
 var errorTextReaders = map[string]string{
 	// Errors of libraries and servers that have no type.
 	"client.IsStandby":          "pgx",
-	"client.Reason":             "pgx and crypto/x509",
+	"client.causes":             "pgx and crypto/x509",
+	"client.Remedy":             "pgx has no type for the stage at which a login has timed out",
 	"command.convertUsageError": "urfave/cli",
 	"kafka.isCorrupt":           "franz-go",
 	"kafka.isUnsupported":       "franz-go",

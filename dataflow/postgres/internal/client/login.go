@@ -66,7 +66,10 @@ func (e *LoginError) Remedy() string {
 }
 
 // isStatementMode recognizes the error of a PgBouncer that allows no transactions.
-func isStatementMode(err error) bool { return strings.Contains(err.Error(), "statement pooling mode") }
+func isStatementMode(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && strings.Contains(e.Message, "statement pooling mode")
+}
 
 // Unwrap returns the cause.
 func (e *LoginError) Unwrap() error { return e.Err }
