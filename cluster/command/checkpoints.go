@@ -81,7 +81,7 @@ func (a *app) needStateOrJob() error { return a.needCheckpointsOr(", or a job of
 // A storeOpener is [snapshot.Open] or [snapshot.View].
 type storeOpener func(snapshot.Config) (*snapshot.Store, error)
 
-// useCheckpoint opens the state directory, calls use and closes the directory. It prints what use returns,
+// useCheckpoint opens the state directory, calls use and closes the directory. It prints the result of use,
 // such as "is deleted", after the checkpoint's number.
 func (a *app) useCheckpoint(open storeOpener, id uint64, use func(*snapshot.Store) (done string, err error)) error {
 	s, err := openStore(open, a.settings.State, a.logger())

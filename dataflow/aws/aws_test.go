@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 // keyLife is shorter than the life of a token.
 const keyLife = 7 * time.Minute
 
-// serveKeys imitates STS, SSO and the agent of a container. The ID of a key shows what the request has sent.
+// serveKeys imitates STS, SSO and the agent of a container. The ID of a key echoes the request.
 func serveKeys(w http.ResponseWriter, r *http.Request) {
 	expires := time.Now().Add(keyLife).UTC()
 	switch action, token := r.FormValue("Action"), r.FormValue("WebIdentityToken"); {

@@ -9,14 +9,14 @@ import (
 )
 
 // temporary has a directory once for each mark. The marks belong to the process, so that a connector need not know
-// what kind of state directory it has.
+// whether its state directory is temporary.
 var temporary struct {
 	sync.RWMutex
 	dirs []string
 }
 
 // MarkTemporary declares that nothing in a directory is needed after a power cut. Until unmark is called, this package
-// syncs nothing there. The engine marks temporary state directories, and package dataflowtest those of tests.
+// syncs nothing there. The engine and package dataflowtest mark their temporary directories.
 func MarkTemporary(dir string) (unmark func()) {
 	dir = filepath.Clean(dir)
 	temporary.Lock()

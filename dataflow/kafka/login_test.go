@@ -32,7 +32,7 @@ func setPassword(t *testing.T, c Cluster, user, password string) {
 	poll(func() bool { return client.Ping(t.Context()) == nil })
 }
 
-// A copier is a flow that copies a topic. It may restart only once, and drops what its sink refuses.
+// A copier is a flow that copies a topic. It may restart only once, and drops refused records.
 type copier struct {
 	t     *testing.T
 	job   *actors.Job

@@ -13,7 +13,7 @@ import (
 )
 
 // View returns a Disk that reads the same files, and keeps its own changes in memory. So the code that repairs a
-// directory after a crash also serves readers, who see the same state as the next run and need no place to write.
+// directory after a crash also serves readers, which see the same state as the next run and need no place to write.
 func (d Disk) View() Disk {
 	d.overlay = &overlay{written: map[string][]byte{}, removed: map[string]bool{}}
 	return d

@@ -38,7 +38,7 @@ var equivalents = map[string]string{
 }
 
 // TestInventory reads the source of all connectors. Each of their options must be in SQL, or else in the manual's
-// section "Only in Go", by its name or that of its type or package.
+// section "Only in Go", by name, type or package.
 func TestInventory(t *testing.T) {
 	p := newPlace(t)
 	accepted, used, goOnly := acceptedOptions(p), usedNames(p), goOnlyNames(p)
@@ -202,7 +202,7 @@ func goOptions(p *place) (names []string) {
 	return append(names, settingsIn(structs)...)
 }
 
-// settingsIn returns the fields of the structs that define flags, and of those that contain such a struct.
+// settingsIn returns the fields of the structs that define flags, and of their enclosing structs.
 func settingsIn(structs map[string][]*ast.Field) (names []string) {
 	isFlag := func(f *ast.Field) bool { return f.Tag != nil && strings.Contains(f.Tag.Value, "help:") }
 	for owner, fields := range structs {
