@@ -1,8 +1,6 @@
 package bind
 
 import (
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -86,7 +84,8 @@ func (c *Catalog) block(parent *block) *block {
 func (b *block) bind(n *ast.Node, clause string, allows parts) *expr.Expr {
 	defer func(clause string, allows parts) { b.clause, b.allows = clause, allows }(b.clause, b.allows)
 	b.clause, b.allows = clause, allows
-	x := &expr.Binder{Script: b.x.Script, Zone: b.Zone, Funcs: b.Funcs, Hook: b.hook, KeepsCasts: b.KeepsCasts}
+	x := b.binder(b.x.Script)
+	x.Hook, x.KeepsCasts = b.hook, b.KeepsCasts
 	return x.Bind(n)
 }
 
@@ -210,79 +209,4 @@ func (b *block) where(cond []*expr.Expr) {
 func (b *block) add(n *rel.Node) {
 	b.attach(n.Uses()...)
 	b.node = n.On(b.node)
-}
-
-// table returns the innermost table with a name.
-func (b *block) table(name string, at fault.Pos) alias {
-	var seen []string
-	for o := b; o != nil; o = o.parent {
-		for _, a := range o.aliases {
-			seen = append(seen, a.name)
-			if a.name == name {
-				return a
-			}
-		}
-		if slices.ContainsFunc(o.columns, func(c named) bool { return c.name == name && c.Type.Kind == row.JSONB }) {
-			fault.Throw(at, "%s is a column; read its fields as %[1]s->>'field'", name)
-		}
-	}
-	if seen == nil {
-		fault.Throw(at, "no table %q is visible here; add it to FROM, or make the subquery LATERAL", name)
-	}
-	fault.Throw(at, "no table %q is visible here; %s", name, choices(seen))
-	return alias{}
-}
-
-// pick returns the column with a name, or nil.
-func pick(columns []named, name string, at fault.Pos) (found *expr.Expr) {
-	for _, c := range columns {
-		if c.name != name {
-			continue
-		}
-		if found != nil {
-			fault.Throw(at, "column %q is ambiguous; write it with its table, or give the columns different names",
-				name)
-		}
-		found = expr.Column(c.Column, c.Type, at)
-	}
-	return found
-}
-
-func (b *block) resolve(r *ast.ColumnRef) *expr.Expr {
-	at, path, candidates := b.at(r), names(r.Fields), b.columns
-	name := path[len(path)-1]
-	switch {
-	case len(path) > 2:
-		fault.Refuse(at, "a name of three parts", "write table.column, and column->>'field' for a field of jsonb")
-	case name == "":
-		fault.Refuse(at, "a whole row as a value", "list its columns")
-	case len(path) == 2:
-		candidates = b.table(path[0], at).columns
-	}
-	found := pick(candidates, name, at)
-	for o := b.parent; found == nil && o != nil && len(path) == 1; o = o.parent {
-		found = pick(o.columns, name, at)
-	}
-	if found != nil {
-		return found
-	}
-	for o := b; o != nil && len(path) == 1; o = o.parent {
-		for _, a := range o.aliases {
-			if a.name == name && a.value != nil {
-				return expr.Column(a.value.Column, a.value.Type, at)
-			} else if a.name == name {
-				fault.Refuse(at, "a whole row as a value", "list its columns")
-			}
-		}
-	}
-	if candidates == nil {
-		fault.Throw(at, "there is no column %q; a text needs single quotes", name)
-	}
-	fault.Throw(at, "there is no column %q; %s", name, choices(apply(candidates, func(c named) string {
-		if c.name != strings.ToLower(c.name) {
-			return strconv.Quote(c.name)
-		}
-		return c.name
-	})))
-	return nil
 }

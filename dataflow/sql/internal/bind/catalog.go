@@ -5,6 +5,7 @@ package bind
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +36,7 @@ type Catalog struct {
 	// The settings of SET.
 	Zone             *time.Location
 	Drops, IsBounded bool
+	Planner          int
 
 	tables    map[string]*table
 	views     map[string]*rel.View
@@ -56,12 +58,17 @@ type Catalog struct {
 func NewCatalog() *Catalog {
 	return &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
-		functions: map[string]*function{},
+		functions: map[string]*function{}, Planner: 1,
 	}
 }
 
+// binder returns a binder for the expressions of a script.
+func (c *Catalog) binder(s *fault.Script) *expr.Binder {
+	return &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs}
+}
+
 func (c *Catalog) enter(s *fault.Script, raw *ast.RawStmt) {
-	c.x, c.start = &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs}, s.At(raw.StmtLocation)
+	c.x, c.start = c.binder(s), s.At(raw.StmtLocation)
 	c.hasBegun = c.hasBegun || raw.Stmt.GetVariableSetStmt() == nil
 }
 
@@ -166,7 +173,7 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	case "state":
 		c.IsBounded = oneOf("bounded", "unbounded") == "bounded"
 	case "planner":
-		oneOf("1")
+		c.Planner, _ = strconv.Atoi(oneOf("1", "2"))
 	default:
 		fault.Throw(c.start, "there is no setting %q; use one of: on_error, planner, state, timezone", s.Name)
 	}
