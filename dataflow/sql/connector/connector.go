@@ -37,6 +37,7 @@ type Source struct {
 // A Table is a table of a script.
 type Table struct {
 	Name    string
+	Schema  string // as written, or ""; unless it is public, Name begins with it and a dot
 	Step    string
 	Columns []Column
 	Key     []int // the columns of the primary key

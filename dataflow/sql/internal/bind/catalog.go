@@ -46,7 +46,8 @@ type Catalog struct {
 	selects   int
 	hasBegun  bool // there has been a statement other than SET
 
-	unusedOrders []fault.Pos // each ORDER BY that nothing has depended on so far
+	schemas      map[string]string // of the tables and views whose names were written with one
+	unusedOrders []fault.Pos       // each ORDER BY that nothing has depended on so far
 
 	// The script and the statement that are being bound.
 	x     *expr.Binder // without a hook
@@ -58,7 +59,7 @@ type Catalog struct {
 func NewCatalog() *Catalog {
 	return &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
-		functions: map[string]*function{}, Planner: 1,
+		functions: map[string]*function{}, Planner: 1, schemas: map[string]string{},
 	}
 }
 
@@ -104,9 +105,7 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 		case *ast.Node_CreateStmt:
 			c.createTable(n.CreateStmt)
 		case *ast.Node_ViewStmt:
-			if n.ViewStmt.Options != nil {
-				fault.Refuse(c.start, "a view with options", "to write or serve its rows, use CREATE MATERIALIZED VIEW")
-			}
+			c.checkViewOptions(n.ViewStmt.Options)
 			c.createView(n.ViewStmt.View, n.ViewStmt.Aliases, n.ViewStmt.Query)
 		case *ast.Node_CreateTableAsStmt:
 			c.createAs(n.CreateTableAsStmt)
@@ -179,14 +178,6 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	}
 }
 
-// nameOf returns the name of a table or view.
-func (c *Catalog) nameOf(r *ast.RangeVar) string {
-	if r.Schemaname != "" {
-		fault.Refuse(c.at(r), "a name with a schema", "leave it out; a table of PostgreSQL takes the option table")
-	}
-	return r.Relname
-}
-
 // unused returns a name that no table or view has.
 func (c *Catalog) unused(name string, at fault.Pos) string {
 	if c.tables[name] != nil || c.views[name] != nil {
@@ -195,11 +186,22 @@ func (c *Catalog) unused(name string, at fault.Pos) string {
 	return name
 }
 
+// checkViewOptions accepts the options of PostgreSQL's views. They concern rights and writes, and change no row.
+func (c *Catalog) checkViewOptions(options []*ast.Node) {
+	for _, n := range options {
+		switch n.GetDefElem().Defname {
+		case "security_barrier", "security_invoker", "check_option":
+		default:
+			fault.Refuse(c.start, "a view with options", "to write or serve its rows, use CREATE MATERIALIZED VIEW")
+		}
+	}
+}
+
 func (c *Catalog) createView(r *ast.RangeVar, columns []*ast.Node, query *ast.Node) *rel.View {
 	if query.GetSelectStmt() == nil {
 		fault.Refuse(c.start, "a table from another statement than SELECT", "write the query")
 	}
-	v := &rel.View{Name: c.unused(c.nameOf(r), c.at(r)), Query: c.typed(c.query(nil, query.GetSelectStmt()))}
+	v := &rel.View{Name: c.newName(r), Query: c.typed(c.query(nil, query.GetSelectStmt()))}
 	v.Names = rename(v.Names, columns, c.at(r))
 	for i, name := range v.Names {
 		if slices.Index(v.Names, name) < i {

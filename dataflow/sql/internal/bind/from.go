@@ -65,7 +65,7 @@ func (b *block) item(n *ast.Node, before scope) item {
 	switch n := n.Node.(type) {
 	case *ast.Node_RangeVar:
 		r := n.RangeVar
-		q := b.relation(b.nameOf(r), b.at(r))
+		q := b.relationOf(r)
 		it := b.itemOf(q, r.Relname, r.Alias)
 		if q.Node.Kind == rel.Scan {
 			it.aliases[0].key = apply(q.Node.Source.Key, func(i int) *expr.Expr { return q.Node.New[i] })

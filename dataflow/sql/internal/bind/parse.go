@@ -9,6 +9,7 @@ import (
 	"github.com/sqlc-dev/oliphant"
 	"github.com/sqlc-dev/oliphant/ast"
 	"github.com/sqlc-dev/oliphant/parser"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -16,20 +17,34 @@ import (
 
 // The limits of a script.
 const (
-	MaxScript  = 256 << 10 // bytes
-	maxNesting = 64        // parentheses and brackets
-	maxWork    = 2_000_000 // tokens that the parser reads
-	maxDepth   = 500       // nodes in each other, as in a chain of operators or joins
-	maxTables  = 64        // in one FROM
-	maxColumns = 1600      // of a table or query, as in PostgreSQL
-	maxIDs     = 200_000   // columns of all tables and queries, counted at each use
+	MaxScript   = 256 << 10 // bytes
+	maxExpanded = 2 << 20   // bytes, with the declarations that it imports
+	maxNesting  = 64        // parentheses and brackets
+	maxWork     = 2_000_000 // tokens that the parser reads
+	maxDepth    = 500       // nodes in each other, as in a chain of operators or joins
+	maxTables   = 64        // in one FROM
+	maxColumns  = 1600      // of a table or query, as in PostgreSQL
+	maxIDs      = 200_000   // columns of all tables and queries, counted at each use
 )
 
-// parse returns the statements of a script.
+// parse returns the statements of a script, in which no column has a schema.
 func parse(s *fault.Script) []*ast.RawStmt {
-	if len(s.Text) > MaxScript {
+	all, _ := Parse(s)
+	for _, raw := range all {
+		dropSchemasOfColumns(s, raw)
+	}
+	return all
+}
+
+// Tokens returns the tokens of a script, without its comments.
+func Tokens(s *fault.Script) []*ast.ScanToken {
+	limit := MaxScript
+	if s.HasDirectives() {
+		limit = maxExpanded
+	}
+	if len(s.Text) > limit {
 		fault.Throw(s.At(0), "the script has more than %d KiB; divide it into jobs, and read data from files",
-			MaxScript>>10)
+			limit>>10)
 	}
 	for i, r := range s.Text {
 		if r == 0 || r == utf8.RuneError && !strings.HasPrefix(s.Text[i:], "\uFFFD") {
@@ -40,9 +55,14 @@ func parse(s *fault.Script) []*ast.RawStmt {
 	if err != nil {
 		throwSyntax(s, nil, err)
 	}
-	tokens := slices.DeleteFunc(scan.Tokens, func(t *ast.ScanToken) bool {
+	return slices.DeleteFunc(scan.Tokens, func(t *ast.ScanToken) bool {
 		return t.Token == ast.Token_SQL_COMMENT || t.Token == ast.Token_C_COMMENT
 	})
+}
+
+// Parse returns the statements of a script as they are written, and its tokens.
+func Parse(s *fault.Script) ([]*ast.RawStmt, []*ast.ScanToken) {
+	tokens := Tokens(s)
 	checkTokens(s, tokens)
 	tree, err := parser.ParseToTree(s.Text)
 	if err != nil {
@@ -57,7 +77,7 @@ func parse(s *fault.Script) []*ast.RawStmt {
 				maxDepth)
 		}
 	}
-	return tree.Stmts
+	return tree.Stmts, tokens
 }
 
 func compareStart(t *ast.ScanToken, offset int32) int { return cmp.Compare(t.Start, offset) }
@@ -113,6 +133,15 @@ func children(m protoreflect.Message) (all []protoreflect.Message) {
 		return true
 	})
 	return all
+}
+
+// Inspect calls f for a node and, if f returns true, inspects its parts. Their order is not defined.
+func Inspect(n proto.Message, f func(proto.Message) bool) {
+	if m := n.ProtoReflect(); m.IsValid() && f(n) {
+		for _, c := range children(m) {
+			Inspect(c.Interface(), f)
+		}
+	}
 }
 
 func isDeeper(m protoreflect.Message, limit int) bool {

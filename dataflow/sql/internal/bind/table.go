@@ -66,7 +66,7 @@ func (c *Catalog) createTable(s *ast.CreateStmt) {
 	}
 	t := &table{time: -1}
 	t.At = at
-	t.Table, t.Connector = c.connect(c.unused(c.nameOf(s.Relation), at), at, s.Options, "")
+	t.Table, t.Connector = c.connect(c.newName(s.Relation), at, s.Options, "")
 	for _, n := range s.TableElts {
 		if d := n.GetColumnDef(); d != nil {
 			c.declare(t, d)
@@ -164,18 +164,7 @@ func (c *Catalog) connect(
 	if len(c.Connectors) == 0 {
 		fault.Throw(at, "a Go flow has no connectors for SQL; use sql.Input, sql.Stream and sql.Table")
 	}
-	o := &connector.Options{At: at}
-	for _, n := range options {
-		d := n.GetDefElem()
-		x := connector.Option{
-			Name: strings.TrimPrefix(d.Defnamespace+"."+d.Defname, "."), Value: valueOf(d), At: c.at(d),
-		}
-		if slices.ContainsFunc(o.List, func(other connector.Option) bool { return other.Name == x.Name }) {
-			fault.Check(at, o.Fail(x.Name, "it is given twice; remove one"))
-		}
-		o.List = append(o.List, x)
-	}
-	fault.Check(at, o.CheckSecrets())
+	o := OptionsOf(at, options)
 	known := slices.Sorted(maps.Keys(c.Connectors))
 	kind := c.Connectors[cmp.Or(o.OneOf("connector", known...), byDefault)]
 	if kind == nil {
@@ -185,8 +174,26 @@ func (c *Catalog) connect(
 	fault.Check(at, o.Err())
 	return connector.Table{
 		Name: name, Step: name, Options: o, Zone: c.Zone, Drops: onError == "drop" || onError == "" && c.Drops,
-		Uses: c.Uses,
+		Uses: c.Uses, Schema: c.schemas[name],
 	}, kind
+}
+
+// OptionsOf returns the options of the table at a position. It refuses secrets.
+func OptionsOf(at fault.Pos, options []*ast.Node) *connector.Options {
+	o := &connector.Options{At: at}
+	for _, n := range options {
+		d := n.GetDefElem()
+		x := connector.Option{
+			Name: strings.TrimPrefix(d.Defnamespace+"."+d.Defname, "."), Value: valueOf(d),
+			At: cmp.Or(at.Script.At(offsetOf(d.ProtoReflect())), at),
+		}
+		if slices.ContainsFunc(o.List, func(other connector.Option) bool { return other.Name == x.Name }) {
+			fault.Check(at, o.Fail(x.Name, "it is given twice; remove one"))
+		}
+		o.List = append(o.List, x)
+	}
+	fault.Check(at, o.CheckSecrets())
+	return o
 }
 
 func valueOf(d *ast.DefElem) string {

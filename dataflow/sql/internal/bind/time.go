@@ -58,6 +58,8 @@ func (b *block) argument(n *ast.Node) item {
 		return b.timeFunction(f, nil)
 	case n.GetSubLink().GetSubLinkType() == ast.SubLinkType_EXPR_SUBLINK:
 		return b.itemOf(b.Catalog.query(b, n.GetSubLink().Subselect.GetSelectStmt()), "", nil)
+	case len(path) == 2:
+		return b.itemOf(b.block(nil).relation(qualified(path[0], path[1]), b.at(n)), path[1], nil)
 	case len(path) != 1:
 		fault.Throw(b.at(n), "the first argument is not a table; give its name, or a query in parentheses")
 	}
@@ -163,7 +165,11 @@ func (b *block) windowSize(n *rel.Node, args []*ast.Node) {
 // asOf binds a join with the version of a table at a time.
 func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	b.wantArgs(f, 1, 2)
-	at, name := b.at(f), strings.Join(names(f.Args[0].GetColumnRef().GetFields()), ".")
+	at, path := b.at(f), names(f.Args[0].GetColumnRef().GetFields())
+	name := strings.Join(path, ".")
+	if len(path) == 2 {
+		name = qualified(path[0], path[1])
+	}
 	t := b.tables[name]
 	if t == nil || t.Key == nil || b.relation(name, at).Node.Kind != rel.Scan {
 		fault.Throw(at, "as_of takes a table with a PRIMARY KEY, and no view; declare one, or use a plain join")
@@ -186,7 +192,7 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	}
 
 	q, a := rel.Query{Node: n, Exprs: t.from(n.New), Names: t.names()}, j.Rarg.GetRangeFunction().Alias
-	right := b.itemOf(q, name, a)
+	right := b.itemOf(q, path[len(path)-1], a)
 	on, cond := b.joinCondition(j, left, right)
 	for _, i := range t.Key {
 		key := keyFor(n.New[i], cond, left.node.Columns())

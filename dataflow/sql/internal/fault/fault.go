@@ -35,10 +35,8 @@ func (p Pos) Position() plan.Position {
 		return plan.Position{}
 	}
 	before, _ := p.line()
-	return plan.Position{
-		File: p.Script.File, Line: 1 + strings.Count(p.Script.Text[:p.Offset], "\n"),
-		Column: 1 + utf8.RuneCountInString(before),
-	}
+	file, line := p.Script.origin(p.Offset)
+	return plan.Position{File: file, Line: line, Column: 1 + utf8.RuneCountInString(before)}
 }
 
 // line returns the parts of the line before the position and from it on.

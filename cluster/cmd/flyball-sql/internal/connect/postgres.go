@@ -2,7 +2,6 @@ package connect
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -40,7 +39,7 @@ func targetOf(t *connector.Table) postgres.Target {
 	o.Required("url", "postgres://USER@HOST/DATABASE")
 	return postgres.Target{
 		Database: connectionOf[postgres.Database](o),
-		Table:    cmp.Or(o.Text("table"), `"`+strings.ReplaceAll(t.Name, `"`, `""`)+`"`),
+		Table:    cmp.Or(o.Text("table"), quotedName(t)),
 	}
 }
 

@@ -1,0 +1,149 @@
+package imports
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/outline"
+)
+
+// A relation is an imported table or view.
+type relation struct {
+	relationEntry
+	local outline.Name // in the script
+
+	// The other fields are for tables.
+	columns   []columnEntry
+	used      map[string]string // the columns in use, with the text behind their names
+	options   []connector.Option
+	isWritten bool
+}
+
+func (r *relation) isView() bool { return r.Kind == 'v' || r.Kind == 'm' }
+
+// relation imports a view, or a table without any columns.
+func (d *database) relation(ctx context.Context, oid uint32) (*relation, error) {
+	if r := d.relations[oid]; r != nil {
+		return r, nil
+	}
+	entry, err := one[relationEntry](ctx, d.catalog, describeRelation, oid)
+	if err != nil {
+		return nil, err
+	}
+	r := &relation{relationEntry: entry, used: map[string]string{}}
+	switch {
+	case r.Schema == "pg_catalog" || r.Schema == "information_schema":
+		return nil, refuse("the system catalog "+r.label(), "the server does not publish it, so copy it to a table")
+	case !r.isView() && r.Kind != 'r' && r.Kind != 'p':
+		return nil, refuse("the foreign table or sequence "+r.label(),
+			"the server does not publish it, so copy it to a table")
+	}
+	d.relations[oid] = r
+	r.local, r.options = d.nameAndOptions(r.Object)
+	d.all.readsRows[r.local] = true
+	if r.isView() {
+		return r, d.declareView(ctx, r)
+	}
+
+	if r.columns, err = list[columnEntry](ctx, d.catalog, describeColumns, oid); err != nil {
+		return nil, err
+	}
+	if len(r.columns) == 0 {
+		return nil, refuse("table "+r.label()+", which has no columns,", "add one")
+	}
+	d.all.tables = append(d.all.tables, r)
+	return r, nil
+}
+
+// nameAndOptions returns the name of a relation in the script, and the options of the statement that imports it. One
+// that is only reached through others gets the options of the first import.
+func (d *database) nameAndOptions(o Object) (outline.Name, []connector.Option) {
+	if s := d.blanks[o.OID]; s != nil {
+		return withSchema(s.Name), s.Options.List
+	}
+	name := o.name(outline.Relation)
+	for _, s := range d.imports {
+		if (s.From == o.Schema || s.From == allSchemas) && lists(s, o.Name) {
+			if s.From != allSchemas {
+				name.Schema = s.Into
+			}
+			return d.all.claim(name), s.Options.List
+		}
+	}
+	if len(d.imports) == 0 {
+		return d.all.claim(name), d.defaults
+	}
+	return d.all.claim(name), d.imports[0].Options.List
+}
+
+// allSchemas stands for all schemas in IMPORT FOREIGN SCHEMA.
+const allSchemas = "*"
+
+// lists reports whether the LIMIT TO or EXCEPT of an import admits a relation.
+func lists(s *outline.Statement, name string) bool {
+	return (s.Only == nil || slices.Contains(s.Only, name)) && !slices.Contains(s.Except, name)
+}
+
+func withSchema(name outline.Name) outline.Name {
+	if name.Schema == "" {
+		name.Schema = "public"
+	}
+	return name
+}
+
+// refer notes a use of a relation.
+func (d *database) refer(ctx context.Context, r *relation, ref *outline.Reference) error {
+	switch {
+	case ref.IsOnly && r.IsParent:
+		return refuse("ONLY before "+r.label()+", which has partitions or children,", "leave it out")
+	case ref.IsWritten && r.isView():
+		return fmt.Errorf("%s is a view; insert into a table", r.label())
+	}
+	r.isWritten = r.isWritten || ref.IsWritten
+	return d.use(ctx, r, ref.Uses(r.columnNames()))
+}
+
+func (d *database) declareView(ctx context.Context, r *relation) error {
+	s, definition, err := d.parseView(ctx, r)
+	if err != nil {
+		return err
+	}
+	dependencies, err := list[dependency](ctx, d.catalog, describeDependencies, r.OID)
+	if err != nil {
+		return err
+	}
+	calls := map[uint32]bool{}
+	for _, x := range dependencies {
+		calls[x.OID] = false
+	}
+	edits, err := d.follow(ctx, s, s.Statements[0].References, search{printPath, calls})
+	if err != nil {
+		return err
+	}
+	for _, x := range dependencies { // the binder would take a built-in operator or cast for it
+		if !calls[x.OID] && !x.InExtension {
+			return locate(s, 0, refuse("the user-defined operator or cast with "+x.Description, "call its function"))
+		}
+	}
+	d.all.add(r.local, s.File, edited(s.Text, edits), true)
+	d.reached.Views = append(d.reached.Views, View{r.Object, r.Kind == 'm', definition})
+	return nil
+}
+
+// parseView returns the declaration of a view, and its query. The server promises the meaning only of the form with
+// all parentheses, so the other one serves only if those are nested too deep.
+func (d *database) parseView(ctx context.Context, r *relation) (s *outline.Script, query string, err error) {
+	for _, isPretty := range []bool{false, true} {
+		if query, err = d.print(ctx, "pg_get_viewdef($1::pg_catalog.oid, $2::boolean)", r.OID, isPretty); err != nil {
+			return nil, "", err
+		}
+		query = strings.TrimSuffix(strings.TrimSpace(query), ";")
+		if s, err = outline.Parse("view "+r.label(), "CREATE VIEW "+r.local.String()+" AS "+query); err == nil {
+			return s, query, nil
+		}
+	}
+	return nil, "", locatedError{err}
+}

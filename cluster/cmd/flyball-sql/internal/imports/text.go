@@ -1,0 +1,121 @@
+package imports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/sql/outline"
+)
+
+// declarations collects the imported objects of a script, from all its databases.
+type declarations struct {
+	taken     map[outline.Name]bool // the keys of the names that the script or an import has
+	readsRows map[outline.Name]bool // the relations, and the objects that depend on one
+
+	// The declarations in their order. Each comes behind those that it uses.
+	types    []string
+	formulas []string // functions that read no rows, which generated columns may call
+	tables   []*relation
+	queries  []string // views and the other functions
+}
+
+func newDeclarations() *declarations {
+	return &declarations{taken: map[outline.Name]bool{}, readsRows: map[outline.Name]bool{}}
+}
+
+// claim takes a name. If it is not free, it takes the name in a schema such as public_2.
+func (d *declarations) claim(name outline.Name) outline.Name {
+	for i, schema := 2, name.Schema; d.taken[name.Key()]; i++ {
+		name.Schema = fmt.Sprintf("%.14s_%d", cmp.Or(schema, "pg"), i) // at most 63 bytes
+	}
+	d.taken[name.Key()] = true
+	return name
+}
+
+// add adds the statement that declares a view or function. Messages call it source.
+func (d *declarations) add(name outline.Name, source, statement string, readsRows bool) {
+	text := outline.Begin(source) + statement + ";"
+	if readsRows {
+		d.queries, d.readsRows[name] = append(d.queries, text), true
+	} else {
+		d.formulas = append(d.formulas, text)
+	}
+}
+
+func (d *declarations) text() string {
+	var b strings.Builder
+	if len(d.types) > 0 {
+		b.WriteString(outline.Begin("imported types") + strings.Join(d.types, "\n"))
+	}
+	b.WriteString(strings.Join(d.formulas, ""))
+	for _, t := range d.tables {
+		b.WriteString(t.declaration())
+	}
+	return b.String() + strings.Join(d.queries, "")
+}
+
+// settings returns the settings of a script with imports, except those that it has itself.
+func settings(zone string, own []string) string {
+	var all []string
+	if !slices.Contains(own, "timezone") {
+		all = append(all, "SET timezone = "+outline.Literal(zone)+";")
+	}
+	if !slices.Contains(own, "planner") {
+		all = append(all, "SET planner = 2;")
+	}
+	return outline.Begin("imported settings") + strings.Join(all, "\n")
+}
+
+// An edit replaces a span of a text.
+type edit struct {
+	outline.Span
+	text string
+}
+
+// edited returns a text with edits. Of those that overlap, the first applies.
+func edited(text string, edits []edit) string {
+	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Or(a.Start-b.Start, a.End-b.End) })
+	var b strings.Builder
+	done := 0
+	for _, e := range slices.Compact(edits) {
+		if e.Start >= done {
+			b.WriteString(text[done:e.Start] + e.text)
+			done = e.End
+		}
+	}
+	return b.String() + text[done:]
+}
+
+// redirect returns the edits that let a reference mean the object with a name. A name without a schema needs none.
+func redirect(r *outline.Reference, to outline.Name) (edits []edit) {
+	if to.Schema == "" || r.Name.Key() == to.Key() {
+		return nil
+	}
+	for _, q := range r.Qualifiers {
+		edits = append(edits, edit{q, outline.Quote(to.Schema) + "."})
+	}
+	return edits
+}
+
+// joined returns a list with commas of f's results.
+func joined[T any](all []T, f func(T) string) string {
+	texts := make([]string, len(all))
+	for i, x := range all {
+		texts[i] = f(x)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// label returns the name of an object for messages.
+func (o Object) label() string {
+	if o.Schema == "public" {
+		return outline.Quote(o.Name)
+	}
+	return o.name(0).String()
+}
+
+func (o Object) name(class outline.Class) outline.Name {
+	return outline.Name{Class: class, Schema: o.Schema, Name: o.Name}
+}
