@@ -178,6 +178,7 @@ func TestDrawnQueries(t *testing.T) {
 			j.commitIf(seed%4 < 2) // with each number of hosts
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), tables: []string{"s1", "s2", "t1", "t2"}}
 			script, queries, since := drawnSchema+sinkOf("used", "SELECT id FROM t1 JOIN t2 USING (id)"), map[string]string{}, map[string]uint64{}
+			script = fmt.Sprintf("SET planner = %d;", 1+(seed+seed/4)%2) + script // with each of the settings above
 			draw := func(symbol string, n int, first uint64) (names []string) {
 				for range n {
 					name := "q" + strconv.Itoa(len(queries))

@@ -32,6 +32,8 @@ type Func struct {
 
 	// Fold gets the arguments of all rows in order, with NULLs. It does not keep the slices.
 	Fold func(rows iter.Seq[[]row.Value]) row.Value
+	// Pick, if not nil, gives the result of Fold from a few of the n first arguments that are not NULL, by their ranks.
+	Pick func(n int64, at func(rank int64) row.Value) row.Value
 }
 
 // A call is an aggregate that is being bound.

@@ -115,14 +115,17 @@ func percentile(c call) {
 				all = append(all, r[0])
 			}
 		}
+		return c.Pick(int64(len(all)), func(rank int64) row.Value { return all[rank] })
+	}
+	c.Pick = func(n int64, at func(int64) row.Value) row.Value {
 		switch {
-		case all == nil || fraction.IsNull():
+		case n <= 0 || fraction.IsNull():
 			return row.Value{}
 		case c.Name == "percentile_disc":
-			return all[max(int(math.Ceil(fraction.Float()*float64(len(all))))-1, 0)]
+			return at(max(int64(math.Ceil(fraction.Float()*float64(n)))-1, 0))
 		}
-		i, part := math.Modf(float64(fraction.Float() * float64(len(all)-1)))
-		return c.interpolate(all[int(i):], part)
+		i, part := math.Modf(float64(fraction.Float() * float64(n-1)))
+		return c.interpolate([]row.Value{at(int64(i)), at(min(int64(i)+1, n-1))}, part)
 	}
 }
 

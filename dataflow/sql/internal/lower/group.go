@@ -23,6 +23,9 @@ func (f *Flow) group(n *rel.Node) stream {
 	}
 
 	g, closer := f.grouping(n, in, nil), in.closerOf(n.Exprs)
+	if closer == nil && f.packs(in) && g.aggregates.Pack() {
+		g.query += packed
+	}
 	s := f.step(n.At, "group", g.query+in.mode()+closer.String(), in)
 	s.members = hash(s.members, in.list("by", g.keys))
 	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: len(n.Exprs) == 0, Closing: closer.closing()}
@@ -104,10 +107,13 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	columns := in.needed(n.Needed)
 	query := fmt.Sprintf("%s from %d to %d", n.Rank, n.Offset+1, n.Limit) +
 		in.list("with", columns) + in.list("by", n.Exprs) + in.order(n.Order) + in.mode() + closer.String()
+	if f.packs(in) {
+		query += packed
+	}
 	s := f.step(n.At, "top", query, in)
 	d := &steps.Top{
 		Query: s.query, Order: n.Order, Rank: n.Rank, Offset: n.Offset, Limit: n.Limit,
-		ShowsRank: showsRank, Appends: !in.updates, Closing: closer.closing(),
+		ShowsRank: showsRank, Appends: !in.updates, IsPacked: f.packs(in), Closing: closer.closing(),
 	}
 	option := s.timed()
 	if closer == nil {

@@ -45,6 +45,8 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 	role := "join"
 	if isBounded {
 		role, query = "within", query+fmt.Sprintf(" from %v to %v", from, to)
+	} else if f.packs(left, right) {
+		d.IsPacked, query = true, query+packed
 	}
 	s := f.step(n.At, role, string(n.Join)+" join"+query, left, right)
 	d.Query = s.query

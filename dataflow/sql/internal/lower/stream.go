@@ -179,6 +179,14 @@ func (s stream) mode() string {
 	return " of appends"
 }
 
+// packed ends the definition of a step that stores its rows in B+ trees.
+const packed = " packed"
+
+// packs reports whether a step on some inputs stores its rows in B+ trees.
+func (f *Flow) packs(inputs ...stream) bool {
+	return f.catalog.Planner >= 2 && slices.ContainsFunc(inputs, func(s stream) bool { return s.updates })
+}
+
 // whole returns an expression for the encoding of some values. As a key, it tells 1.0 from 1.00.
 func whole(values []*expr.Expr) []*expr.Expr {
 	return []*expr.Expr{expr.Custom("row", row.Type{Kind: row.Bytea}, fault.Pos{}, func(args []expr.Eval) expr.Eval {

@@ -23,6 +23,7 @@ type Aggregates struct {
 	Inputs   []*expr.Expr
 	calls    []call
 	retracts bool
+	isPacked bool
 }
 
 // A call is an aggregate with the indexes of its inputs.
@@ -59,6 +60,16 @@ func NewAggregates(calls []*rel.Call, retracts bool) *Aggregates {
 func (a *Aggregates) KeepsValues() bool {
 	return slices.ContainsFunc(a.calls, func(c call) bool { return c.isSorted || c.Distinct })
 }
+
+// Pack has the values of the calls stored in a [tree], and reports whether there are any. The step must have
+// no [Closing].
+func (a *Aggregates) Pack() bool {
+	a.isPacked = a.KeepsValues()
+	return a.isPacked
+}
+
+// picks reports whether a call finds its values by their ranks. It then stores no NULLs, and counts the others.
+func (a *Aggregates) picks(c *call) bool { return a.isPacked && c.Pick != nil && !c.Distinct }
 
 // argument returns the first argument of a call, or NULL if the call ignores the row.
 func (c *call) argument(values []row.Value) row.Value {
@@ -107,7 +118,7 @@ func (a *Aggregates) appendResults(b []byte, result func(i int) row.Value) []byt
 type accumulator struct {
 	*Aggregates
 	seen   *dataflow.MapState[string, int64] // the weights of values under DISTINCT; nil if no call needs it
-	sorted *sorted                           // the arguments of sorted calls; the same
+	sorted ordered                           // the arguments of sorted calls, and if it is packed, what seen would have
 	values []row.Value
 	buf    []byte
 }
@@ -115,8 +126,8 @@ type accumulator struct {
 func (a *Aggregates) newAccumulator() accumulator {
 	x := accumulator{Aggregates: a, values: make([]row.Value, len(a.Inputs))}
 	for _, c := range a.calls {
-		if c.isSorted {
-			x.sorted = new(newSorted("values"))
+		if c.isSorted || a.isPacked {
+			x.sorted = newOrdered("values", a.isPacked)
 		} else if c.Distinct {
 			x.seen = new(dataflow.NewMapState[string, int64]("distinct"))
 		}
@@ -131,6 +142,11 @@ func (a *accumulator) accumulate(c *context, accs []aggregate.Acc, r row.Row, we
 		call := &a.calls[i]
 		switch v := call.argument(a.values); {
 		case v.IsNull():
+		case a.picks(call):
+			if !a.values[call.args[0]].IsNull() {
+				accs[i].Count += weight
+				a.addSorted(c, call, weight)
+			}
 		case call.isSorted:
 			a.addSorted(c, call, weight)
 		case call.Distinct:
@@ -144,16 +160,26 @@ func (a *accumulator) accumulate(c *context, accs []aggregate.Acc, r row.Row, we
 
 func (a *accumulator) addDistinct(c *context, call *call, acc *aggregate.Acc, v row.Value, weight int64) {
 	a.buf = row.Append(append(a.buf[:0], call.prefix...), v)
-	switch before := get(c, *a.seen, text(a.buf)); {
-	case before == -weight:
+	switch a.see(c, text(a.buf), weight) {
+	case -weight:
 		call.add(acc, v, -1)
-		check(a.seen.Delete(c, text(a.buf)))
-	case before == 0:
+	case 0:
 		call.add(acc, v, 1)
-		fallthrough
-	case a.retracts:
-		check(a.seen.Put(c, text(a.buf), before+weight))
 	}
+}
+
+// see adds to the weight of a value under DISTINCT, and returns the previous one.
+func (a *accumulator) see(c *context, key string, weight int64) (before int64) {
+	if a.isPacked {
+		return a.sorted.tree.put(c, cell{key: key, weight: weight}).ofKey
+	}
+	switch before = get(c, *a.seen, key); {
+	case before == -weight:
+		check(a.seen.Delete(c, key))
+	case before == 0 || a.retracts:
+		check(a.seen.Put(c, key, before+weight))
+	}
+	return before
 }
 
 // addSorted stores the arguments of a call in its order. Ties are in the order of the arguments, so results do not
@@ -178,6 +204,13 @@ func (a *accumulator) result(c *context, call *call, acc aggregate.Acc) row.Valu
 	if !call.isSorted {
 		return call.result(acc)
 	}
+	if a.picks(call) {
+		first := a.sorted.tree.rank(c, call.prefix)
+		return call.Pick(acc.Count, func(i int64) row.Value {
+			x := a.sorted.tree.at(c, first+i)
+			return row.Row(x.key[x.note:]).At(0)
+		})
+	}
 	if call.Fold != nil {
 		return call.Fold(a.arguments(c, call))
 	}
@@ -192,7 +225,7 @@ func (a *accumulator) arguments(c *context, call *call) iter.Seq[[]row.Value] {
 	return func(yield func([]row.Value) bool) {
 		args, previous := make([]row.Value, len(call.args)), ""
 		var thrown *fault.Error // must not cut a loop over state short
-		for key, p := range a.sorted.From(c, call.prefix) {
+		for key, p := range a.sorted.from(c, call.prefix) {
 			if !strings.HasPrefix(key, call.prefix) {
 				break
 			}
@@ -222,8 +255,8 @@ func (a *accumulator) forget(c *context) {
 	if a.seen != nil {
 		check(a.seen.Clear(c))
 	}
-	if a.sorted != nil {
-		check(a.sorted.Clear(c))
+	if s := a.sorted.sorted; s != nil {
+		check(s.Clear(c))
 	}
 }
 

@@ -54,12 +54,14 @@ type calc struct {
 	in Change
 	at operator.Timestamp
 
+	sums         consolidator
+	consolidates bool // the batch in progress
+
 	pool  operator.Shape
 	batch operator.Batch // nil if it would be empty
 	bytes int
 	out   operator.Outbox
 	err   error // ends the call
-
 }
 
 // define adds columns to the values, and returns the index of the first.
@@ -195,7 +197,7 @@ func (c *calc) Open(rt *operator.Runtime) error {
 // Process implements [operator.Operator].
 func (c *calc) Process(_ int, b operator.Batch, out operator.Outbox) (err error) {
 	defer operator.GuardFunc(&err, func() string { return c.describe(c.in.Row) })
-	c.out = out
+	c.out, c.consolidates = out, hasRetractions(b)
 	switch b := b.(type) {
 	case *operator.Records[Change]:
 		for i, change := range b.Values {
@@ -217,6 +219,7 @@ func (c *calc) Process(_ int, b operator.Batch, out operator.Outbox) (err error)
 	default:
 		return fmt.Errorf("sql: a batch of type %T", b)
 	}
+	c.sums.drain(c.send)
 	b.Release()
 	c.flush()
 	return c.err
@@ -272,11 +275,18 @@ func (c *calc) describe(r row.Row) string {
 	return cmp.Or(strings.Join(parts, ", "), "no columns")
 }
 
-// recordBytes is the memory of a record in a batch, without the rows.
-const recordBytes = 56
-
 func (c *calc) emit(key, r row.Row) {
-	size := recordBytes + len(key) + len(r)
+	out := record{key, Change{r, c.in.Weight}, c.at}
+	if !c.consolidates {
+		c.send(out)
+	} else if !c.sums.add(out) {
+		c.sums.drain(c.send)
+	}
+}
+
+// send adds a record to the output.
+func (c *calc) send(r record) {
+	size := r.size()
 	if c.bytes+size > operator.BatchBytes {
 		c.flush()
 	}
@@ -287,14 +297,14 @@ func (c *calc) emit(key, r row.Row) {
 	var room int
 	switch b := c.batch.(type) {
 	case *operator.Keyed[row.Row, Change]:
-		b.Keys, b.Hashes = append(b.Keys, key), append(b.Hashes, Hash(key))
-		b.Values, b.Times = append(b.Values, Change{r, c.in.Weight}), append(b.Times, c.at)
+		b.Keys, b.Hashes = append(b.Keys, r.key), append(b.Hashes, Hash(r.key))
+		b.Values, b.Times = append(b.Values, r.Change), append(b.Times, r.at)
 		room = cap(b.Values) - len(b.Values)
 	case *operator.Records[Change]:
-		b.Append(Change{r, c.in.Weight}, c.at)
+		b.Append(r.Change, r.at)
 		room = cap(b.Values) - len(b.Values)
 	case *operator.Records[row.Row]:
-		b.Append(r, c.at)
+		b.Append(r.Row, r.at)
 		room = cap(b.Values) - len(b.Values)
 	}
 	if room == 0 {

@@ -19,6 +19,8 @@ type Join struct {
 	Kind    rel.JoinKind
 	Columns [2][]*expr.Expr
 	Appends [2]bool
+	// IsPacked says that rows are stored in a [tree] in place of a [bag].
+	IsPacked bool
 	// MatchesNull says for each part of the key whether NULL equals NULL.
 	MatchesNull []bool
 	// Cond is the condition besides equal keys, or nil.
@@ -56,9 +58,12 @@ func (d *Join) Add(left Keyed, name string, right Keyed, opts ...dataflow.Option
 	return dataflow.Connect(left, name, right, func() *join {
 		j := &join{Join: d, padding: d.nulls()}
 		for i, name := range []string{"left", "right"} {
-			if d.Appends[i] && d.Kind != rel.Mark && (d.Cond == nil || !d.isOuter(i)) {
+			switch {
+			case d.Appends[i] && d.Kind != rel.Mark && (d.Cond == nil || !d.isOuter(i)):
 				j.sides[i].list = new(dataflow.NewList[row.Row](name, query(d.Query)))
-			} else {
+			case d.IsPacked:
+				j.sides[i].tree = newTree(name, query(d.Query))
+			default:
 				j.sides[i].bag = new(newBag(name, query(d.Query)))
 			}
 		}
@@ -85,10 +90,14 @@ type join struct {
 type side struct {
 	list *dataflow.List[row.Row]
 	bag  *bag
+	tree *tree // its notes are the Matches
 }
 
 // add adds a row, and returns the weight that the side has had.
 func (s side) add(c *context, e entry) (before int64) {
+	if s.tree != nil {
+		return s.tree.put(c, cell{string(e.Row), e.Weight, e.Matches}).ofTree
+	}
 	if s.bag != nil {
 		return s.bag.add(c, e)
 	}
@@ -99,6 +108,10 @@ func (s side) add(c *context, e entry) (before int64) {
 
 // each calls f for each entry. F returns its new Matches.
 func (s side) each(c *context, f func(entry) int64) {
+	if s.tree != nil {
+		s.tree.annotate(c, func(x cell) int64 { return f(entry{row.Row(x.key), x.weight, x.note}) })
+		return
+	}
 	if s.list != nil {
 		for _, r := range s.list.All(c) {
 			f(entry{Row: r, Weight: 1})

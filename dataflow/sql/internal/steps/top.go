@@ -18,6 +18,7 @@ type Top struct {
 	Rank               string
 	Offset, Limit      int64
 	ShowsRank, Appends bool
+	IsPacked           bool    // rows that update are stored in a [tree]
 	Closing            Closing // may be nil
 }
 
@@ -32,7 +33,7 @@ func (d *Top) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 			best: dataflow.NewValue[ranking]("best", query(d.Query)), fresh: dataflow.NewList[item]("fresh"),
 		}
 		if !d.Appends {
-			t.all = new(newSorted("rows"))
+			t.all = newOrdered("rows", d.IsPacked)
 		}
 		return t
 	}, visited(opts)...)
@@ -44,7 +45,7 @@ type top struct {
 	best dataflow.Value[ranking] // at the last barrier
 	// fresh has the rows since then that may belong to the best. If rows update, it only marks the key as changed.
 	fresh dataflow.List[item]
-	all   *sorted // nil if rows only append
+	all   ordered // zero if rows only append
 
 	values   []row.Value
 	buf      []byte
@@ -162,7 +163,7 @@ func (t *top) rank(c *context, best ranking) (isFull bool) {
 			all = all[1:]
 		}
 	} else {
-		for key, p := range t.all.All(c) {
+		for key, p := range t.all.from(c, "") {
 			if !take(item{key, p.Cut, p.Weight}) {
 				break
 			}
@@ -192,7 +193,7 @@ func (t *top) settle(c *context, best ranking) error {
 	if last := t.now[len(t.now)-1]; isFull && t.takesFirst() {
 		best.Last = "full"
 	} else if isFull {
-		best.Last = last.Key[:last.Cut]
+		best.Last = strings.Clone(last.Key[:last.Cut])
 	}
 	return t.best.Set(c, best)
 }
