@@ -36,6 +36,15 @@ type Column struct {
 	// Uses returns the operations of queries on the column of a source. Zone is their time zone.
 	Uses func() []Use
 	Zone *time.Location
+	// Declared describes the type of the column or its elements, unless that is built in.
+	Declared *Declared
+}
+
+// A Declared is a type of CREATE TYPE: an enum, or one whose values are carried as text.
+type Declared struct {
+	Name   string // without the schema
+	IsEnum bool
+	Labels []string
 }
 
 // Index returns the index of a name, or else that of the only one which differs from it in case, or else -1.

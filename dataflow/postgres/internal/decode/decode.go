@@ -29,7 +29,7 @@ type Func func(text []byte, row unsafe.Pointer) error
 func New(f schema.Field, c schema.Column) (Func, error) {
 	if f.Dynamic != nil {
 		return func(text []byte, row unsafe.Pointer) (err error) {
-			if c.Base == pgtype.BPCharOID { // as a cast to text does
+			if c.Base == pgtype.BPCharOID && f.Dynamic.Type != "bpchar" { // as a cast to text does
 				text = text[:len(bytes.TrimRight(text, " "))]
 			}
 			*(*string)(unsafe.Add(row, f.Offset)), err = f.Dynamic.Parse(text)

@@ -41,10 +41,16 @@ func (c *column) collationDifference(u dynamic.Use) string {
 		cause = "is nondeterministic, while the script compares text by bytes"
 	case u.Op == dynamic.Order && !ordersByBytes.MatchString(l.Order):
 		cause = "has another order than the script, which orders text by bytes"
-	case u.Op == dynamic.FoldCase && hasOtherCases.MatchString(l.Case):
+	case c.foldsCase(u) && hasOtherCases.MatchString(l.Case):
 		cause = "has other cases than the script for letters beyond ASCII"
 	default:
 		return ""
 	}
 	return fmt.Sprintf("whose collation %s %s; %s", c.collation.Name, cause, remedy)
+}
+
+// foldsCase reports whether a use depends on the cases of letters.
+func (c *column) foldsCase(u dynamic.Use) bool {
+	return u.Op == dynamic.FoldCase || c.declared.is("citext") && !u.IsDerived &&
+		(compares(u) || isOneOf(u, dynamic.Like, dynamic.Match, dynamic.Search))
 }

@@ -19,6 +19,7 @@ type column struct {
 	script           *dynamic.Column
 	actual, declared sqlType  // actual is without domains
 	elementSQL       string   // the type of the values or their elements, without modifiers, quoted
+	typeName         string   // the same in the catalog, without its schema
 	labels           []string // of an enum, in its order
 	collation        collation
 }
@@ -88,7 +89,8 @@ WITH RECURSIVE types (oid, modifier, is_array, depth) AS (
 		is_array OR typtype <> 'd', depth + 1
 	FROM types JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
 )
-SELECT CASE typname WHEN 'citext' THEN 'citext' ELSE format_type(oid, modifier) END, is_array, format_type(oid, -1),
+SELECT CASE WHEN typname IN ('citext', 'ltree') THEN typname::text ELSE format_type(oid, modifier) END,
+	is_array, format_type(oid, -1), typname::text,
 	(SELECT array_agg(enumlabel::text ORDER BY enumsortorder) FROM pg_catalog.pg_enum WHERE enumtypid = types.oid)
 FROM types JOIN pg_catalog.pg_type USING (oid) ORDER BY depth DESC LIMIT 1`
 
@@ -98,7 +100,8 @@ func describe(
 	c := &column{Column: actual, script: declared, declared: parseType(declared.Type)}
 	var name string
 	var isArray bool
-	err := conn.QueryRow(ctx, describeType, c.Base, c.Modifier).Scan(&name, &isArray, &c.elementSQL, &c.labels)
+	err := conn.QueryRow(ctx, describeType, c.Base, c.Modifier).
+		Scan(&name, &isArray, &c.elementSQL, &c.typeName, &c.labels)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,9 @@ func (d Database) Compare(
 		if err != nil {
 			return nil, err
 		}
-		for _, cause := range []string{c.scaleDifference(u), c.formDifference(u), c.collationDifference(u), ofZone} {
+		for _, cause := range []string{
+			c.scaleDifference(u), c.formDifference(u), c.labelDifference(u), c.collationDifference(u), ofZone,
+		} {
 			add(cause, false)
 		}
 	}

@@ -27,6 +27,11 @@ func (c *column) typeDifference(u dynamic.Use) string {
 	case c.actual.isArray != c.declared.isArray:
 		isSame := u.Op == dynamic.Group && c.hasOneText()
 		return c.redeclareIf(!isSame && !isOneOf(u, dynamic.Read, dynamic.Cast, dynamic.Format))
+	case c.script.Declared != nil:
+		return c.declaredDifference(u)
+	case c.declared.is("citext", "bpchar", "ltree"):
+		isSame := c.actual.name == c.declared.name && slices.Equal(c.actual.modifiers, c.declared.modifiers)
+		return c.importIf(!isSame && u.Op != dynamic.Read)
 	case !c.declared.is("text"):
 		return c.redeclareIf(c.isConverted(u))
 	case c.labels != nil:
@@ -129,16 +134,16 @@ func (c *column) enumDifference(u dynamic.Use) string {
 	}
 	return c.cause("is an enum, which is ordered by position; write array_position(ARRAY[%s], %s::text), and "+
 		"subscript that array to get a label back; extend it before the type gets a new label",
-		strings.Join(quoted, ", "), c.operand()) + c.orAsText()
+		strings.Join(quoted, ", "), c.operand()) + orImport + c.orAsText()
 }
 
 func (c *column) citextDifference(u dynamic.Use) string {
 	switch {
 	case compares(u), u.Op == dynamic.Search:
 		return c.cause("ignores case; write lower(%s), with any other operand in lower case", c.operand()) +
-			c.orAsText()
+			orImport + c.orAsText()
 	case isOneOf(u, dynamic.Like, dynamic.Match):
-		return c.cause("ignores case; use ILIKE or ~*") + c.orAsText()
+		return c.cause("ignores case; use ILIKE or ~*") + orImport + c.orAsText()
 	}
 	return ""
 }
@@ -166,7 +171,7 @@ func (c *column) paddingDifference(u dynamic.Use) string {
 }
 
 func (c *column) padding() string {
-	return c.cause("is padded with spaces; write rpad(%s, %d)", c.SQL, c.actual.modifiers[0]) + c.orAsText()
+	return c.cause("is padded with spaces; write rpad(%s, %d)", c.SQL, c.actual.modifiers[0]) + orImport + c.orAsText()
 }
 
 // formDifference returns the cause and the remedy if a use gets another text of a value than in the database, or else

@@ -64,7 +64,7 @@ func newCSVDecoder(columns []column, options plaintext.CSV) *plaintext.CSVDecode
 			NewSetter: func(n plaintext.Notation) func(unsafe.Pointer, []byte) error { return c.csvSetter(to, n) },
 			SetNull:   func() error { *to = row.Value{}; return c.checkNull() },
 		}
-		if c.Type.Kind == row.Text {
+		if isTextual(c.Type.Kind) {
 			all[i].Kind = reflect.String
 		} else if isNumeric(c.Type.Kind) {
 			all[i].Kind = reflect.Float64
@@ -173,7 +173,7 @@ func (e *csvEncoder) append(b []byte, record unsafe.Pointer) ([]byte, error) {
 		}
 		at := len(b)
 		b = e.appendValue(b, v)
-		if v.Kind != row.Text && string(b[at:]) == e.null {
+		if !isTextual(v.Kind) && string(b[at:]) == e.null {
 			return b, fmt.Errorf("column %q would be read as NULL; change the option null", e.Columns[i].Name)
 		}
 		if e.needsQuotes(b[at:]) {
@@ -187,7 +187,7 @@ func (e *csvEncoder) appendValue(b []byte, v row.Value) []byte {
 	switch {
 	case v.Kind == row.Bool:
 		return strconv.AppendBool(b, v.IsTrue())
-	case v.Kind == row.Text && e.options.EscapeFormulas:
+	case isTextual(v.Kind) && e.options.EscapeFormulas:
 		return plaintext.EscapeFormula(append(b, v.S...), len(b))
 	case e.options.Decimal == ',' && isNumeric(v.Kind):
 		return append(b, strings.Replace(row.Format(v, nil), ".", ",", 1)...)
@@ -202,4 +202,9 @@ func (e *csvEncoder) needsQuotes(text []byte) bool {
 		}
 	}
 	return len(text) == 0 || text[0] == ' ' || string(text) == e.null || string(text) == `\.` // which ends a COPY
+}
+
+// isTextual reports whether the values of a kind may be any text, such as an empty one or a formula.
+func isTextual(k row.Kind) bool {
+	return k.IsString() || k == row.Enum || k == row.Ltree || k == row.Opaque
 }

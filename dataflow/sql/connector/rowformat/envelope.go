@@ -92,7 +92,7 @@ func conversionOf(s *connect.Schema, t row.Type) connect.Conversion {
 		return conversionOf(s.Items, t.Element())
 	case t.Kind == row.Bytea && s.Type == "bytes":
 		return fromBase64
-	case t.Kind == row.JSONB && s.Type == "string":
+	case t.Kind.IsJSON() && s.Type == "string":
 		return func(value []byte) ([]byte, error) { return []byte(row.JSON(value).Text()), nil }
 	case t.Kind.IsInt():
 		return connect.Convert(s, reflect.TypeFor[int64]())

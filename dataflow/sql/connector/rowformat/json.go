@@ -103,7 +103,7 @@ func (c *jsonColumn) decode(value []byte, t row.Type) (_ row.Value, err error) {
 	}
 	text := view(value)
 	switch {
-	case t.Kind == row.JSONB:
+	case t.Kind.IsJSON():
 	case value[0] == '"' && bytes.IndexByte(value, '\\') < 0:
 		text = text[1 : len(text)-1]
 	case value[0] == '"':

@@ -43,7 +43,7 @@ func Parquet(t *connector.Table, base format.File[connector.Row], isSource bool)
 }
 
 func parquetTag(c *column) string {
-	t := scalarOf(c.Type)
+	t := c.Type.Scalar()
 	flags := map[row.Kind]string{row.Date: ",date", row.Timestamp: ",local"}[t.Kind]
 	if isDecimal(t) {
 		flags = fmt.Sprintf(",decimal(%d,%d)", t.Precision, t.Scale)
@@ -114,8 +114,8 @@ func (c *column) convert(x any, t row.Type) (v row.Value, err error) {
 		return row.Fit(v, t)
 	case v.Kind == row.Text || v.Kind == row.Bytea: // old writers do not mark their strings
 		return c.parse(v.S, t)
-	case t.Kind == row.JSONB:
-		return row.JSON(row.AppendJSON(nil, v, c.zone)).Value(), nil
+	case t.Kind.IsJSON():
+		return row.Value{Kind: t.Kind, S: string(row.AppendJSON(nil, v, c.zone))}, nil
 	case t.Kind == row.Interval && isNumeric(v.Kind):
 		return v, fmt.Errorf("the file has numbers without a unit; declare the column as %v", v.Kind)
 	case t.Kind.IsInt():

@@ -20,13 +20,16 @@ func recordOf(t *connector.Table, tag func(c *column) string) record {
 	zeros := map[row.Kind]any{
 		row.Bool: false, row.Int2: int16(0), row.Int4: int32(0), row.Int8: int64(0), row.Float4: float32(0),
 		row.Float8: 0.0, row.Date: time.Time{}, row.Timestamp: time.Time{}, row.Timestamptz: time.Time{},
-		row.Bytea: []byte{}, row.UUID: UUID{}, row.Text: "", row.JSONB: "", row.Numeric: "", row.Interval: "",
-		row.Null: "",
+		row.Bytea: []byte{}, row.UUID: UUID{},
 	}
 	r := record{columns: columnsOf(t)}
 	var fields []reflect.StructField
 	for i, c := range r.columns {
-		of := reflect.PointerTo(reflect.TypeOf(zeros[scalarOf(c.Type).Kind]))
+		zero, ok := zeros[c.Type.Scalar().Kind]
+		if !ok { // all other types are written as text
+			zero = ""
+		}
+		of := reflect.PointerTo(reflect.TypeOf(zero))
 		if c.Type.Kind == row.Array {
 			of = reflect.PointerTo(reflect.SliceOf(of))
 		}
@@ -36,14 +39,6 @@ func recordOf(t *connector.Table, tag func(c *column) string) record {
 	}
 	r.Type = reflect.StructOf(fields)
 	return r
-}
-
-// scalarOf returns the type of the elements of an array, or else t.
-func scalarOf(t row.Type) row.Type {
-	if t.Kind == row.Array {
-		return t.Element()
-	}
-	return t
 }
 
 // isDecimal reports whether t is a numeric that the decimals of most programs can hold. Others are written as text.
@@ -56,7 +51,7 @@ func (r record) set(to reflect.Value, from row.Row) error {
 	for i := range r.columns {
 		var v row.Value
 		v, from = from.Next()
-		if err := setPointer(to.Field(i), v, scalarOf(r.columns[i].Type)); err != nil {
+		if err := setPointer(to.Field(i), v, r.columns[i].Type.Scalar()); err != nil {
 			return r.columns[i].blame(err)
 		}
 	}

@@ -88,7 +88,8 @@ func parseKey(t *connector.Table, text string, split func(string) ([]string, boo
 	for i, c := range columnsOf(KeyTable(t)) {
 		var v row.Value
 		if texts[i] != `\N` {
-			if v, err = row.Parse(texts[i], c.Type.Bare(), t.Zone); err != nil { // rounding would find another key
+			// Rounding would find another key.
+			if v, err = row.ParseTrusted(texts[i], c.Type.Bare(), t.Zone); err != nil {
 				return "", c.blame(err)
 			}
 		}
@@ -138,16 +139,24 @@ func Cells(t *connector.Table) dynamic.Table {
 		d.Columns = append(d.Columns, dynamic.Column{
 			Name: c.Name, Type: c.Type.String(), Parse: c.parseCell, Append: c.appendCell,
 			Uses: func() []dynamic.Use { return t.Uses(t.Name, c.Name) }, Zone: t.Zone,
+			Declared: declarationOf(c.Type.Scalar()),
 		})
 	}
 	return d
+}
+
+func declarationOf(t row.Type) *dynamic.Declared {
+	if t.Kind != row.Enum && t.Kind != row.Opaque {
+		return nil
+	}
+	return &dynamic.Declared{Name: t.Def.Name, IsEnum: t.Kind == row.Enum, Labels: t.Def.Labels}
 }
 
 func (c *column) parseCell(text []byte) (string, error) {
 	if text == nil {
 		return string(row.Nulls(1)), c.checkNull()
 	}
-	v, err := row.Parse(view(text), c.Type, c.zone)
+	v, err := row.ParseTrusted(view(text), c.Type, c.zone)
 	if err != nil {
 		return "", c.blame(err)
 	}

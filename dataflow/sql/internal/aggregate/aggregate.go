@@ -55,6 +55,7 @@ var aggregates = map[string]struct {
 	"stddev": {1, variance}, "stddev_samp": {1, variance}, "stddev_pop": {1, variance},
 	"array_agg": {1, arrayAgg}, "string_agg": {2, stringAgg},
 	"jsonb_agg": {1, jsonAgg}, "jsonb_object_agg": {2, jsonAgg},
+	"json_agg": {1, jsonTextAgg}, "json_object_agg": {2, jsonTextAgg},
 	"percentile_cont": {2, percentile}, "percentile_disc": {2, percentile}, "mode": {1, mode},
 }
 
@@ -68,13 +69,13 @@ func remedy(name string) string {
 		return "use min or max"
 	case "bit_and", "bit_or", "bit_xor":
 		return "use bool_and, bool_or or count for each bit"
-	case "json_agg", "json_agg_strict", "jsonb_agg_strict", "xmlagg":
-		return "use jsonb_agg"
+	case "json_agg_strict", "jsonb_agg_strict", "xmlagg":
+		return "use json_agg or jsonb_agg, with FILTER"
 	}
 	switch {
 	case name == "corr" || strings.HasPrefix(name, "covar_") || strings.HasPrefix(name, "regr_"):
 		return "compute it from count, sum(x), sum(y), sum(x * y) and the variances"
-	case strings.HasPrefix(name, "json_object_agg") || strings.HasPrefix(name, "jsonb_object_agg_"):
+	case strings.HasPrefix(name, "json_object_agg_") || strings.HasPrefix(name, "jsonb_object_agg_"):
 		return "use jsonb_object_agg"
 	}
 	return ""
@@ -140,7 +141,11 @@ func boolean(c call) {
 }
 
 func extreme(c call) {
-	if c.kind != row.Bool && c.kind != row.UUID && c.kind != row.JSONB {
+	if c.kind != row.Bool && c.kind != row.UUID && !c.kind.IsJSON() {
+		if c.kind == row.Name {
+			c.cast(0, row.Text)
+		}
+		c.Args[0] = expr.Ordered(c.Args[0])
 		c.Type, c.Extreme = c.argType(), map[string]int{"min": -1, "max": 1}[c.Name]
 	}
 }

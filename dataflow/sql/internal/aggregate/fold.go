@@ -14,6 +14,7 @@ func arrayAgg(c call) {
 	if c.kind == row.Array {
 		fault.Refuse(c.site.At, "array_agg of arrays", "use jsonb_agg")
 	}
+	expr.CheckElement(c.argType(), c.site.At)
 	c.Type = c.argType().Array()
 	c.Fold = func(rows iter.Seq[[]row.Value]) (v row.Value) {
 		var b []byte
@@ -50,11 +51,50 @@ func stringAgg(c call) {
 	}
 }
 
-// jsonAgg binds jsonb_agg and jsonb_object_agg.
-func jsonAgg(c call) {
+// printsArgs prepares arguments whose text becomes a part of the result.
+func (c call) printsArgs() {
 	for i, e := range c.Args {
+		expr.CheckText(e)
 		c.Args[i] = c.binder.InZone(e)
 	}
+}
+
+// jsonTextAgg binds json_agg and json_object_agg.
+func jsonTextAgg(c call) {
+	c.printsArgs()
+	c.Type.Kind = row.JSONText
+	open, end := "[", "]"
+	if len(c.Args) == 2 {
+		open, end = "{ ", " }"
+	}
+	c.Fold = func(rows iter.Seq[[]row.Value]) row.Value {
+		var b []byte
+		for r := range rows {
+			switch {
+			case b == nil:
+				b = append(b, open...)
+			case r[0].Kind == row.Array || r[0].Kind == row.Record:
+				b = append(b, ", \n "...)
+			default:
+				b = append(b, ", "...)
+			}
+			if len(r) == 2 {
+				b = c.site.AppendMember(b, r[0], r[1])
+			} else {
+				b = row.AppendJSONText(b, r[0], c.site.Zone)
+			}
+			c.site.Limit(int64(len(b)))
+		}
+		if b == nil {
+			return row.Value{}
+		}
+		return row.JSONTextOf(string(b) + end)
+	}
+}
+
+// jsonAgg binds jsonb_agg and jsonb_object_agg.
+func jsonAgg(c call) {
+	c.printsArgs()
 	last := len(c.Args) - 1
 	c.Type.Kind = row.JSONB
 	c.Fold = func(rows iter.Seq[[]row.Value]) row.Value {

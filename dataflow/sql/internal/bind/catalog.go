@@ -41,6 +41,7 @@ type Catalog struct {
 	tables    map[string]*table
 	views     map[string]*rel.View
 	functions map[string]*function
+	types     expr.Types
 	inlined   int // parts of their bodies, in all calls
 	lastID    expr.ID
 	selects   int
@@ -65,7 +66,7 @@ func NewCatalog() *Catalog {
 
 // binder returns a binder for the expressions of a script.
 func (c *Catalog) binder(s *fault.Script) *expr.Binder {
-	return &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs}
+	return &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs, Types: &c.types}
 }
 
 func (c *Catalog) enter(s *fault.Script, raw *ast.RawStmt) {
@@ -111,6 +112,9 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 			c.createAs(n.CreateTableAsStmt)
 		case *ast.Node_CreateFunctionStmt:
 			c.createFunction(n.CreateFunctionStmt)
+		case *ast.Node_CreateEnumStmt, *ast.Node_CreateDomainStmt, *ast.Node_DefineStmt, *ast.Node_CompositeTypeStmt,
+			*ast.Node_CreateRangeStmt:
+			c.x.Declare(raw.Stmt, c.start)
 		case *ast.Node_InsertStmt:
 			c.insert(n.InsertStmt)
 		case *ast.Node_SelectStmt:

@@ -100,6 +100,7 @@ func (b *block) groupKeys(nodes []*ast.Node, q rel.Query) (keys []*expr.Expr) {
 
 // grouping returns a Group without an input and without aggregates.
 func (c *Catalog) grouping(keys []*expr.Expr, at fault.Pos) *rel.Node {
+	expr.CheckKeys(keys...)
 	g := &rel.Node{Kind: rel.Group, At: at}
 	for _, key := range keys {
 		c.addKey(g, key)

@@ -31,6 +31,7 @@ func localAggregate(n *rel.Node, call *rel.Call) *expr.Expr {
 	if inputs := call.Inputs(); len(rel.ColumnsOf(inputs...)) > 0 && !slices.ContainsFunc(inputs, n.Columns().Touch) {
 		refuseFree(n.Where(inputs...)) // the aggregate belongs to the outer query
 	}
+	call = call.Checked()
 	l := &local{call: call, slots: map[expr.ID]int{}}
 	define := func(column *expr.Expr) (isNew bool) {
 		if _, ok := l.slots[column.Column]; ok {

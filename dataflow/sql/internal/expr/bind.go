@@ -21,6 +21,8 @@ type Binder struct {
 	Zone   *time.Location // nil means UTC
 	// Funcs are the user's. In a script they hide the built-in functions of their names.
 	Funcs map[string]Func
+	// Types are those of the script. All its binders share them.
+	Types *Types
 	// Hook, if set, is asked first and once for each node that has a value. It returns nil to leave the node to the
 	// Binder, which knows no columns, subqueries, aggregates or sets.
 	Hook func(n *ast.Node) *Expr
@@ -75,11 +77,9 @@ func (b *Binder) node(node *ast.Node, at fault.Pos) *Expr {
 	case *ast.BoolExpr:
 		return b.Call([]string{OpAnd, OpOr, OpNot}[n.Boolop-ast.BoolExprType_AND_EXPR], at, b.all(n.Args)...)
 	case *ast.NullTest:
-		tests := b.fields(n.Arg)
-		for i, e := range tests {
-			tests[i] = b.negated(n.Nulltesttype == ast.NullTestType_IS_NOT_NULL, b.Call(OpIsNull, at, e))
-		}
-		return b.Call(OpAnd, at, tests...)
+		return b.nullTest(n, at)
+	case *ast.RowExpr:
+		return b.Row(at, nil, b.rowArgs(n.Args))
 	case *ast.BooleanTest:
 		test := n.Booltesttype - ast.BoolTestType_IS_TRUE // each is followed by its negation
 		want := Const([]row.Value{row.BoolOf(true), row.BoolOf(false), {}}[test/2], boolType, at)
@@ -95,9 +95,7 @@ func (b *Binder) node(node *ast.Node, at fault.Pos) *Expr {
 	case *ast.A_Indirection:
 		return b.subscripts(b.Bind(n.Arg), n.Indirection)
 	case *ast.CollateClause:
-		if name := nameOf(n.Collname); name == "pg_c_utf8" || name == "default" {
-			return b.Cast(b.Bind(n.Arg), textType, Implicit)
-		}
+		return b.collate(n, at)
 	}
 	refuseNode(content(node), at)
 	return nil
@@ -154,7 +152,7 @@ func (b *Binder) literal(n *ast.A_Const, at fault.Pos) *Expr {
 }
 
 func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
-	name := nameOf(n.Funcname)
+	name := b.routineName(n.Funcname)
 	f, isUsers := b.Funcs[name]
 	switch {
 	case n.AggStar || n.AggDistinct || n.AggFilter != nil || n.AggOrder != nil || n.Over != nil:
@@ -167,18 +165,34 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 		return b.Cast(b.Bind(n.Args[0]), row.Type{Kind: builtin.Kinds[name]}, Explicit)
 	case name == "pg_typeof" && len(n.Args) == 1:
 		long := strings.NewReplacer("timestamptz", "timestamp with time zone",
-			"timestamp", "timestamp without time zone")
-		return Const(row.TextOf(long.Replace(b.Bind(n.Args[0]).Type.Bare().String())), textType, at)
+			"timestamp", "timestamp without time zone", "time", "time without time zone", "bpchar", "character")
+		t := b.Bind(n.Args[0]).Type.Bare()
+		if t.Def != nil {
+			fault.Refuse(at, "pg_typeof of type "+t.String(), "write its name as a text")
+		}
+		return Const(row.TextOf(long.Replace(t.String())), textType, at)
 	case name == "pg_input_is_valid" && len(n.Args) == 2:
 		return b.isValid(at, b.Bind(n.Args[0]), b.Bind(n.Args[1]))
 	case name == "make_interval":
 		return b.Call(name, at, b.named(n.Args, at, "years", "months", "weeks", "days", "hours", "mins", "secs")...)
 	case name == "age" && len(n.Args) == 1:
 		fault.Refuse(at, "age with one argument", row.ClockRemedy)
+	case name == "current_setting" && len(n.Args) > 0:
+		return b.setting(at, b.Bind(n.Args[0]))
 	case builtin.All()[name] == nil: // before the arguments, which may be words of another dialect
 		b.refuseName(name, at)
 	}
 	return b.Call(name, at, b.all(n.Args)...)
+}
+
+// setting binds current_setting. The time zone is the only setting that a script shares with a session.
+func (b *Binder) setting(at fault.Pos, name *Expr) *Expr {
+	if name.Op != OpConst || !strings.EqualFold(name.Value.S, "timezone") {
+		fault.Refuse(at, "current_setting of anything but 'timezone'", readerRemedy)
+	}
+	e := Const(row.TextOf(b.Zone.String()), textType, at)
+	e.isZoned = true
+	return e
 }
 
 // named returns arguments in the order of their names. Omitted ones are 0.
@@ -213,7 +227,7 @@ func (b *Binder) array(n *ast.A_ArrayExpr, elem row.Type) *Expr {
 		}
 		elem = b.Common("ARRAY", at, args...)
 	}
-	return b.fold(Custom("array", elem.Array(), at, func(args []Eval) Eval {
+	return b.fold(Custom("array", b.arrayOf(elem, at), at, func(args []Eval) Eval {
 		var buf []byte
 		return func(values []row.Value) row.Value {
 			buf = buf[:0]
@@ -233,15 +247,15 @@ func (b *Binder) subscripts(e *Expr, list []*ast.Node) *Expr {
 		}
 		return b.Cast(b.Bind(n), intType, Assignment)
 	}
-	for _, n := range list {
+	for k, n := range list {
 		switch i := n.GetAIndices(); {
 		case i == nil:
-			fault.Refuse(e.At, "a field of a composite value", "use jsonb, and value ->> 'field'")
+			e = b.field(e, n.GetString_().GetSval())
 		case e.Type.Kind == row.JSONB && !i.IsSlice:
 			e = b.Call("[]", e.At, e, b.Bind(i.Uidx))
 		case e.Type.Kind != row.Array:
 			fault.Throw(e.At, "cannot subscript or slice type %v", e.Type)
-		case len(list) > 1:
+		case k+1 < len(list) && list[k+1].GetAIndices() != nil:
 			b.site(e.At, row.Array).Check(row.ErrDimensions)
 		case i.IsSlice:
 			e = b.Call("[:]", e.At, e, index(i.Lidx, 1), index(i.Uidx, math.MaxInt32))

@@ -1,7 +1,6 @@
 package expr
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,8 +38,7 @@ func (b *Binder) site(at fault.Pos, result row.Kind) *builtin.Site {
 
 // zoneOf returns the name of the zone, unless it is UTC or e has nothing to do with a timestamptz.
 func (b *Binder) zoneOf(e *Expr) string {
-	isZoned := func(e *Expr) bool { return cmp.Or(e.Type.Elem, e.Type.Kind) == row.Timestamptz }
-	if b.Zone.String() != "UTC" && (isZoned(e) || slices.ContainsFunc(e.Args, isZoned)) {
+	if b.Zone.String() != "UTC" && (e.IsInstant() || slices.ContainsFunc(e.Args, (*Expr).IsInstant)) {
 		return b.Zone.String()
 	}
 	return ""
@@ -178,9 +176,9 @@ func (b *Binder) Set(name string, at fault.Pos, args ...*Expr) *Set {
 	}
 	s, args, t := b.resolve(name, at, args)
 	set := &Set{Name: name, Args: args, Columns: []string{""}, Types: []row.Type{t}}
-	if strings.HasPrefix(name, "jsonb_each") {
+	if strings.Contains(name, "_each") {
 		set.Columns, set.Types = []string{"key", "value"}, []row.Type{textType, t}
-	} else if strings.HasPrefix(name, "jsonb_array") {
+	} else if strings.Contains(name, "_array_elements") {
 		set.Columns[0] = "value"
 	}
 	f, site, last := s.Func.(builtin.Rows), b.site(at, t.Kind), len(set.Types)-1

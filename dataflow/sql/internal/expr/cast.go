@@ -32,6 +32,9 @@ var ladders = [][]row.Kind{
 
 // family returns the preferred kind of k's family, and k's place in it.
 func family(k row.Kind) (preferred row.Kind, rank int) {
+	if k.IsString() {
+		return row.Text, 0
+	}
 	for _, l := range ladders {
 		if i := slices.Index(l, k); i >= 0 {
 			return l[len(l)-1], i
@@ -40,16 +43,33 @@ func family(k row.Kind) (preferred row.Kind, rank int) {
 	return k, 0
 }
 
+// coercions has the casts that do not follow from the families, with the least coercion that makes each.
+var coercions = map[[2]row.Kind]Coercion{
+	{row.Text, row.Citext}: Assignment, {row.Char, row.Citext}: Assignment, {row.Name, row.Citext}: Assignment,
+	{row.Citext, row.Char}: Assignment, {row.Citext, row.Name}: Assignment, {row.Name, row.Char}: Assignment,
+	{row.Int2, row.OID}: Implicit, {row.Int4, row.OID}: Implicit, {row.Int8, row.OID}: Implicit,
+	{row.OID, row.Int4}: Assignment, {row.OID, row.Int8}: Assignment,
+	{row.JSONText, row.JSONB}: Assignment, {row.JSONB, row.JSONText}: Assignment,
+	{row.Time, row.Interval}: Implicit, {row.Interval, row.Time}: Assignment,
+	{row.Timestamp, row.Time}: Assignment, {row.Timestamptz, row.Time}: Assignment,
+}
+
 func canCast(from, to row.Type, c Coercion) bool {
 	if from.Kind == row.Array && to.Kind == row.Array {
 		from, to = from.Element(), to.Element()
+	}
+	if least, ok := coercions[[2]row.Kind{from.Kind, to.Kind}]; ok {
+		return c >= least
+	}
+	if from.Kind == to.Kind && from.Def != nil && to.Def != nil {
+		return from.Def == to.Def
 	}
 	fromFamily, fromRank := family(from.Kind)
 	toFamily, toRank := family(to.Kind)
 	switch {
 	case from.Kind == row.Null || fromFamily == toFamily && fromRank <= toRank:
 		return true
-	case fromFamily == toFamily || to.Kind == row.Text:
+	case fromFamily == toFamily || to.Kind.IsString():
 		return c >= Assignment
 	}
 	return c == Explicit && builtin.Cast(from.Kind, to.Kind) != nil
@@ -59,9 +79,13 @@ func canCast(from, to row.Type, c Coercion) bool {
 // it would only drop modifiers.
 func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	from := e.Type
-	switch x, y := cmp.Or(from.Elem, from.Kind), cmp.Or(to.Elem, to.Kind); {
-	case from == to || from.Bare() == to && c != Explicit:
+	if from == to || from.Bare() == to && c != Explicit {
 		return e
+	}
+	checkOpaqueCast(e, to)
+	switch x, y := cmp.Or(from.Elem, from.Kind), cmp.Or(to.Elem, to.Kind); {
+	case x == row.Record && y == row.Record:
+		fault.Refuse(e.At, "mixing rows whose fields differ in name or type", "list the fields, or use to_jsonb")
 	case x.IsInt() && y == row.Bytea || x == row.Bytea && y.IsInt():
 		fault.Refuse(e.At, "a cast between an integer and bytea", "use get_byte, or to_hex and decode")
 	case !canCast(from, to, Explicit):
@@ -70,7 +94,7 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 		fault.Throw(e.At, "the expression is of type %v, but %v is needed; cast it with ::%[2]v", from, to)
 	}
 	r := &Expr{Op: OpCast, Type: to, At: e.At, Args: []*Expr{e}}
-	isCut := c == Explicit && to.Precision != 0 && cmp.Or(to.Elem, to.Kind) == row.Text
+	isCut := c == Explicit && to.Precision != 0 && to.Scalar().Kind.IsString()
 	r.detail = b.zoneOf(r)
 	if isCut {
 		r.detail = strings.TrimSpace("cut " + r.detail)
@@ -96,7 +120,7 @@ func conversion(from, to row.Type, isCut bool) builtin.One {
 	if to.Kind == row.Array {
 		each := conversion(from.Element(), to.Element(), isCut)
 		return func(c *builtin.Site, v row.Value) row.Value {
-			if v.Kind == row.Text {
+			if v.Kind.IsString() {
 				var err error
 				v, err = row.Parse(v.S, textType.Array(), nil)
 				c.Check(err)
@@ -110,7 +134,7 @@ func conversion(from, to row.Type, isCut bool) builtin.One {
 			})
 		}
 	}
-	f := builtin.Cast(from.Kind, to.Kind)
+	f := bareConversion(from, to)
 	if to.Precision == 0 {
 		return f
 	}
@@ -123,6 +147,24 @@ func conversion(from, to row.Type, isCut bool) builtin.One {
 		c.Check(err)
 		return v
 	}
+}
+
+// bareConversion returns the function of a cast to a scalar type, without its modifiers.
+func bareConversion(from, to row.Type) builtin.One {
+	f := builtin.Cast(from.Kind, to.Kind)
+	switch {
+	case to.Kind == row.Enum:
+		return func(c *builtin.Site, v row.Value) row.Value {
+			v, err := row.Parse(v.S, to, nil)
+			c.Check(err)
+			return v
+		}
+	case to.Kind == row.Opaque:
+		return opaqueLiteral(to)
+	case from.Kind == row.Opaque && from.Def.Name == "inet" && to.Kind != row.Name:
+		return func(c *builtin.Site, v row.Value) row.Value { return f(c, row.TextOf(withMask(v.S))) }
+	}
+	return f
 }
 
 // wider returns the one of two types to which the other is cast implicitly.
@@ -170,7 +212,8 @@ var intervalFields = []struct {
 // typeAndUnit also returns the last field of a type such as INTERVAL DAY TO HOUR.
 func (b *Binder) typeAndUnit(n *ast.TypeName) (t row.Type, unit string) {
 	name, at := nameOf(n.Names), b.Script.At(n.Location)
-	if t.Kind = builtin.Kinds[name]; t.Kind == row.Null || n.Setof {
+	t, ok := b.lookup(n.Names)
+	if !ok || n.Setof {
 		refuseType(name, at)
 	}
 	mods := n.Typmods
@@ -195,29 +238,48 @@ func (b *Binder) typeAndUnit(n *ast.TypeName) (t row.Type, unit string) {
 	}
 	switch {
 	case len(mods) == 0:
-	case name == "varchar":
+	case t.Kind == row.Opaque: // its values are only copied
+		mods = nil
+	case name == "varchar" || name == "bpchar":
 		t.Precision = next(1, 10<<20)
 	case t.Kind == row.Numeric:
 		t.Precision = next(1, 1000)
 		if len(mods) > 0 {
 			t.Scale = int16(next(-1000, 1000))
 		}
-	case t.Kind == row.Timestamp || t.Kind == row.Timestamptz || t.Kind == row.Interval:
+	case t.Kind == row.Timestamp || t.Kind == row.Timestamptz || t.Kind == row.Interval || t.Kind == row.Time:
 		t.Precision = 1 + min(next(0, math.MaxInt32), 6)
 	}
 	if len(mods) > 0 {
 		fault.Throw(at, "too many modifiers for type %s", name)
 	}
-	if len(n.ArrayBounds) > 1 {
-		b.site(at, row.Array).Check(row.ErrDimensions)
-	} else if len(n.ArrayBounds) == 1 {
-		t = t.Array()
+	for range n.ArrayBounds {
+		t = b.arrayOf(t, at)
 	}
 	return t, unit
 }
 
+// arrayOf returns the type of an array, or refuses it.
+func (b *Binder) arrayOf(elem row.Type, at fault.Pos) row.Type {
+	if elem.Kind == row.Array {
+		b.site(at, row.Array).Check(row.ErrDimensions)
+	}
+	CheckElement(elem, at)
+	return elem.Array()
+}
+
+// CheckElement refuses the types whose arrays have another delimiter than the comma.
+func CheckElement(t row.Type, at fault.Pos) {
+	if t.Kind == row.Opaque && slices.Contains([]string{"box", "geometry", "geography"}, t.Def.Name) {
+		fault.Refuse(at, "an array of "+t.String(), "use a row for each value")
+	}
+}
+
 func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 	t, unit := b.typeAndUnit(n.TypeName)
+	if t.Has(row.Opaque) && n.TypeName.Typmods != nil && !n.Arg.GetAConst().GetIsnull() {
+		fault.Refuse(at, "a cast to "+t.String()+" with a modifier", "leave the cast out")
+	}
 	if list := n.Arg.GetAArrayExpr(); list != nil && t.Kind == row.Array {
 		return b.array(list, b.Type(n.TypeName).Element())
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func (b *Binder) operator(n *ast.A_Expr, at fault.Pos) *Expr {
-	op := nameOf(n.Name)
+	op := b.routineName(n.Name)
 	switch n.Kind {
 	case ast.A_Expr_Kind_AEXPR_OP_ANY, ast.A_Expr_Kind_AEXPR_OP_ALL:
 		return b.quantified(op, n.Kind == ast.A_Expr_Kind_AEXPR_OP_ANY, at, b.Bind(n.Lexpr), b.Bind(n.Rexpr))
@@ -48,7 +48,7 @@ func (b *Binder) operator(n *ast.A_Expr, at fault.Pos) *Expr {
 // fields returns the fields of a row such as (a, b), or any other expression alone.
 func (b *Binder) fields(n *ast.Node) []*Expr {
 	if args := n.GetRowExpr().GetArgs(); len(args) > 0 {
-		return b.all(args)
+		return b.rowArgs(args)
 	}
 	return []*Expr{b.Bind(n)}
 }
@@ -66,6 +66,10 @@ func repeated(operands []*Expr, times int) []*Expr {
 }
 
 func (b *Binder) compareRows(op string, at fault.Pos, left, right []*Expr) *Expr {
+	isWhole := func(side []*Expr) bool { return len(side) == 1 && side[0].Type.Kind == row.Record }
+	if len(left) != len(right) && (isWhole(left) || isWhole(right)) {
+		fault.Refuse(at, "comparing a whole row with a list of values", "list its fields")
+	}
 	if len(left) != len(right) {
 		fault.Throw(at, "unequal number of entries in row expressions")
 	}
@@ -130,6 +134,10 @@ func (b *Binder) tested(
 func (b *Binder) nullIf(at fault.Pos, x, y *Expr) *Expr {
 	test := b.test("=", at, &x, &y)
 	if k := x.Type.Kind; k == row.Numeric || k.IsInt() && !y.Type.Kind.IsInt() { // PostgreSQL has no mixed operator
+		x = b.Cast(x, y.Type.Bare(), Implicit)
+		test = b.test("=", at, &x, &y)
+	}
+	if x.Type.Kind.IsString() {
 		x = b.Cast(x, y.Type.Bare(), Implicit)
 		test = b.test("=", at, &x, &y)
 	}

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	splitRemedy = "compute a part of it in a view"
-	jsonRemedy  = "use jsonb with its operators, such as -> and ->>, and functions, such as jsonb_build_object"
-	manual      = "docs/reference/sql-functions.md"
+	splitRemedy  = "compute a part of it in a view"
+	jsonRemedy   = "use jsonb with its operators, such as -> and ->>, and functions, such as jsonb_build_object"
+	readerRemedy = "it depends on the reader, while all readers share the result; use it in the query that reads that"
+	seeManual    = "see docs/reference/sql-functions.md for those that are"
 )
 
 // A hints table has remedies by lists of names.
@@ -51,22 +52,25 @@ var functionHints = hints{
 	"array_contains":                   "use value = ANY (array)",
 	"to_number":                        "remove the separators with replace, and cast to numeric",
 	"try_cast":                         "use CASE WHEN pg_input_is_valid(text, 'integer') THEN text::integer END",
-	"map row_to_json @? @@":            jsonRemedy,
+	"map @? @@":                        jsonRemedy,
+
+	"current_database current_schema current_schemas pg_backend_pid inet_client_addr pg_has_role": readerRemedy,
+	"has_table_privilege has_column_privilege has_schema_privilege row_security_active":           readerRemedy,
 
 	"year quarter month week day hour minute second dayofweek dayofmonth dayofyear": "use extract(field FROM time)",
 }
 
 var typeHints = hints{
-	"string bpchar char name citext xml inet cidr":        "use text",
-	"json jsonpath row map struct multiset record hstore": "use jsonb",
+	"char xml inet cidr macaddr tsvector timetz": "use text; or " + opaqueRemedy,
+	"string": "use text",
+	"jsonpath row map struct multiset record hstore": "use jsonb",
 	"double":                                 "use double precision",
 	"tinyint":                                "use smallint",
-	"long serial bigserial smallserial oid":  "use bigint",
+	"long serial bigserial smallserial":      "use bigint",
 	"money number":                           "use numeric",
 	"bytes binary varbinary blob bit varbit": "use bytea",
 	"datetime":                               "use timestamp",
 	"timestamp_ltz":                          "use timestamptz",
-	"time timetz":                            "use an interval since midnight, such as t - date_trunc('day', t)",
 }
 
 // remedy returns the remedy for a name, or else suggests the nearest of the known names.
@@ -76,7 +80,7 @@ func (h hints) remedy(name string, known []string) string {
 			return remedy
 		}
 	}
-	remedy, least := "see "+manual+" for those that are", min(len(name)/3, 2)+1
+	remedy, least := seeManual, min(len(name)/3, 2)+1
 	for _, k := range known {
 		if d := distance(strings.ToLower(name), k); d < least {
 			remedy, least = "did you mean "+k+"?", d
@@ -120,7 +124,11 @@ func noun(name string) string {
 
 func refuseType(name string, at fault.Pos) {
 	known := append(slices.Sorted(maps.Keys(builtin.Kinds)), "bigint", "boolean", "decimal", "integer", "smallint")
-	fault.Refuse(at, "the type "+strings.Replace(name, "bpchar", "char(n)", 1), typeHints.remedy(name, known))
+	remedy := typeHints.remedy(name, known)
+	if remedy == seeManual {
+		remedy += ", or declare it with CREATE TYPE or CREATE DOMAIN"
+	}
+	fault.Refuse(at, "the type "+name, remedy)
 }
 
 func refuseNode(n any, at fault.Pos) {
@@ -130,15 +138,11 @@ func refuseNode(n any, at fault.Pos) {
 		if strings.Contains(name, "time") || name == "current_date" {
 			fault.Refuse(at, name, row.ClockRemedy)
 		}
-		fault.Refuse(at, name, "if it is a column, write its name in double quotes")
+		fault.Refuse(at, name, readerRemedy+"; if it is a column, write its name in double quotes")
 	case *ast.ColumnRef:
 		fault.Throw(at, "a column cannot be used here; write a text in single quotes")
 	case *ast.SubLink:
 		fault.Refuse(at, "a subquery in this place", "move it to a view")
-	case *ast.RowExpr:
-		fault.Refuse(at, "a row as a value", "list its fields, or use jsonb_build_object")
-	case *ast.CollateClause:
-		fault.Refuse(at, "COLLATE", "leave it out, since text always sorts by bytes")
 	case *ast.NamedArgExpr:
 		fault.Refuse(at, "a named argument", "pass the arguments in their order")
 	case *ast.ParamRef, *ast.SetToDefault:
@@ -151,7 +155,7 @@ func refuseNode(n any, at fault.Pos) {
 	if strings.HasPrefix(fmt.Sprintf("%T", n), "*ast.Json") {
 		fault.Refuse(at, "SQL/JSON, such as JSON_VALUE and JSON_OBJECT,", jsonRemedy)
 	}
-	fault.Refuse(at, "this kind of expression", "see "+manual+" for those that are")
+	fault.Refuse(at, "this kind of expression", seeManual)
 }
 
 func castHint(from, to row.Kind) string {
@@ -207,9 +211,13 @@ func refuseOverload(name string, at fault.Pos, types []row.Type) {
 
 // throwMismatch throws that no signature fits some types, or several do.
 func throwMismatch(name string, at fault.Pos, types []row.Type, found []*builtin.Signature) {
+	if slices.ContainsFunc(types, func(t row.Type) bool { return t.Kind == row.Opaque }) {
+		fault.Refuse(at, "the "+noun(name)+" "+describe(name, types),
+			"let the database compute the result in another column")
+	}
 	problem, remedy := "is not unique", "add a cast"
 	if len(found) == 0 {
-		problem, found = "does not exist", builtin.All()[name]
+		problem, found = "does not exist", overloads(name, types)
 	}
 	if len(found) <= 6 {
 		var forms []string

@@ -29,6 +29,9 @@ func (b *Binder) logic(op string, at fault.Pos, args []*Expr) *Expr {
 	case OpCoalesce, "greatest", "least":
 		t = b.Common(name, at, args...)
 		args = b.castAll(args, t, Implicit)
+		for i := 0; i < len(args) && op != OpCoalesce; i++ {
+			args[i] = Ordered(args[i])
+		}
 	case OpCase:
 		for i := 0; i+1 < len(args); i += 2 {
 			args[i] = b.condition("WHEN", args[i])
@@ -136,6 +139,9 @@ func (b *Binder) castResults(at fault.Pos, args []*Expr) row.Type {
 		results = append(results, pair[len(pair)-1])
 	}
 	t := b.Common("CASE", at, results...)
+	if last := results[len(results)-1]; t.Kind.IsString() { // among these the first decides, which is ELSE
+		t = b.Common("CASE", at, append([]*Expr{last}, results...)...)
+	}
 	for pair := range slices.Chunk(args, 2) {
 		pair[len(pair)-1] = b.Cast(pair[len(pair)-1], t, Implicit)
 	}

@@ -28,13 +28,16 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 		types[i] = a.Type.Bare()
 	}
 	refuseOverload(name, at, types)
-	found := candidates(name, slices.Clone(types))
+	found := candidates(name, typesToMatch(name, args))
 	if len(found) != 1 {
 		throwMismatch(name, at, types, found)
 	}
 	s := found[0]
-	elem, _ := accepts(s, types)
-	needsType := name == "to_jsonb" || name == "array_to_string" ||
+	elem, ok := accepts(s, types)
+	if !ok {
+		throwMismatch(name, at, types, nil)
+	}
+	needsType := name == "to_jsonb" || name == "to_json" || name == "array_to_string" ||
 		!s.TakesNulls && slices.Contains(s.Args, row.Type{Kind: row.Array, Elem: builtin.Elem})
 	if needsType && elem.Kind == row.Null && types[0].Kind == row.Null {
 		fault.Throw(at, "%s cannot determine the type of a literal; cast it", name)
@@ -48,13 +51,57 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 		case t.Kind >= builtin.Any:
 			return cmp.Or(given, textType)
 		}
-		return t
+		return b.defined(t, types, at)
 	}
-	cast := make([]*Expr, len(args))
+	cast, result := make([]*Expr, len(args)), actual(s.Result, row.Type{})
 	for i, a := range args {
-		cast[i] = b.Cast(a, actual(s.Arg(i), a.Type), Implicit)
+		cast[i] = admit(name, result, b.Cast(a, actual(s.Arg(i), a.Type), Implicit))
 	}
-	return s, cast, actual(s.Result, row.Type{})
+	refuseASCII(name, at, cast)
+	return s, cast, result
+}
+
+// typesToMatch returns the types of arguments as signatures have them, without modifiers and definitions.
+func typesToMatch(name string, args []*Expr) []row.Type {
+	comparesChar := slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, name) &&
+		slices.ContainsFunc(args, func(e *Expr) bool { return e.Type.Kind == row.Char })
+	types := make([]row.Type, len(args))
+	for i, a := range args {
+		types[i] = row.Type{Kind: a.Type.Kind, Elem: a.Type.Elem}
+		if comparesChar && a.Type.Kind == row.Text && a.Type.Precision > 0 { // unlike text, varchar yields
+			types[i].Kind = row.Char
+		}
+	}
+	return types
+}
+
+// defined adds the definition to a type of a signature, from the first argument of its kind.
+func (b *Binder) defined(t row.Type, args []row.Type, at fault.Pos) row.Type {
+	switch t.Kind {
+	case row.Citext, row.Ltree:
+		return b.types().extension(t.Kind, "")
+	case row.Enum, row.Opaque, row.Record:
+		i := slices.IndexFunc(args, func(a row.Type) bool { return a.Kind == t.Kind })
+		if i < 0 {
+			fault.Throw(at, "a literal cannot be of type %v here; pass a column, or ROW(...)", t)
+		}
+		return args[i]
+	}
+	return t
+}
+
+// overloads returns the signatures that compete for some types. One for a special kind, such as json or citext, does
+// only if an argument has that kind or there is no other. So they make no call with literals ambiguous.
+func overloads(name string, types []row.Type) []*builtin.Signature {
+	all := builtin.All()[name]
+	isMissing := func(t row.Type) bool { return t.Kind >= row.Enum && t.Kind < builtin.Any && !slices.Contains(types, t) }
+	kept := slices.DeleteFunc(slices.Clone(all), func(s *builtin.Signature) bool {
+		return slices.ContainsFunc(s.Args, isMissing)
+	})
+	if len(kept) == 0 {
+		return all
+	}
+	return kept
 }
 
 // accepts reports whether a signature takes some types, and returns the type bound to [builtin.Elem].
@@ -86,7 +133,7 @@ func candidates(name string, types []row.Type) (found []*builtin.Signature) {
 	}
 	alike := slices.Repeat([]row.Type{cmp.Or(types...)}, len(types)) // if literals are like the other arguments
 	canBeAlike := !slices.ContainsFunc(types, func(t row.Type) bool { return t.Kind != row.Null && t != alike[0] })
-	for _, s := range builtin.All()[name] {
+	for _, s := range overloads(name, types) {
 		if slices.Equal(s.Args, types) || isInfix && canBeAlike && slices.Equal(s.Args, alike) {
 			return []*builtin.Signature{s}
 		}

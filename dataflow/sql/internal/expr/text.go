@@ -25,10 +25,10 @@ func (e *Expr) appendText(b []byte, column func(ID) string) []byte {
 	case e.Op == OpConst:
 		b = append(b, e.Value.Literal()...)
 		if t := e.Type; e.Value.IsNull() || t != boolType && t != intType && t != textType {
-			b = append(b, "::"+t.String()...)
+			b = append(b, "::"+t.Identity()...)
 		}
 	case e.Op == OpCast:
-		list("", e.Args, "", "::"+e.Type.String())
+		list("", e.Args, "", "::"+e.Type.Identity())
 	case e.Op == OpIsNull:
 		list("(", e.Args, "", " is null)")
 	case e.Op == "in":

@@ -1,7 +1,6 @@
 package expr
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -35,14 +34,15 @@ func (e *Expr) ReadsZone() bool {
 	case "||":
 		return hasInstant && e.Type.Kind == row.Text
 	case "age", "to_char", "concat", "concat_ws", "format", "quote_literal", "array_to_string", "to_jsonb",
-		"jsonb_build_array", "jsonb_build_object":
+		"jsonb_build_array", "jsonb_build_object", "to_json", "row_to_json", "array_to_json", "json_build_array",
+		"json_build_object", "quote_nullable":
 		return hasInstant
 	}
 	return false
 }
 
-// IsInstant reports whether an expression is a timestamptz, or an array of them.
-func (e *Expr) IsInstant() bool { return cmp.Or(e.Type.Elem, e.Type.Kind) == row.Timestamptz }
+// IsInstant reports whether an expression is a timestamptz, or an array or a record with one.
+func (e *Expr) IsInstant() bool { return e.Type.Has(row.Timestamptz) }
 
 // MayHaveDays reports whether an expression is an interval that may have days or months.
 func (e *Expr) MayHaveDays() bool {

@@ -67,7 +67,11 @@ func (f *Flow) grouping(n *rel.Node, in stream, without rel.Columns) (g grouping
 		}
 		column := n.New[i]
 		if !key.Type.HasOneForm() {
-			calls = append(calls, &rel.Call{Func: aggregate.Func{Name: steps.Sample, Args: []*expr.Expr{key}}})
+			sample := aggregate.Func{Name: steps.Sample, Args: []*expr.Expr{key}}
+			if key.Type.HasSpellings() { // the group must show one that a row still has
+				sample.Extreme = -1
+			}
+			calls = append(calls, &rel.Call{Func: sample})
 			results, column = append(results, column), f.column(key.Type.Kind)
 		}
 		g.keys, g.columns, g.texts = append(g.keys, key), append(g.columns, column), append(g.texts, in.text(key))

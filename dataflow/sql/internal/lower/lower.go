@@ -62,6 +62,7 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 }
 
 func (f *Flow) lower(n *rel.Node) stream {
+	n = n.Checked()
 	switch n.Kind {
 	case rel.Unit:
 		return f.unit(n)

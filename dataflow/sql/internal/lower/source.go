@@ -53,7 +53,7 @@ func checkConnector(at fault.Pos, t *connector.Table, err error) {
 func declaration(t *rel.Source) string {
 	parts := []string{fmt.Sprint(t.Key)}
 	for _, c := range t.Columns {
-		parts = append(parts, c.Name, c.Type.String())
+		parts = append(parts, c.Name, c.Type.Identity())
 	}
 	return hash(parts...)
 }

@@ -135,7 +135,7 @@ func (s stream) list(word string, all []*expr.Expr) string {
 	}
 	texts := make([]string, len(all))
 	for i, e := range all {
-		texts[i] = s.text(e) + " " + e.Type.String()
+		texts[i] = s.text(e) + " " + e.Type.Identity()
 	}
 	return strings.TrimRight(" "+word, " ") + " " + strings.Join(texts, ", ")
 }

@@ -63,7 +63,7 @@ func (v *View) stored() Columns {
 // Collects reports whether the result of a call shows the order of its rows.
 func (c *Call) Collects() bool {
 	switch c.Name {
-	case "array_agg", "string_agg", "jsonb_agg", "jsonb_object_agg":
+	case "array_agg", "string_agg", "jsonb_agg", "jsonb_object_agg", "json_agg", "json_object_agg":
 		return !c.Distinct // which sorts by the arguments
 	}
 	return false

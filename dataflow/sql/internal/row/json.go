@@ -245,7 +245,10 @@ func appendQuoted(b []byte, s string) []byte {
 	return append(b, '"')
 }
 
-// AppendJSON appends a value as to_jsonb converts it, and null for NULL.
+var lineBreaks = strings.NewReplacer("\n", " ", "\r", " ")
+
+// AppendJSON appends a value as to_jsonb converts it, and null for NULL. But a json and a record keep the order of
+// their keys, so with those the result is not a [JSON]. It has no line breaks.
 func AppendJSON(b []byte, v Value, zone *time.Location) []byte {
 	switch {
 	case v.Kind == Null:
@@ -263,6 +266,8 @@ func AppendJSON(b []byte, v Value, zone *time.Location) []byte {
 			b = AppendJSON(b, e, zone)
 		}
 		return append(b, ']')
+	case v.Kind == JSONText || v.Kind == Record:
+		return append(b, lineBreaks.Replace(string(AppendJSONText(nil, v, zone)))...)
 	case v.Kind != JSONB && !v.isNumber():
 		return appendQuoted(b, Format(v, zone))
 	case v.Kind.IsFloat():

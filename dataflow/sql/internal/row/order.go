@@ -10,12 +10,19 @@ import (
 )
 
 // Compare returns -1, 0 or 1 for two values of one kind. NaN is the greatest number, and texts compare by bytes.
+//
+// All kinds have an order, so that steps can store their values and break ties. Not each is PostgreSQL's: a query that
+// shows the order must check [Type.HasOrder] and [Value.UndeclaredLabel].
 func Compare(a, b Value) int {
 	switch a.Kind {
 	case Float4, Float8:
 		return cmp.Compare(-b.Float(), -a.Float()) // for which NaN is the least
-	case Text, Bytea, UUID:
+	case Text, Bytea, UUID, Name, JSONText, Opaque:
 		return strings.Compare(a.S, b.S)
+	case Citext, Char:
+		return strings.Compare(canonical(a).S, canonical(b).S)
+	case Enum:
+		return cmp.Or(cmp.Compare(a.N, b.N), strings.Compare(a.S, b.S))
 	case Numeric:
 		if x, y, _, ok := Align(a, b); ok {
 			return cmp.Compare(x, y)
@@ -24,17 +31,24 @@ func Compare(a, b Value) int {
 		aDays, aMicros := a.Span()
 		bDays, bMicros := b.Span()
 		return cmp.Or(cmp.Compare(aDays, bDays), cmp.Compare(aMicros, bMicros))
-	case JSONB, Array:
+	case JSONB, Array, Ltree, Record:
 	default:
 		return cmp.Compare(a.N, b.N)
 	}
 	return bytes.Compare(appendAscending(make([]byte, 0, 48), a), appendAscending(make([]byte, 0, 48), b))
 }
 
-const severalForms uint32 = 1<<Float4 | 1<<Float8 | 1<<JSONB | 1<<Array | 1<<Numeric | 1<<Interval
+const severalForms uint32 = 1<<Float4 | 1<<Float8 | 1<<JSONB | 1<<Array | 1<<Numeric | 1<<Interval |
+	1<<Citext | 1<<Char | 1<<Record
 
 // HasOneForm reports whether [Canonical] changes no value of the type.
 func (t Type) HasOneForm() bool { return severalForms>>cmp.Or(t.Elem, t.Kind)&1 == 0 }
+
+// HasSpellings reports whether equal values of the type may differ in more than the notation of a quantity.
+func (t Type) HasSpellings() bool {
+	t = t.Scalar()
+	return t.Kind == Citext || t.Kind == Record || t.Kind == Char && t.Precision == 0
+}
 
 // Canonical returns the same value for all values of a kind that are equal, such as 1.0 and 1.00. Stored keys have this
 // form, so it must not change.
@@ -51,6 +65,12 @@ func canonical(v Value) Value {
 		return trimScale(v)
 	case Array:
 		return v.Map(Canonical)
+	case Citext:
+		return Value{Kind: Citext, S: strings.ToLower(v.S)}
+	case Char:
+		return Value{Kind: Char, S: strings.TrimRight(v.S, " ")}
+	case Record:
+		return canonicalRecord(v)
 	case JSONB:
 		return canonicalJSON(JSON(v.S)).Value()
 	case Interval:
@@ -113,8 +133,14 @@ func appendAscending(b []byte, v Value) []byte {
 	case Float4, Float8:
 		n := canonical(v).N
 		return orderInt(b, n^n>>63&math.MaxInt64)
-	case Text, Bytea, UUID:
-		return orderString(b, v.S)
+	case Text, Bytea, UUID, Name, JSONText, Opaque, Citext, Char:
+		return orderString(b, Canonical(v).S)
+	case Enum:
+		return orderString(orderInt(b, v.N), v.S)
+	case Ltree: // label by label
+		return orderString(b, strings.ReplaceAll(v.S, ".", "\x01"))
+	case Record:
+		return orderRecord(b, v)
 	case Numeric:
 		return orderNumeric(b, v)
 	case Interval:

@@ -14,7 +14,7 @@ import (
 //	NULL                    nothing
 //	Bool to Float8          N
 //	Text to Array           S
-//	Numeric, Interval       N, a byte with Scale, and S
+//	all others              N, a byte with Scale, and S
 //
 // N is little-endian two's complement in as few bytes as possible; the high bits of the tag have their number less
 // one. S is a uvarint with its length, and its bytes.

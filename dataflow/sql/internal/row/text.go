@@ -1,11 +1,13 @@
 package row
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
 	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -51,11 +53,18 @@ func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 		v, err = parseJSON(text)
 	case Array:
 		v, err = parseArray(trim(text), t.Element(), zone)
+	case JSONText:
+		v, err = parseJSONText(text)
+	case Enum:
+		v, err = t.Def.parseLabel(text)
+	case OID:
+		v, err = parseOID(trim(text))
+	case Time:
+		v, err = parseTimeOfDay(trim(text))
+	case Record:
+		err = Unsupported("reading a row from a text is not supported; write ROW(...)")
 	default:
-		v = TextOf(text)
-		if !utf8.ValidString(text) || strings.IndexByte(text, 0) >= 0 {
-			err = errSyntax
-		}
+		v, err = parseString(text, cmp.Or(t.Kind, Text))
 	}
 	if err != nil {
 		return Value{}, explain(err, text, t)
@@ -67,6 +76,7 @@ var forms = map[Kind]string{
 	Date: "; write it like 2024-01-31", Timestamp: "; write it like 2024-01-31 23:59:59",
 	Timestamptz: "; write it like 2024-01-31 23:59:59+01", Interval: "; write it like 1 day 2 hours",
 	Array: "; write it like {1,2}", Text: "; it must be UTF-8 without zero bytes",
+	Time: "; write it like 23:59:59",
 }
 
 func explain(err error, text string, t Type) error {
@@ -77,6 +87,32 @@ func explain(err error, text string, t Type) error {
 		return fmt.Errorf("%w for type %v: %.100q", err, t, text)
 	}
 	return err
+}
+
+// maxName is the most bytes of a name.
+const maxName = 63
+
+var ltreePath = regexp.MustCompile(`^([-_\pL\pM\pN]+(\.[-_\pL\pM\pN]+)*)?$`)
+
+func parseString(s string, k Kind) (Value, error) {
+	if !utf8.ValidString(s) || strings.IndexByte(s, 0) >= 0 || k == Ltree && !ltreePath.MatchString(s) {
+		return Value{}, errSyntax
+	}
+	if k == Name && len(s) > maxName {
+		s = strings.ToValidUTF8(s[:maxName], "")
+	}
+	return Value{Kind: k, S: s}, nil
+}
+
+func parseOID(s string) (Value, error) {
+	n, err := strconv.ParseInt(s, 0, 64)
+	if err != nil {
+		return Value{}, errSyntax
+	}
+	if n < math.MinInt32 || n > math.MaxUint32 {
+		return Value{}, errRange
+	}
+	return Value{Kind: OID, N: int64(uint32(n))}, nil
 }
 
 func parseBool(s string) (Value, error) {
@@ -183,7 +219,11 @@ func AppendText(b []byte, v Value, zone *time.Location) []byte {
 		return append(b, "NULL"...)
 	case Bool:
 		return append(b, "ft"[v.N&1])
-	case Int2, Int4, Int8:
+	case Time:
+		return appendInterval(b, IntervalOf(0, 0, v.N))
+	case Record:
+		return appendRecord(b, v, zone)
+	case Int2, Int4, Int8, OID:
 		return strconv.AppendInt(b, v.N, 10)
 	case Float4, Float8:
 		return appendFloat(b, v.Float(), floatSize(v.Kind))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"unicode/utf8"
 )
 
 // MaxSize is the most bytes that a computed value may have.
@@ -22,6 +23,7 @@ func (u Unsupported) Error() string { return string(u) }
 var kindNames = [...]string{
 	"unknown", "boolean", "smallint", "integer", "bigint", "date", "timestamp", "timestamptz", "real",
 	"double precision", "text", "bytea", "uuid", "jsonb", "array", "numeric", "interval",
+	"enum", "citext", "bpchar", "name", "oid", "json", "time", "ltree", "opaque", "record",
 }
 
 // String returns the name of the kind in SQL.
@@ -41,6 +43,12 @@ func (k Kind) IsFloat() bool { return k == Float4 || k == Float8 }
 // IsTime reports whether k is date, timestamp or timestamptz.
 func (k Kind) IsTime() bool { return k >= Date && k <= Timestamptz }
 
+// IsString reports whether k is text, or is cast to it implicitly.
+func (k Kind) IsString() bool { return k == Text || k >= Citext && k <= Name }
+
+// IsJSON reports whether k is json or jsonb.
+func (k Kind) IsJSON() bool { return k == JSONB || k == JSONText }
+
 // Holds reports whether n is in the range of a kind of integers.
 func (k Kind) Holds(n int64) bool {
 	return k == Int8 || k == Int4 && n == int64(int32(n)) || n == int64(int16(n))
@@ -54,10 +62,14 @@ func (t Type) String() string {
 	switch {
 	case t.Kind == Array:
 		return t.Element().String() + "[]"
+	case t.Def != nil && (t.Kind == Enum || t.Kind == Opaque):
+		return t.Def.String()
 	case t.Precision == 0:
 		return t.Kind.String()
 	case t.Kind == Numeric:
 		return fmt.Sprintf("numeric(%d,%d)", t.Precision, t.Scale)
+	case t.Kind == Char:
+		return fmt.Sprintf("character(%d)", t.Precision)
 	case t.Kind == Text:
 		return fmt.Sprintf("varchar(%d)", t.Precision)
 	}
@@ -65,13 +77,23 @@ func (t Type) String() string {
 }
 
 // Element returns the type of the elements of an array.
-func (t Type) Element() Type { return Type{Kind: t.Elem, Precision: t.Precision, Scale: t.Scale} }
+func (t Type) Element() Type {
+	return Type{Kind: t.Elem, Precision: t.Precision, Scale: t.Scale, Def: t.Def}
+}
+
+// Scalar returns the type of the elements of an array, or else t.
+func (t Type) Scalar() Type {
+	if t.Kind == Array {
+		return t.Element()
+	}
+	return t
+}
 
 // Array returns the type of an array of t.
-func (t Type) Array() Type { return Type{Array, t.Kind, t.Precision, t.Scale} }
+func (t Type) Array() Type { return Type{Array, t.Kind, t.Precision, t.Scale, t.Def} }
 
 // Bare returns the type without its modifiers.
-func (t Type) Bare() Type { return Type{Kind: t.Kind, Elem: t.Elem} }
+func (t Type) Bare() Type { return Type{Kind: t.Kind, Elem: t.Elem, Def: t.Def} }
 
 // Fit applies the modifiers of a type to a value of its kind, as an assignment does.
 func Fit(v Value, t Type) (Value, error) {
@@ -81,18 +103,21 @@ func Fit(v Value, t Type) (Value, error) {
 	switch v.Kind {
 	case Numeric:
 		return fitNumeric(v, t)
-	case Text:
+	case Text, Char:
 		kept := Prefix(v.S, int64(t.Precision))
 		if strings.Trim(v.S[len(kept):], " ") != "" {
 			return Value{}, fmt.Errorf("value too long for type %v", t)
 		}
 		v.S = kept
-	case Timestamp, Timestamptz, Interval:
+		if v.Kind == Char {
+			v.S += strings.Repeat(" ", int(t.Precision)-utf8.RuneCountInString(kept))
+		}
+	case Timestamp, Timestamptz, Interval, Time:
 		if v.Infinity() != 0 {
 			break
 		}
 		unit, origin := Pow10[7-min(t.Precision, 7)], int64(Year2000) // PostgreSQL rounds a half away from there
-		if v.Kind == Interval {
+		if v.Kind == Interval || v.Kind == Time {
 			origin = 0
 		}
 		if v.N > math.MaxInt64-unit/2 || v.N < math.MinInt64+unit/2 {

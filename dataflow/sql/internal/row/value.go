@@ -27,15 +27,27 @@ const (
 	Array                   // S is the Row of the elements
 	Numeric                 // N / 10^Scale; or, only if that cannot hold it, S has the text that PostgreSQL prints
 	Interval                // N has microseconds, and S months and days; see IntervalOf
+	Enum                    // S has the label, and N its position from 1; or 0 if the declaration lacks it
+	Citext                  // S
+	Char                    // S, with its padding
+	Name                    // S
+	OID                     // N
+	JSONText                // the type json; S has the text as it was given
+	Time                    // N has microseconds since midnight
+	Ltree                   // S
+	Opaque                  // S has the text that the source prints
+	Record                  // S is a Row with the name and the value of each field
 )
 
 // A Type is the type of a column or an expression.
 type Type struct {
 	Kind Kind
 	Elem Kind // of an array, to whose elements the modifiers apply
-	// Precision is that of a numeric, the length of a varchar, or 1 + the precision of a time. 0 means no limit.
+	// Precision is that of a numeric, the length of a text, or 1 + the precision of a time. 0 means no limit.
 	Precision int32
 	Scale     int16
+	// Def defines an enum, a record, an opaque type or one of an extension; of an array, the elements.
+	Def *Definition
 }
 
 // A Value is a value of any type. The zero value is NULL. It has four fields so that it stays in registers.

@@ -34,15 +34,17 @@ var operations = func() map[string][]dynamic.Op {
 	add(dynamic.Cast, "||")
 	add(dynamic.Format, "concat concat_ws format array_to_string octet_length")
 	add(dynamic.JSON, "to_jsonb jsonb_build_array jsonb_build_object jsonb_agg jsonb_object_agg")
+	add(dynamic.JSON, "to_json row_to_json array_to_json json_build_array json_build_object json_agg json_object_agg")
 	return all
 }()
 
 // These operations only select values, so their results keep the type that the source has.
 var (
-	selectsFromAll = strings.Fields(`coalesce greatest least array array_cat array_append array_prepend array_replace`)
+	selectsFromAll = strings.Fields(`coalesce greatest least array array_cat array_append array_prepend array_replace
+		row`)
 
 	selectsFromFirst = strings.Fields(`nullif only [] [:] array_remove array_reverse array_sort trim_array unnest
-		min max array_agg mode percentile_disc first_value last_value`)
+		min max array_agg mode percentile_disc first_value last_value ordered`)
 )
 
 func (a *analysis) all(list []*expr.Expr) []value {
@@ -67,6 +69,10 @@ func (a *analysis) value(e *expr.Expr) value {
 	}
 
 	switch {
+	case e.Op == expr.OpCollateC: // the collation of the column no longer matters
+		return value{}
+	case strings.HasPrefix(e.Op, "field "):
+		return oneOf(args...)
 	case e.Op == expr.OpCase:
 		return resultOf(args)
 	case e.Op == expr.OpCaseOf:

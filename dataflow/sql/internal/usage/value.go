@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
@@ -84,4 +83,7 @@ func (a *analysis) useAs(op dynamic.Op, operand *expr.Expr, v value, constants .
 	a.use(op, operand.At, v, constants...)
 }
 
-func isText(e *expr.Expr) bool { return cmp.Or(e.Type.Elem, e.Type.Kind) == row.Text }
+func isText(e *expr.Expr) bool {
+	_, ok := e.Type.Find(func(t row.Type) bool { return t.Kind.IsString() })
+	return ok
+}

@@ -70,7 +70,7 @@ var All = sync.OnceValue(func() map[string][]*Signature {
 		"stamps", "timestamp|timestamptz")
 	for _, t := range []table{
 		comparisons(), integers, floats, numerics, intervals, times, templates, texts, byteas, matchers, jsonbs, arrays,
-		sets,
+		sets, characters(), citexts(), ltrees, timesOfDay, jsons,
 	} {
 		for _, declaration := range slices.Sorted(maps.Keys(t)) {
 			names, form, _ := strings.Cut(groups.Replace(declaration), "(")
@@ -114,7 +114,12 @@ var Kinds = map[string]row.Kind{
 	"bool": row.Bool, "int2": row.Int2, "int4": row.Int4, "int8": row.Int8, "float4": row.Float4, "float8": row.Float8,
 	"numeric": row.Numeric, "text": row.Text, "varchar": row.Text, "bytea": row.Bytea, "uuid": row.UUID,
 	"date": row.Date, "timestamp": row.Timestamp, "timestamptz": row.Timestamptz, "interval": row.Interval,
-	"jsonb": row.JSONB,
+	"jsonb": row.JSONB, "json": row.JSONText, "bpchar": row.Char, "name": row.Name, "oid": row.OID, "time": row.Time,
+}
+
+// definedKinds has the kinds whose types have a definition. In a signature they stand for the type of an argument.
+var definedKinds = map[string]row.Kind{
+	"enum": row.Enum, "citext": row.Citext, "ltree": row.Ltree, "opaque": row.Opaque, "record": row.Record,
 }
 
 func typeOf(name string) row.Type {
@@ -124,7 +129,7 @@ func typeOf(name string) row.Type {
 	if i := slices.Index([]string{"any", "scalar", "elem"}, name); i >= 0 {
 		return row.Type{Kind: Any + row.Kind(i)}
 	}
-	return row.Type{Kind: Kinds[name]}
+	return row.Type{Kind: cmp.Or(Kinds[name], definedKinds[name])}
 }
 
 // Arg returns the type of the argument with an index.
@@ -198,10 +203,11 @@ func comparisons() table {
 		"<": {true, false, false}, "=": {false, true, false}, ">": {false, false, true},
 		">=": {false, true, true}, "<>": {true, false, true}, "<=": {true, true, false},
 	} {
-		t[op+"(bool|ints|date|stamps, T) bool"] = func(_ *Site, a, b int64) int64 {
+		t[op+"(bool|ints|date|stamps|time|oid, T) bool"] = func(_ *Site, a, b int64) int64 {
 			return row.BoolOf(holds[1+cmp.Compare(a, b)]).N
 		}
-		t[op+"(floats|numeric|text|bytea|uuid|interval|jsonb|elem[], T) bool"] = func(_ *Site, a, b value) value {
+		const others = "floats|numeric|text|bytea|uuid|interval|jsonb|elem[]|enum|citext|bpchar|ltree|opaque|record"
+		t[op+"("+others+", T) bool"] = func(_ *Site, a, b value) value {
 			return row.BoolOf(holds[1+row.Compare(a, b)])
 		}
 	}

@@ -16,7 +16,9 @@ func Cast(from, to row.Kind) One {
 		return identity
 	case to == row.Text:
 		return func(c *Site, a value) value { return row.TextOf(c.asText(a)) }
-	case from == row.Text || from == row.Null:
+	case to.IsString():
+		return func(c *Site, a value) value { return c.must(row.Parse(c.asText(a), row.Type{Kind: to}, nil)) }
+	case from.IsString() || from == row.Null || from.IsJSON() && to.IsJSON():
 		return func(c *Site, a value) value { return c.must(row.Parse(a.S, row.Type{Kind: to}, c.Zone)) }
 	case from.IsInt() && to.IsInt(), from == row.Bool && to == row.Int4:
 		return func(c *Site, a value) value { return c.integer(a.N, true) }
@@ -32,15 +34,31 @@ func Cast(from, to row.Kind) One {
 		return func(c *Site, a value) value { return c.convert(a, to, c.Zone) }
 	case from == row.JSONB && (isNumber(to) || to == row.Bool):
 		return fromJSON(Cast(row.Numeric, to))
+	case from.IsInt() && to == row.OID:
+		return toOID
+	case from == row.OID && to == row.Int4:
+		return func(_ *Site, a value) value { return value{Kind: to, N: int64(int32(a.N))} }
+	case from == row.OID && to == row.Int8, from == row.Time && to == row.Interval:
+		return func(_ *Site, a value) value { return value{Kind: to, N: a.N} }
+	case to == row.Time && (from == row.Timestamp || from == row.Timestamptz || from == row.Interval):
+		return toTimeOfDay
 	}
 	return nil
 }
 
 func (c *Site) asText(a value) string {
-	if a.Kind == row.Bool {
+	switch a.Kind {
+	case row.Bool:
 		return strconv.FormatBool(a.IsTrue())
+	case row.Char:
+		return row.Canonical(a).S
 	}
 	return row.Format(a, c.Zone)
+}
+
+func toOID(c *Site, a value) value {
+	n := int64(uint32(a.N))
+	return value{Kind: row.OID, N: c.exact(n, n == a.N || a.Kind != row.Int8)}
 }
 
 func toInteger(c *Site, a value) value {

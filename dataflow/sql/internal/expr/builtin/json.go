@@ -77,15 +77,35 @@ func (c *Site) json(j row.JSON) value {
 
 // Member returns a member of an object that is built from values.
 func (c *Site) Member(key, v row.Value) row.Member {
-	c.need(!key.IsNull(), "the key of an object must not be null")
-	c.need(key.Kind != row.Array && key.Kind != row.JSONB, "the key of an object must not be an array or a jsonb")
-	if key.Kind.IsTime() {
-		key = row.TextOf(row.JSON(row.AppendJSON(nil, key, c.Zone)).Text())
-	}
-	return row.Member{Key: c.asText(key), Value: row.JSON(row.AppendJSON(nil, v, c.Zone))}
+	return row.Member{Key: c.Key(key), Value: row.JSON(toJSON(c, v).S)}
 }
 
-func toJSON(c *Site, a value) value { return row.JSON(row.AppendJSON(nil, a, c.Zone)).Value() }
+// Key returns a value as the key of an object.
+func (c *Site) Key(key row.Value) string {
+	c.need(!key.IsNull(), "the key of an object must not be null")
+	c.need(key.Kind != row.Array && key.Kind != row.Record && !key.Kind.IsJSON(),
+		"the key of an object must not be an array, a row or JSON")
+	if key.Kind.IsTime() || key.Kind == row.Char {
+		return row.JSON(row.AppendJSON(nil, key, c.Zone)).Text()
+	}
+	return c.asText(key)
+}
+
+func toJSON(c *Site, a value) value {
+	text := string(row.AppendJSON(nil, a, c.Zone))
+	if keepsLayout(a) {
+		return c.must(row.Parse(text, row.Type{Kind: row.JSONB}, nil))
+	}
+	return row.JSON(text).Value()
+}
+
+// keepsLayout reports whether a value has a part that [row.AppendJSON] does not print as a jsonb.
+func keepsLayout(a value) bool {
+	if a.Kind == row.Array {
+		return slices.ContainsFunc(elements(a), keepsLayout)
+	}
+	return a.Kind == row.JSONText || a.Kind == row.Record
+}
 
 func buildArray(c *Site, a []value) value { return toJSON(c, row.ArrayOf(a...)) }
 
