@@ -106,7 +106,7 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 func admit(added []*binding) (problems error) {
 	for _, b := range added {
 		var whole []schema.Column
-		if b.keepsRows && !b.hasFixedKeys {
+		if b.keepsRows && !b.hasFixedKeys && !b.keysChange {
 			whole = b.columns()
 		}
 		problems = errors.Join(problems, b.table.Admit(whole))

@@ -24,8 +24,11 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 	dialer := db.primary(nil)
 	dialer.Settings = dialer.Settings.With(client.Settings{"lock_timeout": "5s"})
 	err := newSessions(ctx, db, dialer, remote.NewOutage(nil), 1).inspect(ctx, func(conn *pgx.Conn) error {
-		_, plan, err := s.match(ctx, conn)
+		_, plan, err := s.match(ctx, conn, t.Site())
 		if err == nil && t.Warn != nil {
+			for _, text := range plan.Warnings() {
+				t.Warn(text)
+			}
 			err = ledger.Audit(ctx, conn, plan.Table.Schema, t.Warn)
 		}
 		if err != nil {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -123,7 +124,19 @@ func (c *commit) plan(ctx context.Context, conn *pgx.Conn) ([]commitPart, error)
 			}
 		}
 	}
-	return parts, nil
+	return parts, createIndexes(ctx, conn, parts)
+}
+
+// createIndexes creates the missing indexes by which parts find their rows.
+func createIndexes(ctx context.Context, conn *pgx.Conn, parts []commitPart) error {
+	for _, p := range parts {
+		if plan := cmp.Or(p.Plan, p.today); plan != nil {
+			if err := plan.CreateIndex(ctx, conn, p.sink.dynamic.CreatesIndex); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // planRecords gives a part its records. Those from before a fill are left out if their table does not take them.

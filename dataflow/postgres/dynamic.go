@@ -28,6 +28,9 @@ func (d Dynamic[R]) fields() (key, row []schema.Field) {
 			Stored: c.Name, Dynamic: &d.Columns[i],
 		})
 	}
+	if d.IsBag {
+		return slices.Clone(row), row
+	}
 	for _, i := range d.Key {
 		key = append(key, row[i])
 	}
@@ -36,7 +39,8 @@ func (d Dynamic[R]) fields() (key, row []schema.Field) {
 
 // ReadTable is like the function [ReadTable].
 func (d Dynamic[R]) ReadTable(f *Feed, name, table string, opts ...TableOption) dataflow.Table[R, R] {
-	t, cell := &followed{step: name, name: table, keepsRows: true}, reflect.TypeFor[string]()
+	t := &followed{step: name, name: table, keepsRows: true, keysChange: d.KeysChange}
+	cell := reflect.TypeFor[string]()
 	t.keyFields, t.rowFields = d.fields()
 	for i := range t.keyFields {
 		t.keyFields[i].Offset = uintptr(i) * cell.Size()
@@ -88,6 +92,10 @@ func (d Dynamic[R]) WriteTable(t dataflow.Table[R, R], name string, to Target, o
 	key, _ := d.fields()
 	sink.key = &schema.Key{Fields: key}
 	dataflow.Write(updates, name, outbox.Sink(sink, func(dst []byte, u *dataflow.Update[R, R]) ([]byte, error) {
+		if d.IsBag {
+			cells := unsafe.Pointer(&d.Split(string(cmp.Or(u.After, u.Before)))[0])
+			return sink.encoder.AppendCopies(dst, cells, d.Copies(string(u.Before)), d.Copies(string(u.After)))
+		}
 		if u.Kind != dataflow.Deleted {
 			cells := unsafe.Pointer(&d.Split(string(u.After))[0])
 			return sink.encoder.AppendChange(dst, cells, cells)
@@ -101,5 +109,5 @@ func (d Dynamic[R]) newSink(g *dataflow.Graph, name string, to Target) *sink {
 		g.Fail(name, err)
 	}
 	_, row := d.fields()
-	return &sink{target: to, steps: process.BuilderOf(g).Steps, fields: row}
+	return &sink{target: to, steps: process.BuilderOf(g).Steps, fields: row, dynamic: dynamic.Table(d)}
 }

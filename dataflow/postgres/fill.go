@@ -76,7 +76,8 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 	if p.Plan != nil && (next.Phase == ledger.Listing || next.Phase == ledger.Sweeping) {
 		p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
 	}
-	p.advances = p.Plan != nil || turn.Fill != (operator.Fill{})
+	p.IsFill = turn.Fill != (operator.Fill{})
+	p.advances = p.Plan != nil || p.IsFill
 	if !p.advances && status.Committed == 0 { // it has written nothing that a target could lack
 		return false, nil
 	}

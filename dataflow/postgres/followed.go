@@ -20,6 +20,7 @@ type followed struct {
 	step, name    string
 	keepsRows     bool // it is read by ReadTable
 	hasFixedKeys  bool
+	keysChange    bool // it is read again if the change of a key leaves out a value
 	skipsSnapshot bool
 	label         string
 	aliases       []string

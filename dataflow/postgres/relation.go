@@ -225,6 +225,9 @@ func (r *reader) setRow(l *layout, op Op) error {
 		r.site.Count("incomplete_events", 1)
 	}
 	if op == Insert && l.keepsRows && len(head.unchanged) > 0 {
+		if l.keysChange && l.progress.From == 0 {
+			r.restartBehind(l.binding, "an update has changed a key, and leaves out a large value")
+		}
 		return r.pass(l.binding, fmt.Errorf("an update has changed a key to (%s), and leaves out the large value of %s",
 			bytes.Join(l.newKey, []byte(", ")), head.unchanged[0]))
 	}

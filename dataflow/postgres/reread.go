@@ -31,6 +31,11 @@ func (r *reader) restart(f *followed, from position.LSN, why string) {
 	r.at.Changed()
 }
 
+// restartBehind has a table read again after the current transaction, and after those from before the session.
+func (r *reader) restartBehind(b *binding, why string) {
+	r.restart(b.followed, max(r.stream.commit+1, position.LSN(r.session.identity.XLogPos)), why)
+}
+
 // addGap notes that changes of a table before a place are lost. Only ReadChanges reports that.
 func (r *reader) addGap(f *followed, at position.LSN) {
 	if !f.keepsRows && !f.isEvents {
@@ -60,7 +65,7 @@ func (r *reader) pass(b *binding, why error) error {
 	case r.cannotReread(b.followed):
 		return b.uncountable(fmt.Sprintf(", in the transaction at %v: %v", r.stream.commit, why))
 	case r.isAuto:
-		r.restart(b.followed, max(r.stream.commit+1, position.LSN(r.session.identity.XLogPos)), why.Error())
+		r.restartBehind(b, why.Error())
 	default:
 		return b.stale(fmt.Sprintf(", in the transaction at %v: %v", r.stream.commit, why))
 	}

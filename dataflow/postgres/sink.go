@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
@@ -10,9 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/apply"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
@@ -23,11 +26,12 @@ import (
 
 // A sink is the destination of an outbox, and the store of its spilled pieces.
 type sink struct {
-	target Target
-	steps  flowSteps
-	key    *schema.Key // nil if it appends
-	row    reflect.Type
-	fields []schema.Field // in place of row; see Dynamic
+	target  Target
+	steps   flowSteps
+	key     *schema.Key // nil if it appends
+	row     reflect.Type
+	fields  []schema.Field // in place of row; see Dynamic
+	dynamic dynamic.Table  // zero without fields
 
 	// Start sets the other fields.
 	site    operator.Site
@@ -76,8 +80,11 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	defer s.aside.release(0)
 	var claim rival.Claim
 	err := s.aside.inspect(ctx, func(conn *pgx.Conn) error {
-		encoder, plan, err := s.match(ctx, conn)
+		encoder, plan, err := s.match(ctx, conn, site)
 		if err == nil {
+			for _, text := range plan.Warnings() {
+				site.Log.Warn(text)
+			}
 			s.encoder, claim = encoder, s.claim(site, plan.Table)
 			s.entry = ledger.Entry{Schema: plan.Table.Schema, Flow: claim.Label(), State: site.State, Step: site.Step}
 		}
@@ -90,8 +97,17 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 }
 
 // match matches the rows with the table, and checks that the user can write to it and its ledger. It changes nothing.
-func (s *sink) match(ctx context.Context, conn *pgx.Conn) (encoder *apply.Encoder, plan *apply.Plan, err error) {
+func (s *sink) match(
+	ctx context.Context, conn *pgx.Conn, at operator.Site,
+) (encoder *apply.Encoder, plan *apply.Plan, err error) {
+	missing, err := s.draftTarget(ctx, conn, at)
+	if err != nil {
+		return nil, nil, err
+	}
 	err = client.DryRun(ctx, conn, func() error {
+		if err := missing.create(ctx, conn); err != nil {
+			return err
+		}
 		encoder, plan, err = s.planTable(ctx, conn)
 		return err
 	})
@@ -107,12 +123,20 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 	if err != nil {
 		return nil, nil, err
 	}
+	if l := &encoder.Layout; s.key != nil {
+		l.HasNulls, l.IsDerived, l.IsBag = s.fields != nil, s.dynamic.IsKeyDerived, s.dynamic.IsBag
+	}
 	plan, err := apply.NewPlan(ctx, conn, encoder.Layout, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := plan.CheckTable(ctx, conn); err != nil {
+	if err := cmp.Or(plan.CheckTable(ctx, conn), plan.CheckIndex(s.dynamic.CreatesIndex)); err != nil {
 		return nil, nil, err
+	}
+	if s.dynamic.IsKeyDerived {
+		if err := catalog.CheckUpdates(ctx, conn, table.SQL); err != nil {
+			return nil, nil, err
+		}
 	}
 
 	missing, err := plan.MissingGrants(ctx, conn)
@@ -129,10 +153,14 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 	return encoder, plan, plan.Explain(ctx, conn)
 }
 
-// createLedger creates the ledger when the attempt first needs it, which is after all sinks have agreed to start.
+// createLedger creates the ledger and a missing target when the attempt first needs them, which is after all sinks have
+// agreed to start.
 func (s *sink) createLedger(ctx context.Context, conn *pgx.Conn) error {
 	if s.hasLedger.Load() {
 		return nil
+	}
+	if err := s.createTarget(ctx, conn); err != nil {
+		return err
 	}
 	err := ledger.Create(ctx, conn, s.entry.Schema)
 	s.hasLedger.Store(err == nil)
@@ -140,7 +168,7 @@ func (s *sink) createLedger(ctx context.Context, conn *pgx.Conn) error {
 }
 
 func (s *sink) Header() []byte {
-	header, _ := json.Marshal(s.encoder.Layout) // it has only strings and a number
+	header, _ := json.Marshal(s.encoder.Layout) // it has only plain values
 	return header
 }
 
@@ -172,6 +200,9 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 func (s *sink) warnOfRows(ctx context.Context, conn *pgx.Conn) error {
 	table, hasRows := s.encoder.Layout.Table, false
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows)
+	if catalog.SQLState(err) == "42P01" && s.dynamic.CreatesTable {
+		return nil
+	}
 	if hasRows {
 		s.site.Log.Warn("the table has rows already, which stay unless the flow has their keys; if they are of an "+
 			"earlier run, start anew with "+remedy.Say("postgres.DeleteOthers in the target"), "table", table)

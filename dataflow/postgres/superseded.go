@@ -40,7 +40,7 @@ func (c *commit) enterSuperseded(ctx context.Context, conn *pgx.Conn, p *commitP
 		p.advances, p.isOmitted = false, true
 		return false, nil
 	}
-	turn.Fill.IsLast = true
+	turn.Fill.IsLast, p.IsFill = true, true
 	next := p.status.After(turn)
 	p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
 	// If a refused row were dropped, the sweep would delete the old row of its key.

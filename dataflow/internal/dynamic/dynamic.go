@@ -24,11 +24,24 @@ type Table struct {
 	Complete  func(row, stored string) string
 	// AdjustRows is the option of the step that stores the rows.
 	AdjustRows func(*plan.Step)
+
+	// IsBag says that a sink has no key, and that each distinct row is followed by the number of its copies. Copies
+	// returns that number, or 0 for "".
+	IsBag  bool
+	Copies func(row string) int64
+	// IsKeyDerived says that the key of a sink, or its lack, follows from the query.
+	IsKeyDerived bool
+	// CreatesTable and CreatesIndex say what a sink creates if it is missing.
+	CreatesTable, CreatesIndex bool
+	// KeysChange says that a source reads the table again if the change of a key leaves out a value.
+	KeysChange bool
 }
 
 // A Column is a column of a [Table].
 type Column struct {
 	Name, Type string
+	TypeSQL    string // as PostgreSQL takes it
+	NotNull    bool
 	// Parse returns the cell of a text, which is nil for NULL. Its errors name the column.
 	Parse func(text []byte) (cell string, err error)
 	// Append appends the text of a cell, or returns false for NULL.

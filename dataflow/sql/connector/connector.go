@@ -26,6 +26,18 @@ type Connector interface {
 	Upsert(rows dataflow.Table[Row, Row], t *Table, opts ...dataflow.Option) error
 }
 
+// A Keeper is a connector whose sinks get the key of their query if they declare none.
+type Keeper interface {
+	// HasBags reports whether its tables can update without any key; see [Table.IsBag].
+	HasBags() bool
+}
+
+// HasBags reports whether c is a [Keeper] with bags.
+func HasBags(c Connector) bool {
+	k, ok := c.(Keeper)
+	return ok && k.HasBags()
+}
+
 // A Source has the input of a table, in one of its fields.
 type Source struct {
 	// Rows are appended to the table. If that has a key, each replaces the row with its key.
@@ -41,6 +53,11 @@ type Table struct {
 	Step    string
 	Columns []Column
 	Key     []int // the columns of the primary key
+	// IsKeyDerived says that Key or IsBag follows from the query of a sink.
+	IsKeyDerived bool
+	// IsBag says that the rows update without a key. The table of the flow then has each distinct row once, followed by
+	// the number of its copies as a bigint.
+	IsBag bool
 	// Options has the options of WITH. An unread option is an error.
 	Options *Options
 	// Zone is the time zone of the script.

@@ -36,7 +36,7 @@ func (p *Plan) CheckTable(ctx context.Context, conn *pgx.Conn) error {
 				c.SQL, t.SQL, schema.Briefly(alter+" DROP NOT NULL")))
 		}
 	}
-	if len(errs) > 0 || p.keys == 0 {
+	if len(errs) > 0 || p.keys == 0 || p.isHashed() {
 		return operator.Permanent(errors.Join(errs...))
 	}
 	return t.CheckUnique(ctx, conn, p.columns[:p.keys], true)

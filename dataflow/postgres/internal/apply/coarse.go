@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -51,13 +52,10 @@ func (p *Plan) spellings() (stored, staged string) {
 
 // planCoarseChanges is planChanges for a coarse key.
 func (p *Plan) planCoarseChanges(slot int) {
-	var added, respelled, sameRow []string
+	var added, sameRow []string
 	for i, k := range p.key {
 		added = append(added, fmt.Sprintf("NULL::%s AS k%d", k.identitySQL(), i))
 		sameRow = append(sameRow, fmt.Sprintf("h.c%d %s s.c%[1]d", i, k.equals))
-		if k.keepsSpelling() {
-			respelled = append(respelled, k.SQL)
-		}
 	}
 	p.planStage(slot, append(added, `NULL::text COLLATE "C" AS found`)...)
 	p.copy = fmt.Sprintf("COPY %s (n, %s, deletes, %s) FROM STDIN", p.stage, p.flowKey(), numbered("c", len(p.columns)))
@@ -66,11 +64,10 @@ func (p *Plan) planCoarseChanges(slot int) {
 	stored, staged := p.spellings()
 	p.delete = fmt.Sprintf("DELETE FROM %s t USING (SELECT *, bool_and(deletes) OVER (PARTITION BY %s) AS is_gone "+
 		"FROM %s l) s WHERE s.is_gone AND %s AND %s = %s", p.Table.SQL, key, last, p.hasKey("s"), stored, staged)
-	p.planUpsert(fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s l ORDER BY %[1]s, deletes, n DESC)", key, last),
-		respelled...)
+	p.planUpsert(fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s l ORDER BY %[1]s, deletes, n DESC)", key, last))
 
 	c := coarseKey{history: p.stage + "_history"}
-	if respelled != nil {
+	if slices.ContainsFunc(p.key, keyColumn.keepsSpelling) {
 		c.mark = fmt.Sprintf("UPDATE %s s SET found = %s FROM %s t WHERE %s AND %[2]s <> %[5]s",
 			p.stage, stored, p.Table.SQL, p.hasKey("s"), staged)
 	}

@@ -25,6 +25,11 @@ type Layout struct {
 	// KeyTypes has the type in SQL that each column of the key has in the flow, or "" for a type of Go that has none.
 	// Earlier releases have not stored it.
 	KeyTypes []string `json:",omitempty"`
+
+	HasNulls  bool `json:",omitempty"` // NULL is a value of the key's columns like any other
+	IsDerived bool `json:",omitempty"` // the key needs no unique index
+	// IsBag says that the key is the whole row. Each record ends with the numbers of its copies before and after.
+	IsBag bool `json:",omitempty"`
 }
 
 // An Encoder makes the records for a table.
@@ -133,7 +138,7 @@ func (e *Encoder) AppendChange(dst []byte, key, row unsafe.Pointer) (_ []byte, e
 		if dst, err = c.AppendCopy(dst, key); err != nil {
 			return dst, err
 		}
-		if string(dst[start:]) == encode.Null {
+		if string(dst[start:]) == encode.Null && (!e.Layout.HasNulls || c.Column.NotNull && !e.Layout.IsDerived) {
 			return dst, fmt.Errorf("%s for column %s is NULL, which identifies no row", c.Field.Path, c.Column.SQL)
 		}
 		dst = append(dst, '\t')
@@ -151,6 +156,18 @@ func (e *Encoder) AppendChange(dst []byte, key, row unsafe.Pointer) (_ []byte, e
 	}
 	dst[len(dst)-1] = '\n'
 	return dst, nil
+}
+
+// AppendCopies appends the record that changes the number of copies of a row in a bag.
+func (e *Encoder) AppendCopies(dst []byte, row unsafe.Pointer, before, after int64) (_ []byte, err error) {
+	kind := len(dst)
+	if dst, err = e.AppendChange(dst, row, nil); err != nil {
+		return dst, err
+	}
+	if after > 0 {
+		dst[kind] = upsert
+	}
+	return fmt.Appendf(dst[:len(dst)-1], "\t%d\t%d\n", before, after), nil
 }
 
 // compareTwins returns an error if a row has another value than its key for the same column. It uses the space behind

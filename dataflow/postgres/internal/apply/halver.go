@@ -157,7 +157,7 @@ func (h *halver) try(ctx context.Context, w *Write, changes ...change) error {
 	}
 	staged := p.staged
 	if p.keys > 0 {
-		finish = []string{w.List, p.mark, p.recall, p.delete, p.upsert, p.remember, p.emptyStage()}
+		finish = []string{w.List, p.mark, p.recall, h.deletions(p), h.upserts(p), p.remember, p.emptyStage()}
 	}
 	err := h.copy(ctx, p)
 	if err == nil {

@@ -137,7 +137,11 @@ func (k keyColumn) altered(given, stored string) string {
 func (p *Plan) hasKey(staged string) string {
 	var all []string
 	for i, k := range p.key {
-		all = append(all, fmt.Sprintf("t.%s %s %s.c%d%s", k.SQL, k.equals, staged, i, k.collate))
+		if p.nulls>>i&1 != 0 {
+			all = append(all, fmt.Sprintf("t.%s IS NULL AND %s.c%d IS NULL", k.SQL, staged, i))
+		} else {
+			all = append(all, fmt.Sprintf("t.%s %s %s.c%d%s", k.SQL, k.equals, staged, i, k.collate))
+		}
 	}
 	return strings.Join(all, " AND ")
 }

@@ -43,7 +43,7 @@ INSERT INTO pg_temp.flyball_keys
 ANALYZE pg_temp.flyball_keys;
 SET LOCAL enable_nestloop = off;
 CREATE TEMPORARY TABLE flyball_others (n, %[1]s) AS SELECT row_number() OVER (), %[2]s FROM %[3]s t
-	WHERE ROW(%[2]s) IS NOT NULL AND NOT EXISTS (SELECT FROM pg_temp.flyball_keys k WHERE %[5]s);
+	WHERE %[5]s;
 SET LOCAL enable_nestloop = DEFAULT;
 DROP TABLE pg_temp.flyball_keys;
 CREATE INDEX ON pg_temp.flyball_others (n);
@@ -53,7 +53,7 @@ ANALYZE pg_temp.flyball_others (n)`
 // is in a transaction.
 func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*Others, error) {
 	_, err := conn.Exec(ctx, fmt.Sprintf(findOthers, p.stagedKey(), schema.List(p.columns[:p.keys]),
-		p.Table.SQL, pieces, p.hasKey("k")))
+		p.Table.SQL, pieces, p.isUnlisted()))
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,22 @@ func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*
 	o.Plan.coarseKey = coarseKey{} // the keys are the table's own
 	o.Plan.planChanges(sweepSlot)
 	o.query, o.Plan.isParent = "SELECT true, "+p.stagedKey()+strings.Repeat(", NULL", len(p.columns)-p.keys), false
+	if p.Layout.IsBag {
+		o.query += ", 0, 0"
+	}
 	return o, conn.QueryRow(ctx, "SELECT count(*) FROM pg_temp.flyball_others", pgx.QueryExecModeExec).Scan(&o.Count)
+}
+
+// isUnlisted returns the condition that the row t has a key which the flow could have, and the list lacks.
+func (p *Plan) isUnlisted() string {
+	const lacks = "NOT EXISTS (SELECT FROM pg_temp.flyball_keys k WHERE %s)"
+	switch {
+	case p.isHashed():
+		return fmt.Sprintf(lacks, p.hasHashedKey("k"))
+	case p.hasNullPatterns():
+		return fmt.Sprintf(lacks+" AND "+lacks, p.hasKey("k"), p.hasKeyWithNulls("k"))
+	}
+	return fmt.Sprintf("ROW(%s) IS NOT NULL AND "+lacks, schema.List(p.columns[:p.keys]), p.hasKey("k"))
 }
 
 // Deletions returns the records that delete the rows. They are loaded through the connection.

@@ -26,6 +26,10 @@ type Plan struct {
 	keys     int
 	key      []keyColumn
 	isParent bool // it takes changes, and a foreign key refers to it
+	slot     int
+	nulls    uint64    // a bit for each column that is NULL in the keys that the statements are for
+	hashings []hashing // of the key's columns; nil unless it is hashed
+	index    hashIndex
 
 	copy                          string
 	stage, create, delete, upsert string // empty if rows are appended
@@ -66,7 +70,15 @@ func newPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 	if err := p.describeKey(ctx, conn, l.KeyTypes); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(p.key, keyColumn.isCoarse) {
+	if l.IsDerived {
+		if err = t.CheckUnique(ctx, conn, p.columns[:p.keys], true); l.IsBag || operator.IsPermanent(err) {
+			err = p.describeHashes(ctx, conn)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if !p.isHashed() && slices.ContainsFunc(p.key, keyColumn.isCoarse) {
 		p.planCoarseChanges(slot)
 	} else {
 		p.planChanges(slot)
@@ -79,8 +91,19 @@ func newPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 func (p *Plan) Columns() (key, others []schema.Column) { return p.columns[:p.keys], p.columns[p.keys:] }
 
 func (p *Plan) planChanges(slot int) {
-	p.planStage(slot)
+	switch {
+	case p.Layout.IsBag:
+		p.planBagChanges(slot)
+	case p.isHashed():
+		p.planHashedChanges(slot)
+	default:
+		p.planUniqueChanges(slot)
+	}
 	p.copy = "COPY " + p.stage + " FROM STDIN"
+}
+
+func (p *Plan) planUniqueChanges(slot int) {
+	p.planStage(slot)
 	last := fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s ORDER BY %[1]s, n DESC)", p.stagedKey(), p.stage)
 	p.delete = fmt.Sprintf("DELETE FROM %s t USING %s s WHERE s.deletes AND %s", p.Table.SQL, last, p.hasKey("s"))
 	p.planUpsert(last)
@@ -101,7 +124,7 @@ func (p *Plan) planStage(slot int, more ...string) {
 
 	// The stage lasts as long as the session. It gets another name when the types of the columns change.
 	sum := sha256.Sum256(fmt.Append(nil, slot, p.Table.OID, selected, p.columns))
-	p.stage = fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
+	p.slot, p.stage = slot, fmt.Sprintf("pg_temp.flyball_%x", sum[:8])
 	p.create = fmt.Sprintf("CREATE TEMPORARY TABLE IF NOT EXISTS %s AS SELECT 0::bigint AS n, "+
 		"false AS deletes, %s FROM %s WITH NO DATA", p.stage, strings.Join(selected, ", "), p.Table.SQL)
 	p.hasStage, p.staged = false, maxStaged // an earlier plan may have used it
@@ -132,22 +155,33 @@ func (p *Plan) emptyStage() string {
 	return "TRUNCATE " + p.stage
 }
 
-// planUpsert plans the upserts among the changes of a query, which has one for each row. They also set some columns of
-// the key.
-func (p *Plan) planUpsert(changes string, ofKey ...string) {
+// planUpsert plans the upserts among the changes of a query, which has one for each row.
+func (p *Plan) planUpsert(changes string) {
+	if p.nulls != 0 {
+		p.upsert = p.upsertWithNulls(changes, p.updated())
+		return
+	}
 	var set []string
-	for i, c := range p.columns {
-		if i >= p.keys || slices.Contains(ofKey, c.SQL) {
-			set = append(set, fmt.Sprintf("%s = excluded.%[1]s", c.SQL))
-		}
+	for _, i := range p.updated() {
+		set = append(set, fmt.Sprintf("%s = excluded.%[1]s", p.columns[i].SQL))
 	}
 	onConflict := "NOTHING"
 	if len(set) > 0 {
 		onConflict = "UPDATE SET " + strings.Join(set, ", ")
 	}
-	p.upsert = fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s s WHERE NOT deletes "+
-		"ORDER BY %s ON CONFLICT (%s) DO %s", p.Table.SQL, schema.List(p.columns), numbered("c", len(p.columns)),
-		changes, p.stagedKey(), schema.List(p.columns[:p.keys]), onConflict)
+	p.upsert = p.insertFrom(changes) + fmt.Sprintf(" s WHERE NOT deletes AND num_nulls(%s) = 0 ORDER BY %[1]s "+
+		"ON CONFLICT (%s) DO %s", p.stagedKey(), schema.List(p.columns[:p.keys]), onConflict)
+}
+
+// updated returns the indexes of the columns that an update sets. A derived key may get another form, as from
+// 1.0 to 1.00.
+func (p *Plan) updated() (all []int) {
+	for i := range p.columns {
+		if i >= p.keys || p.key[i].keepsSpelling() || p.Layout.IsDerived && !p.key[i].isPlain() {
+			all = append(all, i)
+		}
+	}
+	return all
 }
 
 // stagedKey returns the columns of the key in the stage.
@@ -167,7 +201,7 @@ func (p *Plan) describe(record []byte) string {
 	verb, columns := "insert", p.columns
 	values := strings.Split(strings.TrimSuffix(string(record), "\n"), "\t")
 	if p.keys > 0 {
-		verb, values = "upsert", values[1:]
+		verb, values = "upsert", values[1:1+len(columns)]
 		if record[0] == deletion {
 			verb, values, columns = "delete", values[:p.keys], columns[:p.keys]
 		}

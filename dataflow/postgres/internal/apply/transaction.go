@@ -26,6 +26,8 @@ type Write struct {
 	Pieces []Piece
 	// List is a statement to run whenever the changes in the stage have been written, or "".
 	List string
+	// IsFill says that the table may have rows which the sink has not written.
+	IsFill bool
 	// Refuse gets a record that the server refuses, as text. ID is the same in each transaction. Its error ends the
 	// transaction.
 	Refuse func(id, record string, err error) error
@@ -68,6 +70,8 @@ type Transaction struct {
 	lines   []byte   // for the next COPY
 	number  int64    // of the last change
 	deletes bool     // one of the changes since it was reset is a deletion
+
+	variants map[*Plan][]*Plan // for the patterns of NULLs so far
 }
 
 // Write writes the records of all tables, and checks all constraints. The error of a deferred one may come from the
@@ -134,8 +138,8 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		if w.Plan.keys == 0 {
 			continue
 		}
-		x.deletes = false
-		if !w.Plan.hasStage { // each CREATE would fire event triggers, and may be logged
+		x.deletes = w.Plan.Layout.IsBag || w.Plan.isHashed() && w.IsFill // an upsert may leave fewer copies
+		if !w.Plan.hasStage {                                            // each CREATE would fire event triggers, and may be logged
 			x.queue(w.Plan.create)
 			w.Plan.hasStage = true
 		}
@@ -146,14 +150,14 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		if x.deletes && w.Plan.isParent {
 			parents = append(parents, w.Plan)
 		} else if err == nil && x.deletes {
-			err = x.exec(ctx, w.Plan.delete)
+			err = x.exec(ctx, x.deletions(w.Plan))
 		}
 		if err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
 		}
 	}
 	for _, w := range writes {
-		err := x.exec(ctx, w.Plan.upsert)
+		err := x.exec(ctx, x.upserts(w.Plan))
 		if w.Plan.keys == 0 {
 			err = x.copyPieces(ctx, w)
 		} else if err == nil {
@@ -164,7 +168,7 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		}
 	}
 	for _, p := range parents {
-		if err := x.exec(ctx, p.delete); err != nil {
+		if err := x.exec(ctx, x.deletions(p)); err != nil {
 			return fmt.Errorf("table %s: %w", p.Table.SQL, err)
 		}
 	}
@@ -195,6 +199,9 @@ func (x *Transaction) add(p *Plan, record []byte) {
 		p.staged += len(record) + rowOverhead
 		x.lines = append(strconv.AppendInt(x.lines, x.number, 10), '\t')
 		x.deletes = x.deletes || record[0] == deletion
+	}
+	if p.hasNullPatterns() {
+		x.noteNulls(p, record)
 	}
 	if p.isCoarse() {
 		x.lines = append(append(x.lines, p.keyOf(record)...), '\t')

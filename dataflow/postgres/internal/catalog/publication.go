@@ -82,16 +82,18 @@ func DescribePublication(ctx context.Context, conn *pgx.Conn, name string) (*Pub
 	return p, err
 }
 
-// findNarrow has a publication of updates or deletions that has one of the tables $1, or one above them, with a list of
-// columns. If $2 is true it also has one without generated columns.
-const findNarrow = `
+// findPublication has a publication of updates or deletions that has one of the tables $1, or one above them.
+const findPublication = `
 WITH RECURSIVE family (oid) AS (
 	SELECT unnest($1::oid[]) UNION SELECT inhparent FROM family JOIN pg_catalog.pg_inherits ON inhrelid = family.oid
 )
 SELECT coalesce(min(quote_ident(pubname)), '')
 FROM family JOIN pg_catalog.pg_class c USING (oid) CROSS JOIN pg_catalog.pg_publication p
 LEFT JOIN pg_catalog.pg_publication_rel r ON prpubid = p.oid AND prrelid = c.oid
-WHERE (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL OR (p.oid, relnamespace) IN (TABLE schemas))
+WHERE (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL OR (p.oid, relnamespace) IN (TABLE schemas))`
+
+// findNarrow has such a publication with a list of columns. If $2 is true it also has one without generated columns.
+const findNarrow = findPublication + `
 	AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL OR $2 AND to_jsonb(p) ->> 'pubgencols' <> 's')`
 
 // narrowPublication returns [Table.Narrow].

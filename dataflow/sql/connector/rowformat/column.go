@@ -28,7 +28,7 @@ type column struct {
 
 func columnsOf(t *connector.Table) (all []column) {
 	for i, c := range t.Columns {
-		if slices.Contains(t.Key, i) {
+		if slices.Contains(t.Key, i) && !t.IsKeyDerived {
 			c.NotNull, c.IsUnused = true, false
 		}
 		all = append(all, column{Column: c, zone: t.Zone})
@@ -55,7 +55,7 @@ func namesOf(t *connector.Table) (names []string) {
 
 // KeyTable returns a table with the columns of t's key.
 func KeyTable(t *connector.Table) *connector.Table {
-	key := &connector.Table{Name: t.Name, Options: t.Options, Zone: t.Zone}
+	key := &connector.Table{Name: t.Name, Options: t.Options, Zone: t.Zone, IsKeyDerived: t.IsKeyDerived}
 	for i, at := range t.Key {
 		key.Columns, key.Key = append(key.Columns, t.Columns[at]), append(key.Key, i)
 	}

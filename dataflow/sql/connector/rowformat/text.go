@@ -134,10 +134,18 @@ func Cells(t *connector.Table) dynamic.Table {
 			}
 			return cells
 		},
+		IsBag: t.IsBag, IsKeyDerived: t.IsKeyDerived,
+		Copies: func(r string) int64 {
+			if r == "" {
+				return 0
+			}
+			return row.Row(r).At(len(t.Columns)).N
+		},
 	}
-	for _, c := range columnsOf(t) {
+	for i, c := range columnsOf(t) {
 		d.Columns = append(d.Columns, dynamic.Column{
-			Name: c.Name, Type: c.Type.String(), Parse: c.parseCell, Append: c.appendCell,
+			Name: c.Name, Type: c.Type.String(), TypeSQL: c.Type.String(), NotNull: t.Columns[i].NotNull,
+			Parse: c.parseCell, Append: c.appendCell,
 			Uses: func() []dynamic.Use { return t.Uses(t.Name, c.Name) }, Zone: t.Zone,
 			Declared: declarationOf(c.Type.Scalar()),
 		})

@@ -51,11 +51,10 @@ func (c *Catalog) print(s *ast.SelectStmt) {
 // createAs binds CREATE TABLE AS and CREATE MATERIALIZED VIEW. Other queries can read both as views.
 func (c *Catalog) createAs(s *ast.CreateTableAsStmt) {
 	at, byDefault := c.at(s.Into.Rel), ""
-	if s.Into.SkipData {
-		fault.Refuse(at, "WITH NO DATA", "leave it out")
-	}
-	if s.Objtype == ast.ObjectType_OBJECT_MATVIEW {
+	if s.Objtype == ast.ObjectType_OBJECT_MATVIEW { // pg_dump prints each one WITH NO DATA
 		byDefault = "serve"
+	} else if s.Into.SkipData {
+		fault.Refuse(at, "WITH NO DATA", "leave it out")
 	}
 	v := c.createView(s.Into.Rel, s.Into.ColNames, s.Query)
 	sink := c.sinkOf(c.refer(v, at), v.Name, at, s.Into.Options, byDefault)

@@ -16,6 +16,7 @@ import (
 )
 
 func (f *Flow) sink(t *rel.Sink, in stream) {
+	deriveKey(t, in)
 	values := slices.Clone(t.Query.Exprs)
 	var keys []*expr.Expr
 	for _, i := range t.Key {
@@ -39,7 +40,9 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 		fault.Check(t.At, t.Options.Fail("changes", "rows with weights have no key; remove the key, or use 'debezium'"))
 	case t.Changes != "":
 		f.changes(t, in, keys, values)
-	case keys != nil && closer != nil && t.Use != rel.Kept:
+	case t.IsBag:
+		f.bag(t, in, values)
+	case keys != nil && closer != nil && t.Use != rel.Kept && !t.IsKeyDerived:
 		s := f.step(t.At, "unique", in.list("by", keys)+closer.String(), in)
 		out := s.output(s.net(t).Unique(s.keyed(in, "in", keys, values), s.name, closer.closing(), s.timed()))
 		f.addColumns(&out, t)
@@ -57,6 +60,30 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 	default:
 		f.append(t, in, values)
 	}
+}
+
+// deriveKey gives a sink that needs a key and declares none that of its query, or else makes it a bag if it can be one.
+// With the option others, a table also equals a result that only appends.
+func deriveKey(t *rel.Sink, in stream) {
+	if t.Key != nil || t.Changes != "" {
+		return
+	}
+	_, isKeeper := t.Connector.(connector.Keeper)
+	hasBags := connector.HasBags(t.Connector)
+	if t.Use == rel.Kept || isKeeper && in.updates || hasBags && t.Options.Text("others") != "" {
+		t.Key, _ = rel.KeyOf(t.Query)
+		t.IsKeyDerived, t.IsBag = true, t.Key == nil && hasBags
+	}
+}
+
+// bag writes a table that may have duplicate rows.
+func (f *Flow) bag(t *rel.Sink, in stream, values []*expr.Expr) {
+	s := f.step(t.At, "net", "copies"+in.list("", values), in)
+	if !in.isStored {
+		s.unbounded(in.grows, "each distinct row from %[1]s; read recent(%[1]s, interval)")
+	}
+	table := dataflow.TableOf(s.net(t).Copies(s.keyed(in, "in", whole(values), nil), s.name, s.stores(true)))
+	checkConnector(t.At, &t.Table, t.Connector.Upsert(table, &t.Table, tableOptions(t)...))
 }
 
 // tableOptions returns the options of a sink whose rows come from a table.

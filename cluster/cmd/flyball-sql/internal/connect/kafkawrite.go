@@ -34,6 +34,9 @@ func (topics) Append(rows dataflow.Stream[row], t *connector.Table, opts ...data
 	})
 }
 
+// HasBags implements [connector.Keeper].
+func (topics) HasBags() bool { return false }
+
 func (topics) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
 	k := topicOf(t)
 	if t.Options.OneOf("others", "keep") == "" {

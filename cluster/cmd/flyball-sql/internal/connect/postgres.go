@@ -73,7 +73,9 @@ func (d *databases) Read(g *dataflow.Graph, t *connector.Table) (s connector.Sou
 	if t.Preload {
 		f.spec.Preload, f.spec.Drift = true, -1 // as dataflow.Read does for the option Preload
 	}
-	s.Table = new(postgres.Dynamic[row](rowformat.Cells(t)).ReadTable(f.Feed, t.Step, from.Table, opts...))
+	rows := postgres.Dynamic[row](rowformat.Cells(t))
+	rows.KeysChange = !o.Bool("fixed_keys", true)
+	s.Table = new(rows.ReadTable(f.Feed, t.Step, from.Table, opts...))
 	return s, nil
 }
 
@@ -124,9 +126,20 @@ func (d *databases) sinkOf(t *connector.Table) postgres.Target {
 	return to
 }
 
+// writtenRows describes the rows of a sink.
+func writtenRows(t *connector.Table) postgres.Dynamic[row] {
+	d := postgres.Dynamic[row](rowformat.Cells(t))
+	creates := cmp.Or(t.Options.OneOf("create", "table", "index", "nothing"), "table")
+	d.CreatesTable, d.CreatesIndex = creates == "table", creates != "nothing"
+	return d
+}
+
+// HasBags implements [connector.Keeper].
+func (*databases) HasBags() bool { return true }
+
 func (d *databases) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
 	if to := d.sinkOf(t); t.Options.Err() == nil {
-		postgres.Dynamic[row](rowformat.Cells(t)).Write(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
+		writtenRows(t).Write(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
 	}
 	return t.Options.Err()
 }
@@ -137,7 +150,7 @@ func (d *databases) Upsert(rows dataflow.Table[row, row], t *connector.Table, op
 		"delete": postgres.DeleteOthers, "keep": postgres.KeepOthers,
 	}[t.Options.OneOf("others", "delete", "keep")]
 	if t.Options.Err() == nil {
-		postgres.Dynamic[row](rowformat.Cells(t)).WriteTable(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
+		writtenRows(t).WriteTable(rows, t.Step, to, sinkOptions[dataflow.Option](t, opts)...)
 	}
 	return t.Options.Err()
 }
