@@ -123,6 +123,16 @@ type TaskSnapshot struct {
 	// nil unless some groups were ahead of their step.
 	StepGroups [][]GroupTime
 	Costs      []StepCost // of the slow steps
+	// Clock is the time of the barrier if the task is a clock, and otherwise 0; see plan.SourceSpec.IsClock.
+	Clock int64
+}
+
+// Clock returns the time that a clock has given the checkpoint, or 0. The manifest may be nil.
+func (m *Manifest) Clock() (at int64) {
+	for i := 0; m != nil && i < len(m.Tasks); i++ {
+		at = max(at, m.Tasks[i].Clock)
+	}
+	return at
 }
 
 // StepCost is the time that a call of a step took, and more for each record. It is a hint: a restore is right without.

@@ -24,3 +24,14 @@ type CommitCoster interface {
 	// CommitCost must not do I/O, and must return the same in each call.
 	CommitCost() CommitCost
 }
+
+// A CommitClock gives a [Barrierer] the time of commits, if an input of its task comes from a clock. All such steps
+// get the same time for a barrier. It is for the engine, and may change between releases.
+type CommitClock interface {
+	// Latest returns the time of the barrier that has passed last, or before that a time to begin with.
+	Latest() Timestamp
+	// Next returns the time of the barrier or the end that is passing. It is before Latest if the clock was set back.
+	Next() Timestamp
+	// Request asks for a commit, if the flow has any between checkpoints.
+	Request()
+}

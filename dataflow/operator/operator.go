@@ -134,6 +134,8 @@ type Runtime struct {
 	Publishes, IsPartial bool
 	// Now returns the processing time at the start of the call in progress.
 	Now func() Timestamp
+	// CommitClock is for the steps of SQL. It may be nil in tests.
+	CommitClock CommitClock
 	// OwnsKey reports whether a key with the given hash may occur in this subtask. The
 	// operator of KeepKey asks it. It is nil if the subtask may get any key.
 	OwnsKey func(hash uint64) bool

@@ -94,6 +94,9 @@ type SourceSpec struct {
 	MaxBehind *time.Duration
 	// StampedBy is the name of the [operator.Stamper] that sets the event times, if the source's own records have none.
 	StampedBy string
+	// IsClock says that the source has one subtask and no splits, and gives the tasks that read it the time of each
+	// commit; see [operator.CommitClock]. It ends when all other sources have ended.
+	IsClock bool
 }
 
 // LatePort is the output port of a source for the records that [SourceSpec.MaxBehind] sets aside.

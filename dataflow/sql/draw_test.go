@@ -179,12 +179,13 @@ func TestDrawnQueries(t *testing.T) {
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), tables: []string{"s1", "s2", "t1", "t2"}}
 			script, queries, since := drawnSchema+sinkOf("used", "SELECT id FROM t1 JOIN t2 USING (id)"), map[string]string{}, map[string]uint64{}
 			script = fmt.Sprintf("SET planner = %d;", 1+(seed+seed/4)%2) + script // with each of the settings above
+			script += j.clockScript()
 			draw := func(symbol string, n int, first uint64) (names []string) {
 				for range n {
 					name := "q" + strconv.Itoa(len(queries))
 					d.queries = 1 + d.IntN(3)
 					queries[name], since[name] = d.expand(symbol, d.alias(), d.alias()), first
-					j.exec("CREATE VIEW " + name + " AS " + queries[name])
+					j.exec("CREATE VIEW " + name + " AS " + forJudge.Replace(queries[name]))
 					script, names = script+sinkOf(name, queries[name]), append(names, name)
 				}
 				return names
@@ -207,6 +208,7 @@ func TestDrawnQueries(t *testing.T) {
 			j.must(j.end())
 
 			j.replay(func(checkpoint uint64, _ bool, sinks map[string]bag) {
+				j.setClock(sinks)
 				for name, query := range queries {
 					if checkpoint < since[name] {
 						continue

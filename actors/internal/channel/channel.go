@@ -37,7 +37,7 @@ func (d *Delivery) HasBatch() bool { return d.batch != nil || d.frame != nil }
 // A Mark travels in order with the batches, but takes no credit.
 type Mark struct {
 	Kind    MarkKind
-	At      operator.Timestamp // event time of a WatermarkMark
+	At      operator.Timestamp // event time of a WatermarkMark; the time of a clock's barrier or end
 	Own     operator.Timestamp // the same without the time that it has from following other sources
 	Arrival operator.Timestamp // as in Delivery, of the batch that has raised the watermark
 	Barrier message.Barrier

@@ -37,6 +37,8 @@ type reader struct {
 	limit    operator.Timestamp // to which the task may advance
 	paused   bool               // the task has reached its limit
 	follower
+
+	isDrained bool // it is a clock, and has been told to end
 }
 
 // open returns the number of splits that the task has. Some may have ended.

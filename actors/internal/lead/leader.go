@@ -215,6 +215,7 @@ func (l *Leader) Receive(msg any) {
 
 	l.continueLoads()
 	l.continuePreload()
+	l.endClocks()
 	l.continueHold()
 	l.continuePace()
 	if l.phase == closing && (l.notifying == 0 || l.cfg.Clock.Mono() >= l.notifyDeadline) {

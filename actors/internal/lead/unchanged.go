@@ -40,6 +40,9 @@ func outlineOf(m *snapshot.Manifest, isProgress bool) outline {
 	for i := range o.tasks {
 		t := &o.tasks[i]
 		t.States, t.Commits, t.Memory, t.Costs = nil, nil, 0, nil // the last two are hints
+
+		// If no state has changed, it holds for the earlier time as well.
+		t.Clock = 0
 	}
 	return o
 }

@@ -116,6 +116,7 @@ func (c *chain) finish(input message.Completeness, bad operator.BadRows) error {
 	if c.hasEnded { // a task that has joined since has ended, too
 		return nil
 	}
+	c.task.tickClock()
 	c.hasEnded = true
 	c.task.Meter.Silent.Store(false)
 	c.task.Meter.Watermark.Store(int64(operator.MaxTimestamp))
@@ -125,7 +126,7 @@ func (c *chain) finish(input message.Completeness, bad operator.BadRows) error {
 	if err := c.head().finish(); err != nil {
 		return err
 	}
-	if err := c.sendMark(channel.Mark{Kind: channel.EndMark}); err != nil {
+	if err := c.sendMark(channel.Mark{Kind: channel.EndMark, At: c.task.stamp()}); err != nil {
 		return err
 	}
 	c.task.Meter.Ended.Store(true)

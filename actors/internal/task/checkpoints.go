@@ -74,8 +74,9 @@ type part struct {
 	watermarks   []int64              // of the steps
 	groups       []snapshot.GroupTime // key groups ahead of the watermark
 	stepGroups   [][]snapshot.GroupTime
-	memory       int64      // bytes that the tables would take without a disk
-	result       *persisted // nil until the part is durable
+	clock        operator.Timestamp // see [snapshot.TaskSnapshot]
+	memory       int64              // bytes that the tables would take without a disk
+	result       *persisted         // nil until the part is durable
 	// early gets the persister's answer besides the mailbox, where it would wait behind records for a slow service. It
 	// is nil once the task has the answer.
 	early       chan *persisted
@@ -126,7 +127,7 @@ func (c *checkpoints) capture(b message.Barrier, splits []snapshot.SplitOffset) 
 			return err
 		}
 	}
-	return chain.sendMark(channel.Mark{Kind: channel.BarrierMark, Barrier: b})
+	return chain.sendMark(channel.Mark{Kind: channel.BarrierMark, Barrier: b, At: c.task.stamp()})
 }
 
 // endPrevious ends the parts under way if the barrier has overtaken the messages about them. The barrier names the
@@ -152,6 +153,7 @@ func (c *checkpoints) newPart(b message.Barrier, splits []snapshot.SplitOffset) 
 		id: b.Checkpoint, splits: splits, capturedAt: t.env.Clock.Mono(), memory: t.withoutDisk,
 		early: make(chan *persisted, 1), cost: estimate.Checkpoint{Align: time.Duration(c.alignTime)},
 		groups: t.groupTimes(), stepGroups: t.stepGroupTimes(), hasRead: t.source != nil && t.source.hasRead,
+		clock: t.stamp(),
 	}
 	for _, s := range t.chain.stages {
 		p.watermarks = append(p.watermarks, int64(s.watermark))
@@ -308,7 +310,7 @@ func (c *checkpoints) describe(p *part) snapshot.TaskSnapshot {
 	snap := snapshot.TaskSnapshot{
 		Vertex: t.Vertex.Name, Subtask: t.subtask, Watermark: slices.Min(p.watermarks),
 		Watermarks: p.watermarks, Groups: p.groups, StepGroups: p.stepGroups, Splits: p.splits,
-		Commits: p.result.commits, Memory: p.memory, Costs: t.chain.slowCosts(),
+		Commits: p.result.commits, Memory: p.memory, Costs: t.chain.slowCosts(), Clock: int64(p.clock),
 	}
 	for _, s := range t.chain.stages {
 		snap.Steps = append(snap.Steps, s.step.Name)

@@ -79,6 +79,7 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 		return t.announceOwnTime()
 
 	case channel.BarrierMark:
+		t.commitTime.read(&d.Mark)
 		return t.alignBarrier(in, d.Mark.Barrier)
 
 	case channel.BatchMark:
@@ -93,6 +94,7 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 
 	case channel.EndMark:
 		in.time.advance(operator.MaxTimestamp)
+		t.commitTime.read(&d.Mark)
 		in.completeness = d.Mark.Barrier.Completeness
 		if t.anyInput(func(in *input) bool { return !in.joins && !in.time.hasEnded() }) {
 			return t.mergeWatermarks()
@@ -232,6 +234,8 @@ func (t *Task) endAlignment(b message.Barrier) error {
 // passBarrier takes the task's part of a checkpoint, and sends the barrier on. Behind it there may be another
 // assignment.
 func (t *Task) passBarrier(b message.Barrier, splits []snapshot.SplitOffset) error {
+	t.tickClock()
+	defer func() { t.commitTime.latest = t.commitTime.next }()
 	if t.move.joins {
 		return t.join(b)
 	}

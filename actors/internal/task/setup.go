@@ -62,6 +62,7 @@ func (t *Task) Wire(outputs map[*plan.Edge][]*channel.Out, hops int) {
 	if head.step.Source != nil {
 		t.source = newSource(t)
 	}
+	t.restoreCommitTime()
 	t.limitIntake(0)
 	t.regulator = newRegulator(t, hops)
 	t.publishWiring()
@@ -171,7 +172,7 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 				return nil
 			}
 		},
-		OwnsKey: t.ownsKey(), OwnWatermark: t.ownTime,
+		OwnsKey: t.ownsKey(), OwnWatermark: t.ownTime, CommitClock: stageClock{s},
 		Publishes: s.step.Publishes, IsPartial: s.isPartial || t.fill.isOn,
 		Count: func(name string, n int) { e.Counters.Add(s.step.Name, name, int64(n)) },
 	})

@@ -156,7 +156,7 @@ func newSource(t *Task) *source {
 		env: t.env, taskID: t.ID, step: step, spec: step.Source, meter: t.Meter,
 		chain: &t.chain, checkpoints: &t.checkpoints, ctx: ctx, cancel: cancel,
 		lifetime: lifetime, endLifetime: endLifetime, cut: cut{deadline: operator.MaxTimestamp},
-		supply: supply{mayGrow: step.Source.Source.Grows(), unassigned: never},
+		supply: supply{mayGrow: step.Source.Source.Grows() || step.Source.IsClock, unassigned: never},
 		time:   sourceTime{watermark: t.env.Restored.Watermark(step.Name), lastTime: never, endedAt: never},
 		drift:  drift{limit: never, reported: never}, extremes: extremes{peak: never},
 		rate: meter.NewRateMeter(), following: newFollowing(t.ID), load: newLoad(t),

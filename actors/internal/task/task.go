@@ -65,6 +65,7 @@ type Task struct {
 	source      *source       // nil for a task with inputs
 	move        move
 	fill        fill
+	commitTime  commitTime
 	wiring      atomic.Pointer[wiring]
 
 	arrival   operator.Timestamp // at the source, of the input that is being handled; see arrival.go

@@ -55,9 +55,14 @@ func (s *stage) noteWaiting(records int) {
 		return
 	}
 	c.forCommit.add(s.task.arrival, int64(records))
+	c.reportWaiting()
+}
+
+// reportWaiting asks the leader for a commit, once between two barriers.
+func (c *checkpoints) reportWaiting() {
 	if !c.isWaiting {
 		c.isWaiting = true
-		s.env.SendToLeader(message.Waiting{Captured: c.captured})
+		c.task.env.SendToLeader(message.Waiting{Captured: c.captured})
 	}
 }
 

@@ -399,6 +399,9 @@ func (m *Operator) ExplainHold() (by, remedy string) {
 // Next returns the time of the next processing-time timer or expiry.
 func (m *Operator) Next() operator.Timestamp { return m.s.processingClock.next() }
 
+// NextEventTimer returns the time of the next event-time timer.
+func (m *Operator) NextEventTimer() operator.Timestamp { return m.s.eventClock.timers.next() }
+
 // Wake fires the processing-time timers that are due.
 func (m *Operator) Wake(now operator.Timestamp, out operator.Outbox) error {
 	m.startCall(out)

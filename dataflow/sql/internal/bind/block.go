@@ -86,7 +86,11 @@ func (b *block) bind(n *ast.Node, clause string, allows parts) *expr.Expr {
 	b.clause, b.allows = clause, allows
 	x := b.binder(b.x.Script)
 	x.Hook, x.KeepsCasts = b.hook, b.KeepsCasts
-	return x.Bind(n)
+	e := x.Bind(n)
+	if clause == "DEFAULT" || clause == "GENERATED" {
+		refuseClock(e, clause, "compute the column in the query, or leave it to the database")
+	}
+	return e
 }
 
 func (b *block) bindAll(nodes []*ast.Node, clause string, allows parts) []*expr.Expr {
@@ -123,6 +127,7 @@ func (b *block) constant(n *ast.Node, what string, t row.Type) row.Value {
 	if len(rel.ColumnsOf(e)) > 0 {
 		fault.Refuse(b.at(n), what+" with a column", "use a constant")
 	}
+	refuseClock(e, what, "use a constant")
 	return e.Compile(nil)(nil)
 }
 
@@ -143,6 +148,10 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 		return b.subquery(n.GetSubLink())
 	case n.GetGroupingSet() != nil || n.GetGroupingFunc() != nil:
 		fault.Refuse(b.at(n), "GROUPING SETS, ROLLUP or CUBE", "combine a query for each grouping with UNION ALL")
+	case n.GetSqlvalueFunction() != nil:
+		return b.clockKeyword(n.GetSqlvalueFunction())
+	case n.GetTypeCast() != nil:
+		return b.clockCast(n.GetTypeCast())
 	case f == nil:
 	case f.Over != nil:
 		allow(windowCalls, "a window function")
@@ -150,6 +159,8 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 	case b.Funcs[funcName(f)].Call != nil:
 	case b.functions[funcName(f)] != nil:
 		return b.inline(b.functions[funcName(f)], f)
+	case isClockCall(f):
+		return b.clockCall(f)
 	case isAggregate(funcName(f)):
 		allow(aggregates, "an aggregate")
 		return b.aggregate(f)

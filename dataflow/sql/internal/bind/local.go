@@ -41,6 +41,9 @@ func localAggregate(n *rel.Node, call *rel.Call) *expr.Expr {
 		return true
 	}
 	outer, _ := rel.Split(n.Where(call.Inputs()...).Free(), define)
+	if now := expr.Now(call.At); n.Where(call.Inputs()...).ReadsClock() && define(now) {
+		outer = append(outer, now)
+	}
 	definition := &rel.Local{Rows: n, Call: call, Outer: outer}
 	for ; n.Kind != rel.Unit; n = n.In[0] {
 		l.stages = slices.Insert(l.stages, 0, n)

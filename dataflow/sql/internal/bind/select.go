@@ -180,6 +180,8 @@ func title(n *ast.Node) (name string, isKept bool) {
 		return or(n.TypeCast.Arg, last(n.TypeCast.TypeName.Names))
 	case *ast.Node_CaseExpr:
 		return or(n.CaseExpr.Defresult, "case")
+	case *ast.Node_SqlvalueFunction:
+		name = keywordOf(n.SqlvalueFunction)
 	case *ast.Node_CoalesceExpr:
 		name = "coalesce"
 	case *ast.Node_AArrayExpr:

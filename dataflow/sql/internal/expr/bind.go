@@ -175,8 +175,6 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 		return b.isValid(at, b.Bind(n.Args[0]), b.Bind(n.Args[1]))
 	case name == "make_interval":
 		return b.Call(name, at, b.named(n.Args, at, "years", "months", "weeks", "days", "hours", "mins", "secs")...)
-	case name == "age" && len(n.Args) == 1:
-		fault.Refuse(at, "age with one argument", row.ClockRemedy)
 	case name == "current_setting" && len(n.Args) > 0:
 		return b.setting(at, b.Bind(n.Args[0]))
 	case builtin.All()[name] == nil: // before the arguments, which may be words of another dialect

@@ -71,7 +71,7 @@ func Custom(op string, t row.Type, at fault.Pos, compile func(args []Eval) Eval,
 // Compile returns the function of an expression. Slot returns the index of a column among the values.
 func (e *Expr) Compile(slot func(ID) int) Eval {
 	switch e.Op {
-	case OpColumn:
+	case OpColumn, OpNow:
 		i := slot(e.Column)
 		return func(values []row.Value) row.Value { return values[i] }
 	case OpConst:

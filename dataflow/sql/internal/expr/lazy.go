@@ -9,7 +9,7 @@ import (
 // MayFail reports whether an expression does more than compare and choose values.
 func (e *Expr) MayFail() bool {
 	switch e.Op {
-	case OpColumn, OpConst, OpAnd, OpOr, OpNot, OpIsNull, OpNotDistinct, OpCase, OpCoalesce,
+	case OpColumn, OpConst, OpNow, OpAnd, OpOr, OpNot, OpIsNull, OpNotDistinct, OpCase, OpCoalesce,
 		"=", "<>", "<", "<=", ">", ">=":
 		return slices.ContainsFunc(e.Args, (*Expr).MayFail)
 	}

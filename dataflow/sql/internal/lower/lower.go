@@ -37,6 +37,7 @@ type Flow struct {
 	views   map[*rel.View]stream
 	roles   map[string]int // steps so far, by name without number
 	owner   string         // the table or view that is being lowered
+	clock   stream         // see readClock
 	lastID  expr.ID        // negative, unlike those of queries
 }
 
@@ -56,7 +57,7 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 		s.Query = rel.Optimize(s.Query)
 	}
 	for _, s := range sinks {
-		f.owner = s.Step
+		f.owner, s.Query = s.Step, f.hoistQuery(s.Query)
 		f.sink(s, f.lower(s.Query.Node))
 	}
 }
@@ -90,6 +91,8 @@ func (f *Flow) lower(n *rel.Node) stream {
 		return f.recent(n, s)
 	case rel.AsOf:
 		return f.asOf(n, s)
+	case rel.Map:
+		return f.extend(s, n)
 	default:
 		return s.then(n)
 	}
@@ -100,7 +103,7 @@ func (f *Flow) view(n *rel.Node) stream {
 	if !ok {
 		owner := f.owner
 		f.owner = cmp.Or(n.View.Name, owner)
-		s = f.lower(n.View.Optimized().Node)
+		s = f.lower(f.hoistClock(n.View.Optimized().Node))
 		f.views[n.View], f.owner = s, owner
 	}
 	output, values := &rel.Node{Kind: rel.Map}, n.View.Outputs()
@@ -109,7 +112,7 @@ func (f *Flow) view(n *rel.Node) stream {
 			output.New, output.Exprs = append(output.New, column), append(output.Exprs, values[i])
 		}
 	}
-	return s.then(output)
+	return f.extend(s, output)
 }
 
 // column returns a new column.

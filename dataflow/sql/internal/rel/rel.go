@@ -263,6 +263,11 @@ func (n *Node) Has(f func(*Node) bool) bool {
 	return f(n) || slices.ContainsFunc(n.In, func(in *Node) bool { return in.Has(f) })
 }
 
+// ReadsClock reports whether an expression of the tree reads the clock. It does not look into views.
+func (n *Node) ReadsClock() bool {
+	return n.Has(func(n *Node) bool { return slices.ContainsFunc(n.Uses(), (*expr.Expr).ReadsClock) })
+}
+
 // On returns a copy of the node with other inputs.
 func (n *Node) On(in ...*Node) *Node {
 	c := *n

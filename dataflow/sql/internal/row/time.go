@@ -25,9 +25,8 @@ const (
 	endDates      = 2145042906 // 5874898-01-01
 )
 
-// ClockRemedy names the alternatives to the current time.
-const ClockRemedy = "a result must not depend on when it is computed; " +
-	"use recent(table, interval) for the latest rows, or a column with the row's time"
+// ClockRemedy names the ways to read the clock.
+const ClockRemedy = "use now() or current_date, which have the time of each commit"
 
 // HoldsTime reports whether n is a finite value of a kind of times.
 func (k Kind) HoldsTime(n int64) bool {
