@@ -17,17 +17,33 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
-func (f *Flow) join(n *rel.Node, left, right stream) stream {
-	d := &steps.Join{Kind: n.Join, Appends: [2]bool{!left.updates, !right.updates}}
-	var keys [2][]*expr.Expr
+// A joinCondition has the equalities of a join as the keys of each side, and its other conditions.
+type joinCondition struct {
+	keys        [2][]*expr.Expr
+	matchesNull []bool
+	rest        []*expr.Expr
+}
+
+func conditionOf(n *rel.Node, left stream) (on joinCondition) {
 	own := rel.ColumnsOf(left.columns...)
-	_, rest := rel.Split(n.Cond, func(c *expr.Expr) bool {
-		l, r := rel.Equality(c, own)
-		if l != nil {
-			keys[0], keys[1], d.MatchesNull = append(keys[0], l), append(keys[1], r), append(d.MatchesNull, c.Op != "=")
+	for _, c := range n.Cond {
+		if l, r := rel.Equality(c, own); l != nil {
+			on.keys[0], on.keys[1] = append(on.keys[0], l), append(on.keys[1], r)
+			on.matchesNull = append(on.matchesNull, c.Op != "=")
+		} else {
+			on.rest = append(on.rest, c)
 		}
-		return l != nil
-	})
+	}
+	return on
+}
+
+func (f *Flow) join(n *rel.Node, left, right stream) stream {
+	on := conditionOf(n, left)
+	if f.packs(right) && isThreshold(n, on, left, right) {
+		return f.threshold(n, on, left, right)
+	}
+	keys, rest := on.keys, on.rest
+	d := &steps.Join{Kind: n.Join, Appends: [2]bool{!left.updates, !right.updates}, MatchesNull: on.matchesNull}
 	both, query := stream{texts: map[expr.ID]string{}}, ""
 	for i, in := range []stream{left, right} {
 		d.Columns[i] = in.needed(n.Needed, rel.ColumnsOf(rest...))

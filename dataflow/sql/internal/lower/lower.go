@@ -53,8 +53,12 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 
 // Write adds the steps of sinks. All queries are optimized first, which lets sources skip unused columns.
 func (f *Flow) Write(sinks ...*rel.Sink) {
+	planner := rel.Planner{Version: f.catalog.Planner, NewColumn: f.column}
+	if f.catalog.IsWhole {
+		planner.Sinks = sinks
+	}
 	for _, s := range sinks {
-		s.Query = rel.Optimize(s.Query)
+		s.Query = planner.Optimize(s.Query)
 	}
 	for _, s := range sinks {
 		f.owner, s.Query = s.Step, f.hoistQuery(s.Query)

@@ -13,9 +13,9 @@ const MaxNodes = 5000
 
 // Optimize returns a copy of a query with conditions as early as possible, with joins in place of products, and
 // without the columns that nothing reads.
-func Optimize(q Query) Query {
-	q.Node = new(optimizer).push(q.Node, nil)
-	prune(q.Node, ColumnsOf(q.Exprs...))
+func (p *Planner) Optimize(q Query) Query {
+	q.Node = (&optimizer{Planner: p}).push(q.Node, nil)
+	p.prune(q.Node, ColumnsOf(q.Exprs...))
 	return q
 }
 
@@ -23,7 +23,12 @@ func Optimize(q Query) Query {
 // readers, so its state does not depend on them.
 func (v *View) Optimized() Query { return *v.optimized }
 
-type optimizer struct{ nodes int }
+// An optimizer pushes the conditions of one query or shared view.
+type optimizer struct {
+	*Planner
+	nodes   int
+	ordered []*Node // the joins that orderByKeys has made
+}
 
 // push returns a new tree for the rows of n for which some conditions are true.
 func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
@@ -42,8 +47,14 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 	case Filter:
 		return o.push(n.In[0], slices.Concat(n.Cond, cond))
 	case Cross:
+		if o.rewrites(n) {
+			return o.orderByKeys(n, cond)
+		}
 		return o.push(order(n, cond), cond)
 	case Join:
+		if o.rewrites(n) {
+			return o.rewriteJoin(n, cond)
+		}
 		return o.pushJoin(n, cond)
 	case Union:
 		return o.pushUnion(n, cond)
@@ -51,7 +62,14 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 		below, cond = throughMap(n, cond)
 	case Top:
 		n, cond = limit(n, cond)
-	case Group: // a condition stays behind stored rows, so that another one can be filled from them
+		if o.rewrites(n) {
+			below, cond = throughKeys(n, cond)
+		}
+	case Group: // of a stream, a condition stays behind stored rows, so that another one can be filled from them
+		if o.rewrites(n) {
+			below, cond = throughKeys(n, cond)
+			return o.aggregateEagerly(n.On(o.push(n.In[0], below))).Where(cond...)
+		}
 	case Over, Dedupe:
 		keys, _ := Split(n.Exprs, func(e *expr.Expr) bool { return e.Op == expr.OpColumn && e.Type.HasOneForm() })
 		if keys != nil {
@@ -68,12 +86,12 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 // isCopied reports whether each reader of a view gets separate steps: if it has one reader or no state, or a ranking
 // to which the readers give the limit.
 func (o *optimizer) isCopied(v *View) bool {
-	if v.Name == "" && v.Refs == 1 {
+	if v.Name == "" && v.Refs == 1 || o.inlines(v) {
 		return true
 	}
 	if v.optimized == nil {
 		q := v.Query
-		q.Node = new(optimizer).push(q.Node, nil)
+		q.Node = (&optimizer{Planner: o.Planner}).push(q.Node, nil)
 		v.optimized = &q
 	}
 	hasState := v.optimized.Node.Has(func(n *Node) bool {
@@ -137,6 +155,11 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 	if j.IsAnti && isAbsence(j.Cond, left) {
 		early := j.On(left.In[0], right.Where(toRight...))
 		return o.push(left.On(early, left.In[1]), slices.Concat(toLeft, cond))
+	}
+	if o.rewrites(n) {
+		if equal := o.byElements(j.On(left.Where(toLeft...), right.Where(toRight...))); equal != nil {
+			return o.pushJoin(equal, cond)
+		}
 	}
 	j.In = []*Node{o.push(left, toLeft), o.push(right, toRight)}
 	for i, in := range j.In {
@@ -208,7 +231,10 @@ func limit(n *Node, cond []*expr.Expr) (*Node, []*expr.Expr) {
 }
 
 // prune removes the columns and calls that nothing reads from a tree that push has made.
-func prune(n *Node, needed Columns) {
+func (p *Planner) prune(n *Node, needed Columns) {
+	for n.Kind == Join && p.rewrites(n) && isRedundant(n, needed) {
+		*n = *n.In[0]
+	}
 	n.Needed = needed
 	switch n.Kind {
 	case Scan:
@@ -219,7 +245,7 @@ func prune(n *Node, needed Columns) {
 	case Ref:
 		if v := n.View; !v.isPruned {
 			v.isPruned = true
-			prune(v.optimized.Node, v.stored())
+			p.prune(v.optimized.Node, v.stored())
 		}
 	case Top:
 		pruneInherited(n)
@@ -242,7 +268,7 @@ func prune(n *Node, needed Columns) {
 	}
 	below.Add(n.Uses()...)
 	for _, in := range n.In {
-		prune(in, below)
+		p.prune(in, below)
 	}
 }
 

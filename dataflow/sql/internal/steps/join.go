@@ -30,8 +30,11 @@ type Join struct {
 // isOuter reports whether the result has the rows of a side that match nothing.
 func (d *Join) isOuter(side int) bool { return d.Kind == rel.Full || d.Kind != rel.Inner && side == 0 }
 
-func (d *Join) mayMatch(key row.Row) bool {
-	for _, matchesNull := range d.MatchesNull {
+func (d *Join) mayMatch(key row.Row) bool { return mayMatch(key, d.MatchesNull) }
+
+// mayMatch reports whether a key has NULL only in parts in which that equals NULL.
+func mayMatch(key row.Row, parts []bool) bool {
+	for _, matchesNull := range parts {
 		var v row.Value
 		if v, key = key.Next(); v.IsNull() && !matchesNull {
 			return false
