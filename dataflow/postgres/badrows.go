@@ -14,20 +14,26 @@ import (
 // refuse handles a change that does not fit its fields.
 func (r *reader) refuse(b *binding, op Op, key [][]byte, commit uint64, err error) {
 	r.refused = operator.Origin{Place: b.table.SQL, Offset: int64(commit), Raw: bytes.Join(key, []byte(", "))}
-	err = operator.Errorf("table %s, key (%s): %w", b.table.SQL, operator.Private(r.refused.Raw), err)
+	format, add := "table %s, key (%s): %w", b.progress.Bad.Add
+	if b.isBag {
+		format, add = "table %s, row (%.200s): %w", b.progress.Bad.AddCopy
+	}
+	err = operator.Errorf(format, b.table.SQL, operator.Private(r.refused.Raw), err)
 	err = operator.ConcealInput(err, b.change, nil)
 
 	switch {
 	case !b.keepsRows && op != Snapshot && r.spec.OnError == plan.Fail:
 		err = fmt.Errorf("%w; correcting the row leaves this change in the WAL, so the flow must accept or skip it", err)
 	case !b.keepsRows:
+	case b.isBag && op == Delete: // the row was refused before
+		return
 	case r.spec.OnError != plan.Fail:
 		defer r.deleteReplaced(b, op, key)
 	case !b.isOnlyPublished():
 		err = fmt.Errorf("%w; if you correct the row instead, %s", err, b.rereadRemedy())
 	case op == Delete: // the key does not fit, so the flow has never had the row
 		return
-	case b.progress.Bad.Add(badKey(key), err):
+	case add(badKey(key), err):
 		r.noteBadRows()
 		return
 	default:

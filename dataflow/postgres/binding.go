@@ -76,7 +76,10 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 		return nil, err
 	}
 	hasEventKey := t.isEvents && !t.skipsSnapshot
-	needs := catalog.Needs{Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0 || hasEventKey}
+	needs := catalog.Needs{
+		Columns: columns, Snapshot: !t.skipsSnapshot, Key: len(t.keyFields) > 0 || hasEventKey,
+		OldRows: t.isBag, IsScript: t.rowFields[0].Dynamic != nil,
+	}
 	if err := server.Check(table, needs); err != nil {
 		return nil, err
 	}
@@ -106,7 +109,7 @@ func (t *followed) bind(ctx context.Context, conn *pgx.Conn, server *catalog.Ser
 func admit(added []*binding) (problems error) {
 	for _, b := range added {
 		var whole []schema.Column
-		if b.keepsRows && !b.hasFixedKeys && !b.keysChange {
+		if b.keepsRows && !b.hasFixedKeys && !b.keysChange && !b.isBag {
 			whole = b.columns()
 		}
 		problems = errors.Join(problems, b.table.Admit(whole))

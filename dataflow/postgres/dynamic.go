@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
@@ -40,6 +41,24 @@ func (d Dynamic[R]) fields() (key, row []schema.Field) {
 // ReadTable is like the function [ReadTable].
 func (d Dynamic[R]) ReadTable(f *Feed, name, table string, opts ...TableOption) dataflow.Table[R, R] {
 	t := &followed{step: name, name: table, keepsRows: true, keysChange: d.KeysChange}
+	all := d.changesOf(f, t, opts)
+	rows := tableOf(all, t, func(_ []string, row, stored *R) { *row = R(d.Complete(string(*row), string(*stored))) })
+	d.AdjustRows(t.steps()[len(t.steps())-1])
+	return rows
+}
+
+// ReadBag follows a table without a key. The result has the number of copies of each row.
+func (d Dynamic[R]) ReadBag(f *Feed, name, table string, opts ...TableOption) dataflow.Table[R, int64] {
+	g, t := f.events.Graph(), &followed{step: name, name: table, keepsRows: true, isBag: true}
+	byRow := dataflow.KeyBy(d.changesOf(f, t, opts), name+"/key", func(c Change[R, R]) R { return c.Row },
+		dataflow.Parallelism(1), changes.Route(g, markOf))
+	copies := changes.Bag(g, byRow, name, weightOf, markOf)
+	d.AdjustRows(t.steps()[len(t.steps())-1])
+	return copies
+}
+
+// changesOf adds a table to a feed.
+func (d Dynamic[R]) changesOf(f *Feed, t *followed, opts []TableOption) dataflow.Stream[Change[R, R]] {
 	cell := reflect.TypeFor[string]()
 	t.keyFields, t.rowFields = d.fields()
 	for i := range t.keyFields {
@@ -50,16 +69,12 @@ func (d Dynamic[R]) ReadTable(f *Feed, name, table string, opts ...TableOption) 
 	key.Type, row.Type = reflect.ArrayOf(len(d.Key), cell), reflect.ArrayOf(len(d.Columns), cell)
 
 	index := f.add(t, reflect.StructOf(fields), opts)
-	all := dataflow.FilterMap(f.events, name, func(e Event) (c Change[R, R], ok bool) {
+	return dataflow.FilterMap(f.events, t.step, func(e Event) (c Change[R, R], ok bool) {
 		if e.table != index {
 			return c, false
 		}
 		return d.changeOf(t, e.change), true
 	}, t.adjust)
-	rows := tableOf(all, t, func(_ []string, row, stored *R) { *row = R(d.Complete(string(*row), string(*stored))) })
-	steps := process.BuilderOf(all.Graph()).Steps()
-	d.AdjustRows(steps[len(steps)-1])
-	return rows
 }
 
 // changeOf joins the cells of a change.

@@ -19,6 +19,7 @@ import (
 type followed struct {
 	step, name    string
 	keepsRows     bool // it is read by ReadTable
+	isBag         bool // its rows are kept without a key
 	hasFixedKeys  bool
 	keysChange    bool // it is read again if the change of a key leaves out a value
 	skipsSnapshot bool

@@ -95,6 +95,9 @@ func (b *binding) hasPlainKey() bool {
 // describeOrder finds the order of a table's keys. A snapshot cannot go on in another one.
 func (r *reader) describeOrder(b *binding) (err error) {
 	t, l := b.progress, &b.load
+	if b.isBag {
+		return nil
+	}
 	if l.order == nil {
 		if l.order, err = catalog.DescribeOrder(r.session.ctx, r.session.conn, b.table); err != nil {
 			return cmp.Or(r.review(b), err)

@@ -42,6 +42,7 @@ func (r *reader) prepare() error {
 		r.site.Log.Info("following the database", "slot", r.slot)
 		r.warnOfSettings()
 		r.warnOfUses(all)
+		r.warnOfPartitions()
 		err = errors.Join(r.warnOfIdleSlots(), r.checkClock())
 	}
 	return err
@@ -82,6 +83,16 @@ func (r *reader) warnOfSettings() {
 	if r.session.server.OutrunsStandby {
 		r.site.Log.Warn("the flow may get changes that no standby has, and cannot go on after a failover then; from " +
 			"version 17 on, set synchronized_standby_slots on the primary and sync_replication_slots on standbys")
+	}
+}
+
+// warnOfPartitions names the tables whose new partitions will have no replica identity.
+func (r *reader) warnOfPartitions() {
+	for _, b := range r.bindings {
+		if t := b.table; t.Kind == 'p' && (b.isBag || len(t.Key) == 0 || t.Identity == 'i') {
+			r.site.Log.Warn("a new partition does not inherit the replica identity, and its updates may fail while the "+
+				"table is published; set it when you create one", "table", t.SQL)
+		}
 	}
 }
 
@@ -263,6 +274,7 @@ func (r *reader) keepShape(b *binding, v verdict) {
 	if t.Done { // a TRUNCATE ends a snapshot without a further range
 		r.noteLock(b, false)
 	}
+	r.noteFailingUpdates(b)
 	if v.counting.IsPruned {
 		r.notePruned(t)
 	}

@@ -148,8 +148,7 @@ func (r *reader) start() error {
 
 func (r *reader) read() error {
 	if r.scan != nil {
-		r.emitRange()
-		return nil
+		return r.emitRange()
 	}
 	if r.stream.isOpen || r.at.Open != 0 {
 		return r.readStream()
@@ -187,7 +186,11 @@ func (r *reader) emit(b *binding, change unsafe.Pointer, key [][]byte, size int,
 		return
 	}
 	head := (*changeHead)(change)
-	if b.progress.Bad.Count > 0 && (err == nil || head.op == Delete) && !r.correct(b, head, key) {
+	mayCorrect := err == nil || head.op == Delete
+	if b.isBag { // a corrected row is another one
+		mayCorrect = err != nil && head.op == Delete
+	}
+	if b.progress.Bad.Count > 0 && mayCorrect && !r.correct(b, head, key) {
 		return
 	}
 	if err != nil {

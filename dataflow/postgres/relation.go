@@ -128,6 +128,8 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 		switch isMoved := l.keyErr == nil && l.readKeys(c); {
 		case l.keyErr != nil:
 			err = r.lose(l.binding, l.keyErr)
+		case l.isBag:
+			err = r.applyToBag(l, kind, isFirst)
 		case l.isEvents:
 			err = r.applyEvent(l, kind, isFirst, isMoved)
 		case !isFirst && kind == 'U' && !isMoved:

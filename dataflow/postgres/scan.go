@@ -55,6 +55,7 @@ type scan struct {
 	isCut    bool   // data had no room for a row
 	isLast   bool   // the table has no more rows
 	values   [][]byte
+	cursor   *catalog.Cursor // has the further rows of a bag
 }
 
 func (s *scan) add(values [][]byte) {
@@ -62,9 +63,12 @@ func (s *scan) add(values [][]byte) {
 	for _, v := range values {
 		size += len(v) + binary.MaxVarintLen32
 	}
-	if s.isCut = s.isCut || s.rows > 0 && len(s.data)+size > s.room; s.isCut {
-		return
+	if s.isCut = s.isCut || s.rows > 0 && len(s.data)+size > s.room; !s.isCut {
+		s.append(values)
 	}
+}
+
+func (s *scan) append(values [][]byte) {
 	for _, v := range values {
 		if v == nil {
 			s.data = append(s.data, 0)
@@ -133,12 +137,14 @@ func (r *reader) readRange(b *binding) error {
 	l.endIdle()
 	l.pauses.Reset()
 	r.scan, r.hasFailed = s, false
-	r.emitRange()
-	return nil
+	return r.emitRange()
 }
 
 // fetch reads the rows of a range, and adapts the limits of the next one.
 func (r *reader) fetch(s *scan) (snapshot string, err error) {
+	if s.isBag {
+		return r.openBag(s)
+	}
 	c, l := r.session, &s.load
 	var columns []string
 	for _, column := range s.columns() {
@@ -190,6 +196,9 @@ func (r *reader) refuseRange(s *scan, err error) error {
 	if key != nil {
 		place = "the row behind the key (" + strings.Join(key, ", ") + ")"
 	}
+	if s.isBag {
+		place = "one of its rows"
+	}
 	remedy := "mend that"
 	switch code := catalog.SQLState(err); {
 	case strings.HasPrefix(code, "22"):
@@ -202,8 +211,13 @@ func (r *reader) refuseRange(s *scan, err error) error {
 }
 
 // emitRange fills the batch with rows of the range, and extends it in the position to the latest of them.
-func (r *reader) emitRange() {
+func (r *reader) emitRange() error {
 	s, t, before := r.scan, r.scan.progress, r.in.Len()
+	if len(s.data) == 0 && s.isBag {
+		if err := r.fetchPortion(s); err != nil {
+			return err
+		}
+	}
 	for len(s.data) > 0 && !r.isFull() {
 		s.next()
 		if t.EarlierRange(s.values) == nil {
@@ -213,7 +227,7 @@ func (r *reader) emitRange() {
 	r.site.Count("snapshot_rows", int64(r.in.Len()-before))
 
 	t.Latest, t.End = &position.Range{Last: s.lastKey(), Snapshot: s.snapshot}, s.end
-	if len(s.data) == 0 {
+	if len(s.data) == 0 && (s.isLast || !s.isBag) {
 		r.scan = nil
 	}
 	if t.Done = len(s.data) == 0 && s.isLast; t.Done {
@@ -222,6 +236,7 @@ func (r *reader) emitRange() {
 	}
 	r.at.Seen = max(r.at.Seen, s.end)
 	r.at.Changed()
+	return nil
 }
 
 func (r *reader) emitRow(b *binding, values [][]byte) {
@@ -233,6 +248,9 @@ func (r *reader) emitRow(b *binding, values [][]byte) {
 	}
 	for _, v := range values {
 		size += len(v)
+	}
+	if b.isBag {
+		key = values
 	}
 	r.emit(b, change, key, size, err)
 }

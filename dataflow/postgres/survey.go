@@ -58,7 +58,9 @@ func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
 			added = append(added, b)
 		}
 	}
-	err = errors.Join(admit(added), err)
+	if err := admit(added); err != nil { // alone, because other remedies would publish the tables
+		return nil, nil, err
+	}
 	if v.publication == "" {
 		err = errors.Join(err, c.server.CheckPublish(p, tablesOf(added)))
 	}
@@ -131,6 +133,8 @@ func (v *survey) wanted(f *followed) string {
 		return "the flow has dropped its rows"
 	case w != t.Wishes:
 		return "a user has asked for it"
+	case f.isBag && !t.Done && !t.IsUntouched():
+		return "it has no key, and its snapshot was interrupted"
 	case t.Resume != 0:
 		return "an earlier release has begun to do so"
 	}
@@ -171,8 +175,8 @@ func (v *survey) describeTables(only ...*binding) (all []*binding, p *catalog.Pu
 
 	p, err = catalog.DescribePublication(c.ctx, c.conn, v.publicationName())
 	if err == nil && !p.Exists && v.publication != "" {
-		err = operator.Permanent(fmt.Errorf("publication %q does not exist; run: %s", p.Name,
-			c.server.Publish(p, tablesOf(all))))
+		err = cmp.Or(admit(all), operator.Permanent(fmt.Errorf("publication %q does not exist; run: %s", p.Name,
+			c.server.Publish(p, tablesOf(all)))))
 	}
 	return all, p, err
 }
@@ -201,7 +205,9 @@ func (v *survey) compare(all []*binding, p *catalog.Publication) (verdicts []ver
 	for _, b := range all {
 		x, err := v.judge(b, b.shape(p))
 		if err == nil && (v.publication != "" || p.Members[b.table.OID].Table != 0) { // otherwise the source adds it
-			err = v.session.server.CheckMember(p, b.table, b.columns())
+			if err = v.session.server.CheckMember(p, b.table, b.columns()); err != nil {
+				err = cmp.Or(b.table.Admit(nil), err) // its remedy publishes more
+			}
 		}
 		verdicts, problems = append(verdicts, x), errors.Join(problems, err)
 	}

@@ -99,7 +99,7 @@ func (r *reader) truncate(message []byte, isFirst bool) error {
 			continue
 		}
 		r.noteUnseen(t)
-		if t.SkipsAll(r.stream.xid, r.stream.commit) {
+		if t.SkipsAll(r.stream.xid, r.stream.commit) || b.isBag && t.SkipsInBag(r.stream.xid, r.stream.commit) {
 			continue
 		}
 		if b.isEvents {

@@ -57,6 +57,7 @@ func (s *source) AdviseOnQuiet() string {
 type (
 	suspicionOf string
 	lockOn      string
+	updatesOf   string
 )
 
 // showSuspicion reports that the flow's rows may differ from those of a table, until that is read again.
@@ -69,6 +70,15 @@ func (r *reader) showSuspicion(b *binding, why string) {
 	}
 	what := fmt.Sprintf("the rows of step %s may differ from those of table %s: %s", b.step, b.table.SQL, why)
 	r.troubles.Begin(r.site, suspicionOf(b.step), what, advice)
+}
+
+// noteFailingUpdates notes whether a published table has changed so that the server refuses its updates.
+func (r *reader) noteFailingUpdates(b *binding) {
+	if err := b.table.Admit(nil); err != nil {
+		r.troubles.Begin(r.site, updatesOf(b.step), "the server refuses updates of table "+b.table.SQL, err.Error())
+	} else {
+		r.troubles.End(updatesOf(b.step))
+	}
 }
 
 // noteLock notes whether a lock has kept the snapshot of a table from its next rows.

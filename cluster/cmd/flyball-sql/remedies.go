@@ -170,7 +170,7 @@ var phrases = []struct{ inGo, inSQL string }{
 		"postgres.KeepOthers",
 		"the option others to 'delete' if only this script adds rows to it, or to 'keep'"},
 	{"postgres.Publication(\"flyball\")", "publication = 'flyball'"},
-	{"postgres.FixedKeys", "fixed_keys = true"},
+	{"postgres.FixedKeys if keys never change", "fixed_keys = false to read the table again in that case"},
 	{"tag its field db:\"-\"", "leave it out of the script's table"},
 	{"has another field; if that was only renamed, tag it flyball:%q", "is declared differently%.0s"},
 

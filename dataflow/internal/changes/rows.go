@@ -73,6 +73,7 @@ type rows struct {
 	rowOf    func(change unsafe.Pointer) (row unsafe.Pointer, isPartial bool)
 	complete func(change, stored unsafe.Pointer, leaveOut func(string, int, string)) error
 	mark     func(change unsafe.Pointer) Mark
+	weight   func(change unsafe.Pointer) int64 // of a [Bag], in place of rowOf and complete
 
 	row   *raw.Type
 	equal func(a, b unsafe.Pointer) bool
@@ -144,6 +145,10 @@ func (r *rows) applyAll(in *operator.UntypedKeyed, out operator.Outbox) (err err
 			err = r.sweep(m, in.Times[i], out)
 			continue
 		}
+		if r.weight != nil {
+			err = r.count(key, hash, r.weight(change), m, in.Times[i], out)
+			continue
+		}
 		if m.Round != 0 {
 			r.see(key, hash, m)
 		}
@@ -169,7 +174,13 @@ func (r *rows) apply(
 			return operator.Errorf("record %s: %w", operator.Quote(v), operator.Permanent(operator.Conceal(err, v)))
 		}
 	}
+	return r.set(key, hash, before, after, at, out)
+}
 
+// set replaces the row that load has returned.
+func (r *rows) set(
+	key unsafe.Pointer, hash uint64, before, after unsafe.Pointer, at operator.Timestamp, out operator.Outbox,
+) error {
 	*r.kind = dataflow.Changed
 	if before == nil {
 		*r.kind = dataflow.Inserted

@@ -67,9 +67,18 @@ func (r *router) Emit(port int, b operator.Batch) error {
 
 // see notes a key for the sweep of its group, unless that is over.
 func (r *rows) see(key unsafe.Pointer, hash uint64, m Mark) {
-	if state.GroupOf(hash, uint64(r.rt.State.Groups())) >= m.Group {
+	if r.awaitsSweep(hash, m) {
 		r.marks.Put(key, hash, unsafe.Pointer(&m.Round))
 	}
+}
+
+func (r *rows) awaitsSweep(hash uint64, m Mark) bool {
+	return state.GroupOf(hash, uint64(r.rt.State.Groups())) >= m.Group
+}
+
+func (r *rows) hasSeen(key unsafe.Pointer, hash uint64, m Mark) bool {
+	round := (*uint32)(r.marks.Get(key, hash))
+	return round != nil && *round == m.Round
 }
 
 // goneKeys limits the keys that a sweep holds. It cannot emit while it walks through the state, because the task uses
@@ -87,7 +96,7 @@ func (r *rows) sweep(m Mark, at operator.Timestamp, out operator.Outbox) error {
 	for isFirst := true; isFirst || gone.Len == goneKeys.Get(); isFirst = false {
 		key.Truncate(&gone, 0)
 		r.stored.RangeGroups(group, func(k, _ unsafe.Pointer) bool {
-			if round := (*uint32)(r.marks.Get(k, hasher.Hash(k))); round == nil || *round != m.Round {
+			if !r.hasSeen(k, hasher.Hash(k), m) {
 				key.Append(&gone, k)
 			}
 			return gone.Len < goneKeys.Get()

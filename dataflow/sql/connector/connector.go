@@ -28,7 +28,7 @@ type Connector interface {
 
 // A Keeper is a connector whose sinks get the key of their query if they declare none.
 type Keeper interface {
-	// HasBags reports whether its tables can update without any key; see [Table.IsBag].
+	// HasBags reports whether its tables can update without any key; see [Table.IsBag] and [Source.Bag].
 	HasBags() bool
 }
 
@@ -44,6 +44,8 @@ type Source struct {
 	Rows *dataflow.Stream[Row]
 	// Table has all rows of a table with a key. Its keys come from [Table.KeyOf].
 	Table *dataflow.Table[Row, Row]
+	// Bag has the number of copies of each row of a table that updates without a key. No column is left out as unused.
+	Bag *dataflow.Table[Row, int64]
 }
 
 // A Table is a table of a script.
@@ -55,7 +57,7 @@ type Table struct {
 	Key     []int // the columns of the primary key
 	// IsKeyDerived says that Key or IsBag follows from the query of a sink.
 	IsKeyDerived bool
-	// IsBag says that the rows update without a key. The table of the flow then has each distinct row once, followed by
+	// IsBag says that the rows of a sink update without a key. Its input then has each distinct row once, followed by
 	// the number of its copies as a bigint.
 	IsBag bool
 	// Options has the options of WITH. An unread option is an error.

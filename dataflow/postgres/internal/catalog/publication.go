@@ -96,15 +96,18 @@ WHERE (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL OR (p.oid,
 const findNarrow = findPublication + `
 	AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL OR $2 AND to_jsonb(p) ->> 'pubgencols' <> 's')`
 
-// narrowPublication returns [Table.Narrow].
-func (t *Table) narrowPublication(ctx context.Context, conn *pgx.Conn) (name string, err error) {
+// findShared has such a publication whose name is not that of a source's own.
+const findShared = findPublication + ` AND NOT starts_with(pubname, 'flyball_')`
+
+// findPublications sets [Table.Narrow] and [Table.Shared].
+func (t *Table) findPublications(ctx context.Context, conn *pgx.Conn) error {
 	tables := []uint32{t.OID}
 	for _, l := range t.Leaves {
 		tables = append(tables, l.OID)
 	}
 	hasGenerated := slices.ContainsFunc(t.Columns, func(c schema.Column) bool { return c.Generated })
-	err = conn.QueryRow(ctx, withSchemas(conn, findNarrow), tables, hasGenerated).Scan(&name)
-	return name, err
+	query := withSchemas(conn, "SELECT ("+findNarrow+") AS narrow, ("+findShared+") AS shared")
+	return conn.QueryRow(ctx, query, tables, hasGenerated).Scan(&t.Narrow, &t.Shared)
 }
 
 func (p *Publication) sql() string { return pgx.Identifier{p.Name}.Sanitize() }

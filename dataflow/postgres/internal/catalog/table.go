@@ -26,6 +26,8 @@ type Table struct {
 	// Narrow names a publication that lacks columns of the table, or is "". With REPLICA IDENTITY FULL the server
 	// would refuse each update.
 	Narrow string
+	// Shared names a publication of the table that no source has created, or is "".
+	Shared string
 }
 
 type properties struct {
@@ -35,6 +37,7 @@ type properties struct {
 	IsOwned      bool
 	KeyNumbers   []int16
 	IsDeferrable bool // the primary key
+	IsSubscribed bool // a subscription writes it
 }
 
 // A Leaf is a table that stores rows.
@@ -67,7 +70,8 @@ SELECT relreplident, relpersistence = 'p',
 	coalesce((SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisvalid
 		AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END), '{}'),
 	relreplident <> 'i' AND EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary
-		AND NOT indimmediate)
+		AND NOT indimmediate),
+	EXISTS (SELECT FROM pg_catalog.pg_subscription_rel WHERE srrelid = c.oid)
 FROM pg_catalog.pg_class c WHERE oid = $1`
 
 // The function pg_partition_tree would lock each partition. One that was attached has no column that has been inherited
@@ -84,7 +88,8 @@ WITH RECURSIVE tree (oid, is_native) AS (
 SELECT c.oid, relfilenode, format('%I.%I', nspname, relname), relreplident, relpersistence = 'p' AND relkind = 'r',
 	reltoastrelid, ARRAY(SELECT attname::text FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute
 		ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
-		WHERE indrelid = c.oid AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END),
+		WHERE indrelid = c.oid AND indisvalid AND indimmediate
+			AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END),
 	is_native AND relfilenode = c.oid
 FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
 WHERE relkind <> 'p' ORDER BY 3`
@@ -118,7 +123,7 @@ func DescribeTable(ctx context.Context, conn *pgx.Conn, name string) (*Table, er
 	if t.Security, err = t.RowSecurity(ctx, conn); err != nil {
 		return nil, err
 	}
-	if t.Narrow, err = t.narrowPublication(ctx, conn); err != nil {
+	if err := t.findPublications(ctx, conn); err != nil {
 		return nil, err
 	}
 	rows, _ = conn.Query(ctx, describeDetails, t.OID)
@@ -139,6 +144,8 @@ type Needs struct {
 	Columns  []schema.Column
 	Snapshot bool
 	Key      bool
+	OldRows  bool // with each update and deletion
+	IsScript bool // the reader could do with these in place of a key
 }
 
 // problems collects the reasons why a table cannot be followed.
@@ -170,19 +177,14 @@ func (s *Server) Check(t *Table, n Needs) error {
 		t.SQL, s.User)
 	p.add(n.Snapshot && t.Security.Remedy != "", "has row security, which would hide rows of the snapshot and none "+
 		"of the changes; if only the flow has this user, run: %s", t.Security.Remedy)
-	p.add(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
-		"the key anew without DEFERRABLE")
-	p.add(len(t.Key) == 0 && n.Key && !t.IsDeferrable, "has no primary key; %s", schema.AddPrimaryKey)
-	p.add(t.Identity == 'n', "logs no keys, so its updates would fail; run: %s",
-		schema.Briefly("ALTER TABLE "+t.SQL+" REPLICA IDENTITY DEFAULT"))
-	p.add(len(t.Key) == 0 && !n.Key && t.Identity != 'f' && t.Identity != 'n', "has no key, so its updates would "+
-		"fail; give it a primary key%s", t.orWholeRows())
+	if n.OldRows {
+		p.checkOldRows()
+	} else {
+		p.checkKey(n)
+	}
 	for _, l := range t.Leaves {
 		p.add(!l.IsLogged, "is not in the WAL; when it may be locked for as long as a copy takes, run: %s",
 			schema.Briefly("ALTER TABLE "+l.SQL+" SET LOGGED"))
-		lacks := func(c schema.Column) bool { return !slices.Contains(l.Key, c.Name) }
-		p.add(len(l.Key) > 0 && slices.ContainsFunc(t.Key, lacks), "has the partition %s, which logs another key; "+
-			"give it the replica identity of the table%s", l.SQL, t.orWholeRows())
 	}
 	for _, c := range t.Columns {
 		isRead := slices.Contains(n.Columns, c) || slices.Contains(t.Key, c)
@@ -190,6 +192,43 @@ func (s *Server) Check(t *Table, n Needs) error {
 			"has the generated column %s, which the server does not send; remove its field", c.SQL)
 	}
 	return p.err
+}
+
+// checkKey adds the reasons why changes would lack the key of their row.
+func (p *problems) checkKey(n Needs) {
+	t, orBag := p.table, ""
+	if n.IsScript {
+		orBag = ", or declare it without PRIMARY KEY"
+	}
+	p.add(t.IsDeferrable, "has a deferrable primary key, so two rows may have one key within a transaction; create "+
+		"the key anew without DEFERRABLE%s", orBag)
+	p.add(len(t.Key) == 0 && n.Key && !t.IsDeferrable, "has no primary key; %s%s", schema.AddPrimaryKey, orBag)
+	p.add(t.Identity == 'n' || t.Identity == 'i' && len(t.Key) == 0, "logs no keys, so its updates would fail; run: %s",
+		schema.Briefly("ALTER TABLE "+t.SQL+" REPLICA IDENTITY DEFAULT"))
+	p.add(len(t.Key) == 0 && !n.Key && t.Identity == 'd', "has no key, so its updates would "+
+		"fail; give it a primary key%s", t.orWholeRows())
+	for _, l := range t.Leaves {
+		lacks := func(c schema.Column) bool { return !slices.Contains(l.Key, c.Name) }
+		p.add(len(l.Key) > 0 && slices.ContainsFunc(t.Key, lacks), "has the partition %s, which logs another key; "+
+			"give it the replica identity of the table%s", l.SQL, t.orWholeRows())
+	}
+}
+
+// checkOldRows adds the reason why changes would lack their old row. A partition that logs nothing can have no such
+// changes; see [Table.Admit].
+func (p *problems) checkOldRows() {
+	t := p.table
+	switch logsKeys := slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return len(l.Key) > 0 }); {
+	case t.Identity == 'f' && !logsKeys:
+	case len(t.Key) > 0 && !t.IsDeferrable:
+		p.add(true, "does not log whole rows; declare its PRIMARY KEY (%s)", schema.List(t.Key))
+	case t.IsDeferrable:
+		p.add(true, "has a deferrable primary key, so its updates would fail in a publication; create the key anew "+
+			"without DEFERRABLE%s", t.orWholeRows())
+	default:
+		p.add(true, "has no key and does not log whole rows, which its updates need in a publication; give it a "+
+			"primary key%s", t.orWholeRows())
+	}
 }
 
 // Admit returns the reasons why a flow should not begin to follow a table: the application's updates would fail once
@@ -208,7 +247,7 @@ func (t *Table) Admit(whole []schema.Column) error {
 		"change one of the two", obstacle)
 	large := t.largeColumns(whole)
 	p.add(hasPartial && len(large) > 0, "can have large values in %s, which the server leaves out when the key of "+
-		"their row changes; use the option "+remedy.Say("postgres.FixedKeys")+" if keys never change%s",
+		"their row changes; use the option "+remedy.Say("postgres.FixedKeys if keys never change")+"%s",
 		strings.Join(large, ", "), t.orWholeRows())
 	return p.err
 }
@@ -245,6 +284,9 @@ func (t *Table) orWholeRows() string {
 	if obstacle := t.obstacle(); obstacle != "" {
 		return ". REPLICA IDENTITY FULL would make its updates fail while " + obstacle
 	}
+	if t.IsSubscribed && slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return l.Identity == 'i' }) {
+		return ". REPLICA IDENTITY FULL would take the index from the subscription that writes it"
+	}
 	var statements []string
 	if t.Identity != 'f' {
 		statements = append(statements, "ALTER TABLE "+t.SQL+" REPLICA IDENTITY FULL")
@@ -253,6 +295,10 @@ func (t *Table) orWholeRows() string {
 		if l.OID != t.OID && l.Identity != 'f' {
 			statements = append(statements, "ALTER TABLE "+l.SQL+" REPLICA IDENTITY FULL")
 		}
+	}
+	if t.Shared != "" {
+		return ", or if the subscribers of publication " + t.Shared + " may get whole old rows, run: " +
+			schema.Briefly(statements...)
 	}
 	return ", or run: " + schema.Briefly(statements...)
 }

@@ -9,6 +9,7 @@ type BadRows struct {
 	Count int `json:"count"`
 
 	byKey map[string]error
+	more  map[string]int // further copies of the rows of a bag
 }
 
 // IsZero reports whether there are none.
@@ -41,8 +42,25 @@ func (b *BadRows) Add(key string, err error) bool {
 	return true
 }
 
+// AddCopy is Add for a row of a bag, which is its own key.
+func (b *BadRows) AddCopy(row string, err error) bool {
+	if !b.Has(row) {
+		return b.Add(row, err)
+	}
+	if b.more == nil {
+		b.more = map[string]int{}
+	}
+	b.more[row]++
+	return true
+}
+
 // Remove records that a row has been corrected or deleted.
 func (b *BadRows) Remove(key string) {
+	if b.more[key] > 0 {
+		b.more[key]--
+		return
+	}
+	delete(b.more, key)
 	delete(b.byKey, key)
 	b.Count = len(b.byKey)
 }

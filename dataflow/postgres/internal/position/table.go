@@ -172,6 +172,11 @@ func (t *Table) SkipsAll(xid uint32, commit LSN) bool {
 	return t.IsEmpty() || first != nil && commit < t.End && first.Snapshot.Sees(xid)
 }
 
+// SkipsInBag is Skips for a table without a key. That has one range, and skips changes in a reread, too.
+func (t *Table) SkipsInBag(xid uint32, commit LSN) bool {
+	return !t.Done || t.Latest != nil && commit < t.End && t.Latest.Snapshot.Sees(xid)
+}
+
 // EarlierRange returns the range in which an earlier release has read a key, or nil.
 func (t *Table) EarlierRange(key [][]byte) *Range {
 	i := sort.Search(len(t.Ranges), func(i int) bool {

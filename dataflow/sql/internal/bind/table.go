@@ -227,7 +227,7 @@ func (c *Catalog) read(t *table, at fault.Pos) {
 		}
 	}
 	for i := range t.Columns { // the rows of a table with a key are stored for later queries, too
-		t.Columns[i].IsUnused = c.IsWhole && t.Key == nil
+		t.Columns[i].IsUnused = c.IsWhole && t.Key == nil && !connector.HasBags(t.Connector)
 	}
 	if name, ok := t.Options.Lookup("event_time"); ok {
 		c.readTime(t, name)

@@ -62,11 +62,16 @@ func (f *Flow) scan(n *rel.Node) stream {
 	t, in := n.Source, f.read(n.Source)
 	s := stream{texts: map[expr.ID]string{}, zone: f.catalog.Zone}
 	s.origin, s.digest = hash(t.Name), hash(t.Name)
-	if t.Key != nil {
-		s.from, s.updates, s.hasTable, s.isStored = in.Table.Updates(), true, true, true
-		s.isCorrectable = true
-	} else {
+	switch {
+	case t.Key != nil:
+		s.from = in.Table.Updates()
+	case in.Bag != nil:
+		s.from = in.Bag.Updates()
+	default:
 		s.from, s.grows, s.isTimed = *in.Rows, t.Name, n.Clock != nil
+	}
+	if t.Key != nil || in.Bag != nil {
+		s.updates, s.hasTable, s.isStored, s.isCorrectable = true, true, true, true
 	}
 	for i, c := range t.Columns {
 		s.add(n.New[i], t.Name+"."+c.Name)

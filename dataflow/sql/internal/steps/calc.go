@@ -207,6 +207,10 @@ func (c *calc) Process(_ int, b operator.Batch, out operator.Outbox) (err error)
 		for i, r := range b.Values {
 			c.apply(Change{r, 1}, b.Times[i])
 		}
+	case *operator.Records[dataflow.Update[row.Row, int64]]: // of the copies in a bag
+		for i, u := range b.Values {
+			c.apply(Change{u.Key, u.After - u.Before}, b.Times[i])
+		}
 	case *operator.Records[Update]:
 		for i, u := range b.Values {
 			if u.Kind != dataflow.Inserted {

@@ -45,9 +45,6 @@ func targetOf(t *connector.Table) postgres.Target {
 
 func (d *databases) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, err error) {
 	o, from := t.Options, targetOf(t)
-	if len(t.Key) == 0 {
-		o.Fail("connector", "a table of PostgreSQL is followed by its key; declare its PRIMARY KEY")
-	}
 	if t.EventTime != nil {
 		o.Fail("event_time", "a table of PostgreSQL has none, because its changes are in the order of their commits; "+
 			"remove the option")
@@ -75,7 +72,11 @@ func (d *databases) Read(g *dataflow.Graph, t *connector.Table) (s connector.Sou
 	}
 	rows := postgres.Dynamic[row](rowformat.Cells(t))
 	rows.KeysChange = !o.Bool("fixed_keys", true)
-	s.Table = new(rows.ReadTable(f.Feed, t.Step, from.Table, opts...))
+	if t.Key == nil {
+		s.Bag = new(rows.ReadBag(f.Feed, t.Step, from.Table, opts...))
+	} else {
+		s.Table = new(rows.ReadTable(f.Feed, t.Step, from.Table, opts...))
+	}
 	return s, nil
 }
 
