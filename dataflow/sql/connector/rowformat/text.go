@@ -144,7 +144,7 @@ func Cells(t *connector.Table) dynamic.Table {
 	}
 	for i, c := range columnsOf(t) {
 		d.Columns = append(d.Columns, dynamic.Column{
-			Name: c.Name, Type: c.Type.String(), TypeSQL: c.Type.String(), NotNull: t.Columns[i].NotNull,
+			Name: c.Name, Type: c.Type.String(), TypeSQL: c.Type.SQL(), NotNull: t.Columns[i].NotNull,
 			Parse: c.parseCell, Append: c.appendCell,
 			Uses: func() []dynamic.Use { return t.Uses(t.Name, c.Name) }, Zone: t.Zone,
 			Declared: declarationOf(c.Type.Scalar()),
